@@ -50,7 +50,7 @@ std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
       {"scrub_every_s", &c->scrub_every_s, Between(1, 31'536'000),
        "all data is read from the disk again within this time"},
       {"release_wait_s", &c->release_wait_s, Between(1, 31'536'000),
-       "after all sites have signed a release, this node runs for so long before it deletes"},
+       "after all sites have signed an erasure, this node runs for so long before it deletes"},
       {"log_level", &c->log_level, kLogLevel, "of the log on standard error"},
   };
 }

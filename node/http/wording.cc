@@ -240,7 +240,7 @@ std::string Wording::FlawSentence(const ShownDocument& document) const {
 std::string Wording::WhereText(const NeededDocument& document,
                                const std::vector<std::string>& sites) const {
   if (document.arriving) return Say(Words("Arriving"));
-  if (document.flaw == Flaw::kReleased) return Say(Words("Released"));
+  if (document.flaw == Flaw::kReleased) return Say(Words("Content erased"));
   if (sites.empty()) {
     return IsLack(document.flaw) ? Say(Words("Missing")) : Say(Words("Not checked yet"));
   }

@@ -27,7 +27,7 @@ constexpr Meaning kRows[] = {
      Words("Each site reads all its data again once a week, to find damage while the other copy is "
            "still good. This reading is late. No damage is known.")},
     {kDiskFull,
-     Words("This site stores only the deletions of files and the steps of a release, so "
+     Words("This site stores only the deletions of files and the steps of an erasure, so "
            "new data of SPSE gets no second copy. What is stored stays intact. The site "
            "goes on by itself when there is room. "
            "The alarm comes when less than disk_reserve is free, or fewer than 64 inodes.")},

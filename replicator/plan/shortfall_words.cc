@@ -98,7 +98,7 @@ std::vector<Msg> ShortfallSentences(const Shortfall& found) {
   std::map<std::string, uint64_t> orders;
   for (const ReleasedFile& one : found.released) ++orders[one.order];
   for (const auto& [order, files] : orders) {
-    sentences.push_back(Msg("The sites have released the contents of {} {file|files} (order {}).",
+    sentences.push_back(Msg("The sites have erased the contents of {} {file|files} (order {}).",
                             {CountMsg(files), order}));
   }
   std::set<std::string> packages;

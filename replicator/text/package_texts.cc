@@ -50,7 +50,7 @@ Msg FlawMsg(const NeededDocument& document) {
       return Msg("The hash of the file {} differs from the one that SPSE states ({}).",
                  {path, document.algorithm});
     case Flaw::kReleased:
-      return Msg("The content of the file {} was released by the order {}.",
+      return Msg("The content of the file {} was erased by the order {}.",
                  {path, document.release});
     case Flaw::kEmptied:
       return Msg("The file {} is empty now, although it had a content and its row is still there.",

@@ -46,7 +46,7 @@ Answer AnswerOf(const Exported& exported) {
        {"missing_chunks", exported.missing_chunks},
        {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
       Stack({done,
-             If("released", Line("The sites have released the contents of {released} old "
+             If("released", Line("The sites have erased the contents of {released} old "
                                  "{version|versions} of documents.")),
              If("mended", Line("warning: its records were damaged, and were copied again. Do not "
                                "trust this disk.")),
@@ -86,7 +86,7 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
           {Line("read {read}, appended {appended}, unchanged {unchanged}"),
            If("left_out", Line("{left_out} {record is|records are} left out: accounts, orders with "
                                "a time limit, and what did not count in the old log.")),
-           If("released", Line("The sites have released the contents of {released} old "
+           If("released", Line("The sites have erased the contents of {released} old "
                                "{version|versions} of documents.")),
            If("missing_chunks",
               Line("{missing_chunks} {part|parts} of documents {is|are} missing in the copy."))}),

@@ -97,7 +97,7 @@ void ShowWhatIsReleased(Json json) {
   });
   json["no_package"] = json["packages"].empty();
   NoteText(Stack(
-      {Line("The order {id} releases these contents for good, and frees {bytes:bytes} at each "
+      {Line("The order {id} erases these contents for good, and frees {bytes:bytes} at each "
             "site."),
        Line("Reason: {reason}"), If("ordered_by", Line("Ordered by: {ordered_by}")),
        ReleasedFilesLayout(), If("more_files", Line("  and {more_files} more {file|files}")),

@@ -255,7 +255,7 @@ Layout ShowDocuments() {
                 Rows("released", "PACKAGE {package} | RELEASED {path} | ORDER {order}"),
                 Line("{files} files restored, {bytes:bytes}; {skipped} were there already, "
                      "{missing:size} missing, {refused:size} not overwritten"),
-                If("released", Line("The sites have released the contents of {released:size} "
+                If("released", Line("The sites have erased the contents of {released:size} "
                                     "{file|files} on purpose. See kembarctl release list.")),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
                                       "recorded later, or deleted before"))});

@@ -403,7 +403,7 @@ class PackageRestorer {
                             "\n"));
     }
     parts.push_back(LeftLayout());
-    parts.push_back(If("released", Line("The sites have released the contents of {released:size} "
+    parts.push_back(If("released", Line("The sites have erased the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
     if (lost_.empty()) {
       if (!nothing && !options_.dry_run && LeftTables().empty())

@@ -433,7 +433,7 @@ class LossFinder {
     };
     for (const auto& [order, files] : released) {
       add(LossKind::kReleased, files,
-          Msg("the sites have released the contents of {} (order {})",
+          Msg("the sites have erased the contents of {} (order {})",
               {FirstNames(files.paths), order}));
     }
     add(LossKind::kMissingFiles, missing,

@@ -66,7 +66,7 @@ class PgReleaseTest(PgTest, ReleaseCase):
         released = [{"released": one["released"]} for file in self.verified(proof)["documents"]
                     for one in file["versions"]]
         assert_keys_kept("released in a proof", "verify-proof", {"documents": [{"versions": released}]})
-        self.assertIn(f"was released by the order {order}",
+        self.assertIn(f"was erased by the order {order}",
                       self.cluster.try_ctl("package", "show", "paket/1", "--as-of", then).out)
         wait_for("the package", lambda: self.cluster.packages()[0]["state"] == "complete")
         os.mkdir(self.path("scratch"))
