@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "tools/agent/base/log_client.h"
+#include "tools/agent/postgres/capturer.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/table_past.h"
 #include "tools/agent/postgres/unseen_deletions.h"

@@ -11,6 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/files.h"
+#include "replicator/schema/percent.h"
 #include "tools/common/files/plan.h"
 
 namespace kembar::documents {
