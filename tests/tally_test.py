@@ -80,7 +80,7 @@ class Run(unittest.TestCase):
     def setUpClass(cls):
         cls.root = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cmake = (TESTS / "CMakeLists.txt").read_text()
-        kembar_long = "function(kembar_long)" + cmake.split("function(kembar_long)")[1].split("# Tests are optimised")[0]
+        kembar_long = cmake[cmake.index("function(kembar_long)"):cmake.index("# Tests are optimised")]
         files = {
             "CMakePresets.json": PRESETS,
             "CMakeLists.txt": PROJECT % {"python": sys.executable, "kembar_long": kembar_long},

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 """An auditor asks whether a bid was altered, and checks the answer without any node (docs/auditor/proof.md).
-tests/unit/replicator/proof alters each byte of a proof that this test has made; KEMBAR_KEEP_PROOF=DIR keeps a new one."""
+tests/unit/replicator/proof alters each byte of a proof that this test has made.
+KEMBAR_KEEP_PROOF=DIR keeps a new one."""
 import datetime
 import hashlib
 import os
