@@ -115,7 +115,7 @@ if(KEMBAR_GRPC)
 
   # The pages of docs/reference are made of what this program prints.
   add_executable(kembar-tables reference/tables.cc)
-  target_link_libraries(kembar-tables PRIVATE kembar_settings kembar_replicator nlohmann_json::nlohmann_json
+  target_link_libraries(kembar-tables PRIVATE kembar_settings kembar_config nlohmann_json::nlohmann_json
     kembar_warnings)
 
   # kembar-bench is a script that uses the harness of the end-to-end tests. Its load comes from a program.
