@@ -58,18 +58,21 @@ class Rejoin(ProxiedTest):
     def test_status_leads_out_of_a_change_that_was_cut_off(self):
         cluster = self.start_cluster("tebo", "jambi", "pusat")
         for promised in ("jambi", "tebo"):
-            epoch = (cluster.wait_level()["epoch"] + 1) << 20
+            epoch = (cluster.wait_level()["epoch"] + 1) << 40
             raw_grpc.call(cluster[promised].address, "/kembar.v1.Admin/Fence",
-                          data(1, LOG) + number(2, epoch) + data(3, "jambi"))
+                          data(1, LOG) + number(2, epoch) + data(3, "pusat"))
             if promised == "jambi":  # it falls behind, because the other two go on
                 self.assertEqual(cluster.append("later", "x").code, 0)
             wait_for("an effect", lambda: "no-primary" in [alarm["id"] for alarm in cluster.status()["alarms"]])
-            command = "kembarctl failover --to tebo"
+            command = f"kembarctl failover --to tebo --log {LOG}"
             wait_for("the step", lambda: [step["command"] for step in cluster.status()["next"]] == [None, command])
-            assert_keys_kept("next steps", "status", {"next": cluster.status()["next"]})
             cluster.ctl("--yes", *command.split()[1:])
             self.assertEqual(cluster.append(promised, "x").code, 0)
             wait_for("the alarms to end", lambda: not cluster.status()["alarms"])
+        cluster["tebo"].kill9()
+        steps = wait_for("the steps for a lost site, which have all keys",
+                         lambda: [step for step in cluster.status()["next"] if all(step.values())])
+        assert_keys_kept("next steps", "status", {"next": steps})
 
     def check_quarantine(self, cluster, held_alone):
         entries = cluster.ctl_json("quarantine", "list")
