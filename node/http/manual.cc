@@ -84,7 +84,7 @@ void ManualWriter::Begin(const std::string& title) {
   page_->Head(title);
   page_->Html("<main class=runbook><nav>");
   page_->Link("./", query, page_->Say(Words("Back to the state")));
-  page_->Link("guide", query, page_->Say(Words("The whole guide")));
+  page_->Link("guide", query, page_->Say(Words("Guide")));
 }
 
 void ManualWriter::Title(const std::string& title) {

@@ -91,7 +91,7 @@ class StatusPage : HtmlPage {
     Html("<nav>");
     if (access_.ok()) LinkToStatement();
     Link("runbook", {{"log", log_}}, Say(Words("Runbook")));
-    Link("guide", {{"log", log_}}, Say(Words("The whole guide")));
+    Link("guide", {{"log", log_}}, Say(Words("Guide")));
     if (node_.logs.size() > 1) Link("./", {}, Say(Words("All offices")));
     Html("</nav>\n");
     return End(NodeLine(node_, *this), reader_.account);
