@@ -55,9 +55,11 @@ bool IsSamePlace(const Seat& a, const Seat& b) {
 }
 
 // Another server may have the host name of the new one. Then only the mark tells them apart.
-bool IsMeant(const WriterOrder& move, const Applicant& applicant) {
+// A disk that is not mounted hides the mark too. Its agent must still tell of the missing files,
+// unless it may be the old server's.
+bool IsMeant(const WriterOrder& move, const Applicant& applicant, bool in_old_place) {
   if (!move.host.empty() && move.host != applicant.seat.host) return false;
-  return move.mark.empty() || move.mark == applicant.mark;
+  return move.mark.empty() || move.mark == applicant.mark || (applicant.bare && !in_old_place);
 }
 
 }  // namespace
@@ -163,8 +165,8 @@ Ruling JudgeApplicant(const WriterItems& items, const Applicant& applicant, int6
   // would take the source at the next move, before the new one can.
   if (items.claim && applicant.held && *applicant.held != items.id()) return Ruling::kReplaced;
   const bool same_place = !items.claim || IsSamePlace(items.claim->seat, seat);
-  const bool allowed =
-      applicant.confirmed || (items.IsMoving(now_us) && IsMeant(*items.move, applicant));
+  const bool allowed = applicant.confirmed ||
+                       (items.IsMoving(now_us) && IsMeant(*items.move, applicant, same_place));
   if (items.IsStopped()) {
     if (applicant.held) return Ruling::kStopped;
     if (allowed) return Ruling::kTake;

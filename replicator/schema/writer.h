@@ -121,6 +121,7 @@ struct Applicant {
   std::optional<std::string> held = {};
   Liveness claimant = Liveness::kUnknown;
   std::string mark = {};  // that a takeover has left in its place
+  bool bare = false;      // a folder that has none of the files of the log
 };
 
 enum class Ruling : uint8_t {

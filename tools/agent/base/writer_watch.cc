@@ -69,6 +69,7 @@ Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
   self_.seat.object = reading.object;
   self_.trace = reading.trace;
   self_.mark = reading.mark;
+  self_.bare = reading.bare;
   self_.confirmed = reading.confirmed || accept_;
   follower_.Failed();  // the node that was asked last may be a primary that was replaced
   ASSIGN_OR_RETURN(const Ruling ruling, Decide(stop));

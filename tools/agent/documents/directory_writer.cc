@@ -21,7 +21,8 @@ Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
         .object = std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second),
         .trace = TraceOfDirectory(tree, known, recorder_->mounts()),
         .confirmed = confirmed,
-        .mark = ReadTakeoverMark(tree)};
+        .mark = ReadTakeoverMark(tree),
+        .bare = !known.empty() && !HoldsKnownFiles(tree, known)};
     ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
   }
   if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));

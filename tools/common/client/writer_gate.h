@@ -27,6 +27,7 @@ class WriterGate {
     Trace trace = Trace::kNone;
     bool confirmed = false;
     std::string mark = {};
+    bool bare = false;
   };
   struct Admission {
     bool taken = false;  // a person has accepted this source, although the log may differ from it

@@ -149,6 +149,10 @@ TEST(TakeoverMove, DoesNotAdmitTheOldServerUnderTheSameName) {
   EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kStopped);
   agent.seat.machine = "of a copy";
   EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kRefuse);
+  Applicant unmounted{.seat = agent.seat, .bare = true};
+  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), Ruling::kTake);
+  unmounted.seat.machine = old.machine;
+  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), Ruling::kStopped);
   agent.mark = "mark";
   EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kTake);
 }
