@@ -19,7 +19,7 @@ namespace {
 
 // Another name or another folder does not help, because the SPSE of this server is the real one.
 Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey) {
-  if (survey.runs_here || !setting.local.sources.empty()) return true;
+  if (survey.runs_here) return true;
   if (!survey.facts.database) return false;
   const std::string& chosen = survey.facts.database->name;
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
@@ -32,17 +32,18 @@ Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Survey& survey
   return false;
 }
 
+Status RefuseOwnServer() {
+  return {Code::kPrecondition, Msg("SPSE is recorded on this server, so no rehearsal may run here"),
+          Msg("rehearse at the other site; if the office has left this server: kembarctl source "
+              "leave")};
+}
+
 Status CheckServerIsFree(const TakeoverSetting& setting, const Survey& survey) {
   const TakeoverFacts& facts = survey.facts;
   if (facts.database) RETURN_IF_ERROR(facts.database->trouble);
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
   ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, survey));
-  if (recorded) {
-    return {Code::kPrecondition,
-            Msg("SPSE is recorded on this server, so no rehearsal may run here"),
-            Msg("rehearse at the other site; if the office has left this server: kembarctl source "
-                "leave")};
-  }
+  if (recorded) return RefuseOwnServer();
   ASSIGN_OR_RETURN(const TakeoverJournal journal, ReadJournal(setting.options.config_dir));
   if (!journal.log.empty() && journal.progress.phase != Phase::kFinished &&
       IsCurrent(journal, writers) && !IsTaken(journal, writers)) {
@@ -138,6 +139,8 @@ Msg PointingTask(const std::string& from, const std::string& to) {
 }  // namespace
 
 Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
+  // The survey would ask the writers of these sources, which appends to the log.
+  if (!setting.local.sources.empty()) return RefuseOwnServer();
   const client::LogHandle& handle = setting.handle;
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   ASSIGN_OR_RETURN(const PlanRequest request, RequestOfTakeover(setting, open));
