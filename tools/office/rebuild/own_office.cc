@@ -91,9 +91,13 @@ Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Survey*
   return {};
 }
 
-Msg RunsHereMsg(const Survey& survey) {
+bool AwaitsItsAgent(const Survey& survey) {
   const auto awaits = [](const auto& look) { return look && look->move == MoveSign::kOffered; };
-  return survey.runs_here && (awaits(survey.runs_here->rows) || awaits(survey.runs_here->files))
+  return survey.runs_here && (awaits(survey.runs_here->rows) || awaits(survey.runs_here->files));
+}
+
+Msg RunsHereMsg(const Survey& survey) {
+  return AwaitsItsAgent(survey)
              ? Msg("This server has the result of a takeover. SPSE is recorded here when its agent "
                    "runs.")
              : Msg("SPSE is recorded on this server already.");

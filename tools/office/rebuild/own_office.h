@@ -20,6 +20,8 @@ Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Survey*
 // The same when the takeover has marked its result. Only the targets count then.
 Status LookAtResult(const TakeoverSetting& setting, Survey* survey);
 
+// Whether this server has the result of a takeover, and no agent has taken it yet.
+bool AwaitsItsAgent(const Survey& survey);
 // Says why nothing has to be restored.
 Msg RunsHereMsg(const Survey& survey);
 

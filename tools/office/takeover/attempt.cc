@@ -87,12 +87,17 @@ Status TakeoverAttempt::Do(Act act, Acted* acted) {
   }
 }
 
-Status TakeoverAttempt::DoStep(Act act, Acted* acted) {
-  using enum Act;
+Status TakeoverAttempt::OpenSteps() {
   if (!steps_) {
     ASSIGN_OR_RETURN(auto log, restore::OpenLog(handle_));
     steps_.emplace(setting_, &survey_, &journal_, &open_, std::move(log));
   }
+  return {};
+}
+
+Status TakeoverAttempt::DoStep(Act act, Acted* acted) {
+  using enum Act;
+  RETURN_IF_ERROR(OpenSteps());
   switch (act) {
     case kAddOwner: return steps_->AddOwner();
     case kExamineOld: return steps_->ExamineOld();
@@ -312,6 +317,19 @@ Result<TakenOver> TakeoverAttempt::EndAgain() {
   return End();
 }
 
+// The takeover that made the result may have written agent.toml into a wrong --config-dir.
+Status TakeoverAttempt::GiveResultAnAgent() {
+  const LocalAgent& local = setting_.local;
+  if (!AwaitsItsAgent(survey_) || !local.sources.empty() || local.other_log) return {};
+  RETURN_IF_ERROR(OpenSteps());
+  const size_t told = journal_.remarks.size();
+  RETURN_IF_ERROR(steps_->WriteAgent());
+  if (setting_.starts_agent) RETURN_IF_ERROR(steps_->StartAgent());
+  for (size_t i = told; i < journal_.remarks.size(); ++i)
+    handle_.audience()->Note(journal_.remarks[i]);
+  return {};
+}
+
 Result<TakenOver> TakeoverAttempt::KeepRunning() {
   const TakeoverFacts& facts = survey_.facts;
   handle_.audience()->Note(RunsHereMsg(survey_));
@@ -326,6 +344,7 @@ Result<TakenOver> TakeoverAttempt::KeepRunning() {
     RETURN_IF_ERROR(Switch());
     results[kFailoverStep] = kStepDone;
   }
+  RETURN_IF_ERROR(GiveResultAnAgent());
   RETURN_IF_ERROR(ResumeOwnSources());
   return TakenOver{
       TakeoverJson(journal_, results, command_->start_ns),

@@ -72,6 +72,8 @@ class TakeoverAttempt {
   bool WasAgreed();
 
   void Announce(Act act);
+  Status OpenSteps();
+  Status GiveResultAnAgent();
   Status DoStep(Act act, Acted* acted);
   Status AwaitFiles();
   Status Switch();

@@ -47,6 +47,7 @@ class TakeoverSteps {
   Status Compare(Acted* acted);
   Status Configure(Acted* acted);
   Status MoveSources();
+  Status WriteAgent();  // a part of Configure
   Status StartAgent();
   Status TrustSchema();
 
@@ -63,7 +64,6 @@ class TakeoverSteps {
   Status BeginFiles();
   Status TakeWarmDirectory();
   Status NameDatabase();
-  Status WriteAgent();
 
   Result<DatabaseBuilder*> Builder();
   Status StopAgent() const;
