@@ -306,10 +306,12 @@ INCIDENT = [sql("tebo", "INSERT INTO paket SELECT n, 'old' FROM generate_series(
             sql("tebo", "DELETE FROM paket WHERE id > 100"),
             until("""tebo: kembarctl --output json incident list | grep -oP '"id": ?"?\\K\\d+' >id""")]
 ALONE = "kembarctl --yes failover --accept-loss --emergency --reason test"
-# Each site has gone on alone. Tebo has done so twice, so its epoch is the higher one.
-TWO_HISTORIES = [lost("tebo"), f"jambi: {ALONE} --to jambi --without tebo; {APPEND} jambi", stop("jambi"),
+# Each site has gone on alone. Tebo has done so twice, so its epoch is the higher one. The agent rests, because
+# a record of it in the history that is given up would be a gap in the other one.
+TWO_HISTORIES = [stop("tebo", "kembar-agent"), lost("tebo"),
+                 f"jambi: {ALONE} --to jambi --without tebo; {APPEND} jambi", stop("jambi"),
                  start("tebo"), [f"tebo: {ALONE} --to tebo --without jambi; {APPEND} tebo"] * 2, start("jambi"),
-                 until("jambi: kembarctl --output json status | grep log-stopped")]
+                 until("jambi: kembarctl --output json status | grep log-stopped"), start("tebo", "kembar-agent")]
 # Tebo warns that its disk may have lost writes.
 SALVAGED = [stop("tebo"),
             lambda offices: as_node(offices, offices["tebo"], "kembard --config /etc/kembar/kembard.toml --salvage"),
