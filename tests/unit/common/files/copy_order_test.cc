@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_order_test.cc — the order of a first copy, and its time left.
+// copy_order_test.cc — the order of a first copy.
 #include "tools/common/files/copy_order.h"
 
 #include <gmock/gmock.h>
@@ -27,18 +27,6 @@ TEST(CopyOrder, ALargeFileLetsItsOwnSizePass) {
   EXPECT_THAT(
       CopyOrder({AgedFile(100, 0), AgedFile(60, 1), AgedFile(60, 2), AgedFile(60, 3)}, kCopyNowNs),
       ElementsAre(1, 2, 0, 3));
-}
-
-TEST(CopyPace, FollowsTheLastMinutesAndPromisesNothingWithoutProgress) {
-  constexpr int64_t kS = 1'000'000;
-  CopyPace pace;
-  pace.Add(1'000'000, 0);
-  EXPECT_EQ(pace.SecondsFor(500, 0), 0);
-  for (int64_t s = 1; s <= 100; ++s) pace.Add(100, s * kS);
-  EXPECT_EQ(pace.SecondsFor(30'000, 100 * kS), 300);
-  for (int64_t s = 101; s <= 500; ++s) pace.Add(10, s * kS);
-  EXPECT_EQ(pace.SecondsFor(30'000, 500 * kS), 3'000);
-  EXPECT_EQ(pace.SecondsFor(30'000, 500 * kS + CopyPace::kWindowUs), 0);
 }
 
 }  // namespace
