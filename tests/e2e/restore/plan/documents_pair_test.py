@@ -195,7 +195,7 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         self.assertEqual(last, markers[:-4:-1])
         done = self.cluster.ctl("--yes", "restore", "postgres", "--dsn", self.server.create_database("potong"),
                                 "--as-of", "cut", seconds=120)
-        taken = int(re.search(r"--as-of (\d+)", done.err).group(1))
+        taken = int(re.search(r"--as-of (\d+)", done.out).group(1))
         self.assertGreaterEqual(taken, whole)
         self.assertLess(taken, row)
         self.assertEqual(self.server.rows("potong", "SELECT count(*) FROM dokumen WHERE id = 9999"), [["0"]])
