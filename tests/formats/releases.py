@@ -21,6 +21,7 @@ RELEASES = ("0b13305", "b027521b", "8300af15", "5898c7f1", "5430a72f", "77d31861
 COMMITS = {"0.1.0": "b027521b", "0.2.0": "8300af15", "0.3.0": "5898c7f1", "0.4.0": "5430a72f",
            "0.5.0": "77d31861"}  # by version
 PACKAGED = RELEASES[2:]  # tests make the installers of these, and have their examples of archives and hubs
+WITH_QUICKSTART = RELEASES[3:]  # these have a preset for the shortest build
 CACHE = os.environ.get("KEMBAR_RELEASES", "/var/tmp/kembar-releases")
 DAEMONS = ("kembard", "kembar-agent")
 PROGRAMS = (*DAEMONS, "kembarctl")
@@ -59,7 +60,10 @@ def _build(commit, optimised, home):
     unpack_source(commit, source)
     print(f"building commit {commit} in {home}, once; this takes some minutes", file=sys.stderr)
     _step("deploy/install-deps.sh", cwd=source)
-    _step("cmake", "--preset", "release", *([] if optimised else UNOPTIMISED), cwd=source)
+    if not optimised and commit in WITH_QUICKSTART:
+        _step("cmake", "--preset", "quickstart", "-B", "build", cwd=source)
+    else:
+        _step("cmake", "--preset", "release", *([] if optimised else UNOPTIMISED), cwd=source)
     targets = DAEMONS if optimised else PROGRAMS
     if commit in PACKAGED and not optimised:
         targets += ("kembar-notify",)
