@@ -78,6 +78,8 @@ class NamesakeTest(NewServerCase, SlipCase):
 
     def test_an_older_release_at_either_side(self):
         older, bungo = programs_of(ONE_EXCHANGE), self.server("bungo")
+        # A hub of that release does not have this key.
+        pathlib.Path(self.hub.config_path).write_text(self.hub.read("kembard.toml").replace('hub_for = ["*"]\n', ""))
         with using(older):
             first, words = self.invite(self.hub, "tebo")
         commands = [first, self.begin(self.old, *words, *self.old.own)]
