@@ -2,7 +2,11 @@
 // file_version.h — which version of a file comes back (docs/more/restore.md, "The plan").
 //
 // A file and its row reach the log apart. So the row may choose among the versions that were in
-// transit at the restored record, and among no others.
+// transit at the restored record, and among no others:
+// - A later version counts if it was written at most two seconds after the last restored
+//   transaction. None counts if an incident may have spoiled it.
+// - An earlier version counts only if the file was replaced after the moment up to which all rows
+//   have arrived. The row must state its size or its hash.
 //
 // Pure.
 #pragma once

@@ -5,6 +5,12 @@
 // Rows and files travel apart. So after the safe moment the log may have one half of a change: the
 // row without its new file, or the end of a file without its row. That half spoils what was whole.
 //
+// Three signs after the moment only suggest such a half, so they are doubtful:
+// - A new row leads to a file that has not arrived, and another row of its package was deleted or
+//   shortened.
+// - A row that names no file has lost half of its bytes, and at least 1 kB.
+// - A file that no row names was deleted, and its package has that content under no other name.
+//
 // The cost follows the records after the safe moment, and the packages that lack a document.
 //
 // Pure.
