@@ -37,7 +37,8 @@ class MailServer(socketserver.BaseRequestHandler):
                 self.say("250 ok" if address in to else "550 no such user")
             elif word == "DATA":
                 self.say("354 go on")
-                data = b"".join(iter(self.lines.readline, b".\r\n"))
+                # The sender doubles a dot at the start of a line.
+                data = b"".join(one.removeprefix(b".") for one in iter(self.lines.readline, b".\r\n"))
                 mail = email.message_from_bytes(data, policy=email.policy.strict)
                 self.server.received.append(mail.get_content())
                 self.server.letters.append((to, mail))

@@ -16,8 +16,9 @@ class Session(socketserver.StreamRequestHandler):
                 return
             if word == b"DATA":
                 self.wfile.write(b"354 go on\r\n")
-                message = email.message_from_bytes(b"".join(iter(self.rfile.readline, b".\r\n")),
-                                                   policy=email.policy.default)
+                # The sender doubles a dot at the start of a line.
+                data = b"".join(one.removeprefix(b".") for one in iter(self.rfile.readline, b".\r\n"))
+                message = email.message_from_bytes(data, policy=email.policy.default)
                 print(json.dumps({"to": message["To"], "text": message.get_content()}), flush=True)
             self.wfile.write(b"250 ok\r\n")
 
