@@ -101,13 +101,15 @@ class IncidentWatcher {
     return {};
   }
 
-  // Keeps the judge if the log still has the last record that it took.
+  // Keeps the judge if the log still has the last record that it took. Only the primary is read:
+  // nothing is recorded without it, and a mirror would answer each question over the thin line.
   Status Connect(const std::stop_token& stop) {
     RETURN_IF_ERROR(follower_.FindLog());
     const std::string log = follower_.log();
     cluster_.LookOnlyFor(log);
-    const client::NodeView* const node = cluster_.BestReader(log);
-    newest_ = node == nullptr ? 0 : node->Log(log)->commit_index();
+    const client::NodeView* const node = cluster_.Primary(log);
+    if (node == nullptr) return {Code::kUnavailable, Msg("log {} has no reachable primary", {log})};
+    newest_ = node->Log(log)->commit_index();
     if (newest_ == 0)
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
     inquiry_ = {cluster_.Stubs(node->address), log};
@@ -158,12 +160,16 @@ class IncidentWatcher {
       request.set_from(judge_->moment().index + 1);
     }
     const auto stream = inquiry_.node->log->Watch(&context, request);
+    const auto is_new_epoch = [this](const v1::Record& record) {
+      return record.kind() == v1::RECORD_KIND_EPOCH_START && record.index() > newest_;
+    };
     for (v1::ReadResponse response; !moved_;) {
       const auto asked = std::chrono::steady_clock::now();
       if (!stream->Read(&response)) break;
       const auto came = std::chrono::steady_clock::now();
       const bool node_pauses =
           Take(response) && context.GetServerInitialMetadata().contains(kGatherKey);
+      if (std::ranges::any_of(response.records(), is_new_epoch)) break;  // it may be a mirror now
       // Inside gRPC, this thread would wake for each message of the others. So it spends most of
       // the node's pause outside. But if this answer was there already, more may be waiting.
       if (node_pauses && came - asked >= kGatherPause / 50)

@@ -4,8 +4,9 @@
 """An accident at the source is not copied in silence: it is an incident with a last good moment, which the warm copies
 keep and a restore gives. Ordinary work is none."""
 import os
+import re
 
-from cluster import LOG, main, wait_for
+from cluster import LOG, main, run, wait_for
 from incident_case import FILES, STANDBY, IncidentCase, contents
 from pg_case import DATABASE, HERE
 from spse_workload import Workload
@@ -63,6 +64,28 @@ class Incidents(IncidentCase):
         self.assertEqual(contents(self.path("rusak")), contents(self.uploads))
         self.cluster.ctl("sink", "promote", "--dsn", self.there.dsn(STANDBY), "--as-of", "last-good", node="jambi")
         self.assertEqual(self.rows(self.there, STANDBY), good_rows)
+
+    def assert_loss_is_noticed_without_reading(self, mirror):
+        """At the mirror, the watcher would ask for each lost row over the thin line, and be minutes late."""
+        self.sql("INSERT INTO paket (nama) SELECT string_agg(md5(n::text), '') FROM generate_series(1, 100000) n "
+                 "GROUP BY n % 100")
+        self.sql("DELETE FROM tawaran")
+        self.wait_open("rows-lost", 450)
+        lines = run("ss", "-tnpiOH", "state", "established", f"dport = :{self.cluster[mirror].port}").out
+        received = re.findall(rf"pid={self.agent.process.pid},.* bytes_received:(\d+)", lines)
+        self.assertLess(sum(map(int, received)), 1_000_000, "the new rows have 3.2 MB")
+
+    def test_the_watcher_waits_for_a_primary_that_restarts(self):
+        self.open_office(files=False)
+        self.cluster["tebo"].terminate()
+        self.wait_alarm("jambi", "no-primary")
+        self.cluster.start("tebo")
+        self.assert_loss_is_noticed_without_reading("jambi")
+
+    def test_the_watcher_follows_a_switchover(self):
+        self.open_office(files=False)
+        self.cluster.ctl("--yes", "switchover", "--to", "jambi")
+        self.assert_loss_is_noticed_without_reading("tebo")
 
     def test_small_deletions_while_the_agent_is_stopped_and_both_ways_to_end(self):
         self.open_office(files=False)
