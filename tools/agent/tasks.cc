@@ -62,6 +62,8 @@ class LogFinder {
       LogInfo("{}: log {} is read at node {}", who_, found_log_, node->name);
     }
     node_ = node->name;
+    stands_in_ = !at_.empty() && node != cluster_.Find(at_);
+    stand_in_index_.reset();
     cluster_.HangUpExcept(node->address);
     return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
   }
@@ -77,13 +79,36 @@ class LogFinder {
     return log->commit_index();
   }
 
+  // Whether another node stands in for `at`, although `at` can be read again. Then each record
+  // would cross the line twice. The log grows, so `at` need only have what the last look has seen.
+  bool IsAtBack() {
+    constexpr client::Millis kBetweenLooks{3'000};
+    if (!stands_in_ || !next_look_.expired()) return false;
+    const Status asked = cluster_.Refresh(client::kBriefLook);
+    next_look_ = client::Deadline::After(kBetweenLooks);
+    if (!asked.ok()) return false;  // the session meets that error itself
+    const std::optional<uint64_t> before = std::exchange(stand_in_index_, ReadableAt(node_));
+    return before && ReadableAt(at_) >= before;
+  }
+
  private:
+  // The last committed record of that node, by the last look. Nothing: it cannot be read.
+  std::optional<uint64_t> ReadableAt(const std::string& name) const {
+    const client::NodeView* const node = cluster_.Find(name);
+    if (node == nullptr || node->Log(found_log_) == nullptr || !node->CheckIndexed(found_log_).ok())
+      return std::nullopt;
+    return node->Log(found_log_)->commit_index();
+  }
+
   client::Cluster cluster_;
   const std::string log_;
   const std::string at_;
   const std::string who_;
   std::string found_log_;
-  std::string node_;  // the name of the chosen node
+  std::string node_;        // the name of the chosen node
+  bool stands_in_ = false;  // it is not `at`
+  std::optional<uint64_t> stand_in_index_;
+  client::Deadline next_look_ = client::Deadline::After({});
 };
 
 // `lag_s` is infinite until this process has seen the standby follow the log.
@@ -150,8 +175,9 @@ auto LogNotesOf(const std::string& who) {
 // Creates the component for either kind of standby. `config` is a StandbyConfig.
 template <class Sink, class Config>
 Component MakeStandby(const std::string& name, const Config& config,
-                      const std::shared_ptr<Sink>& sink) {
+                      const std::shared_ptr<LogFinder>& finder, const std::shared_ptr<Sink>& sink) {
   sink->on_note = LogNotesOf(name);
+  sink->has_better_node = [finder] { return finder->IsAtBack(); };
   const auto run = [sink, name](const std::stop_token& stop) {
     if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
     return sink->Run(stop).Prepend(Msg::Plain(name));
@@ -339,20 +365,20 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
 
 Component MakeSink(const AgentConfig& agent) {
   const SinkConfig& config = *agent.sink;
+  const auto finder = std::make_shared<LogFinder>(agent, config, "sink");
   const auto open =
-      [finder = std::make_shared<LogFinder>(agent, config, "sink")](
-          const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
+      [finder](const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
     ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
     return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
   };
-  return MakeStandby("sink", config,
+  return MakeStandby("sink", config, finder,
                      std::make_shared<restore::Sink>(config.dsn, config.source, open));
 }
 
 Component MakeDocumentsSink(const AgentConfig& agent) {
   const DocumentsSinkConfig& config = *agent.documents_sink;
-  const auto find = [finder = std::make_shared<LogFinder>(agent, config, "documents sink"),
-                     source = config.source, dir = config.options.dir,
+  const auto finder = std::make_shared<LogFinder>(agent, config, "documents sink");
+  const auto find = [finder, source = config.source, dir = config.options.dir,
                      looked = std::make_shared<bool>()]() -> Result<documents::FoundCapture> {
     ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
     ASSIGN_OR_RETURN(const std::string name, documents::FindCapture(log.status, source));
@@ -364,7 +390,7 @@ Component MakeDocumentsSink(const AgentConfig& agent) {
     return documents::FoundCapture{log.node, log.status.log(), name,
                                    [finder] { return finder->Newest(); }};
   };
-  return MakeStandby("documents sink", config,
+  return MakeStandby("documents sink", config, finder,
                      std::make_shared<documents::DirectorySink>(config.options, find));
 }
 

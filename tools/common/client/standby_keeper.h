@@ -43,6 +43,8 @@ class StandbyKeeper {
 
   // Called when something fails (`good` is false) or works again. Must be set before the sink runs.
   std::function<void(bool good, const std::string& text)> on_note;
+  // Asked between two steps. True ends the session, so that the next one chooses its node again.
+  std::function<bool()> has_better_node = [] { return false; };
 
  protected:
   // How long one watch of the log lasts: normally, and when more records are known to follow.

@@ -93,7 +93,7 @@ class DirectorySink::Session {
   Status Run() {
     RETURN_IF_ERROR(Begin());
     const client::Deadline end = client::Deadline::After(kSession);
-    while (!stop_.stop_requested() && !list_again_ && !end.expired()) {
+    while (!stop_.stop_requested() && !list_again_ && !end.expired() && !sink_->has_better_node()) {
       RETURN_IF_ERROR(Apply());
       RETURN_IF_ERROR(Follow());
     }

@@ -61,7 +61,7 @@ class Sink::Session {
     ASSIGN_OR_RETURN(position_, ReadPosition(connection_.get(), facts_.source));
     facts_.found_empty = position_.index == 0;
     RETURN_IF_ERROR(position_.index == 0 ? Begin(newest) : Resume(newest));
-    while (!stop_.stop_requested()) RETURN_IF_ERROR(Follow());
+    while (!stop_.stop_requested() && !sink_->has_better_node()) RETURN_IF_ERROR(Follow());
     return {};
   }
 
