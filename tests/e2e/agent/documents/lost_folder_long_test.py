@@ -23,6 +23,12 @@ class LostFolderTest(ForeignFilesCase):
         self.agent = self.launch(self.make_agent(more), before)
         self.wait_safe()
 
+    def restart_with_settle_ms(self, settle_ms, before):
+        self.agent.terminate()
+        config = pathlib.Path(self.agent.config_path)
+        config.write_text(re.sub(r"settle_ms = \d+", f"settle_ms = {settle_ms}", config.read_text("utf-8")), "utf-8")
+        self.launch(self.agent, before)
+
     def wait_safe(self):
         wait_for("Safe", lambda: self.cluster.try_ctl("status").out.startswith("Safe"), 60)
 
@@ -46,6 +52,8 @@ class LostFolderTest(ForeignFilesCase):
 
     def test_the_folder_itself_is_deleted(self):
         self.open_office(as_nobody(CAPABILITIES))
+        # The default. With less, a short pause of the deletion makes its first files ordinary deletions.
+        self.restart_with_settle_ms(2000, as_nobody(CAPABILITIES))
         owner = os.stat(self.uploads).st_uid
         for keeps_inode in (False, True):  # a new folder may get the inode of the old one, unless that is open
             if keeps_inode:
@@ -59,10 +67,7 @@ class LostFolderTest(ForeignFilesCase):
 
     def test_the_first_files_of_a_large_loss_are_held_with_the_rest(self):
         self.open_office([])
-        self.agent.terminate()
-        config = pathlib.Path(self.agent.config_path)
-        config.write_text(re.sub(r"settle_ms = \d+", "settle_ms = 4000", config.read_text("utf-8")), "utf-8")
-        self.launch(self.agent, [])
+        self.restart_with_settle_ms(4000, [])
         self.upload("paket/1/new.pdf")
         for path in FILES:  # as slowly as in a large folder
             os.remove(f"{self.uploads}/{path}")
