@@ -101,14 +101,23 @@ class IncidentWatcher {
     return {};
   }
 
-  // Keeps the judge if the log still has the last record that it took. Only the primary is read:
-  // nothing is recorded without it, and a mirror would answer each question over the thin line.
-  Status Connect(const std::stop_token& stop) {
+  // Only the primary is read. Nothing is recorded without it, and a mirror would answer each
+  // question over the thin line.
+  Result<const client::NodeView*> FindPrimary() {
     RETURN_IF_ERROR(follower_.FindLog());
-    const std::string log = follower_.log();
+    const std::string& log = follower_.log();
     cluster_.LookOnlyFor(log);
-    const client::NodeView* const node = cluster_.Primary(log);
-    if (node == nullptr) return {Code::kUnavailable, Msg("log {} has no reachable primary", {log})};
+    if (const client::NodeView* const node = cluster_.Primary(log)) return node;
+    return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}));
+  }
+
+  // Keeps the judge if the log still has the last record that it took.
+  Status Connect(const std::stop_token& stop) {
+    const Result<const client::NodeView*> primary = FindPrimary();
+    if (!primary.ok() && desk_) desk_->Give(std::nullopt);  // an announcement may end meanwhile
+    RETURN_IF_ERROR(primary.status());
+    const client::NodeView* const node = *primary;
+    const std::string log = follower_.log();
     newest_ = node->Log(log)->commit_index();
     if (newest_ == 0)
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};

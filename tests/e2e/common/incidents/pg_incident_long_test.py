@@ -5,6 +5,7 @@
 that keep their size and time, a mount that hides uploads, and a site that is lost before its agent could tell."""
 import os
 import signal
+import time
 
 from cluster import main, run, wait_for
 from incident_case import FILES, TABLES, IncidentCase, contents
@@ -99,6 +100,21 @@ class MoreIncidents(IncidentCase):
             os.remove(os.path.join(self.uploads, path))
         self.wait_warm(contents(self.uploads))
         self.assertEqual(self.incidents(), [])
+
+    def test_an_announcement_ends_while_the_primary_is_away(self):
+        self.open_office(database=False)
+        self.cluster.ctl("incident", "expect", "--for", "10s")
+        ends = time.time() + 10
+        os.remove(os.path.join(self.uploads, "paket/1/0.pdf"))
+        good = contents(self.uploads)
+        self.wait_warm(good)
+        self.cluster["tebo"].terminate()
+        wait_for("the end of the announcement", lambda: time.time() > ends)
+        for path in sorted(good)[5:]:
+            os.remove(os.path.join(self.uploads, path))
+        self.cluster.start("tebo")
+        self.wait_open("files-lost", len(good) - 5)
+        self.assertEqual(contents(self.warm), good)
 
     def test_uploads_on_a_disk_that_is_mounted_while_the_agent_runs(self):
         disk = self.small_disk(4)
