@@ -63,7 +63,6 @@ class LogFinder {
     }
     node_ = node->name;
     stands_in_ = !at_.empty() && node != cluster_.Find(at_);
-    stand_in_index_.reset();
     cluster_.HangUpExcept(node->address);
     return FoundLog{cluster_.Stubs(node->address), *node->Log(found_log_)};
   }
@@ -79,16 +78,16 @@ class LogFinder {
     return log->commit_index();
   }
 
-  // Whether another node stands in for `at`, although `at` can be read again. Then each record
-  // would cross the line twice. The log grows, so `at` need only have what the last look has seen.
+  // Whether another node stands in for `at`, although `at` has all its records again. Then each
+  // record would cross the line twice.
   bool IsAtBack() {
     constexpr client::Millis kBetweenLooks{3'000};
     if (!stands_in_ || !next_look_.expired()) return false;
     const Status asked = cluster_.Refresh(client::kBriefLook);
     next_look_ = client::Deadline::After(kBetweenLooks);
-    if (!asked.ok()) return false;  // the session meets that error itself
-    const std::optional<uint64_t> before = std::exchange(stand_in_index_, ReadableAt(node_));
-    return before && ReadableAt(at_) >= before;
+    if (!asked.ok()) return false;  // the next step of the session fails too
+    const std::optional<uint64_t> own = ReadableAt(at_);
+    return own && own >= ReadableAt(node_);
   }
 
  private:
@@ -107,7 +106,6 @@ class LogFinder {
   std::string found_log_;
   std::string node_;        // the name of the chosen node
   bool stands_in_ = false;  // it is not `at`
-  std::optional<uint64_t> stand_in_index_;
   client::Deadline next_look_ = client::Deadline::After({});
 };
 
