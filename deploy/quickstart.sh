@@ -16,7 +16,7 @@ build() {
   local needs=quickstart programs=(kembard kembarctl)
   if [ "$mode" = import ]; then needs=clang; else programs+=(kembar-agent); fi
   echo "Building Kembar"
-  tell "on a fresh machine with two processors, this step takes three to four minutes"
+  tell "on a fresh machine with two processors, this step takes three to ten minutes"
   "$repository/deploy/install-deps.sh" "$needs" 2>&1 | tell_all ||
     fail "the Debian packages that the build needs could not be installed"
   "$repository/deploy/build.py" --indent 12 quickstart "$repository/build-quickstart" "${programs[@]}"
