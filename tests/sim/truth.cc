@@ -56,7 +56,14 @@ void Truth::LearnStart(const std::string& node, Vertex vertex, const Record& rec
     Fail("P5: the change by " + control->actor + " was refused, and is in force nevertheless");
   }
   std::erase_if(forgetful_, [this](const std::string& name) { return HoldsAllCommitted(name); });
-  const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty();
+  // An old disk that lacks no record may still lack a promise, and give this lower one.
+  const auto breaks_its_promise = [&record](const auto& entry) {
+    const Disk& disk = entry.second;
+    return disk.old && disk.hard.promised_epoch == record.epoch &&
+           record.epoch < disk.former_promise;
+  };
+  const bool parts = control->lossy || !control->assurance.empty() || !forgetful_.empty() ||
+                     std::ranges::any_of(disks_, breaks_its_promise);
   records_[vertex].parts = parts && !honest_;
   if (control->lossy && honest_) Fail("a loss was accepted in a run without any");
   if (!control->assurance.empty()) assured_.push_back(vertex);
@@ -172,6 +179,7 @@ void Truth::Lose(const std::string& node, Disk now) {
   const bool held_more = disk.log.empty() || IsOn(disk.lost, disk.log.back());
   now.lost = std::move(held_more ? disk.lost : disk.log);
   now.lost_us = INT64_MAX;
+  now.former_promise = std::max(disk.former_promise, disk.hard.promised_epoch);
   disk = std::move(now);
 }
 

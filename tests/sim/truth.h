@@ -128,6 +128,7 @@ class Truth {
     Vertex acknowledged = 0;      // the last record that this node itself acknowledged to a source
     uint64_t answered_epoch = 0;  // the highest promise that was answered
     std::string answered_to;
+    uint64_t former_promise = 0;  // the highest one on the earlier disks of this node
     // As last shown by the running replica.
     uint64_t commit = 0;
     int64_t waits_since_us = 0;  // "protected", but something waits to be committed
