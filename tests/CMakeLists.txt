@@ -39,6 +39,12 @@ if(KEMBAR_SANITIZE MATCHES "address")
   target_compile_options(kembar_memory_store PRIVATE -O1)  # as for replicator/log
 endif()
 
+# A sanitizer makes the units several times slower.
+set(unit_timeout 600)
+if(KEMBAR_SANITIZE)
+  set(unit_timeout 1800)
+endif()
+
 # unit_NAME: the tests of some folders below unit/, linked with the libraries of the same folders of the code, and with
 # those after WITH. The target `units` builds them all.
 add_custom_target(units)
@@ -59,7 +65,7 @@ function(kembar_unit word)
   target_compile_options(${name} PRIVATE ${test_optimisation})
   target_precompile_headers(${name} REUSE_FROM ${pch})
   add_test(NAME ${name} COMMAND ${name} --gtest_brief=1)
-  set_tests_properties(${name} PROPERTIES LABELS "unit;${word}" TIMEOUT 600
+  set_tests_properties(${name} PROPERTIES LABELS "unit;${word}" TIMEOUT ${unit_timeout}
     ENVIRONMENT "TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/tsan.supp")
   kembar_subjects(${name} ${the_UNPARSED_ARGUMENTS})
 endfunction()
