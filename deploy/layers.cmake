@@ -115,6 +115,8 @@ kembar_layer(tools/office/leftovers leftovers USES ${client} common/json common/
 kembar_layer(tools/office/takeover takeover USES ${client} common/json common/postgres common/files common/settings
   common/target restore/files restore/rows restore/warm restore/plan office/switching office/site office/rebuild
   office/leftovers)
+kembar_layer(tools/office/move move USES ${client} common/mapping common/postgres common/files common/settings
+  common/status common/target restore/rows restore/plan office/switching office/site office/rebuild office/takeover)
 kembar_layer(tools/office/drills drills USES ${client} common/json common/postgres common/settings common/status
   common/target restore/plan office/rebuild office/leftovers office/takeover)
 
@@ -137,5 +139,5 @@ kembar_layer(tools/kembarctl/terminal terminal USES ${client} common/json)
 kembar_layer(tools/kembarctl ctl USES ${client} replicator/checkpoints replicator/plan replicator/proof common/json
   common/mapping common/postgres common/past common/files common/sql common/settings common/status common/target
   restore/files restore/rows restore/warm restore/plan restore/repair restore/changes office/propose office/switching
-  office/site office/rebuild office/leftovers office/takeover office/drills copies/archive copies/import copies
-  kembarctl/terminal)
+  office/site office/rebuild office/leftovers office/takeover office/move office/drills copies/archive copies/import
+  copies kembarctl/terminal)

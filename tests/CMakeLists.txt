@@ -104,7 +104,7 @@ if(KEMBAR_GRPC)
   kembar_unit(notify notify)
   kembar_unit(tools common/client common/status common/target restore/plan office/site copies kembarctl
     kembarctl/terminal)
-  kembar_unit(takeover office/switching office/takeover office/drills WITH kembar_ctl)
+  kembar_unit(takeover office/switching office/takeover office/move office/drills WITH kembar_ctl)
   kembar_unit(formats formats WITH kembar_node kembar_migrate kembar_ctl)
   kembar_unit(restore common/past restore/rows restore/repair restore/changes)
   kembar_unit(incidents common/incidents)

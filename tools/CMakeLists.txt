@@ -23,8 +23,8 @@ target_link_libraries(kembar_client PUBLIC nlohmann_json::nlohmann_json fmt::fmt
 target_link_libraries(kembar_files PUBLIC OpenSSL::Crypto)
 target_link_libraries(kembar_ctl PUBLIC CLI11::CLI11)
 kembar_optimise_less(kembar_json kembar_settings kembar_room kembar_status kembar_target kembar_plan kembar_switching
-  kembar_site kembar_rebuild kembar_leftovers kembar_takeover kembar_drills kembar_copies kembar_notify kembar_terminal
-  kembar_ctl)
+  kembar_site kembar_rebuild kembar_leftovers kembar_takeover kembar_move kembar_drills kembar_copies kembar_notify
+  kembar_terminal kembar_ctl)
 
 # The thresholds of `compare` are built in.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/deploy/config/thresholds.toml)

@@ -10,6 +10,7 @@ import shutil
 
 from cluster import SOURCE, Awaited, run, wait_for
 from machine import CODE
+from pg_server import bin_dir
 from s3_servers import ACCESS_KEY, SECRET_KEY, Minio
 from slips_judge import assert_safe
 from slips_offices import ADDRESS, OFFICES, UPLOADS
@@ -290,6 +291,10 @@ DELETED = [f"tebo: rm -f {UPLOADS}/paket/2/penawaran.pdf",
 # Jambi has an older copy of the uploads, with a file of its own.
 STALE_COPY = (f"jambi: cp -a /mnt/tebo/home/file_prod /home/file; echo older >{UPLOADS}/paket/1/penawaran.pdf;"
               f"echo only here >{UPLOADS}/paket/1/lama.pdf")
+# A copy of Tebo's database, which lacks the last bid.
+TRAINING_COPY = [sql("tebo", "CREATE DATABASE latihan"),
+                 f"tebo: {bin_dir()}/pg_dump epns_prod | psql -q latihan",
+                 sql("tebo", "DELETE FROM tawaran WHERE id = 3", "latihan")]
 DUMP = [f"tebo: echo dump $RANDOM >{UPLOADS}/paket/3/dump.sql", recorded, f"tebo: rm {UPLOADS}/paket/3/dump.sql",
         recorded]
 ORDER = [DUMP, "tebo: kembarctl --yes --output json release order --path paket/3/dump.sql --reason test"

@@ -332,6 +332,17 @@ AGENTS = [
         **WITHOUT_AGENT, slips=[
             Slip("other", OTHER_DIR, refused("names another")),
             Slip("live", LIVE_DIR, refused("names another"))]),
+    Row("kembarctl protect --spse-is-here", "{}", done("moves to /home/file/nas"), done("You confirm"),
+        "--documents /home/file/nas", own_given=[f"tebo: cp -a {UPLOADS} /home/file/nas"], last=True,
+        then=[f"tebo: kembarctl --yes protect --spse-is-here --documents {UPLOADS}"],
+        replaces=["tebo/etc/agent.toml", "tebo/home/nas/.kembar-*"], slips=[
+            Slip("other_folder", f"--documents {OTHER_DIR}", refused(OTHER_DIR)),
+            Slip("other_database", f"--dsn '{OTHER_DB}'", refused("another office")),
+            Slip("below_live", f"--documents {UPLOADS}/paket", refused("lacks most")),
+            Slip("empty_database", "--database kosong", refused("lacks most"),
+                 [sql("tebo", "CREATE DATABASE kosong")], [sql("tebo", "DROP DATABASE kosong")]),
+            Slip("training_copy", "--database latihan", refused("may be only a copy"), steps.TRAINING_COPY,
+                 [sql("tebo", "DROP DATABASE latihan")])]),
     Row("kembarctl unprotect", "--config-dir {}", done("takes this back"), done("records nothing"), "/etc/kembar",
         last=True, then=["tebo: kembarctl --yes protect"],
         slips=[Slip("other", "/mnt/bungo/etc", refused("another agent reads"))],

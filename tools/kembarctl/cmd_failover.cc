@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_failover.cc — the commands that decide whose records count: `failover`, `switchover` and
 // `approve`. `repair` gives the primary's log to a node whose records contradict it.
-#include <fmt/core.h>
-
 #include <algorithm>
 
 #include "proto/wire/convert.h"
@@ -73,9 +71,6 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
 
 // ---- repair -------------------------------------------------------------------------------------
 
-// How long we wait until the note about the repair is committed. The repair itself is done before.
-constexpr client::Millis kNoteWait{10'000};
-
 // The node checks all this, too. Check it here, so that errors come before the question.
 Status CheckRepair(const client::NodeView& node, const client::NodeView* primary,
                    const std::string& log) {
@@ -136,26 +131,8 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
   RETURN_IF_ERROR(CheckRepair(*node, primary, log));
   PrintAccount(cluster, log, *node, *primary);
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("type the name of the site to repair:"), name));
-  auto request = client::RequestFor<v1::RepairRequest>(log);
-  request.set_actor(client::Actor());
-  request.set_reason(context->selected.reason);
-  ASSIGN_OR_RETURN(
-      const v1::OrderResponse done,
-      client::Call(cluster->Stubs(node->address)->admin.get(), &v1::Admin::Stub::Repair, request,
-                   context->handle.timeout(), Msg("repair {}", {name})));
-  auto note = client::RequestFor<v1::AppendNoteRequest>(log);
-  note.set_text(
-      fmt::format("repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
-                  node->name, client::Actor(), context->ReasonOr("no reason given"),
-                  node->Log(log)->hard().alarm(), done.quarantined(), done.index()));
-  const auto noted = client::Call(cluster->Stubs(primary->address)->admin.get(),
-                                  &v1::Admin::Stub::AppendNote, note, kNoteWait, Msg("the log"));
-  if (!noted.ok()) {
-    const Msg why =
-        noted.status().code() == Code::kDenied ? Msg("refused") : Msg("not committed yet");
-    Note(Msg("note: the repair is done, but its note in the log is {}: {}",
-             {why, noted.status().Told()}));
-  }
+  ASSIGN_OR_RETURN(const v1::OrderResponse done,
+                   RepairSite(context->handle, name, context->selected.reason));
   return Answer{{{"node", name},
                  {"log", log},
                  {"quarantined", done.quarantined()},

@@ -14,6 +14,7 @@
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/confirm_mapping.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/kembarctl/spse_is_here.h"
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
@@ -124,8 +125,21 @@ Status ChooseRecorded(const client::LogHandle& handle, const Questions& question
   return {};
 }
 
-Result<Answer> RunProtect(Context* context, const Recorded& given) {
+struct ProtectOptions {
+  Recorded given = {.port = ""};
+  bool spse_is_here = false, dry_run = false;
+  std::string dsn = {};
+};
+
+Result<Answer> RunProtect(Context* context, const ProtectOptions& options) {
+  const Recorded& given = options.given;
   RETURN_IF_ERROR(CanProtect());
+  if (options.spse_is_here) {
+    return RunSpseIsHere(
+        context,
+        {{given.database, given.port, options.dsn}, given.documents, context->globals.here},
+        options.dry_run);
+  }
   if (std::error_code error;
       !std::filesystem::exists(std::string(kConfigDir) + "/" + kSavedSitesFile, error) &&
       !std::filesystem::exists(AgentFilePath(), error)) {
@@ -227,16 +241,27 @@ Result<Answer> ProtectAndCheck(Context* context, const Protection& protection) {
 }
 
 void AddProtectCommand(CommandLine* line) {
-  const auto o = std::make_shared<Recorded>();
-  o->port.clear();
+  const auto o = std::make_shared<ProtectOptions>();
   line->Add("protect", Msg("Prepare PostgreSQL, start the agent, and show the first copy"),
             RunProtect, o)
       .Is({.group = Group::kSetUp, .brief = Words("Begin to record the database and the uploads")})
-      .Option("--database", &o->database, Msg("SPSE's database on this server; - for none"))
-      .Option("--port", &o->port, Msg("The port of its PostgreSQL, if this server has several"))
-      .Option("--documents", &o->documents, Msg("The folder with SPSE's documents; - for none"))
+      .Option("--database", &o->given.database, Msg("SPSE's database on this server; - for none"))
+      .Option("--port", &o->given.port,
+              Msg("The port of its PostgreSQL, if this server has several"))
+      .Option("--documents", &o->given.documents,
+              Msg("The folder with SPSE's documents; - for none"))
+      .Option(
+          "--spse-is-here", &o->spse_is_here,
+          Msg("SPSE works with the named database or folder now, or still with the present ones"))
+      .Option("--dsn", &o->dsn, Msg("SPSE's database on another host (libpq DSN)"),
+              {.needs = "--spse-is-here"})
+      .Option("--dry-run", &o->dry_run, Msg("Compare and show the plan, but change nothing"),
+              {.needs = "--spse-is-here"})
       .Footer(
-          Msg("It asks before it changes anything. With --yes it may restart PostgreSQL at once."));
+          Msg("It asks before it changes anything. With --yes it may restart PostgreSQL at once.") +
+          "\n" +
+          Msg("Only --spse-is-here moves a source. On the old server after a takeover, it takes "
+              "that takeover back."));
   const auto config_dir = std::make_shared<std::string>(kConfigDir);
   line->Add("unprotect", Msg("End the agent, and take back what Kembar has changed in PostgreSQL"),
             RunUnprotect, config_dir)

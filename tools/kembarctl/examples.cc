@@ -66,6 +66,7 @@ constexpr std::string_view kExamples[] = {
     R"(page set --office "LPSE Kabupaten Tebo" --zone WIB)",
     "page show",
     "protect --database epns_prod --documents /home/file/file_prod",
+    "protect --spse-is-here --documents /srv/nas/file_prod",
     "prove --package 10074391000 --to paket.proof",
     "quarantine export --of tebo --id 1 --file karantina.jsonl",
     "quarantine list",

@@ -29,6 +29,17 @@ bool SetsKey(const std::string& line, std::string_view key) {
          std::string(absl::StripAsciiWhitespace(line.substr(0, equals))) == key;
 }
 
+// The position of the quote that closes the one at `open`. npos: the string has several lines.
+size_t EndOfTomlString(const std::string& line, size_t open) {
+  const char quote = line[open];
+  if (line.compare(open, 3, std::string(3, quote)) == 0) return line.npos;
+  for (size_t at = open + 1; at < line.size(); ++at) {
+    if (line[at] == quote) return at;
+    if (quote == '"' && line[at] == '\\') ++at;
+  }
+  return line.npos;
+}
+
 // The lines of one section such as "[[peer]]", and its values.
 struct TomlBlock {
   size_t begin, end;
@@ -146,6 +157,27 @@ std::string WithHubFor(const std::string& text, const std::string& log) {
   if (section == lines.end()) return WithLastLineEnded(text) + "\n[mirror]\n" + key + "\n";
   lines.insert(section + 1, key);
   return absl::StrJoin(lines, "\n");
+}
+
+Result<std::string> WithSourcePlace(const std::string& text, bool is_database,
+                                    const std::string& place) {
+  const std::string header = is_database ? "[postgres]" : "[documents]";
+  const std::string key = is_database ? "dsn" : "dir";
+  TomlLines lines = absl::StrSplit(text, '\n');
+  bool inside = false;
+  for (std::string& line : lines) {
+    if (LineBegins(line, '['))
+      inside = absl::StrReplaceAll(line, {{" ", ""}, {"\t", ""}}).starts_with(header);
+    if (!inside || !SetsKey(line, key)) continue;
+    const size_t open = line.find_first_of("\"'");
+    const size_t close = open == line.npos ? open : EndOfTomlString(line, open);
+    if (close == line.npos) break;
+    line.replace(open, close + 1 - open, Quoted(place));
+    return absl::StrJoin(lines, "\n");
+  }
+  return Status(Code::kInvalid,
+                Msg("the key {} of {} cannot be changed automatically", {key, header}),
+                Msg("write it on one line below {}, and type the command again", {header}));
 }
 
 std::string WithAddress(std::string text, const std::string& from, const std::string& to) {

@@ -22,6 +22,10 @@ std::string WithListValue(std::string text, std::string_view key, const std::str
 std::string WithWatchedLog(const std::string& text, const std::string& log);
 // kembard.toml with this log, or "*", in `mirror.hub_for`.
 std::string WithHubFor(const std::string& text, const std::string& log);
+// agent.toml with this `dsn` in [postgres], or this `dir` in [documents]. A comment behind the
+// value stays. kInvalid: the key is not written as one line of its section.
+Result<std::string> WithSourcePlace(const std::string& text, bool is_database,
+                                    const std::string& place);
 // Replaces an address wherever it stands in quotes or between commas.
 std::string WithAddress(std::string text, const std::string& from, const std::string& to);
 

@@ -73,15 +73,15 @@ Result<RoomPlan> PlanRoomForProtection(const client::LogHandle& handle,
   return plan;
 }
 
-Status StartAgent() {
+}  // namespace
+
+Status StartInstalledAgent() {
   RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
   // A restart would interrupt a copy that is running.
   return RunToEnd({"systemctl", "start", "kembar-agent"})
       .Prepend(Msg("the agent has not started"))
       .WithHint(Msg("kembarctl doctor"));
 }
-
-}  // namespace
 
 Status CanProtect() {
   if (::geteuid() != 0)
@@ -107,7 +107,8 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
   };
   if (differs(given.database, dsn["dbname"]) || differs(given.documents, file.documents)) {
     return Status(Code::kExists, Msg("{} names another database or folder", {AgentFilePath()}),
-                  Msg("edit that file, or type kembarctl protect without options"));
+                  Msg("if SPSE works there now, add --spse-is-here; otherwise type kembarctl "
+                      "protect without options"));
   }
   dsn.emplace("host", kSocketDir);
   dsn.emplace("port", kUsualPostgresPort);
@@ -152,7 +153,7 @@ Status PrepareProtection(const Protection& protection, Audience* audience) {
 
 Status StartProtection(const Protection& protection, Audience* audience) {
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
-  RETURN_IF_ERROR(StartAgent());
+  RETURN_IF_ERROR(StartInstalledAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
   if (!file.documents.empty() && !file.config.log.empty()) {
     if (Status marked = MarkUploads(file.documents, file.config.log); !marked.ok())

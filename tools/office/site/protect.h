@@ -41,6 +41,8 @@ Status CheckRoomForProtection(const client::LogHandle& handle, Protection* prote
 
 // Follows the plan, and proposes the mapping.
 Status PrepareProtection(const Protection& protection, Audience* audience);
+// Enables and starts the service. One that runs is left alone.
+Status StartInstalledAgent();
 // Starts the agent, and returns when the first copy is finished.
 Status StartProtection(const Protection& protection, Audience* audience);
 

@@ -226,19 +226,20 @@ std::string SocketKeywords(const std::string& socket_dir) {
   return "host=" + socket_dir + (socket_dir == kTmpSocketDir ? " requirepeer=postgres" : "");
 }
 
+std::string AgentDsnOf(const Recorded& recorded) {
+  std::string dsn = SocketKeywords(recorded.socket_dir);
+  if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
+  if (SourceNameOf(recorded.database) == recorded.database)
+    return dsn + " dbname=" + recorded.database;
+  postgres::AppendOption("dbname", recorded.database, &dsn);
+  return dsn;
+}
+
 std::string SourceSections(const Recorded& recorded, bool with_mapping) {
   std::vector<AgentSource> sources;
   if (!recorded.database.empty()) {
-    const std::string name = SourceNameOf(recorded.database);
-    std::string dsn = SocketKeywords(recorded.socket_dir);
-    if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
-    if (name == recorded.database) {
-      dsn += " dbname=" + name;
-    } else {
-      postgres::AppendOption("dbname", recorded.database, &dsn);
-    }
-    sources.push_back({std::string(kDatabaseSources) + name,
-                       dsn,
+    sources.push_back({std::string(kDatabaseSources) + SourceNameOf(recorded.database),
+                       AgentDsnOf(recorded),
                        with_mapping ? kMappingFile : "",
                        {{"set_replica_identity", "true"}}});
   }

@@ -65,6 +65,8 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
 
 // The part of a DSN that names this folder of sockets. Pure.
 std::string SocketKeywords(const std::string& socket_dir);
+// The DSN with which the agent reaches a database of this server. Pure.
+std::string AgentDsnOf(const Recorded& recorded);
 // The sections of agent.toml that say what is recorded. Pure.
 std::string SourceSections(const Recorded& recorded, bool with_mapping);
 // What this file records, if its sections are as SourceSections has written them. Pure.

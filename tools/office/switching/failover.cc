@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/switching/failover.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <future>
 #include <optional>
@@ -20,6 +22,8 @@ namespace {
 using failover::NodeFact;
 
 constexpr client::Millis kCallTimeout{5'000};
+// How long we wait until the note about the repair is committed. The repair itself is done before.
+constexpr client::Millis kRepairNoteWait{10'000};
 constexpr size_t kPackagesNamedMax = 20;
 constexpr uint64_t kRecordsLookedAt = 200;
 
@@ -353,6 +357,38 @@ Status Approve(const client::LogHandle& handle, const std::string& node, bool as
   return client::Call(handle.cluster()->Stubs(view->address)->admin.get(),
                       &v1::Admin::Stub::Approve, request, kCallTimeout, Msg("node {}", {node}))
       .status();
+}
+
+Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std::string& name,
+                                     const std::string& reason) {
+  ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(name));
+  client::Cluster* const cluster = handle.cluster();
+  const std::string& log = handle.log();
+  const client::NodeView* const primary = cluster->Primary(log);
+  if (primary == nullptr)
+    return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}));
+  auto request = client::RequestFor<v1::RepairRequest>(log);
+  request.set_actor(client::Actor());
+  request.set_reason(reason);
+  ASSIGN_OR_RETURN(
+      const v1::OrderResponse done,
+      client::Call(cluster->Stubs(node->address)->admin.get(), &v1::Admin::Stub::Repair, request,
+                   handle.timeout(), Msg("repair {}", {name})));
+  auto note = client::RequestFor<v1::AppendNoteRequest>(log);
+  note.set_text(
+      fmt::format("repair of node {} by {}: {}\nalarm: {}\nquarantined there: {} records from {}",
+                  node->name, client::Actor(), reason.empty() ? "no reason given" : reason,
+                  node->Log(log)->hard().alarm(), done.quarantined(), done.index()));
+  const auto noted =
+      client::Call(cluster->Stubs(primary->address)->admin.get(), &v1::Admin::Stub::AppendNote,
+                   note, kRepairNoteWait, Msg("the log"));
+  if (!noted.ok()) {
+    const Msg why =
+        noted.status().code() == Code::kDenied ? Msg("refused") : Msg("not committed yet");
+    handle.audience()->Note(Msg("note: the repair is done, but its note in the log is {}: {}",
+                                {why, noted.status().Told()}));
+  }
+  return done;
 }
 
 Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request) {

@@ -42,6 +42,11 @@ Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request
 // somebody has approved. With `remove`, the act is to remove the log; otherwise to accept a loss.
 Status Approve(const client::LogHandle& handle, const std::string& node, bool ask, bool remove);
 
+// Gives the primary's log to the site `name`, whose log has stopped. Its own records from the first
+// difference on go to quarantine. It does not ask.
+Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std::string& name,
+                                     const std::string& reason);
+
 // Lists the packages of the records from..to at this node, the latest first. After an error, the
 // last line says why packages may be missing, because the operator decides by what he sees.
 std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,

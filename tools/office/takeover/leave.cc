@@ -44,12 +44,6 @@ bool ReadsSameServer(const Seat& other, const Seat& self, const std::string& dsn
   return !IsLocalDsn(dsn) || !IsLocalDsn(other.place);
 }
 
-client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
-  return file.config.log.empty() || file.config.log == handle.options().log
-             ? handle
-             : handle.OfLog(file.config.log);
-}
-
 OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
   OldPlaces places{.site = site,
                    .connects = {[dsn = file.dsn] { return postgres::OpenForOperator(dsn); }}};
@@ -60,6 +54,12 @@ OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
 }
 
 }  // namespace
+
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
+  return file.config.log.empty() || file.config.log == handle.options().log
+             ? handle
+             : handle.OfLog(file.config.log);
+}
 
 std::optional<std::string> LocalPortOf(const std::string& dsn) {
   std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);

@@ -14,7 +14,7 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/postgres/connection.h"
-#include "tools/common/settings/agent_config.h"
+#include "tools/common/settings/agent_file.h"
 
 namespace kembar::admin {
 
@@ -56,8 +56,10 @@ struct Left {
 Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
                           const std::string& site);
 
-// ---- The steps that `unprotect` takes, too
+// ---- The steps that `unprotect` and `protect --spse-is-here` take, too
 
+// The handle of the log that this file names, whatever --log says.
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file);
 // The port of the agent's PostgreSQL, if this process can enter it as the user postgres.
 std::optional<std::string> LocalPortOf(const std::string& dsn);
 // Enters `database` in that way. Any other server is entered as the DSN says.

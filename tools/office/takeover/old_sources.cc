@@ -103,8 +103,6 @@ Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& set
   return blocked;
 }
 
-namespace {
-
 Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
                                const std::set<std::string>& sources, uint64_t index) {
   ASSIGN_OR_RETURN(const std::vector<AwaitedSource> asked, StopSourcesAgain(handle, sources));
@@ -135,6 +133,8 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
   if (!work.subjects.empty()) losses.push_back(std::move(work));
   return losses;
 }
+
+namespace {
 
 // An agent may reach only the site that has handed over: a new server has keys that the agent of
 // the old one does not know. So that site leads the log while a silent agent is asked there. It

@@ -53,6 +53,10 @@ void LeaveBehind(const Losses& losses, TakeoverJournal* journal);
 Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
                       const Foreseen& shown);
 
+// Stops the agents of `sources` when they have caught up. The losses name the agents that are
+// silent, and the work that has come after record `index`.
+Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
+                               const std::set<std::string>& sources, uint64_t index);
 // Lets the awaited agents record what their sources have accepted meanwhile, and stops them again.
 // Agents of every release can do that. Returns what the result lacks, or may lack.
 Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,

@@ -79,7 +79,8 @@ class Slips(SlipsCase):
 
 
 Slips.add_cases(ROWS, only=["prove_twice", "prove_live", "export_other", "takeover_rehearse_live_folder",
-                            "restore_package_overwrite_other_database", "init_live"])
+                            "restore_package_overwrite_other_database", "init_live",
+                            "protect_spse_is_here_training_copy"])
 
 if __name__ == "__main__":
     main()

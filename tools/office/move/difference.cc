@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/move/difference.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/percent.h"
+#include "tools/common/mapping/path_pattern.h"
+#include "tools/office/rebuild/directory_builder.h"
+#include "tools/restore/rows/compare.h"
+
+namespace kembar::admin {
+namespace {
+
+using RowsByItem = std::map<std::string, restore::Version>;
+
+v1::AsOf IndexOrNewest(uint64_t index) { return index == 0 ? v1::AsOf() : restore::AtIndex(index); }
+
+// The application's rows that are new or have other contents since record `index`.
+Result<RowsByItem> RowsWrittenSince(restore::LogReader* log, uint64_t index) {
+  RowsByItem rows;
+  if (index == 0) return rows;
+  RETURN_IF_ERROR(log->List({.item_prefix = kRowPrefix}, [&](const restore::Version& one) {
+    if (one.index > index && !restore::IsOwn(ParseItem(one.item).table)) rows[one.item] = one;
+    return Status();
+  }));
+  if (rows.empty()) return rows;
+  const restore::ListQuery before{.item_prefix = kRowPrefix, .as_of = restore::AtIndex(index)};
+  RETURN_IF_ERROR(log->List(before, [&rows](const restore::Version& one) {
+    const auto row = rows.find(one.item);
+    if (row != rows.end() && row->second.sha256 == one.sha256) rows.erase(row);
+    return Status();
+  }));
+  return rows;
+}
+
+PlaceDifference DifferenceOfReport(const restore::CompareReport& report) {
+  PlaceDifference found;
+  for (const auto* list : {&report.missing, &report.differing}) {
+    for (const restore::PackageFinding& one : *list) found.packages.insert(one.package);
+  }
+  found.packages.erase(kNoPackage);
+  // Without a mapping, nobody knows which tables have tender data.
+  const bool has_packages = report.identical > 0 || !found.packages.empty();
+  for (const restore::TableFinding& table : report.tables) {
+    found.same += table.identical;
+    found.changed += table.differing;
+    found.missing += table.missing;
+    found.added += table.extra;
+    if (!has_packages || table.packages.size() > table.packages.count(kNoPackage))
+      found.lost += table.missing;
+  }
+  return found;
+}
+
+struct FilesOfFolder {
+  std::vector<documents::PlacedDocument> missing, changed;
+  uint64_t same = 0, added = 0;
+};
+
+Result<FilesOfFolder> CompareFilesAt(const client::LogHandle& handle,
+                                     const documents::SourceOptions& folder, uint64_t index) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  ASSIGN_OR_RETURN(const auto excluded, capture::Exclusion::Parse(folder.exclude));
+  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder.dir));
+  FilesCopy logged;
+  ASSIGN_OR_RETURN(logged.found.documents,
+                   documents::ListDocuments(node.get(), handle.log(), IndexOrNewest(index),
+                                            {.source = folder.Source()}));
+  std::erase_if(logged.found.documents, [&excluded](const documents::PlacedDocument& one) {
+    return documents::IsOwnFile(one.document.path) || excluded.Covers(one.document.path);
+  });
+  ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(logged, {}, folder.dir));
+  std::set<std::string> others(state.other.begin(), state.other.end());
+  FilesOfFolder files{.same = state.equal};
+  const ProgressFn progress = handle.audience()->Progress(Msg("Comparison, in files"));
+  uint64_t done = 0;
+  for (const documents::PlacedDocument* const placed : state.lacking) {
+    progress(++done, state.lacking.size());
+    if (others.erase(placed->document.path) == 0) {
+      files.missing.push_back(*placed);
+      continue;
+    }
+    Document read;
+    RETURN_IF_ERROR(documents::ReadContent(tree, placed->document.path, nullptr, &read));
+    if (read.sha256 == placed->document.sha256) {
+      ++files.same;
+    } else {
+      files.changed.push_back(*placed);
+    }
+  }
+  std::erase_if(others, [&excluded](const std::string& path) { return excluded.Covers(path); });
+  files.added = others.size();
+  return files;
+}
+
+const std::string& PackageByNeeds(const client::Needs& needs, const std::string& item,
+                                  const std::string& logged) {
+  const std::vector<std::string>& packages = needs.PackagesOf(item);
+  return logged != kNoPackage || packages.empty() ? logged : packages.front();
+}
+
+}  // namespace
+
+Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
+                                           const std::string& source, uint64_t index,
+                                           postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const Result<restore::Captured> captured =
+      restore::ReadCaptured(log.get(), IndexOrNewest(index), source);
+  if (captured.status().code() == Code::kNotFound) return ComparedPlace();  // no initial sync yet
+  RETURN_IF_ERROR(captured.status());
+  ASSIGN_OR_RETURN(const restore::Migration migration,
+                   restore::ReadMigration(log.get(), *captured));
+  ASSIGN_OR_RETURN(RowsByItem later, RowsWrittenSince(log.get(), index));
+  const auto forget_if_equal = [&later](const restore::OtherRow& one) {
+    const auto row = later.find(one.item);
+    if (row != later.end() && row->second.sha256 == Sha256({one.payload})) later.erase(row);
+  };
+  RETURN_IF_ERROR(connection->BeginReading());
+  ASSIGN_OR_RETURN(const restore::CompareReport report,
+                   restore::CompareDatabase(connection, log.get(), *captured, migration, {},
+                                            handle.audience()->Progress(Msg("Comparison, in rows")),
+                                            forget_if_equal));
+  ComparedPlace compared{DifferenceOfReport(report)};
+  if (later.empty()) return compared;
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf({}, {}));
+  for (const auto& [item, row] : later) {
+    compared.displaced.Add(PackageByNeeds(needs, item, row.package), /*is_file=*/false,
+                           item.substr(sizeof kRowPrefix - 1));
+  }
+  return compared;
+}
+
+Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
+                                         const documents::SourceOptions& folder, uint64_t index) {
+  ASSIGN_OR_RETURN(const FilesOfFolder then, CompareFilesAt(handle, folder, index));
+  ComparedPlace compared{{.same = then.same,
+                          .changed = then.changed.size(),
+                          .missing = then.missing.size(),
+                          .added = then.added,
+                          .lost = then.missing.size() + then.changed.size()}};
+  if (index == 0 && compared.difference.lost == 0) return compared;
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf({}, {}));
+  const auto package_of = [&needs](const documents::PlacedDocument& one) -> std::string {
+    return PackageByNeeds(needs, DocumentItem(EncodePath(one.document.path)), one.package);
+  };
+  for (const auto* list : {&then.missing, &then.changed}) {
+    for (const auto& one : *list) compared.difference.packages.insert(package_of(one));
+  }
+  compared.difference.packages.erase(kNoPackage);
+  if (index == 0) return compared;
+  ASSIGN_OR_RETURN(const FilesOfFolder now, CompareFilesAt(handle, folder, 0));
+  for (const auto* list : {&now.missing, &now.changed}) {
+    for (const documents::PlacedDocument& one : *list) {
+      if (one.index > index)
+        compared.displaced.Add(package_of(one), /*is_file=*/true, JsonPath(one.document.path));
+    }
+  }
+  return compared;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/move/move.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <vector>
+
+#include "node/service/clock.h"
+#include "node/service/files.h"
+#include "tools/common/postgres/slots.h"
+#include "tools/common/target/evidence.h"
+#include "tools/common/target/handover.h"
+#include "tools/common/target/uploads_mark.h"
+#include "tools/office/move/take_back.h"
+#include "tools/office/site/first_copy.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/protect.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/takeover/leave.h"
+
+namespace kembar::admin {
+namespace {
+
+// The other SPSE must have written nothing for so long.
+constexpr int64_t kOtherSiteQuietMs = 10'000;
+constexpr client::Millis kClaimWait{120'000};
+
+Status TakeBackFromOtherSite(const MovePlan& plan, const std::string& reason) {
+  const client::LogHandle& handle = plan.handle;
+  if (!plan.to_stop.empty()) {
+    const client::Millis left(plan.seen_ms + kOtherSiteQuietMs - MonoMs());
+    client::WaitUnlessStopped({}, client::Deadline::After(left).when());
+    RETURN_IF_ERROR(StopOtherAgents(handle, plan.to_stop, plan.seen_to));
+  }
+  RETURN_IF_ERROR(BringPrimaryHere(handle, plan.site, reason));
+  uint64_t as_of = 0;
+  std::vector<LateFind> displaced;
+  for (const PlannedSource& one : plan.sources) {
+    if (!one.returns()) continue;
+    as_of = one.compared_at;
+    displaced.push_back(one.displaced);
+  }
+  return RecordReturn(handle, plan.site, as_of, displaced);
+}
+
+// An agent with a critical alarm may still hold a folder that was replaced under it.
+bool NeedsAgentRestart(const MovePlan& plan) {
+  if (plan.new_text != plan.file.text || std::ranges::any_of(plan.sources, &PlannedSource::moves) ||
+      !DaemonRuns("kembar-agent", AgentFilePath()))
+    return true;
+  const Result<CopyState> state = AskAgent(plan.file.http);
+  return state.ok() && !state->alarm.empty();
+}
+
+// A plain move lets the new agent open an incident for all that the place lacks. The person has
+// accepted the loss of the displaced bids, so their move is that of a takeover.
+Status OrderMoves(const MovePlan& plan) {
+  for (const PlannedSource& one : plan.sources) {
+    if (!one.moves()) continue;
+    const bool accepted = one.returns() && one.verdict == MoveVerdict::kMove;
+    RETURN_IF_ERROR(MoveSource(plan.handle, one.source, WriterOrder{.host = client::HostName()},
+                               TakeoverNote{accepted ? plan.site : ""}));
+  }
+  return {};
+}
+
+Status DropOldSlot(const MovePlan& plan, MoveOutcome* outcome) {
+  if (!plan.old_database || plan.old_database->is_same) return {};
+  if (!plan.DropsOldSlot()) {
+    outcome->left_to_do += plan.old_database->slot_advice;
+    return {};
+  }
+  // The restart of PostgreSQL may have closed the connection of the plan.
+  const agent::PostgresConfig& old = *plan.file.config.postgres;
+  ASSIGN_OR_RETURN(const auto server, ConnectToAgentsServer(old.dsn, "postgres"));
+  ASSIGN_OR_RETURN(const bool dropped,
+                   postgres::DropSlot(server.get(), old.slot, {.wait = plan.handle.timeout()}));
+  if (dropped) outcome->dropped_slot = old.slot;
+  return {};
+}
+
+Status WriteNewAgentFile(const MovePlan& plan) {
+  if (plan.new_text == plan.file.text) return {};
+  std::error_code error;
+  const std::string path = std::filesystem::canonical(AgentFilePath(), error);
+  if (error) return {Code::kIo, Msg("cannot find {}", {AgentFilePath()})};
+  if (ContentOrNothing(path) != plan.file.text)
+    return {Code::kPrecondition, Msg("somebody has just changed {}", {AgentFilePath()})};
+  ASSIGN_OR_RETURN(NewFile how, LikeFile(path));
+  const std::optional<SystemUser> service = ServiceUser();
+  if (service && plan.database && postgres::KeywordsOf(plan.database->dsn).contains("password"))
+    how = {.mode = 0640, .owner = SystemUser{0, service->group}};
+  return WriteFile(path, plan.new_text, how);
+}
+
+Status AwaitNewClaim(const client::LogHandle& handle, const PlannedSource& source) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  const client::Deadline deadline = client::Deadline::After(std::max(kClaimWait, handle.timeout()));
+  const std::string earlier = source.items.claim.value_or(Claim()).seat.run;
+  for (client::Backoff backoff; backoff.Wait(deadline);) {
+    ASSIGN_OR_RETURN(const WriterItems items, ReadWriterItems(log.get(), source.source));
+    const Seat writer = items.claim.value_or(Claim()).seat;
+    if (writer.run == earlier || writer.host != client::HostName()) continue;
+    // An agent that continues the log does not use the move. No copy may use it later.
+    return items.IsMoving(WallUs()) ? ResumeSource(handle, source.source) : Status();
+  }
+  return {Code::kTimeout, Msg("the agent has not taken {}", {source.source}),
+          Msg("journalctl -u kembar-agent")};
+}
+
+Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
+  const client::LogHandle& handle = plan.handle;
+  // The agent of the old place must not use up a move.
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "stop", "kembar-agent"}));
+  if (DaemonRuns("kembar-agent", AgentFilePath()))
+    RETURN_IF_ERROR(StopOwnAgent(kConfigDir, handle.deadline()));
+  RETURN_IF_ERROR(OrderMoves(plan));
+  RETURN_IF_ERROR(DropOldSlot(plan, outcome));
+  RETURN_IF_ERROR(WriteNewAgentFile(plan));
+  for (const PlannedSource& one : plan.sources) {
+    if (one.is_database() || !one.moves() || one.returns()) continue;
+    if (const Status marked = MarkUploads(one.setting, handle.log()); !marked.ok())
+      handle.audience()->Warn(marked);
+  }
+  RETURN_IF_ERROR(ForgetRefusals(handle));
+  RETURN_IF_ERROR(StartInstalledAgent());
+  outcome->restarted = true;
+  for (const PlannedSource& one : plan.sources) {
+    if (one.moves()) RETURN_IF_ERROR(AwaitNewClaim(handle, one));
+  }
+  return {};
+}
+
+Status FollowMovePlan(const MovePlan& plan, const std::string& reason, MoveOutcome* outcome) {
+  Audience* const audience = plan.handle.audience();
+  if (const auto& named = plan.database; named && named->local)
+    RETURN_IF_ERROR(FollowPlan(*named->local, named->facts, named->plan, audience));
+  if (!plan.other_site.empty()) RETURN_IF_ERROR(TakeBackFromOtherSite(plan, reason));
+  if (NeedsAgentRestart(plan)) RETURN_IF_ERROR(RestartAtNewPlaces(plan, outcome));
+  if (plan.file.http.empty() || std::ranges::none_of(plan.sources, &PlannedSource::moves))
+    return {};
+  audience->Note(
+      Msg("The agent compares the new place with the log. It goes on if you press Ctrl-C."));
+  return WatchFirstCopy(plan.file.http, {.in_log = true}, audience).status();
+}
+
+}  // namespace
+
+Result<MoveOutcome> CarryOutMove(const MovePlan& plan, const std::string& reason) {
+  MoveOutcome outcome;
+  const Status done = FollowMovePlan(plan, reason, &outcome);
+  if (done.ok()) return outcome;
+  plan.handle.audience()->Note(outcome.left_to_do);
+  return done.hint().empty() ? done.WithHint(Msg("type the same command again: it continues"))
+                             : done;
+}
+
+}  // namespace kembar::admin

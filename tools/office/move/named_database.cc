@@ -1,0 +1,260 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/move/named_database.h"
+
+#include <absl/strings/escaping.h>
+#include <openssl/evp.h>
+#include <openssl/hmac.h>
+#include <pwd.h>
+
+#include <array>
+#include <cstdlib>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "node/service/files.h"
+#include "replicator/base/bytes.h"
+#include "replicator/base/digest.h"
+#include "replicator/base/escape.h"
+#include "tools/common/postgres/local_login.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/site_files.h"
+#include "tools/office/takeover/leave.h"
+
+namespace kembar::admin {
+namespace {
+
+using DsnKeywords = std::map<std::string, std::string>;
+
+std::string DsnOfKeywords(const DsnKeywords& keywords) {
+  std::string dsn;
+  for (const auto& [keyword, value] : keywords) {
+    if (!value.empty()) postgres::AppendOption(keyword, value, &dsn);
+  }
+  return dsn.empty() ? dsn : dsn.substr(1);
+}
+
+// Logs in as the service would: without root's PGPASSWORD and ~/.pgpass.
+Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn) {
+  const std::optional<SystemUser> user = ServiceUser();
+  passwd entry{};
+  passwd* found = nullptr;
+  std::array<char, 4096> buffer{};
+  if (user) ::getpwuid_r(user->user, &entry, buffer.data(), buffer.size(), &found);
+  if (!user || found == nullptr)
+    return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
+  DsnKeywords keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("user", kServiceUserName);
+  keywords.emplace("passfile", std::string(entry.pw_dir) + "/.pgpass");
+  const std::string own = "password='' " + DsnOfKeywords(keywords);
+  std::unique_ptr<postgres::Connection> connection;
+  RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
+    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({own, "kembarctl"}));
+    return {};
+  }));
+  return connection;
+}
+
+// ---- On this machine
+
+Result<NamedDatabase> PresentDatabase(const agent::PostgresConfig& present) {
+  auto connection = LogInAsService(present.dsn);
+  RETURN_IF_ERROR(connection.status().WithHint(
+      Msg("if SPSE uses another database, name it with --database, --port or --dsn")));
+  return NamedDatabase{present.dsn, *std::move(connection)};
+}
+
+Result<NamedDatabase> LocalDatabase(const agent::PostgresConfig& present, std::string name,
+                                    const std::string& port) {
+  const std::string present_name = postgres::KeywordsOf(present.dsn)["dbname"];
+  if (name.empty()) name = present_name;
+  ASSIGN_OR_RETURN(const std::vector<FoundDatabase> all,
+                   ListDatabases(port.empty() ? LocalPostgresPorts() : std::vector{port}));
+  const Result<FoundDatabase> chosen = ChooseDatabase(all, name);
+  if (chosen.status().code() == Code::kInvalid)
+    return Status(Code::kInvalid, chosen.status().what(), Msg("choose one with --port"));
+  RETURN_IF_ERROR(chosen.status());
+  if (name == present_name && LocalPortOf(present.dsn) == chosen->port)
+    return PresentDatabase(present);
+  NamedDatabase named{.dsn = AgentDsnOf({name, "", chosen->port, SocketDirOf(chosen->port)}),
+                      .connection = nullptr,
+                      .local = *chosen};
+  ASSIGN_OR_RETURN(named.facts, ReadPostgresFacts(*chosen));
+  ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
+  const bool admits_agent = named.plan.rights.empty() && named.plan.hba_line.empty();
+  ASSIGN_OR_RETURN(named.connection,
+                   admits_agent ? LogInAsService(named.dsn) : ConnectToLocal(*chosen));
+  return named;
+}
+
+// ---- On another host
+
+// The password follows from the agent's private key. So a second run finds the password that the
+// first one has proposed, although the first one has written nothing. Empty: the agent has no key.
+Result<std::string> ProposedPassword(const TlsFiles& tls, const std::string& host) {
+  if (tls.certificate.empty()) return std::string();
+  ASSIGN_OR_RETURN(const std::string key, ReadFile(tls.key.empty() ? tls.certificate : tls.key));
+  return ToHex(Sha256({"kembar postgres password\n", host, "\n", key})).substr(0, 48);
+}
+
+// The DSNs with which the agent may get in. It never gets the login of SPSE or of a superuser.
+std::vector<std::string> LoginsToTry(DsnKeywords given, const std::string& present_dsn,
+                                     const std::string& proposed_password) {
+  DsnKeywords present = postgres::KeywordsOf(present_dsn);
+  present.emplace("user", kServiceUserName);
+  std::vector<std::string> logins;
+  if (given["user"] == kServiceUserName || given["user"] == present["user"]) {
+    logins.push_back(DsnOfKeywords(given));
+    if (const char* const typed = ::secure_getenv("PGPASSWORD"); typed != nullptr) {
+      given["password"] = typed;
+      logins.push_back(DsnOfKeywords(given));
+    }
+  }
+  for (const char* key : {"user", "password", "passfile", "sslcert", "sslkey", "sslpassword"})
+    given[key] = present[key];
+  logins.push_back(DsnOfKeywords(given));
+  given["user"] = kServiceUserName;
+  given["password"] = proposed_password;
+  if (!proposed_password.empty()) logins.push_back(DsnOfKeywords(given));
+  return logins;
+}
+
+// `login` is the error with which the server has refused the agent, or OK.
+Result<Msg> StepsOnOtherHost(const NamedDatabase& named, const Status& login,
+                             const std::string& password) {
+  std::vector<std::string> statements = named.plan.rights;
+  statements.insert(statements.end(), named.plan.settings.begin(), named.plan.settings.end());
+  if (login.ok() && statements.empty()) return Msg();
+  if (!login.ok() && password.empty())
+    return login.WithHint(Msg("name the role kembar and its password in --dsn"));
+  if (!login.ok()) {
+    const std::string salt = std::string(AsBytes(Sha256({"salt\n", password}))).substr(0, 16);
+    ASSIGN_OR_RETURN(const std::string verifier, ScramVerifier(password, salt));
+    statements.push_back("ALTER ROLE kembar PASSWORD " + postgres::QuoteLiteral(verifier));
+  }
+  ASSIGN_OR_RETURN(const postgres::Rows ends,
+                   named.connection->Query("SELECT current_setting('port'), "
+                                           "inet_client_addr()::text"));
+  const std::string& database = named.facts.database;
+  const std::string psql = "sudo -u postgres psql -p " + postgres::Text(ends.at(0)[0]) + " -d " +
+                           ShellWord(database) + " -c ";
+  Msg text = Msg("The agent cannot record this database yet. Run this on {}:",
+                 {postgres::KeywordsOf(named.connection->where())["host"]}) +
+             "\n";
+  for (const std::string& one : statements) text += "  " + Msg::Plain(psql + ShellWord(one)) + "\n";
+  if (named.plan.restart) text += Msg("Then restart PostgreSQL there.") + "\n";
+  if (login.ok()) return text;
+  return text +
+         Msg("This gives the role kembar a password that only this server knows. If another agent "
+             "uses that role there, name the role and its password in --dsn instead.") +
+         "\n" +
+         Msg("Unless pg_hba.conf there already admits this server, add this line and reload:") +
+         "\n  " +
+         Msg::Plain("host " + postgres::QuoteIdent(database) + " kembar " +
+                    postgres::Text(ends[0][1]) + " scram-sha-256") +
+         "\n" + Msg("The server's answer to the agent was: {}", {login.what()}) + "\n";
+}
+
+Result<NamedDatabase> RemoteDatabase(const agent::AgentConfig& config, const DsnKeywords& given) {
+  NamedDatabase named;
+  ASSIGN_OR_RETURN(named.connection, postgres::OpenForOperator(DsnOfKeywords(given)));
+  ASSIGN_OR_RETURN(named.facts, ReadPostgresFactsAt(named.connection.get()));
+  named.facts.hba_admits = true;  // the plan knows only the socket, so a login is tried instead
+  ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
+  ASSIGN_OR_RETURN(const std::string password,
+                   ProposedPassword(config.tls, named.connection->where()));
+  Status login;
+  for (const std::string& dsn : LoginsToTry(given, config.postgres->dsn, password)) {
+    auto connection = LogInAsService(dsn);
+    login = connection.status();
+    if (!login.ok()) continue;
+    named.dsn = dsn;
+    // An agent with another role has rights that a person has chosen.
+    if (postgres::KeywordsOf(dsn)["user"] != kServiceUserName) named.plan.rights.clear();
+    if (named.plan.rights.empty()) named.connection = *std::move(connection);
+    break;
+  }
+  ASSIGN_OR_RETURN(named.to_run_there, StepsOnOtherHost(named, login, password));
+  return named;
+}
+
+// A server has many names, but no two servers start in the same microsecond.
+Result<std::string> StartOfServer(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const postgres::Value started,
+                   connection->QueryValue("SELECT extract(epoch FROM pg_postmaster_start_time())"));
+  return postgres::Text(started);
+}
+
+}  // namespace
+
+Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
+                                        const DatabaseOptions& options) {
+  const agent::PostgresConfig& present = *config.postgres;
+  if (options.empty()) return PresentDatabase(present);
+  if (options.dsn.empty()) return LocalDatabase(present, options.name, options.port);
+  DsnKeywords given = postgres::KeywordsOf(options.dsn);
+  if (given.empty()) {
+    return Status(Code::kInvalid, Msg("--dsn is not a connection string"),
+                  Msg("write e.g. host=db.local port=5432 dbname=epns_prod user=kembar"));
+  }
+  given.emplace("dbname", postgres::KeywordsOf(present.dsn)["dbname"]);
+  if (const std::optional<std::string> port = LocalPortOf(options.dsn))
+    return LocalDatabase(present, given["dbname"], *port);
+  return RemoteDatabase(config, given);
+}
+
+Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
+                                      postgres::Connection* named) {
+  DsnKeywords keywords = postgres::KeywordsOf(old.dsn);
+  const std::string name = keywords["dbname"];
+  const std::string place = DsnOfKeywords(
+      {{"host", keywords["host"]}, {"port", keywords["port"]}, {"dbname", keywords["dbname"]}});
+  OldDatabase found{
+      .slot_advice =
+          Msg("The replication slot {} stays in the old database ({}). If that PostgreSQL runs "
+              "again, the slot retains WAL until you drop it there:",
+              {old.slot, place}) +
+          "\n  " +
+          Msg::Plain("SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(old.slot) + ");") +
+          "\n"};
+  auto server = ConnectToAgentsServer(old.dsn, "postgres");
+  if (!server.ok()) return found;
+  found.server = *std::move(server);
+  ASSIGN_OR_RETURN(const std::string old_start, StartOfServer(found.server.get()));
+  ASSIGN_OR_RETURN(const std::string new_start, StartOfServer(named));
+  if (old_start != new_start) RETURN_IF_ERROR(CheckNoCommitWaits(found.server.get(), old));
+  ASSIGN_OR_RETURN(
+      const postgres::Value exists,
+      found.server->QueryValue("SELECT 1 FROM pg_database WHERE datname = $1", {name}));
+  found.exists = exists.has_value();
+  // A database that was renamed has kept its slot, and the agent goes on with it.
+  ASSIGN_OR_RETURN(
+      const postgres::Value owner,
+      found.server->QueryValue("SELECT database FROM pg_replication_slots WHERE slot_name = $1",
+                               {old.slot}));
+  ASSIGN_OR_RETURN(const postgres::Value new_name, named->QueryValue("SELECT current_database()"));
+  found.is_same = old_start == new_start && (new_name == name || new_name == owner);
+  return found;
+}
+
+Result<std::string> ScramVerifier(const std::string& password, const std::string& salt) {
+  constexpr int kIterations = 4096;
+  std::array<unsigned char, 32> salted{};
+  bool ok = PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
+                              reinterpret_cast<const unsigned char*>(salt.data()),
+                              static_cast<int>(salt.size()), kIterations, EVP_sha256(),
+                              salted.size(), salted.data()) == 1;
+  const auto key = [&](std::string_view name) {
+    std::string mac(salted.size(), '\0');
+    ok = ok && HMAC(EVP_sha256(), salted.data(), salted.size(),
+                    reinterpret_cast<const unsigned char*>(name.data()), name.size(),
+                    reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr;
+    return mac;
+  };
+  const std::string stored(AsBytes(Sha256({key("Client Key")}))), server = key("Server Key");
+  if (!ok) return Status(Code::kIo, Msg("OpenSSL cannot hash the password"));
+  return "SCRAM-SHA-256$" + std::to_string(kIterations) + ":" + absl::Base64Escape(salt) + "$" +
+         absl::Base64Escape(stored) + ":" + absl::Base64Escape(server);
+}
+
+}  // namespace kembar::admin

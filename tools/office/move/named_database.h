@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+// named_database.h — the database that a person names as SPSE's: how the agent will log in, what
+// its server still needs, and what becomes of the replication slot in the old database.
+//
+// Thread-safety: none. For a moment, the process is the user of the agent, or postgres.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "tools/common/postgres/connection.h"
+#include "tools/common/settings/agent_config.h"
+#include "tools/office/site/postgres_plan.h"
+
+namespace kembar::admin {
+
+// The options of the command. If all are empty, the database is that of agent.toml.
+struct DatabaseOptions {
+  std::string name, port, dsn;
+  bool empty() const { return name.empty() && port.empty() && dsn.empty(); }
+};
+
+struct NamedDatabase {
+  std::string dsn;                                   // for agent.toml; it may have a password
+  std::unique_ptr<postgres::Connection> connection;  // it may read all tables
+  // Set for a server of this machine, which the command prepares as `protect` does.
+  std::optional<FoundDatabase> local = {};
+  PostgresFacts facts = {};
+  PostgresPlan plan = {};
+  Msg to_run_there = {};  // on another host, before the agent can record it; empty: nothing
+};
+// Changes nothing.
+Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
+                                        const DatabaseOptions& options);
+
+// The database that agent.toml names before the move.
+struct OldDatabase {
+  std::unique_ptr<postgres::Connection> server = {};  // null: it is unreachable
+  bool is_same = false;                               // the new one is only another name for it
+  bool exists = false;
+  Msg slot_advice = {};  // how a person drops the slot
+};
+// kPrecondition: the commits of that server would wait for an agent that has left it.
+Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
+                                      postgres::Connection* named);
+
+// What PostgreSQL stores for this password (RFC 5803). It does not reveal the password. Pure.
+Result<std::string> ScramVerifier(const std::string& password, const std::string& salt);
+
+}  // namespace kembar::admin

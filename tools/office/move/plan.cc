@@ -1,0 +1,288 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/move/plan.h"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "tools/common/settings/seat.h"
+#include "tools/common/settings/site_edits.h"
+#include "tools/common/status/log_view.h"
+#include "tools/common/target/database.h"
+#include "tools/common/target/evidence.h"
+#include "tools/common/target/folder.h"
+#include "tools/common/target/handover.h"
+#include "tools/common/target/standing_look.h"
+#include "tools/office/move/plan_text.h"
+#include "tools/office/move/take_back.h"
+#include "tools/office/rebuild/local_files.h"
+#include "tools/office/site/this_server.h"
+#include "tools/office/switching/late_list.h"
+#include "tools/office/takeover/leave.h"
+#include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/incidents.h"
+
+namespace kembar::admin {
+namespace {
+
+Result<AgentFile> ReadOwnAgentFile() {
+  std::error_code error;
+  if (std::filesystem::exists(AgentFilePath(), error)) return ReadAgentFile(AgentFilePath());
+  const std::string retired = std::string(kConfigDir) + "/" + kRetiredAgentFile;
+  return Status(Code::kNotFound, Msg("this server has no agent, so it has no source to move"),
+                std::filesystem::exists(retired, error)
+                    ? Msg("if SPSE still works here: mv {} {}", {retired, AgentFilePath()})
+                    : Msg("type the command on SPSE's server"));
+}
+
+class MovePlanner {
+ public:
+  MovePlanner(const NamedPlaces& named, MovePlan* plan)
+      : named_(named), plan_(*plan), handle_(plan->handle), config_(plan->file.config) {}
+
+  Status Run() {
+    RETURN_IF_ERROR(CheckOptions());
+    RETURN_IF_ERROR(handle_.Open());
+    view_ = MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    RETURN_IF_ERROR(CheckOnePrimary());
+    plan_.diverged = DivergedSite(handle_);
+    if (!plan_.diverged.empty() && plan_.diverged != plan_.site)
+      handle_ = handle_.At(plan_.diverged);
+    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+    RETURN_IF_ERROR(ChooseSources());
+    RETURN_IF_ERROR(AwaitOtherSite());
+    for (PlannedSource& one : plan_.sources)
+      RETURN_IF_ERROR(one.is_database() ? ExamineDatabase(&one) : ExamineFolder(&one));
+    RETURN_IF_ERROR(Judge());
+    return EditAgentFile();
+  }
+
+ private:
+  Status CheckOptions() const {
+    const bool lacks_database = !named_.database.empty() && !config_.postgres;
+    if (lacks_database || (!named_.folder.empty() && !config_.documents) ||
+        (!config_.postgres && !config_.documents)) {
+      return {Code::kInvalid,
+              Msg("{} has no section {}, so there is no such source to move",
+                  {AgentFilePath(), lacks_database ? "[postgres]" : "[documents]"})};
+    }
+    if (!named_.folder.empty() && !named_.folder.starts_with('/'))
+      return {Code::kInvalid, Msg("{} does not begin with /", {named_.folder})};
+    return {};
+  }
+
+  Status CheckOnePrimary() const {
+    const auto primaries = std::ranges::count_if(handle_.cluster()->nodes(), [&](const auto& node) {
+      const v1::LogStatus* const log = node.Log(handle_.log());
+      return log != nullptr && log->role() == v1::ROLE_PRIMARY;
+    });
+    if (primaries == 1) return {};
+    return {Code::kUnavailable,
+            primaries == 0 ? Msg("log {} has no reachable primary", {handle_.log()})
+                           : Msg("log {} has two primary sites", {handle_.log()}),
+            Msg::Plain("kembarctl status")};
+  }
+
+  // A takeover is taken back as a whole. Otherwise the options say which sources are meant.
+  Status ChooseSources() {
+    if (config_.postgres) plan_.sources.push_back({config_.postgres->Source()});
+    if (config_.documents) plan_.sources.push_back({config_.documents->options.Source()});
+    for (PlannedSource& one : plan_.sources) RETURN_IF_ERROR(FindWriter(&one));
+    ASSIGN_OR_RETURN(const TakeoverBook book, ReadTakeoverBook(handle_));
+    const bool returns = std::ranges::any_of(plan_.sources, &PlannedSource::returns);
+    if (!returns && !plan_.diverged.empty()) {
+      return {Code::kPrecondition,
+              Msg("the sites of log {} contradict each other, and no takeover explains that",
+                  {handle_.log()}),
+              Msg::Plain("kembarctl status")};
+    }
+    for (const auto& [stopped_at, takeover] : book.takeovers) {
+      if (takeover.site != plan_.site && !plan_.site.empty()) {
+        plan_.other_site = takeover.site;
+      } else if (!returns) {
+        plan_.other_site.clear();
+      }
+    }
+    if (returns || (named_.database.empty() && named_.folder.empty())) return {};
+    plan_.other_site.clear();
+    std::erase_if(plan_.sources, [this](const PlannedSource& one) {
+      return one.is_database() ? named_.database.empty() : named_.folder.empty();
+    });
+    return {};
+  }
+
+  // A copy of this machine has its identity. But then the agent of the original answers.
+  Result<bool> IsOwnWriter(PlannedSource* one) const {
+    const auto runs_here = [one] {
+      return IsSeatOfProcess(one->items.claim.value_or(Claim()).seat,
+                             DaemonProcess("kembar-agent", AgentFilePath()));
+    };
+    if (!one->items.claim || runs_here()) return true;
+    const Seat self = SeatOfThisProcess(), writer = one->items.claim->seat;
+    if (writer.machine != self.machine) return false;
+    if (HasEnded(writer, self) || !plan_.diverged.empty()) return true;
+    ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle_, one->source));
+    ASSIGN_OR_RETURN(one->items, ReadWriterItems(log_.get(), one->source));
+    return !answers || runs_here();
+  }
+
+  Status FindWriter(PlannedSource* one) {
+    MoveFacts& facts = one->facts;
+    ASSIGN_OR_RETURN(one->items, ReadWriterItems(log_.get(), one->source));
+    ASSIGN_OR_RETURN(const bool is_own, IsOwnWriter(one));
+    facts.stopped = one->items.IsStopped();
+    // A move of this command names a host, and must not lift a refusal of its next run.
+    facts.permitted = one->items.IsMoving(WallUs()) && one->items.move->host.empty();
+    facts.in_doubt = std::ranges::any_of(view_.alarms, [one](const AlarmRow& row) {
+      return row.id == "source-in-doubt" && row.alarm && row.alarm->source == one->source;
+    });
+    for (const Incident& incident : open_) {
+      if (incident.source != one->source || std::exchange(facts.open_incident, true)) continue;
+      one->compared_at = incident.last_good_index;
+    }
+    if (is_own) return {};
+    ASSIGN_OR_RETURN(const auto takeover, FindTakeoverFromHere(handle_, one->source, plan_.site));
+    facts.writer =
+        takeover && !plan_.site.empty() ? WriterSite::kTakenOver : WriterSite::kOtherServer;
+    if (!takeover) return {};
+    one->compared_at = takeover->as_of;
+    ASSIGN_OR_RETURN(facts.went_back, HasGoneBack(handle_, *takeover));
+    return {};
+  }
+
+  // The list of displaced bids must be complete, so the other agents catch up first.
+  Status AwaitOtherSite() {
+    for (PlannedSource& one : plan_.sources) {
+      if (one.facts.writer == WriterSite::kThisServer) continue;
+      // These refusals need no comparison.
+      RETURN_IF_ERROR(RefusalOfMove(plan_, one, JudgeMove(one.facts)));
+      const bool was_stopped_by_us = one.items.IsStopped() && one.items.IsMoving(WallUs()) &&
+                                     one.items.move->host == client::HostName();
+      if (!was_stopped_by_us) plan_.to_stop.insert(one.source);
+    }
+    if (plan_.to_stop.empty() || !plan_.diverged.empty()) return {};
+    RETURN_IF_ERROR(AwaitOtherAgents(handle_, plan_.to_stop));
+    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+    plan_.seen_to = now.last;
+    plan_.seen_ms = MonoMs();
+    return {};
+  }
+
+  Status ExamineDatabase(PlannedSource* one) {
+    ASSIGN_OR_RETURN(NamedDatabase named, FindNamedDatabase(config_, named_.database));
+    postgres::Connection* const connection = named.connection.get();
+    one->setting = named.dsn;
+    one->place = connection->where();
+    ASSIGN_OR_RETURN(const postgres::Value name,
+                     connection->QueryValue("SELECT current_database()"));
+    ASSIGN_OR_RETURN(const TargetLook look,
+                     LookAtDatabase(log_.get(), connection, postgres::Text(name)));
+    if (look.whose == Whose::kAnotherOffice) return DatabaseRefusal(look);
+    if (look.warm) return RefusalOfWarmCopy(one->place);
+    one->facts.is_ours = look.whose == Whose::kThisOffice;
+    // At the writer's own address, the agent itself notices a database that was replaced.
+    one->facts.is_recorded = one->items.claim.value_or(Claim()).seat.place == one->place;
+    if (named.dsn != config_.postgres->dsn) {
+      ASSIGN_OR_RETURN(OldDatabase old, LookAtOldDatabase(*config_.postgres, connection));
+      one->facts.old_place_works = old.exists && !old.is_same;
+      if (old.server || !one->facts.is_recorded) plan_.old_database = std::move(old);
+    }
+    ASSIGN_OR_RETURN(ComparedPlace compared,
+                     CompareNamedDatabase(handle_, one->source, one->compared_at, connection));
+    Take(std::move(compared), one);
+    named.connection.reset();  // its snapshot would block a new replication slot
+    plan_.database = std::move(named);
+    return {};
+  }
+
+  Status ExamineFolder(PlannedSource* one) {
+    documents::SourceOptions folder = config_.documents->options;
+    const std::string old = folder.dir;
+    if (!named_.folder.empty() && !NameOnePlace(named_.folder, old, /*is_database=*/false))
+      folder.dir = named_.folder;
+    one->setting = one->place = folder.dir;
+    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder.dir));
+    ASSIGN_OR_RETURN(const TargetLook look, LookAtFolderToRepair(log_.get(), folder.dir));
+    if (look.warm) return RefusalOfWarmCopy(folder.dir);
+    const Seat writer = one->items.claim.value_or(Claim()).seat;
+    one->facts.is_recorded =
+        writer.place == folder.dir &&
+        writer.object == std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second);
+    const Result<documents::Tree> old_tree = documents::Tree::Open(old);
+    one->facts.old_place_works = old_tree.ok() && old_tree->id() != tree.id();
+    ASSIGN_OR_RETURN(ComparedPlace compared, CompareNamedFolder(handle_, folder, one->compared_at));
+    Take(std::move(compared), one);
+    return {};
+  }
+
+  void Take(ComparedPlace compared, PlannedSource* one) const {
+    one->facts.difference = std::move(compared.difference);
+    if (!one->returns()) return;
+    const Seat other = one->items.claim.value_or(Claim()).seat;
+    const std::string name =
+        one->is_database() ? postgres::KeywordsOf(other.place)["dbname"] : other.place;
+    one->displaced = {.source = one->source,
+                      .site = plan_.site,
+                      .where = other.host + ":" + name,
+                      .given_up = true,
+                      .packages = std::move(compared.displaced.packages)};
+  }
+
+  Status Judge() {
+    const bool has_new_work = std::ranges::any_of(plan_.sources, [](const PlannedSource& one) {
+      return one.facts.difference.added > 0 || !one.returns();
+    });
+    const bool displaces_work = !plan_.Displaced().Late().empty();
+    Status refusal;
+    for (PlannedSource& one : plan_.sources) {
+      one.facts.has_new_work = has_new_work;
+      one.facts.displaces_work = displaces_work;
+      one.verdict = JudgeMove(one.facts);
+      if (refusal.ok()) refusal = RefusalOfMove(plan_, one, one.verdict);
+    }
+    if (!refusal.ok()) handle_.audience()->Note(DifferencesText(plan_));
+    return refusal;
+  }
+
+  Status EditAgentFile() {
+    plan_.new_text = plan_.file.text;
+    for (const PlannedSource& one : plan_.sources) {
+      const std::string& present = one.is_database() ? plan_.file.dsn : plan_.file.documents;
+      if (one.setting.empty() || one.setting == present) continue;
+      ASSIGN_OR_RETURN(plan_.new_text,
+                       WithSourcePlace(plan_.new_text, one.is_database(), one.setting)
+                           .Prepend(Msg::Plain(AgentFilePath())));
+    }
+    // The agent is restarted, and would not start with a mistake in any other key.
+    return agent::ParseConfig(plan_.new_text, AgentFilePath()).status();
+  }
+
+  const NamedPlaces& named_;
+  MovePlan& plan_;
+  client::LogHandle handle_;  // it reads the log that has the takeover
+  const agent::AgentConfig& config_;
+  LogView view_;
+  std::unique_ptr<restore::LogReader> log_;
+  std::vector<Incident> open_;
+};
+
+}  // namespace
+
+TakeoverBook MovePlan::Displaced() const {
+  TakeoverBook book;
+  for (const PlannedSource& one : sources) {
+    if (one.returns()) book.finds[one.source] = one.displaced;
+  }
+  return book;
+}
+
+Result<MovePlan> PlanMove(const client::LogHandle& handle, const NamedPlaces& named) {
+  ASSIGN_OR_RETURN(AgentFile file, ReadOwnAgentFile());
+  MovePlan plan{HandleOfAgent(handle, file), named.site, std::move(file)};
+  RETURN_IF_ERROR(MovePlanner(named, &plan).Run());
+  return plan;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// plan_text.h — what `protect --spse-is-here` tells a person before it asks, and why it refuses.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+
+#include "tools/office/move/plan.h"
+
+namespace kembar::admin {
+
+// For each source: what its place lacks, and what the log lacks.
+Msg DifferencesText(const MovePlan& plan);
+// What the command will change.
+Msg MovePlanText(const MovePlan& plan);
+
+// OK: the verdict is no refusal.
+Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict);
+Status RefusalOfWarmCopy(const std::string& place);
+
+}  // namespace kembar::admin
