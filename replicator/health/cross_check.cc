@@ -1,0 +1,274 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/cross_check.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kHalvesMax = 2'000, kUnclearHalvesMax = 16, kNamesOfHalfMax = 32;
+constexpr size_t kChangedPackagesMax = 1'000, kDoubtedPackagesMax = 500;
+constexpr int64_t kBeforeBidUs = 1'000'000;
+
+std::string_view PathOfFile(std::string_view file) {
+  return file.substr(std::min(file.size(), sizeof kDocumentPrefix - 1));
+}
+
+// The file, and the folders by which a row may name it.
+std::vector<std::string_view> NamesOfFile(std::string_view file) {
+  std::vector<std::string_view> names = FoldersOfDocument(file);
+  names.push_back(file);
+  return names;
+}
+
+}  // namespace
+
+void CompactNames::Add(std::string_view name) {
+  constexpr size_t kRecentLeast = 1'024;
+  const NameId id = IdOfName(name);
+  if (std::ranges::binary_search(sorted_, id)) return;
+  recent_.insert(id);
+  if (recent_.size() < std::max(kRecentLeast, sorted_.size() / 16)) return;
+  const auto added = sorted_.insert(sorted_.end(), recent_.begin(), recent_.end());
+  std::inplace_merge(sorted_.begin(), added, sorted_.end());
+  recent_.clear();
+}
+
+bool CompactNames::Has(std::string_view name) const {
+  const NameId id = IdOfName(name);
+  return recent_.contains(id) || std::ranges::binary_search(sorted_, id);
+}
+
+void FileCensus::AddReference(std::string_view row, std::string_view file) {
+  references_.Add(row);
+  references_.Add(file);
+}
+
+void FileCensus::AddFile(std::string_view file) {
+  for (const std::string_view name : NamesOfFile(file)) files_.Add(name);
+}
+
+bool FileCensus::IsNamed(std::string_view file) const {
+  return std::ranges::any_of(NamesOfFile(file),
+                             [this](std::string_view name) { return references_.Has(name); });
+}
+
+void FileCensus::Learn(std::string_view file, FilePatterns::Kind kind) {
+  patterns_.Learn(PathOfFile(file), kind);
+}
+
+FilePatterns::Likeness FileCensus::Compare(std::string_view file) const {
+  return patterns_.Compare(PathOfFile(file));
+}
+
+bool FileCensus::NeverComes(std::string_view file) const {
+  return patterns_.NeverComes(PathOfFile(file));
+}
+
+// Once the alarm is raised, a stray write to the old place proves nothing.
+void CrossCheck::OtherSourceWrote(int64_t time_us) {
+  if (raised()) return;
+  state_.other_wrote_us = time_us;
+  std::erase_if(halves_, [time_us](const Half& half) { return half.event.done_us <= time_us; });
+}
+
+void CrossCheck::AddHalf(Half half) {
+  const int64_t after_us = raised() ? state_.doubt.limit_us : state_.other_wrote_us;
+  if (half.event.done_us <= after_us || halves_.size() >= kHalvesMax) return;
+  if (half.kind == Half::Kind::kUnclear && HalvesOf({half.kind}).size() >= kUnclearHalvesMax)
+    return;
+  if (halves_.empty()) with_known_files_ = 0;
+  halves_.push_back(std::move(half));
+  if (raised()) most_bids_ = std::max(most_bids_, HalvesOf({Half::Kind::kBid}).size());
+}
+
+// Nothing: the file is no lone half of a bid.
+std::optional<CrossCheck::Half::Kind> CrossCheck::KindOfFile(const std::string& file,
+                                                             const std::string& package,
+                                                             const Event& written) {
+  const auto changed = changed_us_.find(package);
+  if (changed != changed_us_.end() && changed->second > written.done_us - kRowBeforeFileUs)
+    return {};
+  if (!state_.known) return Half::Kind::kUnexamined;
+  FileCensus& known = *state_.known;
+  if (known.HasFile(file)) return {};  // it was rewritten or restored
+  if (known.IsNamed(file)) {
+    known.Learn(file, FilePatterns::Kind::kWithRow);
+    return {};
+  }
+  switch (known.Compare(file)) {
+    case FilePatterns::Likeness::kBid:
+      return written.copied ? Half::Kind::kUnclear : Half::Kind::kBid;
+    case FilePatterns::Likeness::kUnclear: return Half::Kind::kUnclear;
+    case FilePatterns::Likeness::kOther: break;
+  }
+  return {};
+}
+
+void CrossCheck::TakeFile(const std::string& file, const std::string& package,
+                          const Event& written) {
+  if (state_.witness == Witness::kDatabase) {
+    // Files are not recorded in the order of their times.
+    OtherSourceWrote(std::max(std::min(state_.other_wrote_us, written.logged_us), written.done_us));
+    for (const std::string_view name : NamesOfFile(file)) {
+      const std::string arrived(name);
+      std::erase_if(halves_, [&](const Half& half) {
+        if (!half.names.contains(arrived)) return false;
+        if (raised() && written.done_us < half.event.done_us + kOtherHalfWithinUs) ++whole_bids_;
+        return true;
+      });
+      if (open_.names.contains(arrived)) open_.names_known_file = true;
+    }
+  } else if (const auto kind = KindOfFile(file, package, written)) {
+    const auto is_it = [&file](const Half& half) { return half.names.contains(file); };
+    if (std::ranges::none_of(halves_, is_it)) AddHalf({*kind, written, package, {file}});
+  }
+  if (state_.known) state_.known->AddFile(file);
+}
+
+void CrossCheck::TakeRow(const std::string& package) {
+  open_.changes = true;
+  if (state_.witness == Witness::kDatabase || package == kNoPackage) return;
+  const auto waits = [&package](const Half& half) { return half.package == package; };
+  if (open_.packages.size() < kChangedPackagesMax || std::ranges::any_of(halves_, waits))
+    open_.packages.insert(package);
+}
+
+void CrossCheck::TakeReference(const std::string& row, const std::string& file) {
+  std::optional<FileCensus>& known = state_.known;
+  if (state_.witness == Witness::kDirectory) {
+    std::erase_if(halves_, [&file](const Half& half) {
+      const std::string& own = *half.names.begin();
+      return file.ends_with('/') ? own.starts_with(file) : own == file;
+    });
+    if (known && known->HasFile(file) && !known->IsNamed(file))
+      known->Learn(file, FilePatterns::Kind::kWithRow);
+  } else if (known && known->HasFile(file)) {
+    open_.names_known_file = true;
+    open_.completes_bid = open_.completes_bid || !known->IsNamed(file);
+  } else if (!known ||
+             !(known->IsNamed(file) || known->NamesAFile(row) || known->NeverComes(file))) {
+    if (open_.names.size() < kNamesOfHalfMax) open_.names.insert({file, row});
+  }
+  if (known) known->AddReference(row, file);
+}
+
+void CrossCheck::TakeDeletion(const std::string& item) {
+  std::erase_if(halves_, [&item](const Half& half) { return half.names.contains(item); });
+}
+
+void CrossCheck::TakeCommit(const std::optional<Event>& committed) {
+  OpenTransaction ended = std::exchange(open_, {});
+  if (state_.witness == Witness::kDatabase) {
+    if (!committed) return;
+    if (ended.completes_bid && raised()) ++whole_bids_;
+    if (ended.names_known_file) {
+      ++with_known_files_;
+    } else if (!ended.names.empty()) {
+      const auto kind = state_.known ? Half::Kind::kBid : Half::Kind::kUnexamined;
+      AddHalf({.kind = kind, .event = *committed, .names = std::move(ended.names)});
+    }
+    return;
+  }
+  std::erase_if(halves_, [&](const Half& half) { return ended.packages.contains(half.package); });
+  if (!committed || !ended.changes) return;
+  OtherSourceWrote(committed->done_us);
+  if (changed_us_.size() >= kChangedPackagesMax) {
+    const int64_t old_us = committed->done_us - kOtherHalfWithinUs;
+    std::erase_if(changed_us_, [old_us](const auto& one) { return one.second < old_us; });
+  }
+  for (const std::string& package : ended.packages) changed_us_[package] = committed->done_us;
+}
+
+void CrossCheck::TakeWriteOfOther(int64_t time_us) {
+  if (time_us > state_.other_wrote_us) OtherSourceWrote(time_us);
+}
+
+void CrossCheck::TakeConfirmation(int64_t time_us) {
+  End(time_us);
+  state_.other_wrote_us = time_us;
+}
+
+void CrossCheck::End(int64_t time_us) {
+  Doubt& doubt = state_.doubt;
+  const bool limited = raised() || doubt.ended_us != 0;
+  doubt = limited ? Doubt{.limit_us = doubt.limit_us, .ended_us = time_us} : Doubt{};
+  halves_.clear();
+  most_bids_ = whole_bids_ = 0;
+}
+
+std::vector<const CrossCheck::Half*> CrossCheck::HalvesOf(
+    std::initializer_list<Half::Kind> kinds) const {
+  std::vector<const Half*> found;
+  for (const Half& half : halves_) {
+    if (std::ranges::count(kinds, half.kind) > 0) found.push_back(&half);
+  }
+  return found;
+}
+
+// Some uploads are abandoned, and some files are lost. So most of the other halves suffice.
+// A crash can lose the files of some bids. If whole ones follow, the folder is still in use, and
+// those packages stay incomplete. Nothing else would tell of lost rows, so a database gets no such
+// pardon.
+void CrossCheck::DecideWhileRaised(int64_t now_us) {
+  needs_census_ = !state_.known;
+  if (needs_census_) return;
+  const std::vector<const Half*> bids = HalvesOf({Half::Kind::kBid});
+  if (bids.size() < kBidsForDoubt || bids.size() * 2 < most_bids_ || whole_bids_ >= kBidsForDoubt)
+    return End(now_us);
+  most_bids_ = std::max(most_bids_, bids.size());
+  std::set<std::string> packages;
+  for (const Half* bid : bids) {
+    const bool assigned = !bid->package.empty() && bid->package != kNoPackage;
+    if (assigned && packages.size() < kDoubtedPackagesMax) packages.insert(bid->package);
+  }
+  state_.doubt.packages.assign(packages.begin(), packages.end());
+}
+
+void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
+  Doubt& doubt = state_.doubt;
+  const bool lifts = doubt.ended_us != 0 && other_until_us <= doubt.ended_us;
+  doubt = lifts ? Doubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : Doubt{};
+  if (!halves_.empty()) doubt.from = halves_.front().event.index;
+  const auto is_overdue = [other_until_us](const std::vector<const Half*>& halves) {
+    return halves.size() >= kBidsForDoubt &&
+           other_until_us > halves[kBidsForDoubt - 1]->event.logged_us + kOtherHalfWithinUs;
+  };
+  if (const auto files = HalvesOf({Half::Kind::kBid, Half::Kind::kUnclear}); is_overdue(files)) {
+    doubt.level = Doubt::Level::kNote;
+    doubt.since_us = files.front()->event.done_us;
+  }
+  const auto bids = HalvesOf({Half::Kind::kBid, Half::Kind::kUnexamined});
+  if (lifts || bids.size() < kBidsForDoubt) return;
+  if (bids.size() <= with_known_files_) {
+    doubt = {.from = doubt.from};
+    return;
+  }
+  std::vector<int64_t> times_us;  // a backlog is not recorded in the order of its times
+  times_us.reserve(bids.size());
+  for (const Half* bid : bids) times_us.push_back(bid->event.done_us);
+  std::ranges::sort(times_us);
+  if (other_until_us < times_us[kBidsForDoubt - 1]) return;  // the other capture sets the limit
+  doubt.limit_us = times_us[kBidsForDoubt - 1] - 1;
+  needs_census_ = !state_.known;
+  if (needs_census_ || !is_overdue(bids)) return;
+  doubt.level = Doubt::Level::kAlarm;
+  doubt.since_us = times_us.front();
+  doubt.limit_us = times_us.front() - kBeforeBidUs;
+  // Work without a file may have gone to the other database at any time since the last write.
+  if (state_.witness == Witness::kDirectory && state_.other_wrote_us > 0)
+    doubt.limit_us = std::min(doubt.limit_us, state_.other_wrote_us);
+}
+
+const Doubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
+  needs_census_ = false;
+  if (!raised()) DecideWhileCalm(other_until_us);
+  if (raised()) DecideWhileRaised(now_us);
+  return state_.doubt;
+}
+
+}  // namespace kembar

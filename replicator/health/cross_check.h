@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+// cross_check.h — the rule by which the two captures check each other (docs/more/verdict.md, "When
+// SPSE works somewhere else").
+//
+// A canary proves that a source is captured, but not that the application still uses it. A bid is
+// rows and files, so each capture is a witness for the other: it collects its own halves of new
+// bids until the other source is written to. Three halves that stay alone raise the alarm.
+//
+// From the third half on, the witness does not let its recovery point advance. So no site calls
+// that bid safe while the rule still waits. With the alarm, the recovery point goes back.
+//
+// Pure. Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "replicator/health/doubt.h"
+#include "replicator/health/file_patterns.h"
+#include "replicator/schema/attachment.h"
+
+namespace kembar {
+
+inline constexpr size_t kBidsForDoubt = 3;
+// A half is alone when the other capture has come this far beyond it.
+inline constexpr int64_t kOtherHalfWithinUs = 30'000'000;
+// A file that only its path assigns has a row if its package changed at most this long before it.
+inline constexpr int64_t kRowBeforeFileUs = 3'000'000;
+
+// A set of names that needs 8 bytes for most of them.
+class CompactNames {
+ public:
+  void Add(std::string_view name);
+  bool Has(std::string_view name) const;
+
+ private:
+  std::vector<NameId> sorted_;
+  std::set<NameId> recent_;
+};
+
+// What the log has held up to some record. A file is the item of a document, or Attachment::folder.
+class FileCensus {
+ public:
+  // Give all references before the first file, so that each file is learned with its rows.
+  void AddReference(std::string_view row, std::string_view file);
+  void AddFile(std::string_view file);
+
+  bool HasFile(std::string_view file) const { return files_.Has(file); }
+  // Whether a row names this file, or a folder that it lies in.
+  bool IsNamed(std::string_view file) const;
+  bool NamesAFile(std::string_view row) const { return references_.Has(row); }
+  void Learn(std::string_view file, FilePatterns::Kind kind);
+  FilePatterns::Likeness Compare(std::string_view file) const;
+  bool NeverComes(std::string_view file) const;
+
+ private:
+  CompactNames files_;
+  CompactNames references_;  // the files that rows name, and those rows
+  FilePatterns patterns_;
+};
+
+class CrossCheck {
+ public:
+  enum class Witness : uint8_t { kDatabase, kDirectory };
+  struct Start {
+    Witness witness = Witness::kDatabase;
+    Doubt doubt = {};            // as the witness has last reported it
+    int64_t other_wrote_us = 0;  // the other source was not written to after this time
+    // As of the record before the first one that is taken. It is costly, and seldom needed.
+    std::optional<FileCensus> known = {};
+  };
+  // When the application did something, and the record that says so.
+  struct Event {
+    uint64_t index = 0;
+    int64_t done_us = 0;
+    int64_t logged_us = 0;
+    bool copied = false;  // a file that has kept an older time: it may come from a backup
+  };
+  explicit CrossCheck(Start start) : state_(std::move(start)) {}
+
+  // These take the log's records in their order.
+  void TakeFile(const std::string& file, const std::string& package, const Event& written);
+  void TakeRow(const std::string& package);
+  void TakeReference(const std::string& row, const std::string& file);
+  void TakeDeletion(const std::string& item);  // of a file, or of a row as TakeReference names it
+  // Ends the rows and references since the last call. `committed` is unset for a copy of tables.
+  void TakeCommit(const std::optional<Event>& committed);
+  // The other capture reports this time as the application's last write.
+  void TakeWriteOfOther(int64_t time_us);
+  // A person has confirmed the other source, or has moved it.
+  void TakeConfirmation(int64_t time_us);
+
+  // Call it at the end of the log. `other_until_us` is the recovery point of the other capture.
+  const Doubt& Decide(int64_t other_until_us, int64_t now_us);
+  // Whether Decide has stopped for lack of Start::known. Then begin again at Doubt::from.
+  bool needs_census() const { return needs_census_; }
+  const Start& state() const { return state_; }
+
+ private:
+  struct Half {
+    enum class Kind : uint8_t { kBid, kUnclear, kUnexamined };
+    Kind kind = Kind::kUnexamined;
+    Event event;
+    std::string package = {};
+    std::set<std::string> names = {};  // its files, and for a transaction the rows that name them
+  };
+  struct OpenTransaction {
+    bool changes = false;
+    bool names_known_file = false;
+    bool completes_bid = false;  // no row has named that file before
+    std::set<std::string> names;
+    std::set<std::string> packages;
+  };
+
+  bool raised() const { return state_.doubt.level == Doubt::Level::kAlarm; }
+  void OtherSourceWrote(int64_t time_us);
+  void AddHalf(Half half);
+  std::optional<Half::Kind> KindOfFile(const std::string& file, const std::string& package,
+                                       const Event& written);
+  std::vector<const Half*> HalvesOf(std::initializer_list<Half::Kind> kinds) const;
+  void DecideWhileRaised(int64_t now_us);
+  void DecideWhileCalm(int64_t other_until_us);
+  void End(int64_t time_us);
+
+  Start state_;
+  std::vector<Half> halves_;     // in the order of the log
+  size_t most_bids_ = 0;         // the most halves of bids that this alarm has had
+  size_t with_known_files_ = 0;  // transactions among the halves that name files which the log has
+  size_t whole_bids_ = 0;        // those that have come to the doubted folder with their rows
+  OpenTransaction open_;
+  std::map<std::string, int64_t> changed_us_;  // when rows of recent packages were last committed
+  bool needs_census_ = false;
+};
+
+}  // namespace kembar
