@@ -9,6 +9,7 @@
 #include "node/http/takeover_news.h"
 #include "node/view/disturbance.h"
 #include "replicator/base/time.h"
+#include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -426,6 +427,10 @@ class StatusPage : HtmlPage {
             timed ? Say(Words("{} ago"), {Age(evidence.time_us)}) : ""});
     }
     Html("</table>\n");
+    for (const PartProof& capture : facts_.proof.captures) {
+      const Msg write = LastWriteLine(capture, node_.wall_us);
+      if (!write.empty()) Paragraph(TextIn(language, write));
+    }
     if (facts_.followed) LastChecks();
     if (reader_.SeesAll()) DiskBar();
     EndSection();

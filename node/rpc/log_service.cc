@@ -357,8 +357,13 @@ class ReadCall final : public Call {
   }
 
   Status Add(const std::string& frame) {
-    const Status status = FrameToProto(frame, request_.with_frames(), response_.add_records());
+    v1::Record* const record = response_.add_records();
+    const Status status = FrameToProto(frame, request_.with_frames(), record);
     if (!status.ok()) return status.Prepend(Msg("log {} index {}", {log_, next_}));
+    for (const char* prefix : {kRowPrefix, kPayloadPartPrefix, kLargeObjectPrefix}) {
+      if (request_.without_row_payloads() && record->item().starts_with(prefix))
+        record->clear_payload();
+    }
     ++next_;
     return {};
   }

@@ -408,6 +408,7 @@ class TenderService final : public v1::Tender::Service {
     if (!request.with_arriving() || request.as_of().at_case() != v1::AsOf::AT_NOT_SET) return {};
     ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(scope->log));
     scope->waiting = WaitingPackages(store_, scope->log, statuses.at(scope->log), WallUs());
+    ASSIGN_OR_RETURN(scope->without_rows, PackagesWithoutRows(store_, scope->log, scope->as_of));
     ASSIGN_OR_RETURN(scope->arriving_after, ArrivingAfter(store_, scope->log, scope->as_of,
                                                           statuses.at(scope->log), WallUs()));
     return {};

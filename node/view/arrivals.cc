@@ -82,6 +82,21 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
   return at_moment;
 }
 
+Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& log,
+                                         uint64_t as_of) {
+  PackageNames names;
+  if (as_of == 0) return names;
+  ASSIGN_OR_RETURN(const auto reports, DocumentReports(store, log, as_of));
+  for (const auto& [source, index] : reports) {
+    const Result<Record> record = ReadRecord(store, log, index);
+    if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
+    RETURN_IF_ERROR(record.status());
+    const Doubt doubt = DecodeCaptureReport(record->payload).value_or(CaptureReport{}).doubt;
+    names.insert(doubt.packages.begin(), doubt.packages.end());
+  }
+  return names;
+}
+
 PackageNames WaitingPackages(const Store& store, const std::string& log,
                              const ReplicaStatus& status, int64_t now_us) {
   PackageNames names;

@@ -20,6 +20,10 @@ namespace kembar {
 Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
                                const ReplicaStatus& status, int64_t now_us);
 
+// Returns the value of InventoryScope::without_rows.
+Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& log,
+                                         uint64_t as_of);
+
 // Returns the value of InventoryScope::waiting: the packages with a record that has been
 // uncommitted for ten seconds. Nothing waits at a mirror, because its records came from another
 // site. It reads one record at most in daily work, and about 4 MB otherwise. What it does not read

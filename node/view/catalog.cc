@@ -38,6 +38,12 @@ LogSight Catalog::Sight(const std::string& log, const ReplicaStatus& status) con
   } else {
     LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
   }
+  Result<PackageNames> doubted = PackagesWithoutRows(*sight.store, log, status.commit_index);
+  if (doubted.ok()) {
+    sight.scope.without_rows = *std::move(doubted);
+  } else {
+    LogWarning("doubts_unknown log={} error=\"{}\"", log, doubted.status().ToString());
+  }
   sight.scope.waiting = WaitingPackages(*sight.store, log, status, WallUs());
   if (status.role == Role::kMirror) sight.others = {status.primary};
   for (const PeerStatus& peer : status.peers) {

@@ -345,12 +345,15 @@ class Moments::Prover {
     }
     proof_.captures.push_back({.name = source.source,
                                .time_us = std::max<int64_t>(until_us, 0),
-                               .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0),
+                               .fresh = until_us > 0 && (!stale || node_.source_silence_ms == 0) &&
+                                        report.doubt.level != Doubt::Level::kAlarm,
                                .copied = report.copied,
                                .to_copy = report.to_copy,
                                .waits_for = report.waits_for,
                                .left_bytes = report.left_bytes,
-                               .left_s = report.left_s});
+                               .left_s = report.left_s,
+                               .wrote = report.wrote,
+                               .doubt = report.doubt});
     needed_ = std::max(needed_, source.index);
     departed_us_ = std::max(departed_us_, report.departed_us);
     return {};

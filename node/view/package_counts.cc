@@ -252,6 +252,11 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   }
   CountSight sight = SightOf(name, status, changes);
   sight.scope.waiting = WaitingPackages(*engine_->store(), name, status, WallUs());
+  sight.scope.without_rows = log->judged.without_rows;
+  if (changes.all || sight.scope.as_of != log->judged.as_of) {
+    ASSIGN_OR_RETURN(sight.scope.without_rows,
+                     PackagesWithoutRows(*engine_->store(), name, sight.scope.as_of));
+  }
   const InventoryScope& scope = sight.scope;
   const bool loose_due = log->loose_changed && MonoUs() >= log->loose_next_us;
   if (!changes.all && scope == log->judged && log->arriving.empty() && !loose_due) return false;
@@ -270,6 +275,7 @@ Result<bool> PackageCounter::Count(const std::string& name, ReplicaStatus status
   ASSIGN_OR_RETURN(const bool read, ReadAgain(changes, scope, log));
   log->loose_changed = log->loose_changed || changes.loose || read;
   if (read || log->flawed || !log->arriving.empty() || scope.waiting != log->judged.waiting ||
+      scope.without_rows != log->judged.without_rows ||
       !JudgesAlike(log->judged, scope, log->needs_to)) {
     RETURN_IF_ERROR(FindArriving(status, scope, log));
     log->states = CountStates(scope, *log);
@@ -330,6 +336,8 @@ PackageCounts PackageCounter::CountStates(const InventoryScope& scope, const Log
     if (known.needed.unassigned > 0 && state != PackageState::kDeleted) {
       unassigned.push_back(MarkedSubject(package, std::to_string(known.needed.unassigned)));
     }
+    if (state != PackageState::kDeleted && scope.without_rows.contains(package))
+      lacks.emplace(UINT64_MAX, MarkedSubject(package, "rows"));
     if (state != PackageState::kIncomplete) continue;
     for (const NameId lack : known.lacks) {
       lacks.emplace(known.lacks_since, MarkedSubject(package, fmt::format("{:x}", lack)));

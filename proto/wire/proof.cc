@@ -18,6 +18,8 @@ void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
     to->set_to_copy(part.to_copy);
     to->set_left_bytes(part.left_bytes);
     to->set_left_s(part.left_s);
+    to->set_last_write_us(part.wrote.seen ? part.wrote.time_us : 0);
+    to->set_no_write_since_us(part.wrote.seen ? 0 : part.wrote.time_us);
   }
 }
 
@@ -27,6 +29,8 @@ std::vector<PartProof> PartsFromProto(const PartsField& in) {
     parts.push_back({part.name(), part.time_us(), part.fresh(), part.copied(), part.to_copy()});
     parts.back().left_bytes = part.left_bytes();
     parts.back().left_s = part.left_s();
+    const bool seen = part.last_write_us() != 0;
+    parts.back().wrote = {seen ? part.last_write_us() : part.no_write_since_us(), seen};
   }
   return parts;
 }

@@ -431,6 +431,7 @@ PackageState WithDamage(const InventoryScope& scope, const std::string& package,
 PackageState WithWaiting(const InventoryScope& scope, const std::string& package,
                          PackageState state) {
   if (state == PackageState::kIncomplete || state == PackageState::kDeleted) return state;
+  if (scope.without_rows.contains(package)) return PackageState::kIncomplete;
   const bool waits = scope.waiting.contains(package) || scope.waiting.contains("");
   return waits ? PackageState::kAtRisk : state;
 }

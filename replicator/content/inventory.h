@@ -122,6 +122,8 @@ struct InventoryScope {
   bool mark_lacks = false;
   // The packages with a record that has waited too long for its commit. "": any may have one.
   PackageNames waiting = {};
+  // The packages that have files of new bids, whose rows seem to be in another database.
+  PackageNames without_rows = {};
   bool operator==(const InventoryScope&) const = default;
 };
 
@@ -138,7 +140,8 @@ PackageState Judge(const InventoryScope& scope, uint64_t last_index, const Neede
 // records are not known, each package is at risk.
 PackageState WithDamage(const InventoryScope& scope, const std::string& package,
                         PackageState state);
-// A package with a waiting record is at risk, unless it is incomplete or deleted.
+// A package with a waiting record is at risk, unless it is incomplete or deleted. One without the
+// rows of its new bids is incomplete.
 PackageState WithWaiting(const InventoryScope& scope, const std::string& package,
                          PackageState state);
 

@@ -9,6 +9,7 @@
 #include "replicator/health/damage_alarms.h"
 #include "replicator/health/disk_alarms.h"
 #include "replicator/health/peers.h"
+#include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -222,6 +223,7 @@ class AlarmJudge {
     for (const SourceSeen& source : log.sources) {
       if (!source.retired) JudgeSource(source);
     }
+    RaiseAll(PlaceAlarms(log.proof.captures));
     JudgeReports(log);
   }
 
@@ -295,6 +297,7 @@ class AlarmJudge {
       const auto seen = std::ranges::find(log.sources, capture.name, &SourceSeen::source);
       if (capture.fresh || capture.time_us == 0 || seen == log.sources.end()) continue;
       if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it
+      if (capture.doubt.level == Doubt::Level::kAlarm) continue;      // it works, and holds back
       Raise(Condition::kSourceStale, {capture.name}).since_us = capture.time_us;
     }
   }

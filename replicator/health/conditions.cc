@@ -160,6 +160,7 @@ bool Explains(Condition cause, Condition symptom) {
   if (IsAmong(cause, {kIndexBuilding, kPacksUnread})) return symptom == kNotHeld;
   if (cause == kQuotaFull) return IsAmong(symptom, {kNotHeld, kSourceStale, kCanaryOld});
   if (cause == kBeingFilled) return symptom == kPackagesIncomplete;
+  if (cause == kSourceInDoubt) return IsAmong(symptom, {kPackagesIncomplete, kSourceStale});
   if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
   if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
     return of_capture;

@@ -64,6 +64,21 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kSourceStale, "source-stale", kWarning, 6,
         Words("nothing proves that the newest data of {} is recorded"),
         Words("on the server of SPSE: kembarctl doctor")),
+    Row(kSourceInDoubt, "source-in-doubt", kCritical, 6,
+        Words("SPSE seems to work somewhere else: {}"),
+        Words("find out which database and folder SPSE uses now. On SPSE's server, type this, with "
+              "--database, --port, --dsn or --documents if one of them has changed"))
+        .Then("sudo kembarctl protect --spse-is-here"),
+    AsNote(Row(kFilesWithoutRows, "files-without-rows", kWarning, 0,
+               Words("new files keep arriving while no table changes, and the mapping cannot tell "
+                     "whether they are bids. Check that SPSE still uses this database"),
+               Words("if SPSE uses another one, name that with --database, --port or --dsn"))
+               .Then("sudo kembarctl protect --spse-is-here")),
+    AsNote(Row(kSpseSilent, "spse-silent", kWarning, 0,
+               Words("does SPSE still work here? It has written nothing to {} for {} days"),
+               Words("if SPSE has moved, name its new place with --database, --port, --dsn or "
+                     "--documents"))
+               .Then("sudo kembarctl protect --spse-is-here")),
     AsNote(Row(kMomentWaits, "moment-waits", kWarning, 0,
                Words("the moment waits for the file {} of {}, which is being written or sent"),
                Words("smaller files pass it. If it does not belong there, delete it, or name it in "

@@ -133,6 +133,16 @@ constexpr Meaning kRows[] = {
     {kSourceLate},
     {kSourceStale, Words("Nothing shows that the agent still records this database or folder. What "
                          "SPSE has accepted since then may have no second copy.")},
+    {kSourceInDoubt,
+     Words("A bid has rows and files, but Kembar receives only one of the two. SPSE has probably "
+           "moved to another database or folder, which has no second copy. The recovery point has "
+           "gone back to before the first such bid.")},
+    {kFilesWithoutRows,
+     Words("Another program may write into the uploads, which is harmless. Or SPSE has moved to "
+           "another database, which has no second copy.")},
+    {kSpseSilent,
+     Words("The office may only be closed. But if SPSE has moved to another server, Kembar still "
+           "protects the old one, and cannot notice that.")},
     {kMomentWaits,
      Words("One file is not at the other site yet, so the moment stands still. Smaller "
            "files that came after it are copied meanwhile.")},

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
+#include "replicator/health/doubt.h"
 
 namespace kembar {
 
@@ -28,6 +29,9 @@ struct PartProof {
   std::string waits_for = {};
   uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
   int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+  LastWrite wrote = {};
+  // What a capture says about the other sources. A status has it among its alarms or notes instead.
+  Doubt doubt = {};
 };
 
 // In daily work, a site may lack so many documents for a moment.

@@ -19,6 +19,40 @@ constexpr int64_t kHeartbeatMaxS = 3'600;
 constexpr int64_t kReportedBehindMaxMs = int64_t{36'500} * 86'400'000;
 constexpr size_t kCarrierBytesMax = 4'096;
 
+constexpr size_t kReportedPackagesMax = 500;
+
+void AddReportedTime(const char* key, int64_t time_us, nlohmann::ordered_json* json) {
+  if (time_us != 0) (*json)[key] = JsonTime(time_us);
+}
+
+int64_t ReportedTime(const nlohmann::json& json, const char* key) {
+  const Result<int64_t> time = ParseTime(json.value(key, ""));
+  return time.ok() ? std::max<int64_t>(*time, 0) : 0;
+}
+
+nlohmann::ordered_json DoubtJson(const Doubt& doubt) {
+  nlohmann::ordered_json json{{"from", doubt.from}};
+  if (doubt.level != Doubt::Level::kNone)
+    json["level"] = doubt.level == Doubt::Level::kAlarm ? "alarm" : "note";
+  AddReportedTime("since", doubt.since_us, &json);
+  AddReportedTime("limit", doubt.limit_us, &json);
+  AddReportedTime("ended", doubt.ended_us, &json);
+  if (!doubt.packages.empty()) json["packages"] = doubt.packages;
+  return json;
+}
+
+Doubt DoubtIn(const nlohmann::json& json) {
+  Doubt doubt{.since_us = ReportedTime(json, "since"),
+              .limit_us = ReportedTime(json, "limit"),
+              .ended_us = ReportedTime(json, "ended"),
+              .from = json.value("from", uint64_t{0}),
+              .packages = json.value("packages", std::vector<std::string>())};
+  const std::string level = json.value("level", "");
+  if (!level.empty()) doubt.level = level == "note" ? Doubt::Level::kNote : Doubt::Level::kAlarm;
+  if (doubt.packages.size() > kReportedPackagesMax) doubt.packages.resize(kReportedPackagesMax);
+  return doubt;
+}
+
 nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   nlohmann::ordered_json json{{"copied", report.copied}, {"to_copy", report.to_copy}};
   if (report.left_bytes != 0) json["left_bytes"] = report.left_bytes;
@@ -31,24 +65,27 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   if (report.until_us != 0 && report.departed_us != 0)
     json["departed"] = JsonTime(report.departed_us);
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
+  AddReportedTime(report.wrote.seen ? "wrote" : "no_write_since", report.wrote.time_us, &json);
+  if (report.doubt != Doubt{}) json["doubt"] = DoubtJson(report.doubt);
   return json;
 }
 
 // Throws if a key has the wrong type.
 CaptureReport CaptureReportIn(const nlohmann::json& json) {
-  const Result<int64_t> until = ParseTime(json.value("until", ""));
-  const Result<int64_t> departed = ParseTime(json.value("departed", ""));
-  return {.until_us = until.ok() ? std::max<int64_t>(*until, 0) : 0,
+  const bool wrote = json.contains("wrote");
+  return {.until_us = ReportedTime(json, "until"),
           .behind_ms =
               std::clamp(json.value("behind_ms", int64_t{0}), int64_t{0}, kReportedBehindMaxMs),
           .slack_s = std::clamp(json.value("slack_s", int64_t{0}), int64_t{0}, kReportedSlackMaxS),
           .copied = json.value("copied", uint64_t{0}),
           .to_copy = json.value("to_copy", uint64_t{0}),
           .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax)),
-          .departed_us = departed.ok() ? std::max<int64_t>(*departed, 0) : 0,
+          .departed_us = ReportedTime(json, "departed"),
           .left_bytes = json.value("left_bytes", uint64_t{0}),
           .left_s = std::clamp(json.value("left_s", int64_t{0}), int64_t{0},
-                               kReportedBehindMaxMs / 1'000)};
+                               kReportedBehindMaxMs / 1'000),
+          .wrote = {ReportedTime(json, wrote ? "wrote" : "no_write_since"), wrote},
+          .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : Doubt{}};
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
+#include "replicator/health/doubt.h"
 
 namespace kembar {
 
@@ -34,6 +35,8 @@ struct CaptureReport {
   int64_t departed_us = 0;
   uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
   int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+  LastWrite wrote = {};
+  Doubt doubt = {};  // `until_us` keeps its limit already, so that older nodes keep it too
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

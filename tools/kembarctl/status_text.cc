@@ -10,6 +10,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
+#include "replicator/health/place_alarms.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
 #include "tools/common/status/log_view.h"
@@ -268,7 +269,8 @@ std::vector<Cells> Facts(const LogView& view) {
     const bool files = name.starts_with(kDocumentsSources);
     table.push_back({Say(files ? Msg("Documents") : Msg("Database")),
                      name.substr(name.find('/') + 1),
-                     Say("sent {} ago", {DurationMsg(source.silent_ms())}), ""});
+                     Say("sent {} ago", {DurationMsg(source.silent_ms())}),
+                     Say(LastWriteMsg(LastWriteOf(view, name), WallUs()))});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;

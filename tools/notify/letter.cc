@@ -2,6 +2,7 @@
 #include "tools/notify/letter.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <set>
 #include <sstream>
@@ -146,6 +147,8 @@ void AddVerdictLines(const Memory& memory, const News& news,
     lines.push_back(
         Fill(PatternIn(language, (standing.safe ? kLogSafe : kLogNotSafe)), {PlainLine(log)}) +
         " " + PlainLine(moment.empty() ? PatternIn(language, kNoMomentKnown) : moment));
+    if (!news.weekly) continue;
+    for (const Phrase& write : standing.writes) lines.back() += " " + PlainLine(write.In(language));
   }
   if (lines.size() > kVerdictLinesMax) {
     lines = {
@@ -174,9 +177,15 @@ Letter LinesOf(const Memory& memory, const News& news, Language language, bool s
     const auto is_safe = [](const auto& log) { return log.second.safe; };
     const bool well =
         news.begun.empty() && news.lasting.empty() && std::ranges::all_of(logs, is_safe);
+    // All may only look well, so this note is the report's first line.
+    std::vector<Remark> silent, others;
+    std::ranges::partition_copy(
+        notes, std::back_inserter(silent), std::back_inserter(others),
+        [](const Remark& note) { return note.id == InfoOf(Condition::kSpseSilent).id; });
+    AddNoteLines(silent, language, &letter);
     letter.emplace_back(PatternIn(language, (well ? kAllWell : kNotWell)));
     AddAlarmLines(memory, news, Tense::kStillThere, language, sum_up, &letter);
-    AddNoteLines(notes, language, &letter);
+    AddNoteLines(others, language, &letter);
   }
   if (!letter.empty()) AddVerdictLines(memory, news, logs, language, &letter);
   return letter;

@@ -81,6 +81,7 @@ struct Remark {
 struct LogSafety {
   bool safe = false;
   Phrase moment;  // "Data up to 13:56:04 WIB is safe in Jambi."; empty: no moment is known
+  std::vector<Phrase> writes = {};  // SPSE's last write to each source
 };
 
 // What one run has found.

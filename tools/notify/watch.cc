@@ -9,6 +9,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/reader.h"
@@ -138,6 +139,10 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
   seen->logs[view.log] = {view.verdict.safe,
                           {MomentSentence(view.verdict, 0, Language::kEnglish),
                            MomentSentence(view.verdict, 0, Language::kIndonesian)}};
+  for (const PartProof& capture : view.captures) {
+    const Msg write = LastWriteLine(capture, 0);
+    if (!write.empty()) seen->logs[view.log].writes.push_back(InBoth(write));
+  }
   std::map<const admin::AlarmRow*, Phrase> steps;
   for (const Situation& situation : admin::SituationsIn(view)) {
     const Phrase lines = InBoth(Msg::Join(StepLines(situation.steps), "\n"));

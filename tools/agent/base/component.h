@@ -16,10 +16,17 @@
 #include "node/service/http_server.h"
 #include "node/service/metrics_page.h"
 #include "replicator/health/conditions.h"
+#include "replicator/health/doubt.h"
 #include "replicator/health/gaps.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
+
+// What the cross check adds to the report of a capture (cross_checker.h).
+struct CheckedCapture {
+  LastWrite wrote;
+  Doubt doubt;
+};
 
 struct Report {
   std::string component;  // its name, such as "source postgres/epns_prod"
@@ -47,6 +54,7 @@ struct Report {
   std::function<void(AcceptedGaps)> on_accepted = {};
   // When it was last sure whether SPSE stands still, by the steady clock. Unset: it never was.
   std::optional<int64_t> sure_ms = {};
+  std::optional<CheckedCapture> checked = {};  // the reporter sets it; unset: the last one holds
 };
 
 struct Component {

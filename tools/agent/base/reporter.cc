@@ -12,6 +12,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "replicator/health/gaps.h"
+#include "tools/agent/base/cross_checker.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/common/client/reader.h"
 
@@ -62,7 +63,7 @@ bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
 
 class LogReporter {
  public:
-  explicit LogReporter(const AgentConfig& config) : config_(config) {}
+  explicit LogReporter(const AgentConfig& config) : config_(config), checker_(config) {}
 
   void Tell(std::vector<Report> reports) {
     const LookTime now{WallUs(), MonoMs()};
@@ -84,7 +85,8 @@ class LogReporter {
 
   // When the agent ends, the log gets the newest moments, unless it has just failed to take
   // records.
-  void TellLast(const std::vector<Report>& reports) {
+  void TellLast(std::vector<Report> reports) {
+    if (log_ != nullptr) CrossCheckIfSynced(&reports);
     std::vector<v1::Draft> drafts;
     const LookTime now{WallUs(), MonoMs()};
     for (const Report& report : reports) {
@@ -181,6 +183,17 @@ class LogReporter {
                                    {&diaries_[rows->source], rows}, joint_, now);
   }
 
+  // An initial sync has no recovery point, and its records need not be read again.
+  void CrossCheckIfSynced(std::vector<Report>* reports) {
+    size_t captures = 0;
+    for (const Report& report : *reports) {
+      if (report.source.empty()) continue;
+      if (!diaries_[report.source].IsSynced(report)) return;
+      ++captures;
+    }
+    captures == 0 ? checker_.Forget() : checker_.Check(log_.get(), reports);
+  }
+
   Status Write(std::vector<Report>* reports, LookTime now) {
     if (log_ == nullptr) RETURN_IF_ERROR(Connect());
     RETURN_IF_ERROR(ReadAgainIfUnsure());
@@ -195,6 +208,7 @@ class LogReporter {
     for (Report& report : *reports) {
       if (!all_known) report.captured_us = 0;
     }
+    CrossCheckIfSynced(reports);
     std::vector<v1::Draft> drafts = LookAtCaptures(*reports, now);
     std::set<std::string> standbys;
     for (const Report& report : *reports) {
@@ -262,6 +276,7 @@ class LogReporter {
   }
 
   const AgentConfig& config_;
+  CrossChecker checker_;
   std::unique_ptr<LogClient> log_;              // null: not connected
   std::map<std::string, ReportDiary> diaries_;  // by source, or by the item of a standby
   std::set<std::string> loaded_;                // the diaries that know what the log holds
@@ -288,6 +303,7 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
   written_ms_.reset();
   ForgetOwnReport();
   written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
+  checked_ = {written_.wrote, written_.doubt};
   // The moment of an earlier process stays true. One in the future comes from a wrong clock.
   if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
     until_us_ = written_.until_us;
@@ -330,14 +346,25 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
 void ReportDiary::NoteMoment(const Report& report, LookTime now) {
   if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
   worked_us_ = std::min(worked_us_, now.wall_us);  // the clock may have been set back
-  if (report.captured_us == 0 || report.captured_us == until_us_) return;
-  if (report.captured_us > now.wall_us) return;
-  until_us_ = report.captured_us;
-  departed_us_ = report.departed_us;
+  if (report.checked) checked_ = *report.checked;
+  const bool known = report.captured_us != 0 && report.captured_us <= now.wall_us;
+  int64_t until_us = known ? report.captured_us : until_us_;
+  if (checked_.doubt.limit_us != 0) until_us = std::min(until_us, checked_.doubt.limit_us);
+  if (until_us == until_us_) return;
+  until_us_ = until_us;
+  if (known) departed_us_ = report.departed_us;
   until_ms_ = now.mono_ms - (now.wall_us - until_us_) / 1'000;
 }
 
+// A restarted agent takes these from the capture's own report, so they are never only carried.
+bool ReportDiary::HasDoubtChanged() const {
+  const Doubt &is = checked_.doubt, &was = written_.doubt;
+  return is.level != was.level || is.ended_us != was.ended_us ||
+         (is.limit_us != 0 && is.limit_us < written_.until_us);
+}
+
 bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
+  if (HasDoubtChanged()) return true;
   // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
   const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
@@ -348,6 +375,11 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   // A capture that cannot begin is named by its alarm instead.
   if (!has_progress_) return report.state != "starting" && report.state != "waiting";
   if (report.waits_for != written_.waits_for && waited_ms >= kMomentSoonMs) return true;
+  // While a doubt holds the recovery point back, new data does not bring a newer one.
+  if (checked_.doubt.limit_us != 0 && waited_ms >= kMomentSoonMs &&
+      (checked_.wrote != written_.wrote || checked_.doubt != written_.doubt)) {
+    return true;
+  }
   if (until_us_ == 0) {
     const bool moved = report.copied > written_.copied || report.left_bytes != written_.left_bytes;
     return moved && waited_ms >= kMomentSoonMs;
@@ -364,8 +396,9 @@ bool ReportDiary::HasNews(const Report& report) const {
 
 // A record of its own tells readers where a pause or the first copy has ended.
 bool ReportDiary::MayBeCarried(LookTime now) const {
-  return written_.until_us != 0 && std::abs(now.wall_us - own_us_) < kOwnReportEveryUs &&
-         written_ms_ && now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
+  return !HasDoubtChanged() && written_.until_us != 0 &&
+         std::abs(now.wall_us - own_us_) < kOwnReportEveryUs && written_ms_ &&
+         now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
 }
 
 CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
@@ -380,7 +413,9 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
               .waits_for = report.waits_for,
               .departed_us = departed_us_,
               .left_bytes = report.left_bytes,
-              .left_s = report.left_s};
+              .left_s = report.left_s,
+              .wrote = checked_.wrote,
+              .doubt = checked_.doubt};
   return written_;
 }
 
@@ -409,6 +444,7 @@ std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool
   joint = joint && !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
   files.diary->NoteMoment(*files.report, now);
   rows.diary->NoteMoment(*rows.report, now);
+  joint = joint && files.diary->checked_.doubt.packages.empty();  // a carrier must be small
   // New data is safe only when the moments of both captures cover it. Rows change so often that
   // the directory follows them only if that costs no record.
   rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);

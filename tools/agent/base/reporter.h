@@ -45,6 +45,10 @@ class ReportDiary {
   void TakeRecorded(std::string trouble) { recorded_ = std::move(trouble); }
   // Whether the log names this capture, so that the nodes wait for its moment.
   bool known() const { return has_progress_ || !recorded_.empty(); }
+  // Whether the log names this capture, and its initial sync is finished.
+  bool IsSynced(const Report& report) const {
+    return has_progress_ && (until_us_ != 0 || report.captured_us != 0);
+  }
 
   // These return the records to append, and assume from now on that they were written.
   std::vector<v1::Draft> Look(const Report& report, LookTime now);
@@ -71,6 +75,7 @@ class ReportDiary {
   bool IsProgressDue(const Report& report, LookTime now) const;
   bool HasNews(const Report& report) const;
   bool MayBeCarried(LookTime now) const;
+  bool HasDoubtChanged() const;
 
   std::map<Condition, int64_t> since_us_;  // when each alarm began
   std::string recorded_;                   // the alarms, as the log has them
@@ -82,6 +87,7 @@ class ReportDiary {
   // The newest moment, by the wall clock and by the steady one.
   int64_t until_us_ = 0, until_ms_ = 0;
   int64_t departed_us_ = 0;  // as in CaptureReport
+  CheckedCapture checked_;
   CaptureReport written_;
   uint64_t work_ = 0;
   int64_t worked_us_ = 0;  // when data was last recorded that the next moment should cover

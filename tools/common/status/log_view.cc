@@ -388,12 +388,13 @@ void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
 }
 
 // The site with the most records has the newest reports.
-void SetFirstCopies(const std::vector<NodeReport>& reports, LogView* view) {
+void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
   const auto best = std::ranges::max_element(
       reports, {}, [](const NodeReport& one) { return one.log->commit_index(); });
   if (best == reports.end()) return;
   constexpr int64_t kPaceHoldsMs = 300'000;
-  for (PartProof& capture : FromProto(best->log->proof()).captures) {
+  view->captures = FromProto(best->log->proof()).captures;
+  for (PartProof capture : view->captures) {
     if (capture.time_us != 0 || capture.left_bytes == 0) continue;
     const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
     const bool moves = view->state != v1::LOG_STATE_NO_PRIMARY &&
@@ -467,7 +468,7 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   }
   if (!reports.empty()) Describe(reports, &view);
   SetSources(reports, &view);
-  SetFirstCopies(reports, &view);
+  SetCaptures(reports, &view);
   for (const NodeView& node : nodes) view.nodes.push_back(MakeRow(node, reports, view));
   AddNodeAlarms(nodes, &view);
   JudgeEpochs(reports, &view);
@@ -514,14 +515,22 @@ Releases ReleasesOf(const LogView& view) {
 Severity WorstOf(const LogView& view) { return view.verdict.severity; }
 
 Json SourcesJson(const LogView& view) {
-  return ListOf(view.sources, [](const v1::SourceStatus& source) -> Json {
+  return ListOf(view.sources, [&view](const v1::SourceStatus& source) -> Json {
+    const LastWrite wrote = LastWriteOf(view, source.source());
     return {{"source", source.source()},
             {"last_index", source.last_index()},
             {"last_time", JsonTime(source.last_time_us())},
             {"age_seconds", AgeSeconds(source)},
             {"troubles", source.troubles()},
-            {"retired", source.retired()}};
+            {"retired", source.retired()},
+            {"last_write", TimeOrNull(wrote.seen ? wrote.time_us : 0)},
+            {"no_write_since", TimeOrNull(wrote.time_us)}};
   });
+}
+
+LastWrite LastWriteOf(const LogView& view, const std::string& source) {
+  const auto capture = std::ranges::find(view.captures, source, &PartProof::name);
+  return capture == view.captures.end() ? LastWrite{} : capture->wrote;
 }
 
 Json StatusJson(const LogView& view) {

@@ -100,9 +100,13 @@ struct LogView {
   LogVerdict verdict = {};
   std::vector<AlarmRow> notes = {};          // they ask nobody to act
   std::vector<PartProof> first_copies = {};  // the captures that tell how much is left
+  std::vector<PartProof> captures = {};      // all, as the site with the most records has them
   OfficeSites office = {};
   bool names_log = false;  // the reader has several logs, so his commands must name this one
 };
+
+// Unknown for a retired source, and for an agent of an older release.
+LastWrite LastWriteOf(const LogView& view, const std::string& source);
 
 // What to do about an alarm; empty: this version does not know it.
 inline Msg AdviceFor(const AlarmRow& row) { return row.alarm ? AdviceOf(*row.alarm) : Msg(); }

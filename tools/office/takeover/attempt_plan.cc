@@ -236,7 +236,8 @@ void TakeoverAttempt::SayWhatCanBeLost() {
   }
   if (IsOwnServer()) {
     audience->Note(Msg("Stop SPSE on this server before you go on."));
-  } else if (survey_.facts.waits && survey_.plan.shortfall.unfinished.empty() && blocked_.empty()) {
+  } else if (survey_.facts.waits && survey_.plan.shortfall.unfinished.empty() && blocked_.empty() &&
+             request_.doubted.empty()) {
     audience->Note(Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
   } else if (waits) {
     audience->Note(Msg("Stop SPSE at the other site before you go on."));

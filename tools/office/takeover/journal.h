@@ -69,6 +69,11 @@ struct TakeoverJournal {
   std::vector<std::string> logins;
   std::string owner_dsn;  // how the owner of the database enters it
   Repairs repairs;
+
+  // Whether the result may lack what SPSE accepted after `safe_until_us`.
+  bool MayLackWork() const {
+    return site_lost || !newest || FindLoss(losses, LossKind::kSourceInDoubt) != nullptr;
+  }
 };
 
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir);

@@ -68,7 +68,7 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
   }
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
                   "\n");
-  if (journal.site_lost || !journal.newest) {
+  if (journal.MayLackWork()) {
     tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
     if (journal.safe_until_us != 0) {
       tasks.back() += " " + Msg("Ask the bidders to send again what they sent after {}.",

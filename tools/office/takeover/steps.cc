@@ -408,7 +408,7 @@ Status TakeoverSteps::MoveSources() {
   }
   RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
   TakeoverNote note{journal_->site};
-  if (journal_->site_lost || !journal_->newest ||
+  if (journal_->MayLackWork() ||
       !Obstacles(journal_->losses, Restoring::kTakeover, /*accept_loss=*/false).empty()) {
     note.until_us = journal_->safe_until_us;
   }

@@ -66,6 +66,10 @@ Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest r
     if (one.name == site->name) request.lacks_contents = one.missing_documents > 0;
   }
   for (const v1::SourceStatus& one : view.sources) request.sources[one.source()] = one.retired();
+  for (const AlarmRow& row : view.alarms) {
+    if (row.alarm && row.alarm->condition == Condition::kSourceInDoubt)
+      request.doubted.insert(row.alarm->source);
+  }
   return request;
 }
 

@@ -106,6 +106,7 @@ class LossFinder {
       if (!found.ok() && unknown_.empty()) unknown_ = found.what();
     }
     AddFiles();
+    AddDoubtedSources();
     // A capture that has not begun has left no trace.
     if (scope_.to_run && !plan_->database && !plan_->files.sources.empty())
       plan_->notes.push_back(Msg("The log holds no database, so only files are restored."));
@@ -144,6 +145,20 @@ class LossFinder {
       if (!one.deleted && Concerns(source)) each(source, one.payload);
       return true;
     });
+  }
+
+  void AddDoubtedSources() {
+    for (const std::string& source : request_.doubted) {
+      if (!Concerns(source)) continue;
+      Add({LossKind::kSourceInDoubt,
+           Msg("SPSE seems to have left {}, so the log lacks what it has written elsewhere after "
+               "{}",
+               {source, MomentMsg(request_.safe_until_us)}),
+           {source},
+           UncountedOf(source),
+           Msg("if SPSE's server still runs, first record the place that SPSE uses now: kembarctl "
+               "protect --spse-is-here")});
+    }
   }
 
   Status FindFirstCopies() {

@@ -32,6 +32,7 @@ constexpr auto PolicyTable() {
     {kFirstCopy,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
     {kGap,            "gap",             kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
     {kAcceptedGap,    "accepted-gap",    kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kSourceInDoubt,  "source-in-doubt", kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kExcluded,       "excluded",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kAwaitsCopy,     "awaits-copy",     kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
     {kUnknownValues,  "unknown-values",  kLog,     {kAsk,  kAsk,    kAsk,    kRefuse, kNote}},

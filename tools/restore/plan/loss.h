@@ -22,6 +22,7 @@ enum class LossKind : uint8_t {
   kFirstCopy,
   kGap,
   kAcceptedGap,
+  kSourceInDoubt,
   kExcluded,
   kAwaitsCopy,
   kUnknownValues,

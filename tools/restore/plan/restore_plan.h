@@ -83,6 +83,7 @@ struct PlanRequest {
   int64_t safe_until_us = 0;
   bool lacks_contents = false;
   std::map<std::string, bool> sources = {};  // true: it is retired
+  std::set<std::string> doubted = {};        // the sources with the alarm `source-in-doubt`
 };
 
 // `earlier` is a plan of the same request at an earlier record. What no record has changed since is

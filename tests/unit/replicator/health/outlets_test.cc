@@ -294,6 +294,14 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
 
 // ---- Evidence that is missing or old ----------------------------------------------------------
 
+NodeCause Doubting(Doubt::Level level) {
+  return [level](NodeFacts* node, ReplicaStatus* /*log*/) {
+    node->logs[kLogId].proof.captures = {
+        {.name = "documents/a", .time_us = kNow, .fresh = true, .doubt = {.level = level}},
+        {.name = "postgres/epns", .time_us = kNow, .fresh = true}};
+  };
+}
+
 const std::map<Condition, NodeCause>& SilenceCauses() {
   static const auto* const causes = new std::map<Condition, NodeCause>{
       {Condition::kNotifySilent, [](auto* node, auto*) { node->notify_silent_ms = 300'000; }},
@@ -301,6 +309,15 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
        [](auto* node, auto*) {
          SetSilence(node, 100);
          node->logs[kLogId].proof.captures = {{.name = "postgres/epns", .time_us = kNow}};
+       }},
+      {Condition::kSourceInDoubt, Doubting(Doubt::Level::kAlarm)},
+      {Condition::kFilesWithoutRows, Doubting(Doubt::Level::kNote)},
+      {Condition::kSpseSilent,
+       [](auto* node, auto*) {
+         node->logs[kLogId].proof.captures = {{.name = "postgres/epns",
+                                               .time_us = kNow,
+                                               .fresh = true,
+                                               .wrote = {kNow - 4 * kDayUs}}};
        }},
       {Condition::kMomentWaits,
        [](auto* node, auto*) {

@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+// place_alarms.h — the alarm and the notes that ask whether SPSE still works where it is captured.
+//
+// Pure.
+#pragma once
+
+#include <vector>
+
+#include "replicator/health/proof.h"
+
+namespace kembar {
+
+// Takes the captures of one log that are not retired.
+std::vector<Alarm> PlaceAlarms(const std::vector<PartProof>& captures);
+
+// "last write 13:56:04 WIB", or "no write since …". Empty: the agent does not report it.
+Msg LastWriteMsg(const LastWrite& wrote, int64_t now_us);
+// "SPSE's database: last write 13:56:04 WIB." Empty as above.
+Msg LastWriteLine(const PartProof& capture, int64_t now_us);
+
+}  // namespace kembar

@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/cross_check.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <random>
+#include <string>
+
+#include "replicator/health/place_alarms.h"
+#include "replicator/health/reports.h"
+
+namespace kembar {
+namespace {
+
+using Level = Doubt::Level;
+using Witness = CrossCheck::Witness;
+
+constexpr int64_t kCrossSecondUs = 1'000'000;
+constexpr int64_t kLastGoodUs = 1'800'000'000 * kCrossSecondUs;
+
+std::string BidFile(int number) { return "document/2026/08/b" + std::to_string(number) + ".pdf"; }
+std::string BidRow(int number) { return "row/public.content/" + std::to_string(number); }
+
+// The bids 1 to 3 are whole.
+FileCensus EarlierBids() {
+  FileCensus known;
+  for (const int number : {1, 2, 3}) {
+    known.AddReference(BidRow(number), BidFile(number));
+    known.AddFile(BidFile(number));
+    known.Learn(BidFile(number), FilePatterns::Kind::kWithRow);
+  }
+  return known;
+}
+
+// Each event takes ten seconds.
+class CheckedOffice {
+ public:
+  explicit CheckedOffice(Witness witness, std::optional<FileCensus> known = EarlierBids(),
+                         const Doubt& doubt = {})
+      : check({witness, doubt, kLastGoodUs, std::move(known)}) {}
+
+  int64_t File(const std::string& file, const std::string& package = "-") {
+    check.TakeFile(file, package, Next());
+    return now_us;
+  }
+  int64_t Row(const std::string& row, const std::string& file, bool streamed = true) {
+    check.TakeRow("-");
+    check.TakeReference(row, file);
+    check.TakeCommit(streamed ? std::optional(Next()) : std::nullopt);
+    return now_us;
+  }
+  void Change(const std::string& package = "-") {
+    check.TakeRow(package);
+    check.TakeCommit(Next());
+  }
+  // The half that the witness sees, and the other one.
+  int64_t OwnHalf(int number) {
+    return files() ? File(BidFile(number)) : Row(BidRow(number), BidFile(number));
+  }
+  void OtherHalf(int number) {
+    files() ? Row(BidRow(number), BidFile(number)) : File(BidFile(number));
+  }
+  void StrayWrite() { files() ? Change() : static_cast<void>(File("document/catatan.txt")); }
+
+  Doubt After(int64_t seconds) {
+    now_us += seconds * kCrossSecondUs;
+    return check.Decide(now_us, now_us);
+  }
+
+  CrossCheck check;
+  int64_t now_us = kLastGoodUs;
+
+ private:
+  bool files() const { return check.state().witness == Witness::kDirectory; }
+  CrossCheck::Event Next() {
+    now_us += 10 * kCrossSecondUs;
+    return {++index_, now_us, now_us};
+  }
+  uint64_t index_ = 100;
+};
+
+class CrossCheckOfBothTest : public ::testing::TestWithParam<Witness> {
+ protected:
+  // Returns the time of the first bid.
+  int64_t Raise(int bids = 3) {
+    const int64_t first_us = office_.OwnHalf(11);
+    for (int number = 12; number < 11 + bids; ++number) office_.OwnHalf(number);
+    EXPECT_EQ(office_.After(31).level, Level::kAlarm);
+    return first_us;
+  }
+  CheckedOffice office_{GetParam()};
+};
+INSTANTIATE_TEST_SUITE_P(Witnesses, CrossCheckOfBothTest,
+                         ::testing::Values(Witness::kDatabase, Witness::kDirectory));
+
+TEST_P(CrossCheckOfBothTest, TheThirdBidIsNeverCalledSafe) {
+  const int64_t first_us = office_.OwnHalf(11);
+  office_.OwnHalf(12);
+  EXPECT_EQ(office_.After(86'400), (Doubt{.from = 101}));
+  const int64_t third_us = office_.OwnHalf(13);
+  EXPECT_EQ(office_.After(0), (Doubt{.limit_us = third_us - 1, .from = 101}));
+  EXPECT_EQ(office_.After(30).level, Level::kNone);
+  const Doubt doubt = office_.After(1);
+  EXPECT_EQ(doubt.level, Level::kAlarm);
+  EXPECT_EQ(doubt.since_us, first_us);
+  EXPECT_LT(doubt.limit_us, first_us);
+  EXPECT_GE(doubt.limit_us, kLastGoodUs);
+}
+
+TEST_P(CrossCheckOfBothTest, ACaptureThatIsBehindIsNoDoubt) {
+  for (const int number : {11, 12, 13, 14}) office_.OwnHalf(number);
+  EXPECT_EQ(office_.check.Decide(kLastGoodUs, office_.now_us + 3'600 * kCrossSecondUs),
+            (Doubt{.from = 101}));
+}
+
+TEST_P(CrossCheckOfBothTest, AWriteToTheOtherSourceBeginsTheCountAgain) {
+  office_.OwnHalf(11);
+  office_.OwnHalf(12);
+  office_.StrayWrite();
+  office_.OwnHalf(13);
+  EXPECT_EQ(office_.After(600), (Doubt{.from = 104}));
+}
+
+TEST_P(CrossCheckOfBothTest, AStrayWriteDoesNotEndTheAlarm) {
+  Raise();
+  const Doubt before = office_.After(0);
+  office_.StrayWrite();
+  office_.OwnHalf(20);
+  office_.OtherHalf(20);
+  EXPECT_EQ(office_.After(600), before);
+}
+
+TEST_P(CrossCheckOfBothTest, ThreeWholeBidsClearOnlyAFolder) {
+  Raise();
+  office_.OwnHalf(21);
+  office_.OtherHalf(21);
+  office_.OtherHalf(22);
+  office_.OwnHalf(22);
+  EXPECT_EQ(office_.After(600).level, Level::kAlarm);
+  office_.OwnHalf(23);
+  office_.OtherHalf(23);
+  EXPECT_EQ(office_.After(1).level,
+            GetParam() == Witness::kDatabase ? Level::kNone : Level::kAlarm);
+}
+
+TEST_P(CrossCheckOfBothTest, MostOfTheOtherHalvesEndTheAlarm) {
+  Raise(10);
+  for (int number = 11; number < 16; ++number) office_.OtherHalf(number);
+  EXPECT_EQ(office_.After(1).level, Level::kAlarm);
+  office_.OtherHalf(16);
+  const Doubt ended = office_.After(1);
+  EXPECT_EQ(ended.level, Level::kNone);
+  EXPECT_NE(ended.limit_us, 0);
+  EXPECT_EQ(office_.After(1), Doubt{});
+}
+
+TEST_P(CrossCheckOfBothTest, TheLimitStaysUntilTheNewPlaceIsSynced) {
+  const int64_t first_us = Raise();
+  const int64_t confirmed_us = office_.now_us;
+  office_.check.TakeConfirmation(confirmed_us);
+  const Doubt syncing = office_.check.Decide(confirmed_us, confirmed_us + 600 * kCrossSecondUs);
+  EXPECT_EQ(syncing.level, Level::kNone);
+  EXPECT_THAT(syncing.limit_us, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(first_us)));
+  CheckedOffice restarted(GetParam(), std::nullopt, syncing);
+  EXPECT_EQ(restarted.check.Decide(confirmed_us, confirmed_us), syncing);
+  EXPECT_EQ(office_.After(1), Doubt{});
+}
+
+TEST_P(CrossCheckOfBothTest, ARestartKeepsTheAlarm) {
+  Raise();
+  const Doubt raised = office_.After(0);
+  const Doubt stored = DecodeCaptureReport(EncodeCaptureReport({.until_us = 1, .doubt = raised}))
+                           .value_or(CaptureReport{})
+                           .doubt;
+  CheckedOffice unlisted(GetParam(), std::nullopt, stored);
+  EXPECT_EQ(unlisted.After(0), raised);
+  EXPECT_TRUE(unlisted.check.needs_census());
+  CheckedOffice again(GetParam(), EarlierBids(), stored);
+  for (const int number : {11, 12, 13}) again.OwnHalf(number);
+  again.StrayWrite();
+  EXPECT_EQ(again.After(0), raised);
+}
+
+TEST_P(CrossCheckOfBothTest, WithoutTheListingItOnlyWaits) {
+  CheckedOffice office(GetParam(), std::nullopt);
+  office.OwnHalf(11);
+  office.OwnHalf(12);
+  office.After(600);
+  EXPECT_FALSE(office.check.needs_census());
+  const int64_t third_us = office.OwnHalf(13);
+  EXPECT_EQ(office.After(600), (Doubt{.limit_us = third_us - 1, .from = 101}));
+  EXPECT_TRUE(office.check.needs_census());
+}
+
+// Each bid has up to five files, whose rows come before or after them.
+TEST_P(CrossCheckOfBothTest, WholeBidsInAnyOrderRaiseNothing) {
+  for (unsigned seed = 0; seed < 20; ++seed) {
+    std::mt19937 random(seed);
+    CheckedOffice office(GetParam());
+    for (int first = 10; first < 200; first += 5) {
+      const int end = first + 1 + static_cast<int>(random() % 5);
+      const bool own_first = random() % 2 == 0;
+      for (const bool own : {own_first, !own_first}) {
+        for (int number = first; number < end; ++number) {
+          own ? static_cast<void>(office.OwnHalf(number)) : office.OtherHalf(number);
+          ASSERT_EQ(office.After(0).level, Level::kNone) << "seed " << seed;
+        }
+      }
+      ASSERT_EQ(office.After(600), Doubt{}) << "seed " << seed;
+    }
+  }
+}
+
+TEST(CrossCheckTest, TheRecoveryPointGoesBackToTheLastWriteOfTheDatabase) {
+  CheckedOffice office(Witness::kDirectory);
+  office.After(3'600);
+  for (const int number : {11, 12, 13}) office.File(BidFile(number), "paket/7");
+  const Doubt doubt = office.After(31);
+  EXPECT_EQ(doubt.limit_us, kLastGoodUs);
+  EXPECT_THAT(doubt.packages, ::testing::ElementsAre("paket/7"));
+}
+
+TEST(CrossCheckTest, OtherFilesAreNoBids) {
+  CheckedOffice office(Witness::kDirectory);
+  for (const int number : {1, 2, 3}) {
+    const std::string name = std::to_string(number);
+    office.File("document/thumbs/" + name + ".png");
+    office.File("document/2026/08/rekap-" + name + ".pdf");
+    office.File(BidFile(number));  // restored, or rewritten
+    office.check.TakeFile(BidFile(50 + number), "-", {900, kLastGoodUs - 1, office.now_us});
+    office.File(BidFile(60 + number));
+    office.check.TakeDeletion(BidFile(60 + number));
+  }
+  EXPECT_EQ(office.After(600), Doubt{});
+}
+
+TEST(CrossCheckTest, FilesBelongToTheRowJustBeforeThemInTheirPackage) {
+  CheckedOffice office(Witness::kDirectory);
+  office.Change("paket/7");
+  for (const int number : {11, 12, 13})
+    office.check.TakeFile(BidFile(number), "paket/7", {900, office.now_us + 1, office.now_us + 1});
+  EXPECT_EQ(office.After(600), Doubt{});
+}
+
+TEST(CrossCheckTest, WithoutEarlierBidsItGivesANote) {
+  CheckedOffice office(Witness::kDirectory, FileCensus());
+  const int64_t first_us = office.OwnHalf(11);
+  office.OwnHalf(12);
+  office.OwnHalf(13);
+  EXPECT_EQ(office.After(31), (Doubt{.level = Level::kNote, .since_us = first_us, .from = 101}));
+  office.Change();
+  EXPECT_EQ(office.After(1), Doubt{});
+}
+
+TEST(CrossCheckTest, FilesFromABackupGiveANote) {
+  CheckedOffice office(Witness::kDirectory);
+  for (const int number : {11, 12, 13})
+    office.check.TakeFile(BidFile(number), "-", {900, kLastGoodUs + 1, kLastGoodUs + 1, true});
+  const Doubt doubt = office.After(31);
+  EXPECT_EQ(doubt.level, Level::kNote);
+  EXPECT_EQ(doubt.limit_us, 0);
+}
+
+TEST(CrossCheckTest, OnlyNewRowsWithNewFilesAreBids) {
+  FileCensus known = EarlierBids();
+  for (const int number : {4, 5, 6}) known.AddReference(BidRow(number), BidFile(number));
+  CheckedOffice office(Witness::kDatabase, known);
+  for (const int number : {1, 2, 3}) {
+    office.Change();
+    office.Row(BidRow(number), BidFile(30 + number));      // a migration changes the paths
+    office.Row(BidRow(40 + number), BidFile(3 + number));  // these files were lost long ago
+    office.Row(BidRow(50 + number), BidFile(50 + number), /*streamed=*/false);
+  }
+  for (const int number : {61, 62, 63}) office.check.TakeReference(BidRow(number), BidFile(number));
+  office.Change();  // one bid with three files
+  EXPECT_EQ(office.After(600).level, Level::kNone);
+}
+
+TEST(CrossCheckTest, ARowMayNameAFolder) {
+  CheckedOffice office(Witness::kDatabase);
+  for (const int number : {11, 12, 13})
+    office.Row(BidRow(number), "document/" + std::to_string(number) + "/");
+  ASSERT_EQ(office.After(31).level, Level::kAlarm);
+  office.File("document/12/harga.pdf");
+  EXPECT_EQ(office.After(1).level, Level::kNone);
+}
+
+TEST(CompactNamesTest, KeepsAllNamesWhileItGrows) {
+  CompactNames names;
+  for (int number = 0; number < 5'000; number += 2) names.Add(BidFile(number));
+  for (int number = 0; number < 5'000; ++number)
+    ASSERT_EQ(names.Has(BidFile(number)), number % 2 == 0) << number;
+}
+
+constexpr int64_t kThreeDaysUs = 3 * 86'400 * kCrossSecondUs;
+
+TEST(PlaceAlarmsTest, TheAlarmNamesTheOtherSource) {
+  const std::vector<Alarm> alarms =
+      PlaceAlarms({{.name = "documents/a", .doubt = {.level = Level::kAlarm, .since_us = 7}},
+                   {.name = "postgres/b"}});
+  ASSERT_EQ(alarms.size(), 1);
+  EXPECT_EQ(alarms[0].condition, Condition::kSourceInDoubt);
+  EXPECT_EQ(alarms[0].source, "postgres/b");
+  EXPECT_EQ(alarms[0].since_us, 7);
+}
+
+TEST(PlaceAlarmsTest, ThreeDaysWithoutARowGiveANote) {
+  const auto notes = [](int64_t rows_silent_us, int64_t files_silent_us) {
+    return PlaceAlarms(
+        {{.name = "documents/a", .time_us = kLastGoodUs, .wrote = {kLastGoodUs - files_silent_us}},
+         {.name = "postgres/b", .time_us = kLastGoodUs, .wrote = {kLastGoodUs - rows_silent_us}}});
+  };
+  EXPECT_TRUE(notes(kThreeDaysUs - 1, 10 * kThreeDaysUs).empty());
+  EXPECT_TRUE(notes(kLastGoodUs, kLastGoodUs).empty());  // an older agent does not say it
+  const std::vector<Alarm> silent = notes(kThreeDaysUs, 0);
+  ASSERT_EQ(silent.size(), 1);
+  EXPECT_TRUE(IsNote(silent[0]));
+  EXPECT_THAT(silent[0].values, ::testing::ElementsAre("postgres/b", "3"));
+}
+
+}  // namespace
+}  // namespace kembar

@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/base/cross_checker.h"
+
+#include <algorithm>
+#include <future>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/health/reports.h"
+#include "replicator/log/record_time.h"
+#include "replicator/schema/authors.h"
+#include "replicator/schema/other_data.h"
+#include "tools/agent/base/file_census.h"
+#include "tools/common/client/ignored.h"
+#include "tools/common/client/reader.h"
+#include "tools/common/target/confirm_place.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr int64_t kIdleReadEveryMs = 30'000;
+constexpr client::Millis kReadingMax{3'000};  // then the reporter goes on with its other work
+// Later orphans are not learned as they come, so the listing is repeated if it is needed again.
+constexpr int64_t kFileCensusLastMs = 86'400'000;
+
+// Runs ReadFileCensus on a thread and a connection of its own, because it may take a minute.
+class FileCensusJob {
+ public:
+  FileCensusJob(const AgentConfig& config, uint64_t as_of) : as_of_(as_of) {
+    std::packaged_task<Result<FileCensus>(const std::stop_token&)> task(
+        [&config, as_of](const std::stop_token& stop) -> Result<FileCensus> {
+          LogClient log(config, "agent/" + config.name, kReadingMax);
+          RETURN_IF_ERROR(log.Connect());
+          Result<FileCensus> known = FileCensus();
+          RETURN_IF_ERROR(log.Read([&](restore::LogReader* reader, const v1::AsOf&) {
+            known = ReadFileCensus(reader, as_of, stop);
+            return known.status();
+          }));
+          return known;
+        });
+    result_ = task.get_future();
+    thread_ = std::jthread(std::move(task));
+  }
+
+  uint64_t as_of() const { return as_of_; }
+  bool done() const {
+    return result_.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
+  }
+  Result<FileCensus> Take() { return result_.get(); }
+
+ private:
+  const uint64_t as_of_;
+  std::future<Result<FileCensus>> result_;
+  std::jthread thread_;
+};
+
+}  // namespace
+
+// One capture of this agent, and what it has seen of the sources of the other kind.
+class CrossChecker::Witness {
+ public:
+  explicit Witness(std::string source) : source_(std::move(source)) {}
+
+  uint64_t read_to() const { return read_to_; }
+  // Whether records may have come that its next report must not pass unchecked.
+  bool MustRead(const Report& report) const {
+    return work_ != report.work || (check_->state().doubt != Doubt{});
+  }
+  void NoteRead(const Report& report) { work_ = report.work; }
+
+  // Goes on where the source's newest report has left off.
+  Status Begin(restore::LogReader* log) {
+    ASSIGN_OR_RETURN(const auto own, log->Get(kNoPackage, kProgressPrefix + source_, {}));
+    if (!own) return {Code::kUnavailable, Msg("the log has no report of {} yet", {source_})};
+    const CaptureReport report = DecodeCaptureReport(own->payload).value_or(CaptureReport{});
+    wrote_ = report.wrote.time_us != 0 ? report.wrote : LastWrite{own->time_us};
+    const uint64_t from = report.doubt.from;
+    return BeginAfter(log, from > 1 && from < own->index ? from - 1 : own->index, report.doubt, {});
+  }
+
+  // Begins again when the listing is ready, or when the last one is old.
+  Status Refresh(restore::LogReader* log) {
+    const Doubt doubt = check_->state().doubt;
+    if (check_->state().known && doubt == Doubt{} && MonoMs() - listed_ms_ > kFileCensusLastMs)
+      return BeginAfter(log, read_to_, doubt, {});
+    if (!job_ || !job_->done()) return {};
+    const std::unique_ptr<FileCensusJob> job = std::move(job_);
+    ASSIGN_OR_RETURN(FileCensus known, job->Take());
+    listed_ms_ = MonoMs();
+    return BeginAfter(log, job->as_of(), doubt, std::move(known));
+  }
+
+  void Take(const v1::Record& record) {
+    if (record.index() <= read_to_) return;
+    read_to_ = record.index();
+    if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) return;
+    const Author author = AuthorOf(record.source());
+    if (IsDocument(record.item())) {
+      if (author == kByDirectory) TakeFile(record);
+    } else if (author != kByDatabase || !TakeOfDatabase(record)) {
+      if (record.kind() == v1::RECORD_KIND_PUT)
+        TakeFact(record.item(), record.payload(), record.source(), RecordTime(record));
+    }
+  }
+
+  // `reports` are those of this agent's captures. They are newer than the log's.
+  CheckedCapture Decide(const AgentConfig& config, const std::vector<Report>& reports) {
+    int64_t other_until_us = others_.empty() ? 0 : INT64_MAX;
+    for (const auto& [source, other] : others_) {
+      const auto here = std::ranges::find(reports, source, &Report::source);
+      const int64_t here_us = here == reports.end() ? 0 : here->captured_us;
+      other_until_us = std::min(other_until_us, std::max(other.until_us, here_us));
+    }
+    if (others_.empty()) check_.emplace(CrossCheck::Start{.witness = side()});
+    const Doubt& doubt = check_->Decide(other_until_us, WallUs());
+    if (check_->needs_census() && !job_)
+      job_ = std::make_unique<FileCensusJob>(config, std::max<uint64_t>(doubt.from, 2) - 1);
+    return {wrote_, doubt};
+  }
+
+ private:
+  struct Other {
+    int64_t until_us = 0;
+    int64_t wrote_us = 0;
+    std::optional<std::string> writer = {};  // the id of its claim
+  };
+
+  CrossCheck::Witness side() const {
+    return source_.starts_with(kDatabaseSources) ? CrossCheck::Witness::kDatabase
+                                                 : CrossCheck::Witness::kDirectory;
+  }
+  bool IsOther(std::string_view source) const {
+    return source.starts_with(side() == CrossCheck::Witness::kDatabase ? kDocumentsSources
+                                                                       : kDatabaseSources);
+  }
+
+  // Learns the other sources as of this record. After an error, nothing has changed.
+  Status BeginAfter(restore::LogReader* log, uint64_t index, const Doubt& doubt,
+                    std::optional<FileCensus> known) {
+    std::map<uint64_t, restore::Version> facts;
+    for (const char* prefix : {kProgressPrefix, kRetiredPrefix, kWriterPrefix}) {
+      const restore::ListQuery query{.package = kNoPackage,
+                                     .item_prefix = prefix,
+                                     .as_of = restore::AtIndex(index),
+                                     .with_payload = true};
+      RETURN_IF_ERROR(log->List(query, [&facts](restore::Version fact) {
+        facts[fact.index] = std::move(fact);
+        return Status::Ok();
+      }));
+    }
+    check_.emplace(CrossCheck::Start{.witness = side()});
+    others_.clear();
+    for (const auto& [at, fact] : facts) TakeFact(fact.item, fact.payload, "", fact.time_us);
+    int64_t other_wrote_us = 0;
+    for (const auto& [source, other] : others_)
+      other_wrote_us = std::max(other_wrote_us, other.wrote_us);
+    check_.emplace(CrossCheck::Start{side(), doubt, other_wrote_us, std::move(known)});
+    read_to_ = index;
+    first_of_transaction_ = 0;
+    marker_.clear();
+    work_.reset();
+    return {};
+  }
+
+  void TakeFile(const v1::Record& record) {
+    if (record.item() == DocumentItem(kCanaryFile)) return;
+    if (record.kind() != v1::RECORD_KIND_PUT) return TakeFileDeletion(record);
+    // The node calls a document that cannot be read incomplete.
+    const Result<Document> file = DecodeDocument(record.payload());
+    if (!file.ok() || file->received_us != 0) return;  // or the log has this content already
+    const int64_t logged_us = RecordTime(record);
+    const int64_t written_us = std::min(AppearedUs(*file), logged_us);
+    const bool copied = file->mtime_ns / 1'000 < written_us - kOtherHalfWithinUs;
+    check_->TakeFile(record.item(), record.package(),
+                     {record.index(), written_us, logged_us, copied});
+    // A stored time that lies far ahead came from a wrong clock.
+    const bool newer = written_us > wrote_.time_us || wrote_.time_us > WallUs();
+    if (record.source() == source_ && newer) wrote_ = {written_us, true};
+  }
+
+  void TakeFileDeletion(const v1::Record& record) {
+    if (side() == CrossCheck::Witness::kDirectory) check_->TakeDeletion(record.item());
+  }
+
+  // False: it is no part of a transaction.
+  bool TakeOfDatabase(const v1::Record& record) {
+    const std::string& item = record.item();
+    const auto refer = std::bind_front(&CrossCheck::TakeReference, &*check_);
+    if (item.starts_with(kTransactionPrefix)) {
+      TakeMarker(record);
+    } else if (item.starts_with(kAttachmentPrefix)) {
+      if (record.kind() != v1::RECORD_KIND_PUT) return true;
+      if (first_of_transaction_ == 0) first_of_transaction_ = record.index();
+      VisitReferences(record.payload(), refer);
+    } else if (!item.starts_with(kRowPrefix)) {
+      return false;
+    } else if (!item.starts_with("row/kembar.")) {
+      if (first_of_transaction_ == 0) first_of_transaction_ = record.index();
+      check_->TakeRow(record.package());
+      if (record.kind() != v1::RECORD_KIND_PUT) check_->TakeDeletion(item);
+      for (const std::string& file : record.documents()) refer(item, file);
+    }
+    return true;
+  }
+
+  // Records between two transactions end with a repetition of the last marker. A copy of tables
+  // brings changes whose time nobody knows.
+  void TakeMarker(const v1::Record& record) {
+    const bool repeated = std::exchange(marker_, record.payload()) == marker_;
+    const uint64_t first = std::exchange(first_of_transaction_, 0);
+    if (first == 0 || repeated) return check_->TakeCommit(std::nullopt);
+    const Result<capture::Marker> marker = capture::DecodeMarker(record.payload());
+    const bool streamed = marker.ok() && marker->xid != 0 && marker->committed_us != 0;
+    const int64_t logged_us = RecordTime(record);
+    const int64_t committed_us = streamed ? std::min(marker->committed_us, logged_us) : logged_us;
+    if (record.source() == source_) wrote_ = {committed_us, streamed};
+    check_->TakeCommit(streamed ? std::optional(CrossCheck::Event{first, committed_us, logged_us})
+                                : std::nullopt);
+  }
+
+  void TakeFact(const std::string& item, const std::string& payload, const std::string& author,
+                int64_t time_us) {
+    if (item.starts_with(kProgressPrefix)) {
+      CarriedReports reports = DecodeCarriedReports(item, payload);
+      reports[ParseItem(item).key] = DecodeCaptureReport(payload).value_or(CaptureReport{});
+      for (const auto& [source, report] : reports) {
+        if (!IsOther(source)) continue;
+        if (report.wrote.seen) check_->TakeWriteOfOther(report.wrote.time_us);
+        others_[source].until_us = report.until_us;
+        others_[source].wrote_us = report.wrote.time_us != 0 ? report.wrote.time_us : time_us;
+      }
+    } else if (item.starts_with(kRetiredPrefix)) {
+      if (others_.erase(ParseItem(item).key) > 0) check_->TakeConfirmation(time_us);
+    } else if (const std::string claimed = SourceOfWriterItem(item, WriterItem::kClaim);
+               IsOther(claimed)) {
+      // The id changes only when a person has moved the source.
+      const std::string id = DecodeWriterClaim(payload).id;
+      if (std::exchange(others_[claimed].writer, id).value_or(id) != id)
+        check_->TakeConfirmation(time_us);
+    } else if (item.starts_with(kWriterPrefix) && AuthorOf(author) == kByPerson) {
+      for (const auto& [source, other] : others_) {
+        if (item == PlaceConfirmedItem(source)) check_->TakeConfirmation(time_us);
+      }
+    }
+  }
+
+  const std::string source_;
+  std::optional<CrossCheck> check_;
+  std::map<std::string, Other> others_;  // those that are not retired
+  LastWrite wrote_;
+  uint64_t read_to_ = 0;
+  uint64_t first_of_transaction_ = 0;  // its first row or attachment; 0: it has none yet
+  std::string marker_;
+  std::optional<uint64_t> work_;  // Report::work, when the log was last read to its end
+  std::unique_ptr<FileCensusJob> job_;
+  int64_t listed_ms_ = 0;
+};
+
+CrossChecker::CrossChecker(const AgentConfig& config) : config_(config) {}
+CrossChecker::~CrossChecker() = default;
+
+void CrossChecker::Forget() {
+  witnesses_.clear();
+  end_ = {};
+}
+
+// The last record is read once more. If the log has another one there, a failover has cut it off.
+Status CrossChecker::ReadToEnd(restore::LogReader* log) {
+  uint64_t from = end_.index == 0 ? UINT64_MAX : end_.index;
+  for (const auto& [source, witness] : witnesses_) from = std::min(from, witness->read_to() + 1);
+  auto request = client::RequestFor<v1::ReadRequest>(log->name());
+  request.set_from(from);
+  request.set_past_damage(true);
+  request.set_without_row_payloads(true);
+  uint64_t commit = 0;
+  bool continues = true;
+  const auto take = [&](const v1::ReadResponse& response) {
+    if (commit == 0) commit = response.commit_index();
+    for (const v1::Record& record : response.records()) {
+      continues = record.index() != end_.index || record.time_us() == end_.time_us;
+      if (!continues) return false;
+      for (const auto& [source, witness] : witnesses_) witness->Take(record);
+      if (record.index() > end_.index) end_ = {record.index(), record.time_us()};
+    }
+    return response.records().empty() || response.records().rbegin()->index() < commit;
+  };
+  RETURN_IF_ERROR(client::ReadStream(log->node()->log, &v1::Log::Stub::Read, request, take,
+                                     client::Deadline::After(kReadingMax)));
+  if (continues && commit >= end_.index) return {};
+  Forget();
+  return {Code::kUnavailable, Msg("the end of the log has changed")};
+}
+
+Status CrossChecker::Follow(restore::LogReader* log, const std::vector<Report>& reports) {
+  bool must_read = read_ms_ == 0 || MonoMs() - read_ms_ >= kIdleReadEveryMs;
+  for (const Report& report : reports) {
+    if (report.source.empty()) continue;
+    if (!witnesses_.contains(report.source)) {
+      auto witness = std::make_unique<Witness>(report.source);
+      RETURN_IF_ERROR(witness->Begin(log));
+      witnesses_[report.source] = std::move(witness);
+    }
+    Witness& witness = *witnesses_.at(report.source);
+    RETURN_IF_ERROR(witness.Refresh(log));
+    must_read = must_read || witness.MustRead(report);
+  }
+  if (!must_read || witnesses_.empty()) return {};
+  read_ms_ = 0;
+  RETURN_IF_ERROR(ReadToEnd(log));
+  read_ms_ = MonoMs();
+  return {};
+}
+
+void CrossChecker::Check(LogClient* log, std::vector<Report>* reports) {
+  std::erase_if(witnesses_, [reports](const auto& one) {
+    return std::ranges::count(*reports, one.first, &Report::source) == 0;
+  });
+  const Status read = log->Read(
+      [&](restore::LogReader* reader, const v1::AsOf&) { return Follow(reader, *reports); });
+  if (!read.ok()) LogDebug("the captures are not compared: {}", read.ToString());
+  for (Report& report : *reports) {
+    if (report.source.empty()) continue;
+    if (read.ok()) {
+      Witness& witness = *witnesses_.at(report.source);
+      witness.NoteRead(report);
+      report.checked = witness.Decide(config_, *reports);
+      continue;
+    }
+    report.captured_us = 0;
+    if (IsRetryable(read.code())) continue;
+    const Msg why = Msg("rows and files cannot be compared with each other: {}", {read.ToString()});
+    report.alarms.push_back({Condition::kCaptureFails, {why.English()}});
+  }
+}
+
+}  // namespace kembar::agent

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+// cross_checker.h — gives the log's new records to the cross check of each capture of this agent
+// (replicator/health/cross_check.h), and finds the application's last write.
+//
+// It reads the log and not the captures, because the other capture may run on another server. The
+// reporter calls it before it writes a report, so a report never covers a record that is unchecked.
+// The newest report is all that a restarted agent needs.
+//
+// Thread-safety: none; it belongs to the reporter's thread.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tools/agent/base/component.h"
+#include "tools/agent/base/log_client.h"
+
+namespace kembar::agent {
+
+class CrossChecker {
+ public:
+  explicit CrossChecker(const AgentConfig& config);
+  ~CrossChecker();
+
+  // Sets Report::checked for each capture. If the log cannot be read to its end now, it clears
+  // Report::captured_us instead, so that the recovery point waits.
+  void Check(LogClient* log, std::vector<Report>* reports);
+  // Call it instead while this agent writes no source. Another agent may do so meanwhile.
+  void Forget();
+
+ private:
+  class Witness;
+  struct Position {
+    uint64_t index = 0;
+    int64_t time_us = 0;
+  };
+
+  Status Follow(restore::LogReader* log, const std::vector<Report>& reports);
+  Status ReadToEnd(restore::LogReader* log);
+
+  const AgentConfig& config_;
+  std::map<std::string, std::unique_ptr<Witness>> witnesses_;  // by source
+  Position end_;                                               // the last record that was read
+  int64_t read_ms_ = 0;  // when the end was last reached, by the steady clock; 0: it must be read
+};
+
+}  // namespace kembar::agent

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/base/file_census.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "replicator/health/reports.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/items.h"
+#include "tools/common/client/reader.h"
+
+namespace kembar::agent {
+namespace {
+
+constexpr size_t kAssignedFilesExamined = 24, kMissedFilesExamined = 5'000;
+
+class FileCensusReader {
+ public:
+  FileCensusReader(restore::LogReader* log, uint64_t as_of, const std::stop_token& stop)
+      : log_(log), as_of_(as_of), stop_(stop) {}
+
+  Result<FileCensus> Run() {
+    RETURN_IF_ERROR(ReadReferences());
+    RETURN_IF_ERROR(
+        List(Request("", kDocumentPrefix), [this](const v1::ItemVersion& one) { TakeFile(one); }));
+    for (const auto& [id, file] : named_) {
+      if (!known_.HasFile(file)) known_.Learn(file, FilePatterns::Kind::kNeverCame);
+    }
+    RETURN_IF_ERROR(LearnAssignedFiles());
+    return std::move(known_);
+  }
+
+ private:
+  v1::ListItemsRequest Request(const std::string& package, std::string_view prefix) const {
+    v1::ListItemsRequest request =
+        client::ItemsRequest(log_->name(), restore::AtIndex(as_of_), package, prefix);
+    request.set_past_damage(true);
+    return request;
+  }
+
+  Status List(const v1::ListItemsRequest& request,
+              const std::function<void(const v1::ItemVersion&)>& each) const {
+    RETURN_IF_ERROR(client::ListItems(log_->node(), request, [&](const v1::ItemVersion& version) {
+      each(version);
+      return !stop_.stop_requested();
+    }));
+    return stop_.stop_requested() ? Status(Code::kCancelled, Msg("stopping")) : Status::Ok();
+  }
+
+  // The names with the lowest hashes are a fair sample.
+  void TakeReference(const std::string& row, const std::string& file) {
+    known_.AddReference(row, file);
+    named_.emplace(IdOfName(file), file);
+    if (named_.size() > kMissedFilesExamined) named_.erase(std::prev(named_.end()));
+  }
+
+  Status ReadReferences() {
+    v1::ListItemsRequest rows = Request("", "");
+    rows.set_referring(true);
+    rows.set_living(true);
+    RETURN_IF_ERROR(List(rows, [this](const v1::ItemVersion& row) {
+      for (const std::string& file : row.documents()) TakeReference(row.item(), file);
+    }));
+    v1::ListItemsRequest attachments = Request(kNoPackage, kAttachmentPrefix);
+    attachments.set_with_payload(true);
+    attachments.set_as_records(true);
+    attachments.set_living(true);
+    return List(attachments, [this](const v1::ItemVersion& one) {
+      VisitReferences(one.payload(), std::bind_front(&FileCensusReader::TakeReference, this));
+    });
+  }
+
+  // A deleted file is known, but it is no example: its row was probably deleted with it.
+  void TakeFile(const v1::ItemVersion& file) {
+    if (file.item() == DocumentItem(kCanaryFile)) return;
+    known_.AddFile(file.item());
+    if (file.kind() != v1::RECORD_KIND_PUT) return;
+    if (known_.IsNamed(file.item())) return known_.Learn(file.item(), FilePatterns::Kind::kWithRow);
+    if (file.package() == kNoPackage)
+      return known_.Learn(file.item(), FilePatterns::Kind::kWithoutRow);
+    assigned_[file.index()] = {file.package(), file.item()};
+    if (assigned_.size() > kAssignedFilesExamined) assigned_.erase(assigned_.begin());
+  }
+
+  // Whether all captures had finished their initial sync before this record.
+  Result<bool> WasSynced(uint64_t index) const {
+    size_t captures = 0, synced = 0;
+    const restore::ListQuery query{.package = kNoPackage,
+                                   .item_prefix = kProgressPrefix,
+                                   .as_of = restore::AtIndex(index),
+                                   .with_payload = true};
+    RETURN_IF_ERROR(log_->List(query, [&](const restore::Version& report) {
+      ++captures;
+      if (DecodeCaptureReport(report.payload).value_or(CaptureReport{}).until_us != 0) ++synced;
+      return Status::Ok();
+    }));
+    return captures > 1 && synced == captures;
+  }
+
+  // Whether a row of its package changed when this file was written.
+  Result<bool> CameWithRow(const restore::Version& file) const {
+    constexpr uint32_t kRowVersions = 8;
+    const Result<Document> document = DecodeDocument(file.payload);
+    if (!document.ok()) return false;
+    const int64_t written_us = AppearedUs(*document);
+    v1::ListItemsRequest rows = Request(file.package, kRowPrefix);
+    rows.set_versions_max(kRowVersions);
+    uint64_t newest = 0;
+    RETURN_IF_ERROR(List(rows, [&](const v1::ItemVersion& row) {
+      const bool near = row.time_us() > written_us - kRowBeforeFileUs &&
+                        row.time_us() < written_us + kOtherHalfWithinUs;
+      if (near) newest = std::max(newest, row.index());
+    }));
+    return newest == 0 ? Result<bool>(false) : WasSynced(newest);
+  }
+
+  // No row names a file that only its path assigns. So the times of the newest ones must show
+  // whether such files come with rows. Those of the initial sync show nothing.
+  Status LearnAssignedFiles() {
+    std::vector<std::string> with_row;
+    for (const auto& [index, name] : assigned_) {
+      ASSIGN_OR_RETURN(const bool synced, WasSynced(index));
+      if (!synced) continue;
+      ASSIGN_OR_RETURN(const auto file,
+                       log_->Get(name.first, name.second, restore::AtIndex(index)));
+      if (!file) continue;
+      ASSIGN_OR_RETURN(const bool came_with_row, CameWithRow(*file));
+      came_with_row ? with_row.push_back(file->item)
+                    : known_.Learn(file->item, FilePatterns::Kind::kWithoutRow);
+    }
+    if (with_row.size() < kBidsForDoubt) return {};  // so few may be chance
+    for (const std::string& file : with_row) known_.Learn(file, FilePatterns::Kind::kWithRow);
+    return {};
+  }
+
+  restore::LogReader* const log_;
+  const uint64_t as_of_;
+  const std::stop_token stop_;
+  FileCensus known_;
+  std::map<NameId, std::string> named_;                               // some files that rows name
+  std::map<uint64_t, std::pair<std::string, std::string>> assigned_;  // package and item, by record
+};
+
+}  // namespace
+
+Result<FileCensus> ReadFileCensus(restore::LogReader* log, uint64_t as_of,
+                                  const std::stop_token& stop) {
+  return FileCensusReader(log, as_of, stop).Run();
+}
+
+void VisitReferences(std::string_view attachment, const EachReference& each) {
+  const Result<Attachment> row = DecodeAttachment(attachment);
+  if (!row.ok()) return;
+  if (row->document && !row->document->empty()) each(row->row, *row->document);
+  if (!row->folder.empty()) each(row->row, row->folder);
+}
+
+}  // namespace kembar::agent
