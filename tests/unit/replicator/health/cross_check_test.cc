@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Three bids with only one half raise the alarm, and nothing else does.
 #include "replicator/health/cross_check.h"
 
 #include <gmock/gmock.h>
