@@ -23,6 +23,7 @@ Options:
                   may read is enough. Its password is asked for, or is in ~/.pgpass or PGPASSWORD
   --uploads DIR   your folder of uploaded files
   --example TEXT  the code or the title of one tender in your database
+  --force-example use the example even if the mapping then assigns fewer files to packages
   --sample        copy only the files of the newest packages, about 1 GB
   --dir DIR       where the two sites live (default: ./var); it replaces an earlier run
   --data FILE...  no office and no PostgreSQL: import these RUP, OCDS or ISB files as JSON; ISB files
@@ -39,12 +40,13 @@ fail_usage() {
 }
 
 parse_options() {
-  mode=demo dir=./var stay=yes own_dsn='' own_uploads='' example='' on_server='' sample='' data=()
+  mode=demo dir=./var stay=yes own_dsn='' own_uploads='' example='' force_example='' on_server='' sample='' data=()
   while [ $# -gt 0 ]; do
     case $1 in
       --help | -h) usage; exit 0 ;;
       --exit) stay=no; shift ;;
       --here) on_server=yes mode=trial; shift ;;
+      --force-example) force_example=yes; shift ;;
       --sample) sample=yes; shift ;;
       --dir=* | --dsn=* | --uploads=* | --example=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
       --dir | --dsn | --uploads | --example)
@@ -66,6 +68,7 @@ parse_options() {
     esac
   done
   [[ -z $example || -n $own_dsn$on_server ]] || fail_usage "--example needs --dsn or --here"
+  [[ -z $force_example || -n $example ]] || fail_usage "--force-example needs --example"
   [[ -z $sample || -n $own_uploads$on_server ]] || fail_usage "--sample needs --uploads or --here"
   [[ -z $on_server || -z $own_dsn ]] || fail_usage "--here finds the database itself, so leave out --dsn"
   local file

@@ -16,8 +16,8 @@ propose_mapping() {
 }
 
 run_proposal() {
-  part_of_init propose "$dir/work" "$(dsn tebo "$database" epns)" "$own_uploads" "$example" 2>"$said" ||
-    { cat "$said" >&2; exit 1; }
+  part_of_init propose "$dir/work" "$(dsn tebo "$database" epns)" "$own_uploads" "$example" "$force_example" \
+    2>"$said" || { cat "$said" >&2; exit 1; }
 }
 
 # Prints the name, the title and the state of each package, with tabs between them.

@@ -17,6 +17,15 @@ CREATE TABLE penawaran (id int PRIMARY KEY, paket_id int REFERENCES paket, berka
 INSERT INTO paket (nama, pagu) SELECT 'Pembangunan jalan desa ' || n, n * 25000000 FROM generate_series(1, 12) n;
 INSERT INTO penawaran SELECT n, 1 + n % 12, 'bids/' || n || '.pdf' FROM generate_series(1, 24) n;
 """
+# Each tender has a plan, which has a code and a title too, but no files. The key of paket is its first column.
+PLANS = """
+CREATE TABLE rencana (id bigint PRIMARY KEY, nama text);
+INSERT INTO rencana SELECT 52110000 + 7 * n, 'Belanja modal ruas ' || n FROM generate_series(1, 30) n;
+CREATE TABLE paket_rencana (paket_id bigint REFERENCES paket, rencana_id bigint REFERENCES rencana,
+                            PRIMARY KEY (paket_id, rencana_id));
+INSERT INTO paket_rencana SELECT id, 52110000 + 7 * row_number() OVER (ORDER BY id) FROM paket AS tender (id);
+"""
+PLAN_CODE = "52110021"
 READER = f"CREATE ROLE reader LOGIN PASSWORD '{PASSWORD}'; GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader;"
 
 

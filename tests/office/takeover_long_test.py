@@ -72,6 +72,10 @@ class TakeoverTest(OfficeTest):
         self.tebo.shell(f"useradd --create-home {USER}")
         self.join_tebo(language)
         Reader(self.servers, self.application).add_receivers("tebo")  # the notifier, as the runbook says
+        if warm:  # Jambi has the uploads at another path than the one that SPSE uses in Tebo
+            refused = self.tebo.try_shell(printed(RUNBOOK, "kembarctl takeover --dry-run"))
+            self.assertEqual((refused.code, WARM_DIR in refused.out), (1, True), str(refused))
+            self.tebo.shell(printed(RUNBOOK, "kembarctl takeover --dry-run --remember --dir *"))
         self.follow(WAY_HOME, 3)
         self.store_bid(self.jambi, folder, "terakhir")  # the takeover must wait for it
         sums = self.sums(self.jambi, folder)

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/ask_example.h"
 
+#include <absl/strings/ascii.h>
+
 #include <algorithm>
+#include <set>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -10,6 +13,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/text/texts.h"
+#include "tools/office/propose/preview.h"
 #include "tools/office/propose/proposal_text.h"
 #include "tools/office/site/mappings.h"
 
@@ -81,7 +85,55 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
   return std::optional(MappingByExample{std::move(mapping), std::move(package)});
 }
 
+Result<uint64_t> CountAssignedFiles(propose::Survey* survey, const std::string& text,
+                                    const std::vector<std::string>& paths) {
+  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(text, "the proposal"));
+  ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
+  std::set<std::string_view> assigned;
+  for (const propose::PreviewPackage& package : trial.packages) {
+    for (const auto& file : package.files) assigned.insert(file.first);
+  }
+  return static_cast<uint64_t>(std::ranges::count_if(
+      paths, [&assigned](const std::string& path) { return assigned.contains(path); }));
+}
+
 }  // namespace
+
+Msg ExampleEffect::Told() const {
+  return Msg(
+      "With this example, the mapping assigns only {} of {} {file|files} to packages. Without it, "
+      "it assigns {} of {}.",
+      {CountMsg(with), CountMsg(all), CountMsg(without), CountMsg(all)});
+}
+
+Result<ExampleEffect> MeasureExample(propose::Survey* survey, const std::string& without,
+                                     const std::string& with) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, survey->ListFiles());
+  ExampleEffect effect{.all = paths.size()};
+  ASSIGN_OR_RETURN(effect.without, CountAssignedFiles(survey, without, paths));
+  ASSIGN_OR_RETURN(effect.with, CountAssignedFiles(survey, with, paths));
+  return effect;
+}
+
+bool AgreesToFewerFiles(const Terminal& terminal) {
+  const Result<std::string> typed =
+      terminal.Ask(Msg("Use the example anyway? Type yes, or Enter for no"), "", kExampleWait);
+  const std::string word = typed.ok() ? absl::AsciiStrToLower(*typed) : "";
+  return word == "yes" || word == "ya";
+}
+
+Result<ComparedProposal> CompareWithoutExample(propose::Survey* survey,
+                                               const capture::Mapping& given,
+                                               propose::Proposal with) {
+  ComparedProposal compared{.without = {}, .with = std::move(with), .effect = {}};
+  // No mapping can assign more than all files.
+  if (!compared.with.example || compared.with.files_assigned == compared.with.files_in_all)
+    return compared;
+  ASSIGN_OR_RETURN(compared.without, propose::ProposeMapping(survey, given));
+  ASSIGN_OR_RETURN(compared.effect,
+                   MeasureExample(survey, compared.without.text, compared.with.text));
+  return compared;
+}
 
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
                                            const capture::Mapping& given, const std::string& text,

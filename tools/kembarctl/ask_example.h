@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -17,6 +18,28 @@ namespace kembar::admin {
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
                                            const capture::Mapping& given, const std::string& text,
                                            bool* unchosen);
+
+// How many files a mapping assigns to packages, without an example and with it.
+struct ExampleEffect {
+  uint64_t without = 0, with = 0, all = 0;
+
+  bool LosesFiles() const { return with < without; }
+  Msg Told() const;
+};
+// Both mappings are tried on one list of files, so an upload in between makes no difference.
+Result<ExampleEffect> MeasureExample(propose::Survey* survey, const std::string& without,
+                                     const std::string& with);
+// Asks whether to use an example that loses files. Enter and silence mean no.
+bool AgreesToFewerFiles(const Terminal& terminal);
+
+struct ComparedProposal {
+  propose::Proposal without, with;
+  ExampleEffect effect;
+};
+// Proposes again without the example. `without` and `effect` count only if the example loses files.
+Result<ComparedProposal> CompareWithoutExample(propose::Survey* survey,
+                                               const capture::Mapping& given,
+                                               propose::Proposal with);
 
 struct MappingByExample {
   capture::Mapping mapping;

@@ -54,16 +54,38 @@ Json ProposalJson(const propose::Proposal& proposal) {
           {"unassigned_files", ListOf(proposal.folders, folder)}};
 }
 
+// The command only prints, and scripts name examples. So where nobody can be asked, the example
+// counts, unless it leaves the packages without any file.
+Result<propose::Proposal> ChooseProposal(const Context& context, ComparedProposal compared) {
+  const ExampleEffect& effect = compared.effect;
+  if (!effect.LosesFiles()) return std::move(compared.with);
+  if (!context.terminal.CanAsk() && !context.globals.yes && effect.with == 0 &&
+      compared.with.text.find(kDoubtfulFiles) == std::string::npos) {
+    Note(effect.Told());
+    return Status(Code::kPrecondition, Msg("this example leaves all packages without files"),
+                  Msg("name another tender, or add --yes to use this one anyway"));
+  }
+  Note(Msg("Warning: {}", {effect.Told()}));
+  if (context.terminal.CanAsk() && !AgreesToFewerFiles(context.terminal)) {
+    Note(Msg("The example is not used."));
+    return std::move(compared.without);
+  }
+  compared.with.notes.push_back(effect.Told().English());
+  return std::move(compared.with);
+}
+
 Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const capture::Mapping given, ReadMappingFile(options.file));
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(given)));
   bool unchosen = false;
-  ASSIGN_OR_RETURN(
-      const propose::Proposal proposal,
-      ProposeByExample(context->terminal, survey.get(), given, options.example, &unchosen));
+  ASSIGN_OR_RETURN(propose::Proposal named, ProposeByExample(context->terminal, survey.get(), given,
+                                                             options.example, &unchosen));
   if (unchosen) Note(Msg("Nobody has chosen, so the first one counts."));
+  ASSIGN_OR_RETURN(ComparedProposal compared,
+                   CompareWithoutExample(survey.get(), given, std::move(named)));
+  ASSIGN_OR_RETURN(const propose::Proposal proposal, ChooseProposal(*context, std::move(compared)));
   if (const Status names = CheckColumnNames(*survey, given); !names.ok()) {
     Note(Msg("warning: {}", {names.Told()}));
   }

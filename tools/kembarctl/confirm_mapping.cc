@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <utility>
 
 #include "node/service/files.h"
@@ -71,17 +72,39 @@ Status TellOfGuess(propose::Survey* survey, const std::string& confirmed) {
   return {};
 }
 
-// Afterwards `file` holds the mapping, as the answer has changed it.
-Result<Likeness> CompareAndWrite(const Terminal& terminal, propose::Survey* survey,
-                                 const capture::Mapping& mapping, const std::string& file,
-                                 const std::set<std::string>& first) {
-  ASSIGN_OR_RETURN(const capture::Mapping before, ReadMappingFile(file));
-  ASSIGN_OR_RETURN(MappingAnswer answer,
-                   AskAboutPackages(terminal, survey, mapping, first, kCompareWait));
-  if (answer.said == Likeness::kDifferent) answer.text = propose::WithoutFileRules(mapping.text());
-  if (answer.text.empty()) answer.text = mapping.text();
-  if (answer.text != before.text()) RETURN_IF_ERROR(ReplaceMapping(file, answer.text));
-  return answer.said;
+Status TellOfFewerFiles(propose::Survey* survey, const std::string& without,
+                        const std::string& with) {
+  ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, without, with));
+  if (!effect.LosesFiles()) return {};
+  Note(Msg("Warning: {}", {effect.Told()}));
+  Note(Msg("Only yes replaces the current mapping."));
+  return {};
+}
+
+std::string MappingAfter(const MappingAnswer& answer, const capture::Mapping& mapping) {
+  if (answer.said == Likeness::kDifferent) return propose::WithoutFileRules(mapping.text());
+  return answer.text.empty() ? mapping.text() : answer.text;
+}
+
+// Replaces `now` in `file` with the mapping of an example. Returns nothing if `now` stays. The
+// question about the packages also serves as the consent, so scripts need no further answer.
+Result<std::optional<Likeness>> OfferExample(const Terminal& terminal, propose::Survey* survey,
+                                             const MappingByExample& example,
+                                             const capture::Mapping& now, const std::string& file) {
+  ASSIGN_OR_RETURN(
+      const MappingAnswer answer,
+      AskAboutPackages(terminal, survey, example.mapping, {example.package}, kCompareWait, &now));
+  const std::string text = MappingAfter(answer, example.mapping);
+  if (answer.said != Likeness::kSame) {
+    ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, now.text(), text));
+    if (effect.LosesFiles()) Note(effect.Told());
+    if (effect.LosesFiles() && (answer.asked || !AgreesToFewerFiles(terminal))) {
+      Note(Msg("The example is not used."));
+      return std::optional<Likeness>();
+    }
+  }
+  if (text != now.text()) RETURN_IF_ERROR(ReplaceMapping(file, text));
+  return std::optional(answer.said);
 }
 
 }  // namespace
@@ -95,7 +118,8 @@ std::string ExamplesText(std::vector<propose::PreviewPackage> packages) {
 
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
                                        const capture::Mapping& mapping,
-                                       const std::set<std::string>& first, client::Millis wait) {
+                                       const std::set<std::string>& first, client::Millis wait,
+                                       const capture::Mapping* replaced) {
   MappingAnswer answer;
   if (!terminal.CanAsk()) return answer;
   // Doubtful rules that no longer go with the others, after an edit, are only comments.
@@ -118,6 +142,9 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   const std::set<propose::RuleMark> none;
   const bool adds = trusting.ok() && confirmed != propose::WithDoubtful(mapping.text(), &none);
   if (adds) RETURN_IF_ERROR(TellOfGuess(survey, confirmed));
+  if (replaced != nullptr)
+    RETURN_IF_ERROR(TellOfFewerFiles(survey, replaced->text(), adds ? confirmed : mapping.text()));
+  answer.asked = true;
   const Result<std::string> typed = terminal.Ask(
       Msg("Does the application show the same files? Type yes, no or later"), "", wait);
   const std::string word =
@@ -148,16 +175,20 @@ Status ConfirmProposal(const Terminal& terminal) {
   ASSIGN_OR_RETURN(capture::Mapping mapping, ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto survey,
                    OpenSurvey({agent.dsn, agent.documents}, propose::TablesOfMapping(mapping)));
-  ASSIGN_OR_RETURN(Likeness said,
-                   CompareAndWrite(terminal, survey.get(), mapping, agent.mapping, {}));
+  ASSIGN_OR_RETURN(const MappingAnswer answer,
+                   AskAboutPackages(terminal, survey.get(), mapping, {}, kCompareWait));
+  if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
+    RETURN_IF_ERROR(ReplaceMapping(agent.mapping, text));
+  Likeness said = answer.said;
   // This comes last, because scripts answer the other questions in their order.
   ASSIGN_OR_RETURN(mapping, ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey.get(), mapping));
   if (better && better->package.empty()) {
     RETURN_IF_ERROR(ReplaceMapping(agent.mapping, better->mapping.text()));
   } else if (better) {
-    ASSIGN_OR_RETURN(said, CompareAndWrite(terminal, survey.get(), better->mapping, agent.mapping,
-                                           {better->package}));
+    ASSIGN_OR_RETURN(const std::optional<Likeness> anew,
+                     OfferExample(terminal, survey.get(), *better, mapping, agent.mapping));
+    said = anew.value_or(said);
   }
   if (said == Likeness::kSame) return {};
   if (said == Likeness::kDifferent) {

@@ -19,6 +19,7 @@ namespace kembar::admin {
 enum class Likeness : uint8_t { kOpen, kSame, kDifferent };
 
 struct MappingAnswer {
+  bool asked = false;  // false: there is no terminal, or no package with files to show
   Likeness said = Likeness::kOpen;
   std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
 };
@@ -28,15 +29,18 @@ std::string ExamplesText(std::vector<propose::PreviewPackage> packages);
 
 // It asks only at a terminal, and never with --yes. The packages have the files of doubtful rules
 // too. Only the doubtful rules that lead to the files shown can be confirmed. One of the
-// packages `first` is shown first. No answer within `wait` means later.
+// packages `first` is shown first. No answer within `wait` means later. If an example has led to
+// `mapping`, and yes would assign fewer files than `replaced` does, the question says so.
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
                                        const capture::Mapping& mapping,
                                        const std::set<std::string>& first = {},
-                                       client::Millis wait = client::Deadline::Never().remaining());
+                                       client::Millis wait = client::Deadline::Never().remaining(),
+                                       const capture::Mapping* replaced = nullptr);
 // Writes a mapping file anew. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for
-// files become doubtful. Then it asks for one tender (ask_example.h).
+// files become doubtful. Then it asks for one tender (ask_example.h). The mapping of that
+// example needs a yes if it assigns fewer files.
 Status ConfirmProposal(const Terminal& terminal);
 
 }  // namespace kembar::admin

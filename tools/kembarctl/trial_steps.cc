@@ -115,15 +115,23 @@ std::string LacksForTrial(propose::Survey* survey, const std::string& folder,
 
 // Writes `mapping.toml`, its `summary`, the `tables` of packages, three `examples`, and `lacks`.
 Status ProposeForTrial(const std::string& work, const Application& office,
-                       const std::string& example) {
+                       const std::string& example, bool forced) {
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(office));
   bool unchosen = false;
-  ASSIGN_OR_RETURN(const propose::Proposal proposal,
+  ASSIGN_OR_RETURN(propose::Proposal named,
                    ProposeByExample(Terminal(/*yes=*/true), survey.get(), {}, example, &unchosen));
   if (unchosen) Note(Msg("Nobody has chosen, so the first one counts."));
+  ASSIGN_OR_RETURN(const ComparedProposal compared,
+                   CompareWithoutExample(survey.get(), {}, std::move(named)));
+  // A trial asks nothing once it runs.
+  const bool ignored = compared.effect.LosesFiles() && !forced;
+  const propose::Proposal& proposal = ignored ? compared.without : compared.with;
+  std::vector<Msg> summary = {ProposalSummary(proposal, /*installed=*/false)};
+  if (compared.effect.LosesFiles()) summary.push_back(compared.effect.Told());
+  if (ignored)
+    summary.push_back(Msg("The example is not used. To use it anyway, add --force-example."));
   RETURN_IF_ERROR(WriteFile(work + "/mapping.toml", proposal.text));
-  RETURN_IF_ERROR(
-      WriteTrialList(work + "/summary", {ProposalSummary(proposal, /*installed=*/false)}));
+  RETURN_IF_ERROR(WriteTrialList(work + "/summary", summary));
   ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(proposal.text, "the proposal"));
   std::string tables;
   for (const capture::PackageTable& rule : mapping.packages())
@@ -177,7 +185,8 @@ Status TakeTrialStep(const std::vector<std::string>& words) {
   if (is("translate", 1)) return TranslateForTrial(words[1]);
   if (is("choose", 2)) return ChooseForTrial(words[1], words[2]);
   if (is("check", 4)) return CheckServerForTrial(words[1], words[2], {words[3], words[4]});
-  if (is("propose", 4)) return ProposeForTrial(words[1], {words[2], words[3]}, words[4]);
+  if (is("propose", 5))
+    return ProposeForTrial(words[1], {words[2], words[3]}, words[4], !words[5].empty());
   if (is("sample", 4))
     return SampleForTrial(words[1], {words[2], words[3]}, postgres::Number(words[4]));
   return {Code::kInvalid, Msg("--trial is only for the kembar-try of this version")};

@@ -11,7 +11,7 @@ import subprocess
 
 import pg_releases
 from cluster import Agent, die_with_parent, main, program, run, say, wait_for
-from trial_case import PASSWORD, QUICKSTART, TENDERS, TrialCase, processes_of
+from trial_case import PASSWORD, PLAN_CODE, PLANS, QUICKSTART, TENDERS, TrialCase, processes_of
 
 ODD = f'''
 CREATE EXTENSION hstore; CREATE EXTENSION postgres_fdw; CREATE EXTENSION dblink; CREATE EXTENSION pg_buffercache;
@@ -51,6 +51,14 @@ class Trial(TrialCase):
                            "EXTENSION dblink", "SERVER other", "hstore")
         self.assertNotIn(self.dir, pathlib.Path(self.dir, "mapping.toml").read_text("utf-8"))
         say(done.out)
+
+    def test_an_example_that_assigns_fewer_files_counts_only_if_it_is_forced(self):
+        self.open_database(TENDERS + PLANS)
+        counts = "assigns only 0 of 24 files to packages. Without it, it assigns 24 of 24."
+        self.assert_report(self.trial(*self.both, "--example", PLAN_CODE), counts, "12 complete", "--force-example")
+        self.assertIn('prefix = "paket/"', pathlib.Path(self.dir, "mapping.toml").read_text("utf-8"))
+        self.assert_report(self.trial(*self.both, "--example", PLAN_CODE, "--force-example"), counts, "30 of 30 pack")
+        self.assertIn('prefix = "rencana/"', pathlib.Path(self.dir, "mapping.toml").read_text("utf-8"))
 
     def test_what_does_not_come_back(self):
         self.open_database(TENDERS + "CREATE UNLOGGED TABLE sesi (n int PRIMARY KEY); INSERT INTO sesi VALUES (1);"

@@ -18,6 +18,7 @@ class Trial(TrialCase):
         for options, words, code in (
                 (["--dsn"], "needs a value", 2),
                 (["--example", "jalan"], "needs --dsn", 2),
+                (["--force-example"], "needs --example", 2),
                 (["--sample"], "needs --uploads", 2),
                 (["--here", "--dsn", self.dsn], "leave out --dsn", 2),
                 (["--dsn", "dbname=own", f"password={PASSWORD}"], "quotes", 2),

@@ -141,7 +141,9 @@ Result<Survey> SurveyBehindRehearsal(TakeoverSetting setting, RestorePlan plan,
                                      std::vector<Msg>* warnings) {
   ASSIGN_OR_RETURN(const auto state, ReadRehearsalState(setting.options.config_dir));
   const bool borrowed = state && IsFolderBorrowed(*state);
-  if (borrowed && state->dir_is_default && setting.options.dir.empty())
+  // The office's path is empty again when the rehearsal has ended.
+  if (borrowed && state->dir_is_default && setting.options.dir.empty() &&
+      NameOnePlace(state->dir, plan.files.office.dir, /*is_database=*/false))
     setting.options.dir = state->dir;
   ASSIGN_OR_RETURN(Survey survey, MakeSurvey(setting, std::move(plan), /*resumed=*/false));
   if (!state) return survey;

@@ -141,8 +141,40 @@ void JudgeDatabase(const TakeoverFacts& facts, Agenda* agenda) {
   JudgeContents(database, agenda);
 }
 
+// The path comes from the log, so the hint asks the person to check it.
+void AskForDirectory(const TakeoverFacts& facts, Agenda* agenda) {
+  const DirectoryFacts& directory = *facts.directory;
+  const std::string path = directory.office_dir.substr(0, 200);
+  const Msg command = Choosing(facts, "--dir", directory.office_dir);
+  Msg hint =
+      Msg("use --dir to name the folder that SPSE uses on this server. If it is the same path: {}",
+          {command});
+  Msg what = Msg("the office's uploads folder {} is not empty on this server", {path});
+  switch (directory.office_path) {
+    case OfficePath::kMissing:
+      what = Msg("the office's uploads folder {} does not exist on this server", {path});
+      break;
+    case OfficePath::kOtherOwner:
+      what = Msg("the office's uploads folder {} does not belong to SPSE's user on this server",
+                 {path});
+      break;
+    case OfficePath::kHasHiddenFiles:
+      what = Msg("the office's uploads folder {} has hidden files on this server", {path});
+      break;
+    case OfficePath::kHasFiles:
+      hint = Msg("if it holds a copy of this office's uploads: {}; otherwise {}",
+                 {command, AnotherDirectory(facts)});
+      break;
+    default:
+      what = Msg("the office's uploads folder {} cannot be used on this server", {path});
+      hint = AnotherDirectory(facts);
+  }
+  AddLack(agenda, true, what, hint);
+}
+
 void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   const DirectoryFacts& directory = *facts.directory;
+  if (directory.dir.empty()) AskForDirectory(facts, agenda);
   if (directory.occupant == Occupant::kInUse)
     return AddLack(agenda, true, directory.refusal.what(), directory.refusal.advice());
   if (directory.trouble.code() == Code::kDenied && !directory.trouble.advice().empty())
@@ -179,7 +211,8 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
         Msg("This server lacks these users, so SPSE's user gets their files: {}.",
             {FirstNames(directory.other_missing_users)}));
   }
-  if (!directory.office_dir.empty() && directory.office_dir != directory.dir) {
+  if (!directory.dir.empty() && !directory.office_dir.empty() &&
+      directory.office_dir != directory.dir) {
     agenda->warnings.push_back(Msg("The office had its files in {}. Here they are in {}.",
                                    {directory.office_dir.substr(0, 200), directory.dir}));
   }
@@ -207,7 +240,7 @@ void JudgeReplacing(const TakeoverFacts& facts, Agenda* agenda) {
   };
   if (facts.may_replace) return;
   if (facts.database) judge(facts.database->name, facts.database->look.standing);
-  if (!facts.directory) return;
+  if (!facts.directory || facts.directory->dir.empty()) return;
   const DirectoryFacts& directory = *facts.directory;
   // A doubt about the folder changes nothing if the database must be restored in any case.
   const bool matters = directory.look.standing == PlaceStanding::kOwnResult
@@ -244,6 +277,7 @@ Msg DatabaseStepText(const DatabaseFacts& database) {
 }
 
 Msg FilesStepText(const DirectoryFacts& directory) {
+  if (directory.dir.empty()) return Msg("Restore the files into the folder that --dir names.");
   Msg text =
       directory.warm
           ? Msg("Take the warm directory {}, and check its {} {file|files}.",

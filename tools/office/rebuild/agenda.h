@@ -54,10 +54,21 @@ struct DatabaseFacts {
   StandingLook look = {};
 };
 
+// What this server has at the path where the office had its files.
+enum class OfficePath : uint8_t {
+  kReady,  // an empty folder that belongs to the owner of the files
+  kMissing,
+  kOtherOwner,
+  kHasHiddenFiles,  // and no others
+  kHasFiles,
+  kUnusable,  // the path is not plain and absolute, or leads to no folder that can be read
+};
+
 struct DirectoryFacts {
-  std::string dir;
+  std::string dir;              // empty: a person must name it with --dir
   std::string office_dir = {};  // where the office had its files; empty: not known
-  Status trouble = {};          // why the directory cannot be used
+  OfficePath office_path = OfficePath::kUnusable;  // it says why `dir` is empty
+  Status trouble = {};                             // why the directory cannot be used
   bool warm = false;
   uint64_t files = 0, lacking_bytes = 0;
   std::vector<DiskFacts> disks = {};

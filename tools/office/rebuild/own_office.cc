@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/rebuild/own_office.h"
 
+#include <filesystem>
 #include <string>
 #include <utility>
 
+#include "replicator/base/escape.h"
 #include "tools/common/target/handover.h"
+#include "tools/office/rebuild/uploads_path.h"
+#include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
 namespace {
@@ -47,10 +51,11 @@ Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Su
 Result<OfficePlaces> LookAtTargets(const TakeoverSetting& setting, bool in_journal,
                                    Survey* survey) {
   TakeoverFacts& facts = survey->facts;
-  ASSIGN_OR_RETURN(OfficePlaces targets,
-                   LookAtOfficePlaces(setting, *survey, in_journal,
-                                      {facts.database ? facts.database->name : "",
-                                       facts.directory ? facts.directory->dir : ""}));
+  OfficePlaces targets{facts.database ? facts.database->name : "",
+                       facts.directory ? facts.directory->dir : ""};
+  // Up to version 0.6.0, a takeover without a folder restored into the usual one.
+  if (facts.directory && targets.dir.empty()) targets.dir = kUsualUploads;
+  ASSIGN_OR_RETURN(targets, LookAtOfficePlaces(setting, *survey, in_journal, targets));
   if (facts.database && targets.rows) facts.database->look = *targets.rows;
   if (facts.directory && targets.files) facts.directory->look = *targets.files;
   return targets;
@@ -59,6 +64,30 @@ Result<OfficePlaces> LookAtTargets(const TakeoverSetting& setting, bool in_journ
 void TakeIfLive(OfficePlaces places, Survey* survey) {
   survey->runs_here.reset();
   if (RunsHere(places.rows, places.files)) survey->runs_here = std::move(places);
+}
+
+// No printed command replaces a file, because SPSE may have stored bids at the wanted path.
+Msg HowToMoveUploads(const std::string& now, const std::filesystem::path& wanted) {
+  const std::string to = ShellWord(wanted.string());
+  const std::string record = "kembarctl protect --spse-is-here --documents " + to;
+  std::error_code error;
+  if (!std::filesystem::exists(now, error))
+    return Msg("if you have moved the folder: {}", {record});
+  std::string first;
+  const bool exists = std::filesystem::exists(wanted, error);
+  if (exists) {
+    first = "rmdir -- " + to + " && ";
+  } else if (!std::filesystem::exists(wanted.parent_path(), error)) {
+    first = "mkdir -p -- " + ShellWord(wanted.parent_path().string()) + " && ";
+  }
+  const std::string both = ShellWord(now) + " " + to;
+  const Msg ways =
+      Msg("stop SPSE, and link the folder: {}; or move it: {}; and record the move: {}",
+          {first + "ln -sT -- " + both, first + "mv -T -- " + both, record});
+  if (!exists || std::filesystem::is_empty(wanted, error)) return ways;
+  return Msg(
+      "{} is not empty, so first move SPSE's uploads from there into {}, and empty it. Then {}",
+      {wanted.string(), now, ways});
 }
 
 }  // namespace
@@ -94,6 +123,29 @@ Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Survey*
 bool AwaitsItsAgent(const Survey& survey) {
   const auto awaits = [](const auto& look) { return look && look->move == MoveSign::kOffered; };
   return survey.runs_here && (awaits(survey.runs_here->rows) || awaits(survey.runs_here->files));
+}
+
+Status RefuseOtherPlace(const TakeoverSetting& setting, const Survey& survey) {
+  if (!survey.runs_here) return {};
+  const OfficePlaces& places = *survey.runs_here;
+  const TakeoverOptions& typed = setting.typed;
+  const std::string& dir = setting.local.dir.empty() ? places.dir : setting.local.dir;
+  if (!typed.dir.empty() && places.files && IsLive(places.files->standing) &&
+      !IsSameFolder(typed.dir, dir)) {
+    return {Code::kPrecondition,
+            Msg("Kembar has SPSE's uploads in {} on this server, and a takeover does not move them "
+                "to {}",
+                {dir, typed.dir}),
+            HowToMoveUploads(dir, typed.dir)};
+  }
+  if (typed.database.empty() || !places.rows || typed.database == places.database) return {};
+  return {Code::kPrecondition,
+          Msg("Kembar has SPSE's data in the database {} on this server, and a takeover does not "
+              "move it to {}",
+              {places.database, typed.database}),
+          Msg("let SPSE use {}. If SPSE already works in the other database: {}",
+              {places.database,
+               "kembarctl protect --spse-is-here --database " + ShellWord(typed.database)})};
 }
 
 Msg RunsHereMsg(const Survey& survey) {

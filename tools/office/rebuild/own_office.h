@@ -22,6 +22,9 @@ Status LookAtResult(const TakeoverSetting& setting, Survey* survey);
 
 // Whether this server has the result of a takeover, and no agent has taken it yet.
 bool AwaitsItsAgent(const Survey& survey);
+// Fails if SPSE can work here, but --dir or --database names another place than the one it has.
+// What takeover.toml remembers does not count, because it was chosen for a restore.
+Status RefuseOtherPlace(const TakeoverSetting& setting, const Survey& survey);
 // Says why nothing has to be restored.
 Msg RunsHereMsg(const Survey& survey);
 

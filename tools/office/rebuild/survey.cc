@@ -11,7 +11,6 @@
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/percent.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/folder.h"
@@ -19,6 +18,7 @@
 #include "tools/office/rebuild/extensions.h"
 #include "tools/office/rebuild/new_server.h"
 #include "tools/office/rebuild/own_office.h"
+#include "tools/office/rebuild/uploads_path.h"
 #include "tools/office/site/site_files.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/probes.h"
@@ -234,35 +234,16 @@ void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
   facts->other_missing_users.assign(missing.begin(), missing.end());
 }
 
-// Whether the application is installed here as at the office. The path is foreign text, so it
-// counts only if the directory waits for the files: it has none, and belongs to their owner.
-bool AwaitsFiles(const TakeoverSetting& setting, const FilesCopy& files) {
-  const std::filesystem::path dir = files.office.dir;
-  if (!dir.is_absolute() || dir != dir.lexically_normal() ||
-      !IsPlainPath(dir.relative_path().string()))
-    return false;
-  const std::optional<documents::Owner> has = documents::OwnerOf(dir);
-  const std::optional<documents::Owner> wanted =
-      setting.owner ? setting.owner : documents::LocalOwner(files.usual_owner);
-  if (!has || !wanted || has->user == 0 || has->user != wanted->user) return false;
-  const Result<DirectoryState> state = LookAtDirectory({}, {}, dir);
-  return state.ok() && state->other.empty();
-}
-
-std::string ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& files) {
-  const LocalAgent& local = setting.local;
-  if (!setting.options.dir.empty()) return setting.options.dir;
-  if (!local.warm_dir.empty()) return local.warm_dir;
-  if (AwaitsFiles(setting, files)) return files.office.dir;
-  if (!local.dir.empty()) return local.dir;
-  return local.former_dir.empty() ? kUsualUploads : local.former_dir;
-}
-
 Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSetting& setting,
                                        const FilesCopy& files, bool resumed,
                                        documents::DiskKeeps* keeps) {
   const LocalAgent& local = setting.local;
-  DirectoryFacts facts{.dir = ChooseDirectory(setting, files), .office_dir = files.office.dir};
+  DirectoryFacts facts = ChooseDirectory(setting, files);
+  if (facts.dir.empty()) {
+    LookAtUsers(setting, files, ArrangementHere(setting, files, facts.dir), &facts);
+    facts.files = files.found.documents.size();
+    return facts;
+  }
   ASSIGN_OR_RETURN(const TargetLook look, LookThroughFolder(log, facts.dir, files.found.documents));
   if (!look.nested) facts.whose = look.whose;
   facts.warm = look.warm && !look.nested;
@@ -295,9 +276,11 @@ Result<DirectoryFacts> SurveyDirectory(restore::LogReader* log, const TakeoverSe
   // The files that nobody claims are set aside, if this site has chosen the folder before.
   const bool chosen = resumed || facts.dir == local.dir || facts.dir == local.warm_dir ||
                       facts.dir == local.former_dir;
+  // So are the hidden files that SPSE's installer has put at the office's path.
+  const bool fresh = IsSameFolder(facts.dir, facts.office_dir) && AreAllHidden(state->other);
   if (!state->other.empty())
-    facts.occupant =
-        chosen || look.whose == Whose::kThisOffice ? Occupant::kEarlier : Occupant::kForeign;
+    facts.occupant = chosen || fresh || look.whose == Whose::kThisOffice ? Occupant::kEarlier
+                                                                         : Occupant::kForeign;
   return facts;
 }
 
@@ -395,6 +378,7 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   const auto absolute = [&error](const std::string& path) -> std::string {
     return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
   };
+  if (!options.dir.empty()) options.dir = absolute(options.dir);
   const TakeoverOptions typed = options;
   options.config_dir = absolute(options.config_dir);
   const bool installed = options.config_dir == kConfigDir;
@@ -475,7 +459,7 @@ Result<Survey> MakeSurvey(const TakeoverSetting& setting, RestorePlan plan, bool
     ASSIGN_OR_RETURN(facts.directory,
                      SurveyDirectory(log.get(), setting, files, resumed, &survey.target.keeps));
     survey.target.dir = facts.directory->dir;
-    if (survey.plan.database)
+    if (survey.plan.database && !survey.target.dir.empty())
       survey.target.bases = ProbeBases(*survey.plan.database, survey.target.dir);
   }
   if (survey.plan.database) RETURN_IF_ERROR(SurveyDatabase(log.get(), setting, resumed, &survey));

@@ -37,6 +37,7 @@ CourseSight TakeoverAttempt::Seen() const {
   };
   return {.runs_here = survey_.runs_here.has_value(),
           .goes_back = GoesBack(),
+          .other_place = !RefuseOtherPlace(setting_, survey_).ok(),
           .taken = IsTaken(journal_, writers_),
           .superseded = std::ranges::any_of(writers_, is_of_other),
           .switches = facts.switches,
@@ -265,6 +266,7 @@ void TakeoverAttempt::PassOnChoices() {
 }
 
 Status TakeoverAttempt::Refusal() const {
+  if (!facts_->did.contains(Act::kAgree)) RETURN_IF_ERROR(RefuseOtherPlace(setting_, survey_));
   if (phase() == Phase::kUnbegun)
     return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
   if (phase() < Phase::kMoved) return RefusalOfSources(of_sources_);

@@ -56,6 +56,7 @@ class TakeoverAttempt {
 
   // attempt_plan.cc: all up to the question
   Status TakeJournal();
+  bool KeepsPlaces() const;
   void DropJournal();
   Status MakePlanAndSurvey();
   Status RecallMoment();

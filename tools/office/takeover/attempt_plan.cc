@@ -17,18 +17,30 @@ bool TakeoverAttempt::IsAbout(const TakeoverJournal& found) const {
          (options().as_of.empty() || options().as_of == found.as_of);
 }
 
+// Whether the command goes on in the places of the interrupted takeover. If not, it says so.
+bool TakeoverAttempt::KeepsPlaces() const {
+  bool keeps = true;
+  for (const auto& [wanted, begun] :
+       {std::pair(options().database, found_.database), std::pair(options().dir, found_.dir)}) {
+    if (wanted.empty() || begun.empty() || wanted == begun) continue;
+    keeps = false;
+    handle_.audience()->Note(
+        Msg("The interrupted takeover was restoring into {}. This one starts over in {}.",
+            {begun, wanted}));
+  }
+  return keeps;
+}
+
 // A finished takeover counts until a new incident is a reason to restore.
 Status TakeoverAttempt::TakeJournal() {
   ASSIGN_OR_RETURN(found_, ReadJournal(options().config_dir));
   ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
   ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
-  const auto agrees = [](const std::string& typed, const std::string& noted) {
-    return typed.empty() || noted.empty() || typed == noted;
-  };
   const bool finished = found_.progress.phase == Phase::kFinished;
-  const bool continues = View().primary == found_.site && agrees(options().dir, found_.dir) &&
-                         agrees(options().database, found_.database) && IsCurrent(found_, writers_);
+  const bool continues = View().primary == found_.site && IsCurrent(found_, writers_);
   if (!IsAbout(found_) || !(finished ? open_.empty() : continues)) return {};
+  // After the move SPSE may work on the result, so another place is no reason to begin again.
+  if (found_.progress.phase < Phase::kMoved && !KeepsPlaces()) return {};
   journal_ = found_;
   setting_.options.dir = journal_.dir;
   // SPSE may have got another database since the end.

@@ -36,7 +36,8 @@ Act AfterSetback(const CourseProgress& progress, const CourseFacts& facts, Act e
 Act WhileUnbegun(const CourseFacts& facts) {
   using enum Act;
   const CourseSight& seen = facts.seen;
-  if (seen.runs_here && !seen.goes_back && !facts.did.contains(kAgree)) return kKeepRunning;
+  if (seen.runs_here && !seen.goes_back && !facts.did.contains(kAgree))
+    return seen.other_place ? kFail : kKeepRunning;
   // Only a primary can take the order to stop. If there is none, the switch comes first.
   return FirstUndone(facts, {{kAgree, true},
                              {kAwaitFiles, seen.lacks_files},
@@ -96,6 +97,7 @@ Act AfterTheMove(const CourseProgress& progress, const CourseFacts& facts) {
   if (facts.did.contains(kConclude)) return kEnd;
   if (facts.did.contains(kMoveSources) && !facts.did.contains(kLookAgain)) return kLookAgain;
   if (!seen.runs_here) return facts.did.contains(kLookAgain) ? kFail : kDropJournal;
+  if (seen.other_place && !facts.did.contains(kAgree)) return kFail;
   if (progress.phase == Phase::kFinished)
     return FirstUndone(facts, {{kTrustSchema, seen.trusts_more}})
         .value_or(seen.switches ? kKeepRunning : kEndAgain);

@@ -81,13 +81,14 @@ struct Acted {
 
 // What the command has seen of the log and of this server.
 struct CourseSight {
-  bool runs_here = false;            // SPSE can work here as it is (tools/common/target/standing.h)
-  bool goes_back = false;            // another moment is wanted than the one that this server has
-  bool taken = false;                // a new agent has taken a source of the journal
-  bool superseded = false;           // that is not the agent of this server
-  bool switches = false;             // the primary site changes, or a site is left out
-  bool hands_over = false;           // the old primary site takes the orders for the agents
-  bool lacks_files = false;          // they are still on their way to this site
+  bool runs_here = false;    // SPSE can work here as it is (tools/common/target/standing.h)
+  bool goes_back = false;    // another moment is wanted than the one that this server has
+  bool other_place = false;  // the command names another place than the one where SPSE can work
+  bool taken = false;        // a new agent has taken a source of the journal
+  bool superseded = false;   // that is not the agent of this server
+  bool switches = false;     // the primary site changes, or a site is left out
+  bool hands_over = false;   // the old primary site takes the orders for the agents
+  bool lacks_files = false;  // they are still on their way to this site
   bool rows = false, files = false;  // the log has them
   bool awaits = false;               // there are agents that the gate must ask
   bool starts_agent = false, accepts_loss = false;

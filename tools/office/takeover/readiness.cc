@@ -52,6 +52,15 @@ void PreviewSwitch(const TakeoverSetting& setting, const Survey& survey, Agenda*
                                  {planned.status().Told()}));
 }
 
+// With --remember, the place is a choice for a later restore. Otherwise the takeover would refuse.
+void JudgeOtherPlace(const TakeoverSetting& setting, const Survey& survey, Agenda* agenda) {
+  const std::string& as_of = setting.options.as_of;
+  const Status refusal = RefuseOtherPlace(setting, survey);
+  if (refusal.ok() || (!as_of.empty() && as_of != kNewest)) return;  // going back restores
+  if (!setting.options.remember) return agenda->lacks.push_back({"takeover", refusal});
+  setting.handle.audience()->Note(Msg("Note: {}", {refusal.Told()}));
+}
+
 // Says how long the takeover will take, and warns of what SPSE would meet after it.
 TakeoverTime LookAhead(const client::LogHandle& handle, const Survey& survey, Agenda* agenda) {
   if (survey.runs_here) return {};
@@ -97,7 +106,7 @@ Json DryRunJson(const Survey& survey, const Agenda& agenda, const Losses& losses
   };
   Json json = {{"primary", facts.site},
                {"database", facts.database ? Json(facts.database->name) : Json()},
-               {"dir", facts.directory ? Json(facts.directory->dir) : Json()},
+               {"dir", OrNull(!survey.target.dir.empty(), survey.target.dir)},
                {"safe_until", TimeOrNull(survey.plan.safe_until_us)},
                {"steps", ListOf(agenda.steps, step_json)},
                {"ready", agenda.lacks.empty()},
@@ -172,6 +181,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       handle.audience()->Note(
           Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
   }
+  JudgeOtherPlace(setting, survey, &agenda);
   if (!options.without.empty() || (!options.due && view.primary_reachable))
     PreviewSwitch(setting, survey, &agenda, &losses);
   const Losses noted =

@@ -16,7 +16,8 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& s
                                  const Spoiled& spoiled) {
   const TakeoverFacts& facts = survey.facts;
   const bool installed = setting.options.config_dir == kConfigDir;
-  const std::string dir = facts.directory ? ShellWord(facts.directory->dir) : "DIR";
+  const std::string dir =
+      facts.directory && !facts.directory->dir.empty() ? ShellWord(facts.directory->dir) : "DIR";
   std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + spoiled.Command();
   if (!spoiled.IsOfRows()) {
     command += " --to " + dir;

@@ -11,6 +11,7 @@ from documents_case import read
 from pg_case import DATABASE
 from proposal_schemas import Spse
 from proposal_case import ProposalCase
+from trial_case import PLAN_CODE, PLANS
 
 
 class ProposeTest(ProposalCase):
@@ -19,6 +20,7 @@ class ProposeTest(ProposalCase):
         self.assertIn("# 51 of 51 paths exist.", mapping)
         self.assertRegex(mapping, r"public\.ijin_usaha \(10 rows\): ius_id_attachment holds numbers of files")
         self.check_doctor(mapping)
+        self.check_example_without_files()
         self.check_bad_input()
 
     def check_doctor(self, mapping):
@@ -36,6 +38,21 @@ class ProposeTest(ProposalCase):
         self.assertEqual(faults(mapping), [])
         self.assertRegex(faults(mapping.replace("blb_path->filepath", "blb_path"))[0],
                          "only 0 of 51 paths in public.content lead to a file")
+
+    def check_example_without_files(self):
+        self.server.sql(DATABASE, PLANS + "GRANT SELECT ON rencana, paket_rencana TO pembaca")
+        words = "propose", "--example", PLAN_CODE
+        refused = self.mapping_command(*words)
+        self.assertEqual((refused.code, refused.out), (1, ""), str(refused))
+        forced = self.mapping_command(*words, "--yes")
+        self.assertIn('prefix = "rencana/"', forced.out)
+        told = [refused.err, forced.err]
+        for keys, prefix in ((b"\n", "paket/"), (b"yes\n", "rencana/")):
+            done = self.at_terminal(keys, "mapping", *words)
+            self.assertIn(f'prefix = "{prefix}"', done.stdout, done)
+            told.append(done.stderr)
+        for text in told:
+            self.assertIn("only 0 of 49 files to packages. Without it, it assigns 40 of 49.", " ".join(text.split()))
 
     def check_bad_input(self):
         wrong = self.path("wrong.toml", '[[package]]\ntable = "public.paket"\nprefix = "p/"\ntitle = "nama"\n')

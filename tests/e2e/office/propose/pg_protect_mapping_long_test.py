@@ -16,6 +16,7 @@ from machine import ADDRESSES, CODE, Machine, connect
 from pg_case import PgTest
 from pg_server import bin_dir
 from proposal_schemas import Messages, Spse
+from trial_case import PLAN_CODE, PLANS
 
 UPLOADS = "/home/file/file_prod"
 # A script stands in for systemd. It can only start the agent and the node, and reload the agent.
@@ -179,6 +180,44 @@ class ProtectMappingTest(ServerCase):
         self.assertRegex(" ".join(shown.split()), "no or later: .*to skip: .*no table has a tender.*to skip: "
                                                   ".*tiket/5 Pembangunan Jembatan Desa 5.*The first copy is finished")
         self.assertIn('prefix = "tiket/"', self.machine.shell("cat /etc/kembar/spse-mapping.toml"))
+
+    def answer_protect(self, *answers):
+        """Returns what it has shown, and the mapping."""
+        typed = "".join(answer + "\n" for answer in answers)
+        shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
+        self.assertIn("The first copy is finished", shown)
+        return " ".join(shown.split()), self.machine.shell("cat /etc/kembar/spse-mapping.toml")
+
+    def name_a_plan(self, answer):
+        self.path("shared/plans.sql", PLANS)
+        self.machine.shell("runuser -u appserv -- psql epns_prod </mnt/plans.sql")
+        shown, mapping = self.answer_protect("yes", "yes", PLAN_CODE, answer)
+        self.assertRegex(shown, "only 0 of 51 files to packages. Without it, it assigns 41 of 51. Use the example")
+        return mapping
+
+    def test_an_example_without_files_does_not_replace_the_mapping(self):
+        self.assertNotIn('prefix = "rencana/"', self.name_a_plan(""))
+        self.wait_complete()
+
+    def test_a_person_may_insist_on_an_example_without_files(self):
+        self.assertIn('prefix = "rencana/"', self.name_a_plan("yes"))
+
+    def name_a_plan_with_files(self, answer):
+        self.path("shared/plans.sql", PLANS + """
+            DROP TABLE paket_rencana; ALTER TABLE rencana ADD kak text, ADD pkt_id bigint REFERENCES paket;
+            UPDATE rencana SET kak = md5(id::text) || '.pdf', pkt_id = 1509 + id % 8 * 1000""")
+        self.machine.shell(f"runuser -u appserv -- psql epns_prod </mnt/plans.sql; cd {UPLOADS}; runuser -u appserv --"
+                           " sh -c 'psql -At epns_prod -c \"SELECT kak FROM rencana\" | xargs truncate -s 9'")
+        shown, mapping = self.answer_protect("yes", "yes", PLAN_CODE, answer)
+        self.assertRegex(shown, "to skip: .*only 30 of 81 files to packages. Without it, it assigns 71 of 81.*later: ")
+        self.assertNotIn("Use the example anyway", shown)  # so a script gives the same answers as for any example
+        return mapping
+
+    def test_an_example_with_fewer_files_is_not_used_without_a_yes(self):
+        self.assertNotIn('prefix = "rencana/"', self.name_a_plan_with_files("later"))
+
+    def test_an_example_with_fewer_files_is_used_after_a_yes(self):
+        self.assertIn('prefix = "rencana/"', self.name_a_plan_with_files("yes"))
 
     def test_the_answers_keep_their_keys(self):
         for command in ("protect", "unprotect"):

@@ -83,6 +83,9 @@ class TakeoverTest(TakeoverCase):
             self.assertIn(kept, written)
         self.assertEqual(read(f"{jambi.config_dir}/spse-mapping.toml"), read(self.path("mapping.toml")))
 
+        self.assertIn("does not move them", self.cluster.try_ctl(
+            "--yes", *[self.path("lain") if word == jambi.dir else word for word in self.words(jambi)]).err)
+
         # SPSE works by now. The same command must not touch what it has stored.
         self.store_bid(jambi)
         for _ in ("before the agent has started", "afterwards"):

@@ -221,6 +221,18 @@ TEST(Course, RestoresAServerOnWhichSpseRunsOnlyForAnEarlierMoment) {
   EXPECT_EQ(NextAct({.phase = Phase::kFinished}, facts), Act::kEndAgain);
 }
 
+TEST(Course, RefusesAnotherPlaceWhereItWouldRestoreNothing) {
+  CourseFacts facts{{.runs_here = true, .other_place = true},
+                    {{Act::kReadJournal, {}}, {Act::kSurvey, {}}}};
+  for (const Phase phase : {Phase::kUnbegun, Phase::kMoved, Phase::kFinished})
+    EXPECT_EQ(NextAct({.phase = phase}, facts), Act::kFail);
+  facts.seen.goes_back = true;
+  EXPECT_EQ(NextAct({}, facts), Act::kAgree);
+  // This very command has restored into the other place.
+  facts.did[Act::kAgree] = {};
+  EXPECT_EQ(NextAct({.phase = Phase::kMoved}, facts), Act::kConclude);
+}
+
 TEST(Course, BeginsAgainOnlyOnceForOneCause) {
   CourseProgress progress;
   CourseFacts facts;

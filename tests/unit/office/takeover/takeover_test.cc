@@ -9,6 +9,7 @@
 #include "tests/unit/english.h"
 #include "tools/office/rebuild/agenda.h"
 #include "tools/office/rebuild/roles.h"
+#include "tools/office/rebuild/uploads_path.h"
 #include "tools/office/takeover/journal.h"
 #include "tools/office/takeover/leave.h"
 #include "tools/office/takeover/parting.h"
@@ -71,6 +72,40 @@ TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
     EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.words));
     EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
   }
+}
+
+TEST(Agenda, AsksForTheFolderIfThisServerDoesNotConfirmTheOfficesPath) {
+  using enum OfficePath;
+  TakeoverFacts facts = ReadySite();
+  for (const OfficePath found : {kMissing, kOtherOwner, kHasHiddenFiles, kHasFiles, kUnusable}) {
+    facts.directory = {
+        .dir = "", .office_dir = "/srv/my files", .office_path = found, .owner = "app:app"};
+    const Agenda plan = MakeAgenda(facts);
+    ASSERT_EQ(plan.lacks.size(), 1U);
+    EXPECT_TRUE(plan.lacks[0].blocks);
+    EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr("/srv/my files"));
+    EXPECT_THAT(plan.lacks[0].result.hint(),
+                HasSubstr(std::string("kembarctl takeover --dry-run --remember --dir ") +
+                          (found == kUnusable ? "DIR" : "'/srv/my files'")));
+    EXPECT_THAT(plan.warnings, IsEmpty());
+  }
+}
+
+TEST(UploadsPath, TheUsualOneCountsOnlyIfTheLogNamesNoOther) {
+  const auto chosen = [](const std::string& office, const TakeoverSetting& setting = {}) {
+    FilesCopy files;
+    files.office.dir = office;
+    return ChooseDirectory(setting, files).dir;
+  };
+  for (const char* office : {"", "/home/file/file_prod", "/home/file/file_prod/"})
+    EXPECT_EQ(chosen(office), "/home/file/file_prod") << office;
+  for (const char* office : {"/nonexistent/uploads", "/usr", "/", "uploads", "/usr/../srv"})
+    EXPECT_EQ(chosen(office), "") << office;
+  TakeoverSetting setting;
+  setting.local.former_dir = "/srv/former";
+  EXPECT_EQ(chosen("/nonexistent/uploads", setting), "/srv/former");
+  setting.options.dir = "/srv/typed";
+  EXPECT_EQ(chosen("/nonexistent/uploads", setting), "/srv/typed");
 }
 
 TEST(Agenda, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
