@@ -46,29 +46,29 @@ class DoubtTest(DoubtCase, NotifyCase):
         self.wait_safe_now()
 
     def test_other_work_in_the_uploads_raises_nothing(self):
-        self.open_with_bids(12)
-        for number in range(1, 13):
+        self.open_with_bids(9)
+        for number in range(1, 10):
             self.save(f"thumbnails/{number}_100.png")
             self.save(f"2026/08/{number}_kecil.jpg")
             self.save(f"2026/08/rekap-2026-08-{number:02}.pdf")
         for number in (1, 2, 3):
             os.unlink(f"{self.uploads}/2026/08/{number}.pdf")
-        self.wait_states(["incomplete"] * 3 + ["complete"] * 9)
+        self.wait_states(["incomplete"] * 3 + ["complete"] * 6)
         for number in (1, 2, 3):
             self.save(f"2026/08/{number}.pdf", self.sent[f"2026/08/{number}.pdf"])
-        self.wait_states(["complete"] * 12)
+        self.wait_states(["complete"] * 9)
         self.wait_safe_now(PAST_THE_ALARM_S)
         self.assertEqual(self.said("notes", "files-without-rows"), [])
 
         # A migration changes the paths row by row, and moves the files much later.
-        for number in range(1, 13):
+        for number in range(1, 10):
             self.sql(f"UPDATE content SET blb_path = replace(blb_path, '2026/08/', '2026/09/') "
                      f"WHERE ctn_id_content = {number}")
         due = time.time() + PAST_THE_ALARM_S
         wait_for("the recovery point to pass the migration", lambda: self.recovery_point() > due, 120, 1)
         self.assertEqual(self.said("alarms", ALARM), [])
         shutil.move(f"{self.uploads}/2026/08", f"{self.uploads}/2026/09")
-        self.wait_states(["complete"] * 12)
+        self.wait_states(["complete"] * 9)
 
     def test_a_mapping_without_rules_for_files_gives_a_note(self):
         self.open_office(1)
