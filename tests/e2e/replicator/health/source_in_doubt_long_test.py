@@ -62,7 +62,7 @@ class DoubtTest(DoubtCase, NotifyCase):
 
         # A migration changes the paths row by row, and moves the files much later.
         for number in range(1, 10):
-            self.sql(f"UPDATE content SET blb_path = replace(blb_path, '2026/08/', '2026/09/') "
+            self.sql(f"UPDATE content SET blb_path = replace(blb_path::text, '2026/08/', '2026/09/')::jsonb "
                      f"WHERE ctn_id_content = {number}")
         due = time.time() + PAST_THE_ALARM_S
         wait_for("the recovery point to pass the migration", lambda: self.recovery_point() > due, 120, 1)

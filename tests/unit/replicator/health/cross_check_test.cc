@@ -14,8 +14,8 @@
 namespace kembar {
 namespace {
 
-using Level = Doubt::Level;
-using Witness = CrossCheck::Witness;
+using DoubtLevel = Doubt::Level;
+using WitnessKind = CrossCheck::Witness;
 
 constexpr int64_t kCrossSecondUs = 1'000'000;
 constexpr int64_t kLastGoodUs = 1'800'000'000 * kCrossSecondUs;
@@ -37,7 +37,7 @@ FileCensus EarlierBids() {
 // Each event takes ten seconds.
 class CheckedOffice {
  public:
-  explicit CheckedOffice(Witness witness, std::optional<FileCensus> known = EarlierBids(),
+  explicit CheckedOffice(WitnessKind witness, std::optional<FileCensus> known = EarlierBids(),
                          const Doubt& doubt = {})
       : check({witness, doubt, kLastGoodUs, std::move(known)}) {}
 
@@ -73,7 +73,7 @@ class CheckedOffice {
   int64_t now_us = kLastGoodUs;
 
  private:
-  bool files() const { return check.state().witness == Witness::kDirectory; }
+  bool files() const { return check.state().witness == WitnessKind::kDirectory; }
   CrossCheck::Event Next() {
     now_us += 10 * kCrossSecondUs;
     return {++index_, now_us, now_us};
@@ -81,19 +81,19 @@ class CheckedOffice {
   uint64_t index_ = 100;
 };
 
-class CrossCheckOfBothTest : public ::testing::TestWithParam<Witness> {
+class CrossCheckOfBothTest : public ::testing::TestWithParam<WitnessKind> {
  protected:
   // Returns the time of the first bid.
   int64_t Raise(int bids = 3) {
     const int64_t first_us = office_.OwnHalf(11);
     for (int number = 12; number < 11 + bids; ++number) office_.OwnHalf(number);
-    EXPECT_EQ(office_.After(31).level, Level::kAlarm);
+    EXPECT_EQ(office_.After(31).level, DoubtLevel::kAlarm);
     return first_us;
   }
   CheckedOffice office_{GetParam()};
 };
 INSTANTIATE_TEST_SUITE_P(Witnesses, CrossCheckOfBothTest,
-                         ::testing::Values(Witness::kDatabase, Witness::kDirectory));
+                         ::testing::Values(WitnessKind::kDatabase, WitnessKind::kDirectory));
 
 TEST_P(CrossCheckOfBothTest, TheThirdBidIsNeverCalledSafe) {
   const int64_t first_us = office_.OwnHalf(11);
@@ -101,9 +101,9 @@ TEST_P(CrossCheckOfBothTest, TheThirdBidIsNeverCalledSafe) {
   EXPECT_EQ(office_.After(86'400), (Doubt{.from = 101}));
   const int64_t third_us = office_.OwnHalf(13);
   EXPECT_EQ(office_.After(0), (Doubt{.limit_us = third_us - 1, .from = 101}));
-  EXPECT_EQ(office_.After(30).level, Level::kNone);
+  EXPECT_EQ(office_.After(30).level, DoubtLevel::kNone);
   const Doubt doubt = office_.After(1);
-  EXPECT_EQ(doubt.level, Level::kAlarm);
+  EXPECT_EQ(doubt.level, DoubtLevel::kAlarm);
   EXPECT_EQ(doubt.since_us, first_us);
   EXPECT_LT(doubt.limit_us, first_us);
   EXPECT_GE(doubt.limit_us, kLastGoodUs);
@@ -138,20 +138,20 @@ TEST_P(CrossCheckOfBothTest, ThreeWholeBidsClearOnlyAFolder) {
   office_.OtherHalf(21);
   office_.OtherHalf(22);
   office_.OwnHalf(22);
-  EXPECT_EQ(office_.After(600).level, Level::kAlarm);
+  EXPECT_EQ(office_.After(600).level, DoubtLevel::kAlarm);
   office_.OwnHalf(23);
   office_.OtherHalf(23);
   EXPECT_EQ(office_.After(1).level,
-            GetParam() == Witness::kDatabase ? Level::kNone : Level::kAlarm);
+            GetParam() == WitnessKind::kDatabase ? DoubtLevel::kNone : DoubtLevel::kAlarm);
 }
 
 TEST_P(CrossCheckOfBothTest, MostOfTheOtherHalvesEndTheAlarm) {
   Raise(10);
   for (int number = 11; number < 16; ++number) office_.OtherHalf(number);
-  EXPECT_EQ(office_.After(1).level, Level::kAlarm);
+  EXPECT_EQ(office_.After(1).level, DoubtLevel::kAlarm);
   office_.OtherHalf(16);
   const Doubt ended = office_.After(1);
-  EXPECT_EQ(ended.level, Level::kNone);
+  EXPECT_EQ(ended.level, DoubtLevel::kNone);
   EXPECT_NE(ended.limit_us, 0);
   EXPECT_EQ(office_.After(1), Doubt{});
 }
@@ -161,7 +161,7 @@ TEST_P(CrossCheckOfBothTest, TheLimitStaysUntilTheNewPlaceIsSynced) {
   const int64_t confirmed_us = office_.now_us;
   office_.check.TakeConfirmation(confirmed_us);
   const Doubt syncing = office_.check.Decide(confirmed_us, confirmed_us + 600 * kCrossSecondUs);
-  EXPECT_EQ(syncing.level, Level::kNone);
+  EXPECT_EQ(syncing.level, DoubtLevel::kNone);
   EXPECT_THAT(syncing.limit_us, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(first_us)));
   CheckedOffice restarted(GetParam(), std::nullopt, syncing);
   EXPECT_EQ(restarted.check.Decide(confirmed_us, confirmed_us), syncing);
@@ -205,7 +205,7 @@ TEST_P(CrossCheckOfBothTest, WholeBidsInAnyOrderRaiseNothing) {
       for (const bool own : {own_first, !own_first}) {
         for (int number = first; number < end; ++number) {
           own ? static_cast<void>(office.OwnHalf(number)) : office.OtherHalf(number);
-          ASSERT_EQ(office.After(0).level, Level::kNone) << "seed " << seed;
+          ASSERT_EQ(office.After(0).level, DoubtLevel::kNone) << "seed " << seed;
         }
       }
       ASSERT_EQ(office.After(600), Doubt{}) << "seed " << seed;
@@ -214,7 +214,7 @@ TEST_P(CrossCheckOfBothTest, WholeBidsInAnyOrderRaiseNothing) {
 }
 
 TEST(CrossCheckTest, TheRecoveryPointGoesBackToTheLastWriteOfTheDatabase) {
-  CheckedOffice office(Witness::kDirectory);
+  CheckedOffice office(WitnessKind::kDirectory);
   office.After(3'600);
   for (const int number : {11, 12, 13}) office.File(BidFile(number), "paket/7");
   const Doubt doubt = office.After(31);
@@ -223,7 +223,7 @@ TEST(CrossCheckTest, TheRecoveryPointGoesBackToTheLastWriteOfTheDatabase) {
 }
 
 TEST(CrossCheckTest, OtherFilesAreNoBids) {
-  CheckedOffice office(Witness::kDirectory);
+  CheckedOffice office(WitnessKind::kDirectory);
   for (const int number : {1, 2, 3}) {
     const std::string name = std::to_string(number);
     office.File("document/thumbs/" + name + ".png");
@@ -237,7 +237,7 @@ TEST(CrossCheckTest, OtherFilesAreNoBids) {
 }
 
 TEST(CrossCheckTest, FilesBelongToTheRowJustBeforeThemInTheirPackage) {
-  CheckedOffice office(Witness::kDirectory);
+  CheckedOffice office(WitnessKind::kDirectory);
   office.Change("paket/7");
   for (const int number : {11, 12, 13})
     office.check.TakeFile(BidFile(number), "paket/7", {900, office.now_us + 1, office.now_us + 1});
@@ -245,28 +245,29 @@ TEST(CrossCheckTest, FilesBelongToTheRowJustBeforeThemInTheirPackage) {
 }
 
 TEST(CrossCheckTest, WithoutEarlierBidsItGivesANote) {
-  CheckedOffice office(Witness::kDirectory, FileCensus());
+  CheckedOffice office(WitnessKind::kDirectory, FileCensus());
   const int64_t first_us = office.OwnHalf(11);
   office.OwnHalf(12);
   office.OwnHalf(13);
-  EXPECT_EQ(office.After(31), (Doubt{.level = Level::kNote, .since_us = first_us, .from = 101}));
+  EXPECT_EQ(office.After(31),
+            (Doubt{.level = DoubtLevel::kNote, .since_us = first_us, .from = 101}));
   office.Change();
   EXPECT_EQ(office.After(1), Doubt{});
 }
 
 TEST(CrossCheckTest, FilesFromABackupGiveANote) {
-  CheckedOffice office(Witness::kDirectory);
+  CheckedOffice office(WitnessKind::kDirectory);
   for (const int number : {11, 12, 13})
     office.check.TakeFile(BidFile(number), "-", {900, kLastGoodUs + 1, kLastGoodUs + 1, true});
   const Doubt doubt = office.After(31);
-  EXPECT_EQ(doubt.level, Level::kNote);
+  EXPECT_EQ(doubt.level, DoubtLevel::kNote);
   EXPECT_EQ(doubt.limit_us, 0);
 }
 
 TEST(CrossCheckTest, OnlyNewRowsWithNewFilesAreBids) {
   FileCensus known = EarlierBids();
   for (const int number : {4, 5, 6}) known.AddReference(BidRow(number), BidFile(number));
-  CheckedOffice office(Witness::kDatabase, known);
+  CheckedOffice office(WitnessKind::kDatabase, known);
   for (const int number : {1, 2, 3}) {
     office.Change();
     office.Row(BidRow(number), BidFile(30 + number));      // a migration changes the paths
@@ -275,16 +276,16 @@ TEST(CrossCheckTest, OnlyNewRowsWithNewFilesAreBids) {
   }
   for (const int number : {61, 62, 63}) office.check.TakeReference(BidRow(number), BidFile(number));
   office.Change();  // one bid with three files
-  EXPECT_EQ(office.After(600).level, Level::kNone);
+  EXPECT_EQ(office.After(600).level, DoubtLevel::kNone);
 }
 
 TEST(CrossCheckTest, ARowMayNameAFolder) {
-  CheckedOffice office(Witness::kDatabase);
+  CheckedOffice office(WitnessKind::kDatabase);
   for (const int number : {11, 12, 13})
     office.Row(BidRow(number), "document/" + std::to_string(number) + "/");
-  ASSERT_EQ(office.After(31).level, Level::kAlarm);
+  ASSERT_EQ(office.After(31).level, DoubtLevel::kAlarm);
   office.File("document/12/harga.pdf");
-  EXPECT_EQ(office.After(1).level, Level::kNone);
+  EXPECT_EQ(office.After(1).level, DoubtLevel::kNone);
 }
 
 TEST(CompactNamesTest, KeepsAllNamesWhileItGrows) {
@@ -298,7 +299,7 @@ constexpr int64_t kThreeDaysUs = 3 * 86'400 * kCrossSecondUs;
 
 TEST(PlaceAlarmsTest, TheAlarmNamesTheOtherSource) {
   const std::vector<Alarm> alarms =
-      PlaceAlarms({{.name = "documents/a", .doubt = {.level = Level::kAlarm, .since_us = 7}},
+      PlaceAlarms({{.name = "documents/a", .doubt = {.level = DoubtLevel::kAlarm, .since_us = 7}},
                    {.name = "postgres/b"}});
   ASSERT_EQ(alarms.size(), 1);
   EXPECT_EQ(alarms[0].condition, Condition::kSourceInDoubt);
