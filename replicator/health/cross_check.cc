@@ -72,18 +72,41 @@ bool FileCensus::NeverComes(std::string_view file) const {
 // Once the alarm is raised, a stray write to the old place proves nothing.
 void CrossCheck::OtherSourceWrote(int64_t time_us) {
   if (raised()) return;
-  state_.other_wrote_us = time_us;
-  std::erase_if(halves_, [time_us](const Half& half) { return half.event.done_us <= time_us; });
+  last_other_write_us_ = time_us;
+  for (Half& half : halves_) {
+    if (half.event.done_us <= time_us) half.next_write_us = std::min(half.next_write_us, time_us);
+  }
+  DropAnsweredHalves();
+}
+
+// A write to the other source answers the halves before it. But if bids have kept coming alone
+// while a capture was down, the write is too late: a running agent would have raised the alarm.
+// The uploads that a crash has cut off do not count, because they all have about the same time.
+void CrossCheck::DropAnsweredHalves() {
+  std::map<int64_t, std::vector<int64_t>> overdue;  // the times of bids, by the write after them
+  for (const Half& half : halves_) {
+    if (half.kind != Half::Kind::kUnclear &&
+        half.event.done_us + kOtherHalfWithinUs < half.next_write_us)
+      overdue[half.next_write_us].push_back(half.event.done_us);
+  }
+  std::erase_if(overdue, [](const auto& run) {
+    const auto [first_us, last_us] = std::ranges::minmax(run.second);
+    return run.second.size() < kBidsForDoubt || last_us - first_us <= kOtherHalfWithinUs;
+  });
+  overdue.erase(INT64_MAX);
+  std::erase_if(halves_, [&overdue](const Half& half) {
+    return half.next_write_us != INT64_MAX && !overdue.contains(half.next_write_us);
+  });
+  if (overdue.empty()) state_.other_wrote_us = last_other_write_us_;
 }
 
 void CrossCheck::AddHalf(Half half) {
-  const int64_t after_us = raised() ? state_.doubt.limit_us : state_.other_wrote_us;
+  const int64_t after_us = raised() ? state_.doubt.limit_us : last_other_write_us_;
   if (half.event.done_us <= after_us || halves_.size() >= kHalvesMax) return;
   if (half.kind == Half::Kind::kUnclear && HalvesOf({half.kind}).size() >= kUnclearHalvesMax)
     return;
   if (halves_.empty()) with_known_files_ = 0;
   halves_.push_back(std::move(half));
-  if (raised()) most_bids_ = std::max(most_bids_, HalvesOf({Half::Kind::kBid}).size());
 }
 
 // Nothing: the file is no lone half of a bid.
@@ -113,7 +136,9 @@ void CrossCheck::TakeFile(const std::string& file, const std::string& package,
                           const Event& written) {
   if (state_.witness == Witness::kDatabase) {
     // Files are not recorded in the order of their times.
-    OtherSourceWrote(std::max(std::min(state_.other_wrote_us, written.logged_us), written.done_us));
+    const int64_t latest_us = std::min(last_other_write_us_, written.logged_us);
+    OtherSourceWrote(written.done_us);
+    if (latest_us > written.done_us) OtherSourceWrote(latest_us);
     for (const std::string_view name : NamesOfFile(file)) {
       const std::string arrived(name);
       std::erase_if(halves_, [&](const Half& half) {
@@ -135,7 +160,7 @@ void CrossCheck::TakeRow(const std::string& package) {
   if (state_.witness == Witness::kDatabase || package == kNoPackage) return;
   const auto waits = [&package](const Half& half) { return half.package == package; };
   if (open_.packages.size() < kChangedPackagesMax || std::ranges::any_of(halves_, waits))
-    open_.packages.insert(package);
+    ++open_.packages[package];
 }
 
 void CrossCheck::TakeReference(const std::string& row, const std::string& file) {
@@ -148,7 +173,7 @@ void CrossCheck::TakeReference(const std::string& row, const std::string& file) 
     if (known && known->HasFile(file) && !known->IsNamed(file))
       known->Learn(file, FilePatterns::Kind::kWithRow);
   } else if (known && known->HasFile(file)) {
-    open_.names_known_file = true;
+    open_.names_known_file = open_.names_known_file || !known->NamesAFile(row);
     open_.completes_bid = open_.completes_bid || !known->IsNamed(file);
   } else if (!known ||
              !(known->IsNamed(file) || known->NamesAFile(row) || known->NeverComes(file))) {
@@ -159,6 +184,20 @@ void CrossCheck::TakeReference(const std::string& row, const std::string& file) 
 
 void CrossCheck::TakeDeletion(const std::string& item) {
   std::erase_if(halves_, [&item](const Half& half) { return half.names.contains(item); });
+}
+
+// No row names a file that only its path assigns, so any row of its package may be the other half.
+// A late row stands for only one file, because it may also be a stray write.
+void CrossCheck::MatchByPackage(OpenTransaction* ended, const std::optional<Event>& committed) {
+  std::erase_if(halves_, [&](const Half& half) {
+    const auto rows = ended->packages.find(half.package);
+    if (rows == ended->packages.end()) return false;
+    if (!raised() || !committed || committed->done_us < half.event.done_us + kOtherHalfWithinUs)
+      return true;
+    if (rows->second == 0) return false;
+    --rows->second;
+    return true;
+  });
 }
 
 void CrossCheck::TakeCommit(const std::optional<Event>& committed) {
@@ -174,29 +213,27 @@ void CrossCheck::TakeCommit(const std::optional<Event>& committed) {
     }
     return;
   }
-  std::erase_if(halves_, [&](const Half& half) { return ended.packages.contains(half.package); });
+  MatchByPackage(&ended, committed);
   if (!committed || !ended.changes) return;
   OtherSourceWrote(committed->done_us);
   if (changed_us_.size() >= kChangedPackagesMax) {
-    const int64_t old_us = committed->done_us - kOtherHalfWithinUs;
+    const int64_t old_us = committed->logged_us - kOtherHalfWithinUs;
     std::erase_if(changed_us_, [old_us](const auto& one) { return one.second < old_us; });
   }
-  for (const std::string& package : ended.packages) changed_us_[package] = committed->done_us;
+  for (const auto& [package, rows] : ended.packages) changed_us_[package] = committed->logged_us;
 }
 
 void CrossCheck::TakeWriteOfOther(int64_t time_us) {
-  if (time_us > state_.other_wrote_us) OtherSourceWrote(time_us);
+  if (time_us > last_other_write_us_) OtherSourceWrote(time_us);
 }
 
-void CrossCheck::TakeConfirmation(int64_t time_us) {
-  End(time_us);
-  state_.other_wrote_us = time_us;
-}
+void CrossCheck::TakeConfirmation(int64_t time_us) { End(time_us); }
 
 void CrossCheck::End(int64_t time_us) {
   Doubt& doubt = state_.doubt;
   const bool limited = raised() || doubt.ended_us != 0;
   doubt = limited ? Doubt{.limit_us = doubt.limit_us, .ended_us = time_us} : Doubt{};
+  state_.other_wrote_us = last_other_write_us_ = time_us;
   halves_.clear();
   most_bids_ = whole_bids_ = 0;
 }
@@ -214,13 +251,16 @@ std::vector<const CrossCheck::Half*> CrossCheck::HalvesOf(
 // A crash can lose the files of some bids. If whole ones follow, the folder is still in use, and
 // those packages stay incomplete. Nothing else would tell of lost rows, so a database gets no such
 // pardon.
-void CrossCheck::DecideWhileRaised(int64_t now_us) {
+void CrossCheck::DecideWhileRaised(int64_t other_until_us, int64_t now_us) {
   needs_census_ = !state_.known;
   if (needs_census_) return;
   const std::vector<const Half*> bids = HalvesOf({Half::Kind::kBid});
-  if (bids.size() < kBidsForDoubt || bids.size() * 2 < most_bids_ || whole_bids_ >= kBidsForDoubt)
+  const auto overdue = std::ranges::count_if(bids, [other_until_us](const Half* bid) {
+    return other_until_us > bid->event.logged_us + kOtherHalfWithinUs;
+  });
+  most_bids_ = std::max(most_bids_, static_cast<size_t>(overdue));
+  if (bids.empty() || bids.size() * 2 < most_bids_ || whole_bids_ >= kBidsForDoubt)
     return End(now_us);
-  most_bids_ = std::max(most_bids_, bids.size());
   std::set<std::string> packages;
   for (const Half* bid : bids) {
     const bool assigned = !bid->package.empty() && bid->package != kNoPackage;
@@ -230,6 +270,7 @@ void CrossCheck::DecideWhileRaised(int64_t now_us) {
 }
 
 void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
+  DropAnsweredHalves();
   Doubt& doubt = state_.doubt;
   const bool lifts = doubt.ended_us != 0 && other_until_us <= doubt.ended_us;
   doubt = lifts ? Doubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : Doubt{};
@@ -267,7 +308,7 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
 const Doubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
   needs_census_ = false;
   if (!raised()) DecideWhileCalm(other_until_us);
-  if (raised()) DecideWhileRaised(now_us);
+  if (raised()) DecideWhileRaised(other_until_us, now_us);
   return state_.doubt;
 }
 

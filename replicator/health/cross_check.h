@@ -81,7 +81,8 @@ class CrossCheck {
     int64_t logged_us = 0;
     bool copied = false;  // a file that has kept an older time: it may come from a backup
   };
-  explicit CrossCheck(Start start) : state_(std::move(start)) {}
+  explicit CrossCheck(Start start)
+      : state_(std::move(start)), last_other_write_us_(state_.other_wrote_us) {}
 
   // These take the log's records in their order.
   void TakeFile(const std::string& file, const std::string& package, const Event& written);
@@ -107,33 +108,37 @@ class CrossCheck {
     Kind kind = Kind::kUnexamined;
     Event event;
     std::string package = {};
-    std::set<std::string> names = {};  // its files, and for a transaction the rows that name them
+    std::set<std::string> names = {};   // its files, and for a transaction the rows that name them
+    int64_t next_write_us = INT64_MAX;  // the first write to the other source after it
   };
   struct OpenTransaction {
     bool changes = false;
     bool names_known_file = false;
     bool completes_bid = false;  // no row has named that file before
     std::set<std::string> names;
-    std::set<std::string> packages;
+    std::map<std::string, size_t> packages;  // with the number of their rows
   };
 
   bool raised() const { return state_.doubt.level == Doubt::Level::kAlarm; }
   void OtherSourceWrote(int64_t time_us);
+  void DropAnsweredHalves();
+  void MatchByPackage(OpenTransaction* ended, const std::optional<Event>& committed);
   void AddHalf(Half half);
   std::optional<Half::Kind> KindOfFile(const std::string& file, const std::string& package,
                                        const Event& written);
   std::vector<const Half*> HalvesOf(std::initializer_list<Half::Kind> kinds) const;
-  void DecideWhileRaised(int64_t now_us);
+  void DecideWhileRaised(int64_t other_until_us, int64_t now_us);
   void DecideWhileCalm(int64_t other_until_us);
   void End(int64_t time_us);
 
   Start state_;
+  int64_t last_other_write_us_;  // it is later than that of `state_` if it has come too late
   std::vector<Half> halves_;     // in the order of the log
-  size_t most_bids_ = 0;         // the most halves of bids that this alarm has had
+  size_t most_bids_ = 0;         // the most overdue bids that this alarm has had
   size_t with_known_files_ = 0;  // transactions among the halves that name files which the log has
   size_t whole_bids_ = 0;        // those that have come to the doubted folder with their rows
   OpenTransaction open_;
-  std::map<std::string, int64_t> changed_us_;  // when rows of recent packages were last committed
+  std::map<std::string, int64_t> changed_us_;  // when rows of recent packages last reached the log
   bool needs_census_ = false;
 };
 

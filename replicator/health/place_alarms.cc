@@ -3,12 +3,12 @@
 
 #include <algorithm>
 
+#include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
 
-constexpr int64_t kWholeDayUs = 86'400'000'000;
 constexpr int64_t kSilentDays = 3;
 
 bool CapturesRows(const PartProof& capture) { return capture.name.starts_with(kDatabaseSources); }
@@ -35,7 +35,7 @@ std::vector<Alarm> SilenceNote(const std::vector<PartProof>& captures) {
   for (const PartProof& capture : captures) {
     if (has_database && !CapturesRows(capture)) continue;
     if (capture.wrote.time_us == 0) return {};
-    const int64_t its_days = (capture.time_us - capture.wrote.time_us) / kWholeDayUs;
+    const int64_t its_days = (capture.time_us - capture.wrote.time_us) / kDayUs;
     if (its_days < days) latest = &capture;
     days = std::min(days, its_days);
   }

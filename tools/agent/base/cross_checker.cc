@@ -21,7 +21,7 @@
 namespace kembar::agent {
 namespace {
 
-constexpr int64_t kIdleReadEveryMs = 30'000;
+constexpr int64_t kIdleReadEveryMs = 30'000, kCensusRetryMs = 10'000;
 constexpr client::Millis kReadingMax{3'000};  // then the reporter goes on with its other work
 // Later orphans are not learned as they come, so the listing is repeated if it is needed again.
 constexpr int64_t kFileCensusLastMs = 86'400'000;
@@ -88,14 +88,18 @@ class CrossChecker::Witness {
       return BeginAfter(log, read_to_, doubt, {});
     if (!job_ || !job_->done()) return {};
     const std::unique_ptr<FileCensusJob> job = std::move(job_);
-    ASSIGN_OR_RETURN(FileCensus known, job->Take());
+    Result<FileCensus> known = job->Take();
     listed_ms_ = MonoMs();
-    return BeginAfter(log, job->as_of(), doubt, std::move(known));
+    census_fault_ = known.status();
+    return known.ok() ? BeginAfter(log, job->as_of(), doubt, *std::move(known)) : Status::Ok();
   }
 
   void Take(const v1::Record& record) {
     if (record.index() <= read_to_) return;
     read_to_ = record.index();
+    // A file that changes its package is deleted, and put again by the next record.
+    if (record.item() == deleted_) deleted_.clear();
+    TakeLastDeletion();
     if (!client::IsCountedItem(record) || IsOtherData(record.package(), record.item())) return;
     const Author author = AuthorOf(record.source());
     if (IsDocument(record.item())) {
@@ -108,6 +112,7 @@ class CrossChecker::Witness {
 
   // `reports` are those of this agent's captures. They are newer than the log's.
   CheckedCapture Decide(const AgentConfig& config, const std::vector<Report>& reports) {
+    TakeLastDeletion();
     int64_t other_until_us = others_.empty() ? 0 : INT64_MAX;
     for (const auto& [source, other] : others_) {
       const auto here = std::ranges::find(reports, source, &Report::source);
@@ -116,10 +121,20 @@ class CrossChecker::Witness {
     }
     if (others_.empty()) check_.emplace(CrossCheck::Start{.witness = side()});
     const Doubt& doubt = check_->Decide(other_until_us, WallUs());
-    if (check_->needs_census() && !job_)
+    if (!check_->needs_census()) census_fault_ = {};
+    if (check_->needs_census() && !job_ &&
+        (census_fault_.ok() || MonoMs() - listed_ms_ > kCensusRetryMs))
       job_ = std::make_unique<FileCensusJob>(config, std::max<uint64_t>(doubt.from, 2) - 1);
     return {wrote_, doubt};
   }
+
+  // What is known while records are unread. A restarted agent must not skip them.
+  CheckedCapture Undecided() const {
+    CheckedCapture known{wrote_, check_->state().doubt};
+    if (known.doubt.from == 0) known.doubt.from = read_to_ + 1;
+    return known;
+  }
+  const Status& census_fault() const { return census_fault_; }
 
  private:
   struct Other {
@@ -146,10 +161,11 @@ class CrossChecker::Witness {
                                      .item_prefix = prefix,
                                      .as_of = restore::AtIndex(index),
                                      .with_payload = true};
-      RETURN_IF_ERROR(log->List(query, [&facts](restore::Version fact) {
+      const Status listed = log->List(query, [&facts](restore::Version fact) {
         facts[fact.index] = std::move(fact);
         return Status::Ok();
-      }));
+      });
+      if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);  // the next report tells again
     }
     check_.emplace(CrossCheck::Start{.witness = side()});
     others_.clear();
@@ -161,13 +177,17 @@ class CrossChecker::Witness {
     read_to_ = index;
     first_of_transaction_ = 0;
     marker_.clear();
+    deleted_.clear();
     work_.reset();
     return {};
   }
 
   void TakeFile(const v1::Record& record) {
     if (record.item() == DocumentItem(kCanaryFile)) return;
-    if (record.kind() != v1::RECORD_KIND_PUT) return TakeFileDeletion(record);
+    if (record.kind() != v1::RECORD_KIND_PUT) {
+      deleted_ = record.item();
+      return;
+    }
     // The node calls a document that cannot be read incomplete.
     const Result<Document> file = DecodeDocument(record.payload());
     if (!file.ok() || file->received_us != 0) return;  // or the log has this content already
@@ -181,8 +201,10 @@ class CrossChecker::Witness {
     if (record.source() == source_ && newer) wrote_ = {written_us, true};
   }
 
-  void TakeFileDeletion(const v1::Record& record) {
-    if (side() == CrossCheck::Witness::kDirectory) check_->TakeDeletion(record.item());
+  void TakeLastDeletion() {
+    if (!deleted_.empty() && side() == CrossCheck::Witness::kDirectory)
+      check_->TakeDeletion(deleted_);
+    deleted_.clear();
   }
 
   // False: it is no part of a transaction.
@@ -257,6 +279,8 @@ class CrossChecker::Witness {
   std::optional<uint64_t> work_;  // Report::work, when the log was last read to its end
   std::unique_ptr<FileCensusJob> job_;
   int64_t listed_ms_ = 0;
+  Status census_fault_;
+  std::string deleted_;  // the last record has deleted this file
 };
 
 CrossChecker::CrossChecker(const AgentConfig& config) : config_(config) {}
@@ -323,15 +347,18 @@ void CrossChecker::Check(LogClient* log, std::vector<Report>* reports) {
   if (!read.ok()) LogDebug("the captures are not compared: {}", read.ToString());
   for (Report& report : *reports) {
     if (report.source.empty()) continue;
+    const auto witness = witnesses_.find(report.source);
     if (read.ok()) {
-      Witness& witness = *witnesses_.at(report.source);
-      witness.NoteRead(report);
-      report.checked = witness.Decide(config_, *reports);
-      continue;
+      witness->second->NoteRead(report);
+      report.checked = witness->second->Decide(config_, *reports);
+    } else {
+      report.captured_us = 0;
+      if (witness != witnesses_.end()) report.checked = witness->second->Undecided();
     }
-    report.captured_us = 0;
-    if (IsRetryable(read.code())) continue;
-    const Msg why = Msg("rows and files cannot be compared with each other: {}", {read.ToString()});
+    const Status& fault = read.ok() ? witness->second->census_fault() : read;
+    if (fault.ok() || IsRetryable(fault.code())) continue;
+    const Msg why =
+        Msg("rows and files cannot be compared with each other: {}", {fault.ToString()});
     report.alarms.push_back({Condition::kCaptureFails, {why.English()}});
   }
 }

@@ -92,11 +92,13 @@ class FileCensusReader {
                                    .item_prefix = kProgressPrefix,
                                    .as_of = restore::AtIndex(index),
                                    .with_payload = true};
-    RETURN_IF_ERROR(log_->List(query, [&](const restore::Version& report) {
+    const Status listed = log_->List(query, [&](const restore::Version& report) {
       ++captures;
       if (DecodeCaptureReport(report.payload).value_or(CaptureReport{}).until_us != 0) ++synced;
       return Status::Ok();
-    }));
+    });
+    if (listed.code() == Code::kCorrupt) return false;  // that is an alarm of its own
+    RETURN_IF_ERROR(listed);
     return captures > 1 && synced == captures;
   }
 
@@ -123,9 +125,11 @@ class FileCensusReader {
     std::vector<std::string> with_row;
     for (const auto& [index, name] : assigned_) {
       ASSIGN_OR_RETURN(const bool synced, WasSynced(index));
-      if (!synced) continue;
-      ASSIGN_OR_RETURN(const auto file,
-                       log_->Get(name.first, name.second, restore::AtIndex(index)));
+      if (!synced || stop_.stop_requested()) continue;
+      const auto read = log_->Get(name.first, name.second, restore::AtIndex(index));
+      if (read.status().code() == Code::kCorrupt) continue;
+      RETURN_IF_ERROR(read.status());
+      const std::optional<restore::Version>& file = *read;
       if (!file) continue;
       ASSIGN_OR_RETURN(const bool came_with_row, CameWithRow(*file));
       came_with_row ? with_row.push_back(file->item)

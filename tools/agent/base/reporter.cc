@@ -129,7 +129,9 @@ class LogReporter {
   Result<std::optional<std::string>> LastProgress(const std::string& source) {
     ASSIGN_OR_RETURN(auto progress, log_->Get(kNoPackage, kProgressPrefix + source));
     if (!progress || !source.starts_with(kDatabaseSources)) return progress;
-    const int64_t own_us = DecodeCaptureReport(*progress).value_or(CaptureReport{}).until_us;
+    const CaptureReport own = DecodeCaptureReport(*progress).value_or(CaptureReport{});
+    if (own.doubt.limit_us != 0) return progress;  // a later recovery point may be an older report
+    const int64_t own_us = own.until_us;
     const auto take = [&](const restore::Version& version) {
       const CaptureReport carried = DecodeCarriedReports(version.item, version.payload)[source];
       if (version.source == "agent/" + config_.name && own_us != 0 && carried.until_us > own_us) {

@@ -183,6 +183,8 @@ Status TakeoverAttempt::PlanAgain(Acted* acted) {
   ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, request_));
   if (facts.waits)
     journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
+  if (!request_.doubted.empty())
+    journal_.safe_until_us = std::min(journal_.safe_until_us, request_.safe_until_us);
   request_.safe_until_us = journal_.newest ? journal_.safe_until_us : proven_us;
   request_.seeks_repairs = !facts.waits || !of_sources_.empty();
   const uint64_t boundary =

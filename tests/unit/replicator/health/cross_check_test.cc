@@ -5,6 +5,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <functional>
+#include <map>
 #include <random>
 #include <string>
 
@@ -132,6 +134,22 @@ TEST_P(CrossCheckOfBothTest, AStrayWriteDoesNotEndTheAlarm) {
   EXPECT_EQ(office_.After(600), before);
 }
 
+TEST_P(CrossCheckOfBothTest, ALateWriteDoesNotExcuseTheBidsOfAnOutage) {
+  const int64_t first_us = office_.OwnHalf(11);
+  for (int number = 12; number < 20; ++number) office_.OwnHalf(number);
+  office_.StrayWrite();
+  const Doubt doubt = office_.After(31);
+  EXPECT_EQ(doubt.level, DoubtLevel::kAlarm);
+  EXPECT_LT(doubt.limit_us, first_us);
+}
+
+TEST_P(CrossCheckOfBothTest, UploadsThatACrashHasCutOffRaiseNothing) {
+  for (const int number : {11, 12, 13}) office_.OwnHalf(number);
+  office_.now_us += 600 * kCrossSecondUs;
+  office_.StrayWrite();
+  EXPECT_EQ(office_.After(31), Doubt{});
+}
+
 TEST_P(CrossCheckOfBothTest, ThreeWholeBidsClearOnlyAFolder) {
   Raise();
   office_.OwnHalf(21);
@@ -222,6 +240,48 @@ TEST(CrossCheckTest, TheRecoveryPointGoesBackToTheLastWriteOfTheDatabase) {
   EXPECT_THAT(doubt.packages, ::testing::ElementsAre("paket/7"));
 }
 
+TEST(CrossCheckTest, OneLateRowOfTheirPackageDoesNotExcuseThreeFiles) {
+  CheckedOffice office(WitnessKind::kDirectory);
+  for (const int number : {11, 12, 13}) office.File(BidFile(number), "paket/7");
+  ASSERT_EQ(office.After(31).level, DoubtLevel::kAlarm);
+  office.Change("paket/7");
+  EXPECT_EQ(office.After(1).level, DoubtLevel::kAlarm);
+  office.Change("paket/7");
+  EXPECT_EQ(office.After(1).level, DoubtLevel::kNone);
+}
+
+TEST(CrossCheckTest, AWholeBidWithManyFilesDoesNotExcuseADatabase) {
+  CheckedOffice office(WitnessKind::kDirectory);
+  for (const int number : {11, 12, 13}) office.OwnHalf(number);
+  ASSERT_EQ(office.After(31).level, DoubtLevel::kAlarm);
+  for (const int number : {21, 22, 23, 24}) office.OwnHalf(number);
+  office.After(0);
+  for (const int number : {21, 22, 23, 24}) office.OtherHalf(number);
+  EXPECT_EQ(office.After(1).level, DoubtLevel::kAlarm);
+}
+
+TEST(CrossCheckTest, EditsOfOldBidsDoNotHideThatTheFolderWasLeft) {
+  CheckedOffice office(WitnessKind::kDatabase);
+  for (const int number : {1, 2, 3}) {
+    office.OwnHalf(10 + number);
+    office.OwnHalf(number);
+    office.OwnHalf(number);
+  }
+  EXPECT_EQ(office.After(31).level, DoubtLevel::kAlarm);
+}
+
+// The files of a backlog come after all its rows, and in any order.
+TEST(CrossCheckTest, ScatteredLostFilesOfABacklogAreNoDoubt) {
+  CheckedOffice office(WitnessKind::kDatabase);
+  std::map<int, int64_t, std::greater<>> written_us;
+  for (int number = 10; number < 70; ++number) written_us[number] = office.OwnHalf(number) - 1;
+  for (const auto& [number, time_us] : written_us) {
+    if (number % 10 != 0)
+      office.check.TakeFile(BidFile(number), "-", {900, time_us, office.now_us});
+  }
+  EXPECT_EQ(office.After(600), Doubt{});
+}
+
 TEST(CrossCheckTest, OtherFilesAreNoBids) {
   CheckedOffice office(WitnessKind::kDirectory);
   for (const int number : {1, 2, 3}) {
@@ -285,6 +345,7 @@ TEST(CrossCheckTest, ARowMayNameAFolder) {
     office.Row(BidRow(number), "document/" + std::to_string(number) + "/");
   ASSERT_EQ(office.After(31).level, DoubtLevel::kAlarm);
   office.File("document/12/harga.pdf");
+  office.File("document/13/harga.pdf");
   EXPECT_EQ(office.After(1).level, DoubtLevel::kNone);
 }
 
