@@ -38,12 +38,12 @@ std::string PatternOfWord(std::string_view word) {
 
 // The groups of a date or a UUID become one "#".
 std::string PatternOfText(std::string_view text) {
-  constexpr size_t kUuidBytes = 36;
+  constexpr size_t kUuidBytes = 36, kUuidFirstDash = 8;
   const auto in_uuid = [](char c) { return IsPathHex(c) || c == '-'; };
   std::string pattern;
   while (!text.empty() && pattern.size() < kPatternPartBytesMax) {
-    const bool uuid =
-        text.size() >= kUuidBytes && std::ranges::all_of(text.substr(0, kUuidBytes), in_uuid);
+    const bool uuid = text.size() >= kUuidBytes && text[kUuidFirstDash] == '-' &&
+                      std::ranges::all_of(text.substr(0, kUuidBytes), in_uuid);
     const auto word =
         static_cast<size_t>(std::ranges::find_if_not(text, IsPathWordByte) - text.begin());
     const size_t taken = uuid ? kUuidBytes : std::max<size_t>(word, 1);
