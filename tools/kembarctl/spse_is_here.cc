@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/kembarctl/spse_is_here.h"
 
-#include "replicator/text/texts.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/office/move/move.h"
 #include "tools/office/move/plan_text.h"
@@ -32,35 +31,33 @@ Json MovePlanJson(const MovePlan& plan) {
           {"left_to_do", nullptr}};
 }
 
-// `left_site`: a site at which SPSE has worked during a split brain.
-Result<Answer> PlanAndMove(Context* context, const NamedPlaces& named, bool dry_run,
-                           std::string left_site) {
+// The command cannot go on before people have done something on another machine.
+Answer AnswerWithStepsElsewhere(Json json, const Msg& steps) {
+  json["left_to_do"] = steps;
+  return {std::move(json),
+          Stack({Fixed(steps), Line("Nothing was changed. Then type this command again.")}),
+          kExitFailed};
+}
+
+Result<Answer> PlanAndMove(Context* context, const NamedPlaces& named, bool dry_run) {
   ASSIGN_OR_RETURN(const MovePlan plan, PlanMove(context->handle, named));
   Json json = MovePlanJson(plan);
   Note(DifferencesText(plan));
-  if (plan.database && !plan.database->to_run_there.empty()) {
-    const Msg& steps = plan.database->to_run_there;
-    json["left_to_do"] = steps;
-    return Answer{std::move(json),
-                  Stack({Fixed(steps), Line("Nothing was changed. Then type this command again.")}),
-                  kExitFailed};
-  }
+  if (plan.database && !plan.database->to_run_there.empty())
+    return AnswerWithStepsElsewhere(std::move(json), plan.database->to_run_there);
   Note(MovePlanText(plan));
+  if (!plan.diverged.empty() && plan.diverged != plan.site)
+    return AnswerWithStepsElsewhere(std::move(json), StepsAtOtherSite(plan));
   if (dry_run) return Answer{std::move(json), Line("This was a dry run. Nothing was changed.")};
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type {} to continue:", {"here"}), "here"));
   const std::string reason = "the takeover is taken back";
-  if (!plan.other_site.empty()) left_site = plan.other_site;
   if (!plan.diverged.empty()) {
-    RETURN_IF_ERROR(EndSplitBrain(plan.handle, plan.diverged, reason));
+    RETURN_IF_ERROR(EndSplitBrain(plan.handle, plan.site, reason));
     Note(Msg("The sites have one log again."));
-    return PlanAndMove(context, named, dry_run, left_site);
+    return PlanAndMove(context, named, dry_run);
   }
   ASSIGN_OR_RETURN(MoveOutcome done, CarryOutMove(plan, reason));
-  if (!left_site.empty()) {
-    done.left_to_do +=
-        Msg("Keep SPSE in {} stopped, and switch its agent off there:", {SiteName(left_site)}) +
-        "\n  " + Msg::Plain("sudo kembarctl source leave") + "\n";
-  }
+  done.left_to_do += StepsAtOtherSite(plan);
   json.update({{"done", true},
                {"dropped_slot", OrNull(!done.dropped_slot.empty(), done.dropped_slot)},
                {"left_to_do", OrNull(!done.left_to_do.empty(), done.left_to_do)}});
@@ -80,7 +77,7 @@ Result<Answer> RunSpseIsHere(Context* context, const NamedPlaces& named, bool dr
     return WrongUsage(Msg("--spse-is-here moves a source, but does not remove one"),
                       Msg("leave that option out"));
   }
-  return PlanAndMove(context, named, dry_run, "");
+  return PlanAndMove(context, named, dry_run);
 }
 
 }  // namespace kembar::admin

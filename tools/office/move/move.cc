@@ -8,6 +8,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "tools/common/postgres/slots.h"
+#include "tools/common/target/confirm_place.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/handover.h"
 #include "tools/common/target/uploads_mark.h"
@@ -124,7 +125,6 @@ Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
   }
   RETURN_IF_ERROR(ForgetRefusals(handle));
   RETURN_IF_ERROR(StartInstalledAgent());
-  outcome->restarted = true;
   for (const PlannedSource& one : plan.sources) {
     if (one.moves()) RETURN_IF_ERROR(AwaitNewClaim(handle, one));
   }
@@ -137,6 +137,8 @@ Status FollowMovePlan(const MovePlan& plan, const std::string& reason, MoveOutco
     RETURN_IF_ERROR(FollowPlan(*named->local, named->facts, named->plan, audience));
   if (!plan.other_site.empty()) RETURN_IF_ERROR(TakeBackFromOtherSite(plan, reason));
   if (NeedsAgentRestart(plan)) RETURN_IF_ERROR(RestartAtNewPlaces(plan, outcome));
+  for (const PlannedSource& one : plan.sources)
+    RETURN_IF_ERROR(ConfirmPlace(plan.handle, one.source));
   if (plan.file.http.empty() || std::ranges::none_of(plan.sources, &PlannedSource::moves))
     return {};
   audience->Note(

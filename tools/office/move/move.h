@@ -17,7 +17,6 @@ namespace kembar::admin {
 struct MoveOutcome {
   std::string dropped_slot = {};  // empty: none
   Msg left_to_do = {};            // for people, at the old place
-  bool restarted = false;         // the agent
 };
 // `reason` is recorded with a change of the primary site.
 Result<MoveOutcome> CarryOutMove(const MovePlan& plan, const std::string& reason);

@@ -136,7 +136,8 @@ class MovePlanner {
     // A move of this command names a host, and must not lift a refusal of its next run.
     facts.permitted = one->items.IsMoving(WallUs()) && one->items.move->host.empty();
     facts.in_doubt = std::ranges::any_of(view_.alarms, [one](const AlarmRow& row) {
-      return row.id == "source-in-doubt" && row.alarm && row.alarm->source == one->source;
+      return row.alarm && row.alarm->condition == Condition::kSourceInDoubt &&
+             row.alarm->source == one->source;
     });
     for (const Incident& incident : open_) {
       if (incident.source != one->source || std::exchange(facts.open_incident, true)) continue;

@@ -31,17 +31,17 @@ Msg TakeBackText(const MovePlan& plan) {
                                         "\n" + LateText(displaced)) +
         Msg("Warning: do not continue if somebody may have broken into this server.") + "\n";
   }
-  if (!plan.diverged.empty()) {
-    return text +
-           Msg("The two logs have diverged (split brain), so the other site's last bids may be "
-               "missing above.") +
-           "\n" +
-           Msg("First the records that only {} has go to quarantine. Then Kembar compares and asks "
-               "again.",
-               {SiteName(plan.diverged)}) +
-           "\n";
-  }
-  return text + Msg("{} becomes the primary site again.", {SiteName(plan.site)}) + "\n";
+  if (plan.diverged.empty())
+    return text + Msg("{} becomes the primary site again.", {SiteName(plan.site)}) + "\n";
+  text += Msg("The two logs have diverged (split brain), so the other site's last bids may be "
+              "missing above.") +
+          "\n";
+  if (plan.diverged != plan.site) return text;
+  return text +
+         Msg("First the records that only {} has go to quarantine. Then Kembar compares and asks "
+             "again.",
+             {SiteName(plan.site)}) +
+         "\n";
 }
 
 }  // namespace
@@ -86,6 +86,15 @@ Msg MovePlanText(const MovePlan& plan) {
   if (plan.new_text != plan.file.text)
     text += Msg("{} gets the new place, and the agent is restarted.", {AgentFilePath()}) + "\n";
   return text;
+}
+
+// Only the people of a site may move its records to quarantine.
+Msg StepsAtOtherSite(const MovePlan& plan) {
+  if (plan.other_site.empty()) return {};
+  Msg text = Msg("SPSE in {} must stay stopped. Type there:", {SiteName(plan.other_site)}) + "\n";
+  if (!plan.diverged.empty())
+    text += "  " + Msg::Plain("sudo kembarctl repair --node " + plan.diverged) + "\n";
+  return text + "  " + Msg::Plain("sudo kembarctl source leave") + "\n";
 }
 
 Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict) {

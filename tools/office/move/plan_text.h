@@ -14,6 +14,8 @@ namespace kembar::admin {
 Msg DifferencesText(const MovePlan& plan);
 // What the command will change.
 Msg MovePlanText(const MovePlan& plan);
+// What the people of the site that had taken over must type; empty: no takeover is taken back.
+Msg StepsAtOtherSite(const MovePlan& plan);
 
 // OK: the verdict is no refusal.
 Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict);

@@ -195,8 +195,9 @@ class SpseIsHere(unittest.TestCase):
 
     def test_a_split_brain_in_which_this_log_leads(self):
         self.split_brain("tebo", "jambi")
-        self.assertIn("public.tawaran/4", self.here())
-        self.take(steps.until("jambi: kembarctl --yes source leave >late"))
+        repair, leave = re.findall(r"(?m)^  sudo kembarctl (.*)", self.here(code=1))
+        self.take(f"jambi: kembarctl --yes {repair}", steps.until(f"jambi: kembarctl --yes {leave} >late"))
+        self.assertIn("You confirm", self.here())
         late = self.jambi.type("cat late")
         for name in ("public.tawaran/4", "public.tawaran/9", "paket/2/4.pdf", "paket/3/9.pdf"):
             self.assertIn(name, late)
