@@ -4,6 +4,7 @@
 # Subjects: office/takeover
 """`protect --spse-is-here` moves a source to the place where SPSE works, and takes a takeover back. After each move,
 the log in Jambi must equal what the application has. The refusals are in the table of slips."""
+import datetime
 import json
 import os
 import re
@@ -78,6 +79,23 @@ class SpseIsHere(unittest.TestCase):
         self.assert_jambi_has("dbname=baru", NAS)
         self.assertNotIn("moves to", self.here(options))
         assert_safe(self.offices)
+
+    def test_a_confirmation_and_a_move_each_end_the_doubt(self):
+        def in_doubt():
+            return "source-in-doubt" in [one["id"] for one in self.tebo.ask("status")["alarms"]]
+
+        for number in range(4, 10):
+            self.bid(self.tebo, number, number % 3 + 1)
+        self.offices.wait_recorded("tebo")
+        self.tebo.type(f"psql -c 'CREATE DATABASE baru OWNER epns'; {bin_dir()}/pg_dump epns_prod | psql -q baru")
+        assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=5))
+        for first, options in ((10, ""), (20, "--database baru")):
+            for number in range(first, first + 6):
+                self.bid(self.tebo, number, number % 3 + 1, "baru")
+            wait_for("the alarm", in_doubt, 150, poll_s=2)
+            self.here(options)
+            assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc))
+        self.assert_jambi_has("dbname=baru")
 
     def test_a_move_that_was_interrupted_before_the_agent_started(self):
         self.tebo.type(f"cp -a {UPLOADS} {NAS}; mkdir /srv/bin; echo '[ $1 != start ] && exec /usr/bin/systemctl $*'"
