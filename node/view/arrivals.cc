@@ -64,6 +64,14 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
   if (lost || as_of == 0) return kNothingArrives;
   ASSIGN_OR_RETURN(const auto reports, DocumentReports(store, log, as_of));
   if (reports.empty()) return kNothingArrives;
+  // While the primary commits nothing, a capture cannot report. So its silence counts only up to
+  // the last record.
+  if (status.role == Role::kPrimary && status.state == LogState::kStalled) {
+    const Result<Record> last = ReadRecord(store, log, as_of);
+    if (last.status().code() == Code::kCorrupt) return kNothingArrives;
+    RETURN_IF_ERROR(last.status());
+    now_us = RecordTime(*last);
+  }
   int64_t moment_us = INT64_MAX;
   for (const auto& [source, index] : reports) {
     const Result<Record> record = ReadRecord(store, log, index);

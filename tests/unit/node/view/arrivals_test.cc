@@ -82,6 +82,17 @@ TEST_F(ArrivalsTest, NothingArrivesFromACaptureThatHasStopped) {
   EXPECT_EQ(Shown().state, PackageState::kIncomplete);
 }
 
+TEST_F(ArrivalsTest, AFileStillArrivesWhileTheLinkToTheMirrorIsDown) {
+  status_.role = Role::kPrimary;
+  status_.state = LogState::kStalled;
+  Row("a");
+  now_us_ += 600 * kSecond;
+  EXPECT_EQ(Shown().state, PackageState::kArriving);
+  // The log took these records, so the capture could have reported.
+  for (int second = 0; second < 91; ++second) File("other");
+  EXPECT_EQ(Shown().state, PackageState::kIncomplete);
+}
+
 TEST_F(ArrivalsTest, APackageIsAtRiskWhenItsRecordHasWaitedTenSeconds) {
   status_.role = Role::kPrimary;
   status_.commit_index = last_;
