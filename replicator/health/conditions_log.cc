@@ -64,7 +64,7 @@ constexpr ConditionInfo kLogRows[] = {
     Row(kSourceStale, "source-stale", kWarning, 6,
         Words("nothing proves that the newest data of {} is recorded"),
         Words("on the server of SPSE: kembarctl doctor")),
-    Row(kSourceInDoubt, "source-in-doubt", kCritical, 6,
+    Row(kSourceInDoubt, "source-in-doubt", kCritical, 25,
         Words("SPSE seems to work somewhere else: {}"),
         Words("find out which database and folder SPSE uses now. On SPSE's server, type this, with "
               "--database, --port, --dsn or --documents if one of them has changed"))

@@ -39,6 +39,8 @@ enum class Runbook : uint8_t {
   kNewAddress = 22,
   kRouter = 23,
   kMirrorLost = 24,
+  kSpseMoved = 25,
+  kTakeBack = 26,
 };
 
 struct RunbookEntry {

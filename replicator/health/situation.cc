@@ -111,13 +111,14 @@ std::string Case::Source() const {
 
 void Add(const Case& seen, const std::vector<StepRow>& rows, Steps* steps) {
   const std::string sites[] = {"", seen.site, seen.heir, seen.Application()};  // as At
-  const auto filled = [&seen](const Words& words) {
-    return PlacesIn(words.english) == 0 ? Msg(words) : Msg(words, {SiteName(seen.site)});
+  const auto filled = [](const Words& words, const std::string& site) {
+    return PlacesIn(words.english) == 0 ? Msg(words) : Msg(words, {SiteName(site)});
   };
   for (const StepRow& row : rows) {
     const std::string& at = sites[static_cast<size_t>(row.at)];
     const Runbook before = steps->empty() ? RunbookOf(seen.cause.alarm) : steps->back().page;
-    steps->push_back({filled(row.when), filled(row.text), at, CommandOf(seen, row.command, at),
+    steps->push_back({filled(row.when, seen.heir), filled(row.text, seen.site), at,
+                      CommandOf(seen, row.command, at),
                       row.page == Runbook::kNoSection ? before : row.page});
   }
 }
@@ -165,12 +166,13 @@ SituationFacts SituationAtNode(const NodeFacts& node, const std::string& log,
                                const std::vector<Alarm>& reasons) {
   const LogFacts& known = node.logs.at(log);
   const bool is_primary = known.role == Role::kPrimary;
-  SituationFacts facts{.log = log,
-                       .primary = is_primary ? node.node : known.primary,
-                       .sites = {{.name = node.node, .hub = known.hub}},
-                       .office = known.office,
-                       .captures = !known.sources.empty() || !known.followed,
-                       .names_log = node.logs.size() > 1};
+  SituationFacts facts{
+      .log = log,
+      .primary = is_primary ? node.node : known.primary,
+      .sites = {{.name = node.node, .hub = known.hub, .diverged = !known.hard.alarm.empty()}},
+      .office = known.office,
+      .captures = !known.sources.empty() || !known.followed,
+      .names_log = node.logs.size() > 1};
   if (is_primary) {
     for (const PeerStatus& peer : known.peers) {
       facts.sites.push_back({peer.name, peer.connected, !peer.member});

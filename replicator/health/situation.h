@@ -24,7 +24,8 @@ struct SituationFacts {
     std::string name;
     bool answers = true;
     bool left_out = false;
-    bool hub = false;  // it cannot run SPSE
+    bool hub = false;       // it cannot run SPSE
+    bool diverged = false;  // its log contradicts that of the primary site, so it has stopped
   };
   struct Raised {
     Alarm alarm;

@@ -97,6 +97,7 @@ std::vector<Row> OfLogs() {
        {kListIncomplete,
         {Words("a file or a folder was deleted by mistake"), Words("bring it back"), kSpse,
          "kembarctl restore documents --to {uploads} --path PATH{log}"},
+        kFolderMoved,
         {Words("you do not know the cause"),
          Words("see what each one lacks, and what brings it back"), kSpse,
          "kembarctl package show PACKAGE{log}"},
@@ -124,19 +125,9 @@ std::vector<Row> OfLogs() {
 }
 
 std::vector<Row> OfAgents() {
-  constexpr std::string_view kLeave = "kembarctl source leave";
   return {
       {{kNotProtectedYet, kNoMoment, kFirstCopy, kCaptureBehind},
        {kWait, {kLasts, kFindFault, kSpse, kTypeDoctor}}},
-      {{kWriterRefused},
-       {{Words("that is SPSE's server, and an old state was put back"),
-         Words("stop SPSE, and rebuild its server"), kSpse, "kembarctl takeover --to {spse}{log}",
-         Runbook::kDataLost},
-        {Words("that server is a copy, or SPSE has left it"), Words("switch its agent off there"),
-         kAny, kLeave, Runbook::kAgentAlarm}}},
-      {{kWriterReplaced},
-       {Do(Words("see that SPSE is stopped on that old server, and switch its agent off there"),
-           kAny, kLeave)}},
       {{kWriterStopped},
        {Do(Words("let the takeover finish. If it was interrupted, type it again"), kAny),
         {Words("you give the takeover up"), Words("let that agent go on"), kSpse,

@@ -137,15 +137,15 @@ void RefusedSite(Case* seen, Steps* steps) {
     AddStepsOfAlarm(seen, steps);
 }
 
+constexpr Words kChooseSite = Words("find out where SPSE works now, and stop it at the other site"),
+                kGoesOn = Words("it goes on in {}");
+
 void TwoPrimaries(Case* seen, Steps* steps) {
-  Add(*seen,
-      {{kAlways, Words("agree where SPSE goes on, and stop it at the other site"), kAny, "",
-        kLineDown}},
-      steps);
+  Add(*seen, {{kAlways, kChooseSite, kAny, "", kLineDown}}, steps);
   for (const std::string& site : {seen->facts.primary, seen->cause.alarm.values.front()}) {
-    seen->site = site;
+    seen->site = seen->heir = site;
     Add(*seen,
-        {{Words("it goes on in {}"), Words("make that the only primary site"), kSite,
+        {{kGoesOn, Words("make that the only primary site"), kSite,
           "kembarctl failover --to {site}{log}"}},
         steps);
   }
@@ -171,9 +171,123 @@ void FullSite(Case* seen, Steps* steps) {
       steps);
 }
 
+// ---- SPSE may work somewhere else than Kembar records ------------------------------------------
+
+constexpr std::string_view kSpseIsHere = "kembarctl protect --spse-is-here";
+constexpr std::string_view kLeave = "kembarctl source leave";
+constexpr Words kRebuild = Words("stop SPSE, and rebuild its server");
+constexpr Words kGoesOnIntact = Words("it goes on in {}, and nobody has broken in there");
+constexpr Words kHasLeft = Words("that server is a copy, or SPSE has left it");
+constexpr Words kRecordThere = Words("stop any other SPSE, and tell Kembar on that server");
+constexpr StepRow kFindDatabase = {kAlways, Words("check which database SPSE uses now"), kAny, "",
+                                   kSpseMoved};
+constexpr StepRow kDatabaseMoved = {Words("SPSE uses another database, such as a promoted standby"),
+                                    Words("give Kembar its connection string"), kSpse,
+                                    "kembarctl protect --spse-is-here --dsn DSN"};
+constexpr StepRow kFindFolder = {kAlways, Words("check which folder SPSE uses for uploads now"),
+                                 kAny, "", kSpseMoved};
+constexpr StepRow kFindServer = {
+    kAlways, Words("find out where SPSE works now, and which server the bidders reach")};
+
+void DoubtedSource(Case* seen, Steps* steps) {
+  const bool is_folder = seen->Source().starts_with(kDocumentsSources);
+  Add(*seen,
+      {is_folder ? kFindFolder : kFindDatabase,
+       is_folder ? kFolderMoved : kDatabaseMoved,
+       {Words("SPSE's configuration still names the recorded place"), Words("confirm that"), kSpse,
+        kSpseIsHere}},
+      steps);
+}
+
+// An open incident may be a break-in, and a takeover was then the way out of it.
+void AddUnlessIncident(const Case& seen, const StepRow& row, Steps* steps) {
+  if (!HasIncident(seen.facts)) Add(seen, {row}, steps);
+}
+
+void RefusedAgent(Case* seen, Steps* steps) {
+  Add(*seen, {kFindServer, {kHasLeft, Words("switch its agent off there"), kAny, kLeave}}, steps);
+  AddUnlessIncident(*seen,
+                    {Words("SPSE goes on there, such as with a promoted standby or a new folder, "
+                           "and nobody has broken in"),
+                     kRecordThere, kAny, kSpseIsHere},
+                    steps);
+  Add(*seen,
+      {{Words("that is SPSE's server, and an old state was put back"), kRebuild, kSpse,
+        "kembarctl takeover --to {spse}{log}", kDataLost}},
+      steps);
+}
+
+// The alarm names only a host. Empty: its site is not known, or SPSE has stayed at that site.
+std::string SiteOfOldAgent(const Case& seen) {
+  const std::string& host = seen.cause.alarm.values.front();
+  const Site* const site = seen.Find(seen.Find(host) != nullptr ? host : seen.facts.office.home);
+  return site == nullptr || site->name == seen.Application() ? "" : site->name;
+}
+
+// The old server may still take bids. `source leave` lists them, so it comes before the committees.
+void ReplacedAgent(Case* seen, Steps* steps) {
+  const std::string old = SiteOfOldAgent(*seen);
+  Add(*seen, {{kAlways, kFindServer.text, kAny, "", kTakeBack}}, steps);
+  if (old.empty()) {
+    Add(*seen,
+        {{kHasLeft,
+          Words("see that SPSE is stopped on that old server, and switch its agent off there"),
+          kAny, kLeave}},
+        steps);
+    AddUnlessIncident(
+        *seen,
+        {Words("SPSE goes on there, and nobody has broken in"), kRecordThere, kAny, kSpseIsHere},
+        steps);
+  } else {
+    seen->site = old;
+    seen->heir = seen->Application();
+    Add(*seen, {{kGoesOn, Words("stop SPSE in {}, and switch off its agent"), kSite, kLeave}},
+        steps);
+    std::swap(seen->site, seen->heir);
+    AddUnlessIncident(
+        *seen,
+        {kGoesOnIntact, Words("stop SPSE in {}, and take the takeover back"), kHeir, kSpseIsHere},
+        steps);
+  }
+  Add(*seen,
+      {{kAlways, Words("tell the committees only after that, because the list of late bids is "
+                       "unfinished until then")}},
+      steps);
+}
+
+// A primary site with an old disk looks the same, but there the stopped site has the right log.
+void SplitBrain(Case* seen, Steps* steps) {
+  const auto stopped = std::ranges::find(seen->facts.sites, true, &Site::diverged);
+  const Site* const primary = seen->Find(seen->facts.primary);
+  if (!seen->facts.captures || stopped == seen->facts.sites.end() || primary == nullptr ||
+      primary == &*stopped || !primary->answers)
+    return;
+  constexpr Words kIsRight =
+      Words("it goes on in {}, and nobody has broken in or put back an old disk there");
+  seen->site = stopped->name;
+  seen->heir = primary->name;
+  Add(*seen,
+      {{kAlways, kChooseSite, kAny, "", kContradiction},
+       {kIsRight, Words("move the other records to quarantine"), kSite,
+        "kembarctl repair --node {site} --reason TEXT{log}"}},
+      steps);
+  seen->heir = stopped->name;
+  // Only a takeover that the primary's log knows can be taken back.
+  const std::string& application = seen->Application();
+  const bool is_taken_over = application != seen->facts.office.home && application != stopped->name;
+  constexpr StepRow kTakeItBack = {kIsRight, Words("take the takeover back"), kHeir, kSpseIsHere};
+  constexpr StepRow kKeepItsLog = {
+      kIsRight, Words("keep its log. The command says what a second person must approve"), kHeir,
+      "kembarctl failover --to {heir}{log}"};
+  if (!stopped->hub) AddUnlessIncident(*seen, is_taken_over ? kTakeItBack : kKeepItsLog, steps);
+  Add(*seen,
+      {{Words("an old disk was put back, or somebody has broken in"),
+        Words("delete nothing, and compare the two logs")}},
+      steps);
+}
+
 // ---- SPSE's server has lost data ---------------------------------------------------------------
 
-constexpr Words kRebuild = Words("stop SPSE, and rebuild its server");
 constexpr std::string_view kRebuildLastGood =
     "kembarctl takeover --to {spse} --as-of last-good{log}";
 constexpr std::string_view kCloseIncident = "kembarctl incident close {value} --reason TEXT{log}";
@@ -201,13 +315,14 @@ void OldDatabase(Case* seen, Steps* steps) {
 }
 
 void HiddenFiles(Case* seen, Steps* steps) {
-  Add(*seen, {kMountDisk, kRestoreNewest, kIntended}, steps);
+  Add(*seen, {kMountDisk, kFolderMoved, kRestoreNewest, kIntended}, steps);
 }
 
 void LostFiles(Case* seen, Steps* steps) {
   Add(*seen,
       {kBrokenInto,
        kMountDisk,
+       kFolderMoved,
        {Words("files were deleted by mistake"), Words("bring them back"), kSpse,
         "kembarctl restore documents --to {place} --as-of last-good{log}"},
        {Words("files were overwritten by mistake"),
@@ -240,13 +355,15 @@ void VanishedRows(Case* seen, Steps* steps) {
   steps->back().command.insert(0, VanishedRowsCommand(seen->cause.alarm));
 }
 
-// The agent cannot tell a stopped database from a lost one.
+// The agent cannot tell a stopped database from a lost one, nor from one that SPSE has left.
 void UnreadSource(Case* seen, Steps* steps) {
   if (seen->Source().starts_with(kDocumentsSources))
-    return Add(*seen, {kMountDisk, kRestoreNewest, kOtherFault}, steps);
+    return Add(*seen, {kFindFolder, kFolderMoved, kMountDisk, kRestoreNewest, kOtherFault}, steps);
   if (!seen->Source().starts_with(kDatabaseSources)) return;
   Add(*seen,
-      {{Words("PostgreSQL is only stopped"), Words("start it"), kSpse, "", kDataLost},
+      {{kAlways, kFindDatabase.text, kAny, "", kDataLost},
+       kDatabaseMoved,
+       {Words("SPSE uses this one, and PostgreSQL is only stopped"), Words("start it"), kSpse},
        {Words("PostgreSQL was upgraded, with all its data"), Words("prepare it"), kSpse,
         "kembarctl protect"},
        {Words("the database is lost"),
@@ -282,6 +399,9 @@ std::vector<CauseRow> MakeCauseRows() {
   const std::vector<Condition> away = {kNoPrimary, kStalled,    kSolo,       kOneCopy,
                                        kLeftOut,   kNodeSilent, kLagUnknown, kNeededNodeSilent,
                                        kBehind,    kFarBehind};
+  const std::vector<Condition> after_takeover = {kPrimaryChanged, kQuarantine};
+  const std::vector<Condition> split =
+      Both(Both(away, after_takeover), {kLogStopped, kPeerTrouble, kTwoHistories, kNotCosigned});
   const std::vector<Condition> full = {kDiskFull, kDocumentsRefused, kNoRoom, kQuotaFull};
   return {
       {kStandstill, {kCommitsWait, kCommitsWaitForOther, kStatementsWait}, {}, AddStepsOfAlarm},
@@ -291,6 +411,7 @@ std::vector<CauseRow> MakeCauseRows() {
       {kRefusedSite, {kCertificateRefused, kLinkRefused}, away, RefusedSite},
       {kPrimaryAway, away, Both(away, Incidents()), PrimaryAway},
       {kMirrorAway, away, away, MirrorAway<false>},
+      {kOther, {kLogStopped}, split, SplitBrain},
       {kOther, {kDiskNotMounted, kLogStopped, kTwoHistories}, {kStalled}, AddStepsOfAlarm},
       {kFullSite, full, Both(late, {kCaptureFails, kStalled, kBehind, kFarBehind}), FullSite},
       {kOther, {kStoreClosed, kWalFillsDisk}, {}, AddStepsOfAlarm},
@@ -301,7 +422,9 @@ std::vector<CauseRow> MakeCauseRows() {
       {kIncident, {kRowsLost}, unread, LostRows},
       {kIncident, {kFilesLost}, unread, LostFiles},
       {kIncident, {kRowsVanished}, late, VanishedRows},
-      {kOther, {kWriterRefused}, {}, AddStepsOfAlarm},
+      {kOther, {kWriterRefused}, after_takeover, RefusedAgent},
+      {kOther, {kWriterReplaced}, after_takeover, ReplacedAgent},
+      {kUnreadSource, {kSourceInDoubt}, Both(late, {kPackagesIncomplete}), DoubtedSource},
       {kOther, {kCopyWaits}, Both(late, {kTablesNotCaptured}), AddStepsOfAlarm},
       {kOther, {kSlotGivenUp}, unread, AddStepsOfAlarm},
       {kUnreadSource, {kCaptureBlocked, kCaptureFails}, unread, UnreadSource},

@@ -33,7 +33,7 @@ enum class At : uint8_t { kAny, kSite, kHeir, kSpse };
 // {uploads}, {source}, {place} of that source, {id} of the alarm, and its first {value}. {log} and
 // {tables} are options.
 struct StepRow {
-  Words when, text;  // "{}" is the site
+  Words when, text;  // "{}" is the heir in `when`, and the site in `text`
   At at = At::kAny;
   std::string_view command = {};
   Runbook page = Runbook::kNoSection;  // none: that of the step before, or of the alarm
@@ -43,6 +43,9 @@ using Steps = std::vector<NextStep>;
 void Add(const Case& seen, const std::vector<StepRow>& rows, Steps* steps);
 
 inline constexpr Words kAlways;
+inline constexpr StepRow kFolderMoved = {Words("the uploads have moved to another folder"),
+                                         Words("tell Kembar"), At::kSpse,
+                                         "kembarctl protect --spse-is-here --documents DIR"};
 
 struct CauseRow {
   Situation::Kind kind;

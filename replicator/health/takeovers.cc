@@ -181,7 +181,30 @@ std::vector<Msg> TakeoverBook::Unexamined() const {
     sentences.push_back(Msg("{} was not examined for late data: {}.",
                             {find.where, Msg::Finished(find.unexamined)}));
   }
+  for (const std::string& site : UnfinishedSites()) {
+    sentences.push_back(
+        Msg("This list is unfinished: the old server in {} was not examined yet, and may have more "
+            "late bids.",
+            {SiteName(site)}));
+  }
   return sentences;
+}
+
+std::set<std::string> TakeoverBook::UnfinishedSites() const {
+  std::set<std::string> sites;
+  for (const auto& [item, aside] : finds) {
+    if (aside.source != kQuarantineFind) continue;
+    bool has_left = false;
+    for (const auto& [stopped_at, takeover] : takeovers) {
+      if (stopped_at < aside.parted_at) continue;
+      has_left = takeover.site != aside.site && (has_left || takeover.from == aside.site);
+    }
+    const auto is_examined = [&aside = aside](const auto& one) {
+      return one.second.source != kQuarantineFind && one.second.parted_at >= aside.parted_at;
+    };
+    if (has_left && std::ranges::none_of(finds, is_examined)) sites.insert(aside.site);
+  }
+  return sites;
 }
 
 Msg RowsAndFilesMsg(std::optional<uint64_t> rows, std::optional<uint64_t> files) {

@@ -81,8 +81,11 @@ struct TakeoverBook {
   // The one list of what came too late, by package. A quarantine holds a part of what the old
   // server holds, so it counts only where no database or folder has shown anything.
   std::map<std::string, LateEntry> Late() const;
-  // One sentence for each place that could not be compared.
+  // One sentence for each place that could not be compared, and for each of `UnfinishedSites`.
   std::vector<Msg> Unexamined() const;
+  // SPSE has left these sites, and only their quarantine tells of late data. Their database and
+  // folder may hold more, and SPSE may still work there.
+  std::set<std::string> UnfinishedSites() const;
 
   std::map<uint64_t, TakeoverRecord> takeovers;  // by stopped_at
   std::map<std::string, LateFind> finds;         // by item

@@ -3,6 +3,7 @@
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
+#include <array>
 #include <set>
 
 #include "proto/wire/convert.h"
@@ -11,6 +12,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/conditions.h"
 #include "replicator/schema/accounts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
@@ -314,8 +316,32 @@ std::string ListSites(std::vector<std::string> nodes) {
   return absl::StrJoin(nodes, ", ");
 }
 
+// Then a file that the log lacks may be in SPSE all the same.
+bool UploadsMayBeUnrecorded(const client::LogHandle& handle) {
+  using enum Condition;
+  const auto says_so = [&handle](const v1::Alarm& alarm) {
+    const auto is = [&alarm](Condition condition) { return alarm.id() == InfoOf(condition).id; };
+    return alarm.log() == handle.log() && alarm.source().starts_with(kDocumentsSources) &&
+           std::ranges::any_of(std::array{kSourceInDoubt, kCaptureBlocked, kCaptureFails,
+                                          kWriterRefused, kDirectoryHidden},
+                               is);
+  };
+  return std::ranges::any_of(handle.cluster()->nodes(), [&](const client::NodeView& node) {
+    return std::ranges::any_of(node.status.alarms(), says_so);
+  });
+}
+
+std::string MissingFileAdvice(const std::string& file, bool may_be_unrecorded) {
+  return NextText(may_be_unrecorded
+                      ? Say("do not ask for a new upload yet. SPSE may have {} in a folder that "
+                            "Kembar does not record. See: {}",
+                            {file, "kembarctl status"})
+                      : Say("ask the committee to upload {} again in SPSE.", {file}));
+}
+
 // `caveat` and `flaws` are in the reader's language.
-std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws) {
+std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws,
+                     bool may_be_unrecorded) {
   const Json& deleted = json["deleted"];
   const bool has_both = json["unit"] != Json("") && json["value"] != Json("");
   const Layout unit_and_value =
@@ -383,7 +409,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
   }
   if (!json["earlier"].is_null()) return text + "\n" + EarlierAdvice(json["earlier"]);
   if (nowhere.empty()) return text;
-  return text + "\n" + NextText(Say("ask the committee to upload {} again in SPSE.", {nowhere}));
+  return text + "\n" + MissingFileAdvice(nowhere, may_be_unrecorded);
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
@@ -413,8 +439,10 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   const bool lacks = shown.package().missing_documents() > 0;
   json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
-  const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown)](
-                        const Json& all) { return ShowText(all, caveat, flaws); };
+  const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown),
+                     unrecorded = UploadsMayBeUnrecorded(context->handle)](const Json& all) {
+    return ShowText(all, caveat, flaws, unrecorded);
+  };
   return Answer{std::move(json),
                 Stack({text, Each("sites", If("error", Line("{name}: {error}"))),
                        Each("items", If("payload", Line("\n{item}:\n{payload}")))})};

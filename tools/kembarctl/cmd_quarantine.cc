@@ -45,6 +45,7 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
   ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(context->handle, asides, node.get()));
   ASSIGN_OR_RETURN(TakeoverBook book, ReadTakeoverBook(context->handle));
   for (const LateFind& find : FindsOfQuarantines(asides, items)) book.finds[find.Item()] = find;
+  const Msg unfinished = UnfinishedListText(context->handle, book);
   Json list = Json::array();
   for (const SetAside& aside : asides) {
     std::map<Standing, uint64_t> records;
@@ -74,7 +75,7 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
            Fixed(LateText(book, options.package)), Line("{:size} in quarantine"),
            Fixed(options.package.empty() ? LateAboveText(book) : Msg()),
-           AfterQuarantineList(*context)})};
+           unfinished.empty() ? AfterQuarantineList(*context) : Fixed(unfinished)})};
 }
 
 Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {

@@ -90,6 +90,7 @@ void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row
     row->quarantines = own->log->quarantines();
     if (own->log->has_packages()) row->packages = own->log->packages();
     row->documents = own->log->documents();
+    row->diverged = !own->log->hard().alarm().empty();
     AddTrouble(own->log->trouble(), row);
     AddTrouble(own->log->hard().alarm(), row);
   }
@@ -103,8 +104,7 @@ void SetReported(const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row
 
 void SetLag(const LogView& view, const NodeReport* own, const v1::PeerStatus* peer, NodeRow* row) {
   if (!row->durable_index) return;
-  // Count only records that the primary has found equal to its own. So a node with a different
-  // history counts as behind.
+  // Count only records that the primary has found equal to its own, so a diverged node is behind.
   uint64_t equal = *row->durable_index;
   if (peer != nullptr && row->name != view.primary) equal = std::min(equal, peer->durable_index());
   row->lag_records = view.last_index - std::min(view.last_index, equal);

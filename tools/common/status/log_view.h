@@ -49,7 +49,8 @@ struct NodeRow {
   std::optional<std::string> versions_differ;  // set if that is why it cannot be asked
   uint64_t quarantines = 0;
   std::optional<v1::DocumentsHeld> documents = {};
-  bool hub = false;  // it says that it cannot run the SPSE of this log
+  bool hub = false;       // it says that it cannot run the SPSE of this log
+  bool diverged = false;  // it has stopped, because its log contradicts that of the primary
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
 };

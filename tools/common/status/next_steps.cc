@@ -16,7 +16,7 @@ std::vector<Situation> SituationsIn(const LogView& view) {
     const bool left_out = row.role == NodeRole::kLeftOut;
     if (!row.counts && !left_out && row.name != view.primary && &row != best) continue;
     facts.sites.insert(&row == best ? facts.sites.begin() : facts.sites.end(),
-                       {row.name, row.answers(), left_out, row.hub});
+                       {row.name, row.answers(), left_out, row.hub, row.diverged});
   }
   for (const v1::SourceStatus& source : view.sources)
     facts.places[source.source()] = source.place();

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/switching/late_list.h"
 
+#include <set>
 #include <utility>
 
+#include "replicator/health/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/common/past/log_reader.h"
@@ -86,7 +88,33 @@ Msg LateAboveText(const TakeoverBook& book) {
     files += late.files;
   }
   if (rows + files == 0) return {};
-  return Msg("In all, {} came too late. The list is above.", {RowsAndFilesMsg(rows, files)}) + "\n";
+  const Words sum = book.UnfinishedSites().empty()
+                        ? Words("In all, {} came too late. The list is above.")
+                        : Words("At least {} came too late. The list is above.");
+  return Msg(sum, {RowsAndFilesMsg(rows, files)}) + "\n";
+}
+
+Msg UnfinishedListText(const client::LogHandle& handle, const TakeoverBook& book) {
+  std::set<std::string> hosts;
+  for (const client::NodeView& node : handle.cluster()->nodes()) {
+    for (const v1::Alarm& alarm : node.status.alarms()) {
+      if (alarm.id() == InfoOf(Condition::kWriterReplaced).id && alarm.log() == handle.log() &&
+          alarm.values_size() > 0)
+        hosts.insert(alarm.values(0));
+    }
+  }
+  if (hosts.empty() && book.UnfinishedSites().empty()) return {};
+  Msg text;
+  for (const std::string& host : hosts) {
+    text += Msg("This list is unfinished: the old agent on {} still runs, so SPSE may still take "
+                "bids there.",
+                {host}) +
+            "\n";
+  }
+  return text +
+         Msg("Before the committees get it, stop SPSE on the old server, and type there: {}",
+             {"kembarctl source leave"}) +
+         "\n" + Msg("If SPSE must go on there instead, see: {}", {"kembarctl status"}) + "\n";
 }
 
 }  // namespace kembar::admin

@@ -27,5 +27,8 @@ void RecordQuarantines(const client::LogHandle& handle, const std::string& site)
 Msg LateText(const TakeoverBook& book, const std::string& only = {});
 // Sums that list up, because it may be longer than a screen.
 Msg LateAboveText(const TakeoverBook& book);
+// Says that the list is unfinished while SPSE may take bids on an old server, and what finishes it.
+// Empty: no such server is known.
+Msg UnfinishedListText(const client::LogHandle& handle, const TakeoverBook& book);
 
 }  // namespace kembar::admin

@@ -18,6 +18,7 @@ using ::testing::ContainsRegex;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Not;
+using ::testing::StartsWith;
 
 class SituationTest : public ::testing::Test {
  protected:
@@ -91,6 +92,76 @@ TEST_F(SituationTest, ACauseComesBeforeItsWorseEffectButNotBeforeAnotherTrouble)
   EXPECT_THAT(Text(), HasSubstr("kembarctl drill list"));
 }
 
+TEST_F(SituationTest, ADoubtedSourceAsksWhereSpseWorksAndHidesItsIncompletePackages) {
+  Raise(Condition::kPackagesIncomplete);
+  Raise(Condition::kSourceInDoubt, "documents/files");
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  EXPECT_THAT(Text(), StartsWith("check which folder"));
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl protect --spse-is-here --documents DIR",
+                                      "tebo: kembarctl protect --spse-is-here"));
+  facts_.alarms.back().alarm.source = "postgres/epns";
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl protect --spse-is-here --dsn DSN",
+                                      "tebo: kembarctl protect --spse-is-here"));
+}
+
+TEST_F(SituationTest, AnUnreadSourceMayHaveMoved) {
+  Raise(Condition::kCaptureFails, "postgres/epns");
+  EXPECT_THAT(Text(), ContainsRegex("^check which database.*--dsn DSN.*only stopped: start it"));
+  for (const Condition condition : {Condition::kCaptureBlocked, Condition::kDirectoryHidden,
+                                    Condition::kFilesLost, Condition::kPackagesIncomplete}) {
+    facts_.alarms.clear();
+    Raise(condition, "documents/files");
+    EXPECT_THAT(Text(), HasSubstr("--spse-is-here --documents DIR"));
+  }
+}
+
+TEST_F(SituationTest, TheOldServerIsSettledBeforeTheCommitteesGetTheList) {
+  facts_.primary = facts_.office.application = "jambi";
+  Raise(Condition::kPrimaryChanged);
+  Raise(Condition::kQuarantine);
+  Raise(Condition::kWriterReplaced, "postgres/epns");
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl source leave",
+                                      "tebo: kembarctl protect --spse-is-here"));
+  EXPECT_THAT(Text(), ContainsRegex("^find out where SPSE works.*in Jambi: stop SPSE in Tebo.*in "
+                                    "Tebo, and nobody has broken in there: stop SPSE in Jambi"));
+  facts_.office.application = "tebo";  // the host "7" is no site, so its site is not known
+  EXPECT_THAT(Commands(),
+              ElementsAre(": kembarctl source leave", ": kembarctl protect --spse-is-here"));
+  facts_.alarms.back().alarm.values[0] = "jambi";
+  EXPECT_EQ(Commands().front(), "jambi: kembarctl source leave");
+}
+
+TEST_F(SituationTest, NoTakeoverIsTakenBackWhileAnIncidentIsOpen) {
+  facts_.primary = facts_.office.application = "jambi";
+  tebo().diverged = true;
+  Raise(Condition::kRowsLost, "postgres/epns");
+  Raise(Condition::kLogStopped);
+  Raise(Condition::kWriterReplaced, "documents/files");
+  Raise(Condition::kWriterRefused, "documents/files");
+  for (const Situation& one : SituationsOf(facts_)) {
+    for (const NextStep& step : one.steps) EXPECT_THAT(step.command, Not(HasSubstr("is-here")));
+  }
+}
+
+TEST_F(SituationTest, EachSiteOfASplitBrainGetsItsOwnCommand) {
+  facts_.primary = facts_.office.application = "jambi";
+  for (const Condition condition : {Condition::kSolo, Condition::kPeerTrouble,
+                                    Condition::kLogStopped, Condition::kTwoHistories})
+    Raise(condition);
+  EXPECT_THAT(Text(), Not(HasSubstr("repair")));  // a log also stops when its disk fails
+  tebo().diverged = true;
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  EXPECT_THAT(Text(),
+              ContainsRegex("^find out where SPSE works.*in Jambi, and.*repair.*in Tebo, and"));
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl repair --node tebo --reason TEXT",
+                                      "tebo: kembarctl protect --spse-is-here"));
+  facts_.office.application = "tebo";
+  EXPECT_EQ(Commands().back(), "tebo: kembarctl failover --to tebo");
+  tebo().hub = true;
+  EXPECT_EQ(Commands().size(), 1U);
+}
+
 TEST_F(SituationTest, ValuesOfTheLogAreQuoted) {
   Raise(Condition::kFilesLost, "documents/files");
   EXPECT_THAT(Commands(), Contains("tebo: kembarctl restore documents --to '/home/$(id) {site}' "
@@ -108,7 +179,7 @@ TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
     std::mt19937 chance(seed);
     facts_.alarms.clear();
     for (auto& site : facts_.sites)
-      site = {site.name, chance() % 3 > 0, chance() % 4 == 0, chance() % 4 == 0};
+      site = {site.name, chance() % 3 > 0, chance() % 4 == 0, chance() % 4 == 0, chance() % 4 == 0};
     for (uint32_t i = 0; i <= seed % 5; ++i) {
       const Condition condition = Conditions()[chance() % Conditions().size()].condition;
       Raise(condition, sources[chance() % 4]);
@@ -120,8 +191,11 @@ TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
       for (const NextStep& step : one.steps) {
         ASSERT_THAT(step.command, Not(HasSubstr("--accept-loss"))) << seed;
         if (!step.when.empty()) continue;
-        for (const char* word : {"acknowledge", "close", "retire", "--without", "last-good"})
+        for (const char* word :
+             {"acknowledge", "close", "retire", "--without", "last-good", "repair --node"})
           ASSERT_THAT(step.command, Not(HasSubstr(word))) << seed;
+        if (IsNote(facts_.alarms[one.alarms.front()].alarm)) continue;
+        ASSERT_THAT(step.command, Not(HasSubstr("--spse-is-here"))) << seed;
       }
     }
     for (size_t i = 0; i < facts_.alarms.size(); ++i) ASSERT_EQ(told.count(i), 1U) << seed;

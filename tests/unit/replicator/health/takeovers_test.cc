@@ -56,5 +56,22 @@ TEST(TakeoverBookTest, AQuarantineAddsOnlyWhatNoOldPlaceHasShown) {
   EXPECT_FALSE(list.contains("-"));
 }
 
+TEST(TakeoverBookTest, TheListIsUnfinishedUntilTheOldServerWasExamined) {
+  LateFind aside{8, kQuarantineFind, "tebo", "aside"};
+  aside.Add("paket/1", /*is_file=*/false, "public.bid/7");
+  TakeoverBook book{{{3, {3, "jambi", "tebo"}}}, {{"a", aside}}};
+  EXPECT_TRUE(book.UnfinishedSites().empty());  // no takeover has followed these records
+  book.takeovers[9] = {9, "jambi", "tebo"};
+  book.finds["earlier"] = {4, "postgres/spse", "tebo", "epns"};
+  EXPECT_EQ(book.UnfinishedSites(), std::set<std::string>{"tebo"});
+  ASSERT_EQ(book.Unexamined().size(), 1U);
+  EXPECT_TRUE(book.Unexamined()[0].English().starts_with("This list is unfinished"));
+  TakeoverBook back_home = book;
+  back_home.takeovers[20] = {20, "tebo", "jambi"};
+  EXPECT_TRUE(back_home.UnfinishedSites().empty());
+  book.finds["b"] = {12, "postgres/spse", "tebo", "epns"};
+  EXPECT_TRUE(book.Unexamined().empty());
+}
+
 }  // namespace
 }  // namespace kembar
