@@ -9,18 +9,18 @@ import re
 import time
 import unittest
 
-from application import DATABASE, UPLOADS, USER
+from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER
 from chaos_faults import FAKETIME
-from cluster import wait_for
+from cluster import say, wait_for
 from hardware import SECOND_DISK
 from office import DebianPostgres
-from person import FILLER, Person
+from person import FILLER, Person, flat
 from pg_releases import fetch
 from printed import INSTALL, MOVE, RUNBOOK, printed
 from sites import OFFLINE
 from roots import POSTGRES
-from spse import Spse, install_spse
-from verdict import wrongs
+from spse import Settings, Spse, install_spse, psql_for, read_bids
+from verdict import differences, wrongs
 
 NEXT_POSTGRES = "18"
 DAYS = {}
@@ -45,6 +45,7 @@ class Day:
                 self.province.start(site, site)
         self.spse = self.person.spse = Spse(self.tebo)
         self.province.callback(self.spse.stop)
+        self.province.callback(self.spse.stop_others)
         for _ in range(2):  # so that even the last good moment is one of today
             self.safe_with_a_new_bid()
         self.person.typed.clear()
@@ -53,13 +54,14 @@ class Day:
         self.spse.start()
         bid = self.spse.bid()
         assert bid, "SPSE takes no bid"
+        self.work_until_safe(bid)
 
+    def work_until_safe(self, bid):
         def is_safe():
             self.person.work()
             return datetime.datetime.fromisoformat(self.person.moments[-1][1]).timestamp() > bid.accepted
 
         wait_for("the new bid to be safe", is_safe, 120, poll_s=3)
-        return bid
 
     def bids(self, count, server=None):
         assert all([self.spse.bid(server) for _ in range(count)]), "SPSE takes no bid"
@@ -74,22 +76,44 @@ class Day:
         wait_for("an alarm", lambda: self.person.look()[1], 240, poll_s=3)
         self.person.work(until)
 
+    def wait_for_alarm(self, alarm_id):
+        wait_for(alarm_id, lambda: alarm_id in [
+            alarm["id"] for alarm in self.tebo.try_shell("kembarctl --output json status").json()["alarms"]],
+                 120, poll_s=3)
+
     def go_home(self):
         self.spse.stop()
         self.person.type(self.tebo, printed(RUNBOOK, "kembarctl takeover --to tebo"))
+
+    def restore_at(self, site):
+        """Returns the bids that this site brings back. Their comparison judges it, and not its exit codes."""
+        server = self.province.servers[site]
+        server.shell(f"""psql -c "CREATE ROLE judge LOGIN PASSWORD '{PASSWORD}'"; createdb -O judge judged""",
+                     "postgres")
+        for what in ("documents --to /srv/judged", "postgres --dsn 'host=127.0.0.1 dbname=judged user=judge'"):
+            say(str(server.try_shell(f"PGPASSWORD={PASSWORD} kembarctl restore {what} --at {site}")))
+        bids = read_bids(server, Settings(psql_for("judged", role="judge"), "/srv/judged"), "root")
+        server.shell("rm -r /srv/judged; runuser -u postgres -- sh -ec 'cd /; dropdb judged; dropuser judge'")
+        return bids
+
+    def judge_safe(self):
+        """He works until `status` says Safe for SPSE's last bid. Then the other site must restore what SPSE reads."""
+        self.safe_with_a_new_bid()
+        self.spse.stop()
+        assert not self.spse.running, "status says Safe, but no step has stopped the second SPSE"
+        self.work_until_safe(self.spse.accepted[-1])
+        assert len(self.person.desks()) == 2, "a site is missing"
+        site = next(name for name, server in self.province.servers.items() if server is not self.spse.server)
+        found = differences(self.spse.bids(), self.restore_at(site))
+        assert not found, "; ".join(found)
+        compare = f"kembarctl compare postgres --at {site} --dsn '{self.spse.settings().dsn}'"
+        wait_for("the other site to have all rows", lambda: self.spse.server.try_shell(compare).code == 0, poll_s=2)
 
     def evening(self):
         """Returns what is wrong with the day."""
         self.person.work()
         self.person.spse_ran = True
-        bid = self.safe_with_a_new_bid()
-        self.spse.stop()
-        assert len(self.person.desks()) == 2, "a site is missing"
-        site, other = next(one for one in self.province.servers.items() if one[1] is not self.spse.server)
-        other.shell(f"kembarctl restore documents --at {site} --to /srv/evening --path {bid.path}")
-        assert other.shell(f"sha256sum /srv/evening/{bid.path}").startswith(bid.digest)
-        compare = f"kembarctl compare postgres --at {site} --dsn dbname={DATABASE}"
-        wait_for("the other site to have all rows", lambda: self.spse.server.try_shell(compare).code == 0, poll_s=2)
+        self.judge_safe()
         return wrongs(self.spse, self.spse.bids(), self.person.typed, self.person.moments, self.destroyed)
 
 
@@ -161,7 +185,7 @@ def old_server_returns(day):
     day.bids(2)
     day.person.switch_on(day.tebo)
     day.bids(4, day.tebo)
-    day.alarm("that server is a copy, or SPSE has left it")
+    day.alarm("it goes on in Jambi")
     day.go_home()
 
 
@@ -336,3 +360,187 @@ def uploads_not_mounted(day):
     day.bids(3)
     day.spse.start()
     day.alarm("the disk of the uploads is not mounted", "SPSE misses uploads on the right disk")
+
+
+# ---- SPSE works somewhere else than Kembar believes. A false Safe fails in the evening.
+
+OTHER_DATABASE = "SPSE uses another database, such as a promoted standby"
+OTHER_FOLDER = "the uploads have moved to another folder"
+STANDBY_ADDRESS, NAS, COPY = "10.1.0.8", "/srv/nas/unggahan", "epns_baru"
+
+
+def fail_over_to_a_standby(day):
+    """The office has a streaming standby on a second machine. SPSE keeps its server and its uploads."""
+    tebo, data = day.province.start("tebo", "tebo"), f"/var/lib/postgresql/{POSTGRES}/main"
+    standby = day.province.buy("standby", STANDBY_ADDRESS)
+    del day.province.servers["standby"]  # it is no site
+    for server in (tebo, standby):
+        server.shell(f"pg_conftool {POSTGRES} main set listen_addresses '*'; cd /etc/postgresql/{POSTGRES}/main;"
+                     "echo 'host all all 10.1.0.0/24 scram-sha-256' >>pg_hba.conf;"
+                     f"echo 'host replication postgres {STANDBY_ADDRESS}/32 trust' >>pg_hba.conf;"
+                     f"systemctl stop {DebianPostgres.service}")
+    tebo.shell(f"systemctl start {DebianPostgres.service}")
+    standby.shell(f"rm -r {data}; pg_basebackup --host {tebo.address} --pgdata {data} --write-recovery-conf"
+                  " --checkpoint fast", "postgres")
+    standby.shell(f"systemctl start {DebianPostgres.service}")
+    day.morning()
+    day.spse.stop()
+    tebo.shell(f"systemctl stop {DebianPostgres.service}")
+    standby.shell("psql -c 'SELECT pg_promote()'", "postgres")
+    dsn = f"host={STANDBY_ADDRESS} dbname={DATABASE} user={ROLE} password={PASSWORD}"
+    day.spse.configure(psql=psql_for(DATABASE, STANDBY_ADDRESS), dsn=dsn)
+    day.person.words["DSN"] = f"'{dsn}'"
+    day.person.knows.add(OTHER_DATABASE)
+
+
+@bad_day
+def standby_promoted(day):
+    fail_over_to_a_standby(day)
+    day.bids(3)
+
+
+@bad_day
+def standby_promoted_and_old_database_starts(day):
+    fail_over_to_a_standby(day)
+    day.tebo.shell(f"systemctl start {DebianPostgres.service}")
+    wait_for("the agent to connect again", lambda: day.tebo.shell(
+        "psql -XAtc \"SELECT 1 FROM pg_replication_slots WHERE active\"", "postgres"), 90, poll_s=2)
+    day.bids(3)
+
+
+def copy_uploads_to_a_nas(day):
+    day.morning()
+    day.spse.stop()
+    nas = os.path.dirname(NAS)
+    day.tebo.shell(f"mkdir {nas}; mount --bind {SECOND_DISK} {nas}; chmod 755 {nas}; cp -a {UPLOADS} {NAS}")
+    day.person.words["DIR"] = NAS
+    day.person.knows.add(OTHER_FOLDER)
+
+
+@bad_day
+def uploads_moved_to_a_nas(day):
+    """The old folder stays."""
+    copy_uploads_to_a_nas(day)
+    day.spse.configure(uploads=NAS)
+    day.bids(3)
+    day.wait_for_alarm("source-in-doubt")
+    shown = flat(day.tebo.try_shell(f"kembarctl package show paket/{day.spse.accepted[-3].package}").out)
+    assert "do not ask for a new upload yet" in shown and "again in SPSE" not in shown, shown
+
+
+@bad_day
+def uploads_moved_behind_a_link(day):
+    """SPSE keeps its path."""
+    copy_uploads_to_a_nas(day)
+    day.tebo.shell(f"mv {UPLOADS} {UPLOADS}.old; ln -s {NAS} {UPLOADS}; rm -r {UPLOADS}.old")
+    day.bids(3)
+
+
+def switch_to_a_copy_of_the_database(day):
+    day.tebo.shell(f"createdb -O {ROLE} {COPY}; pg_dump {DATABASE} | psql -qv ON_ERROR_STOP=1 {COPY}", "postgres")
+    day.spse.configure(psql=psql_for(COPY), dsn=f"dbname={COPY}")
+
+
+@bad_day
+def database_copied_and_folder_renamed(day):
+    """SPSE goes on in a copy of its database on the same server. Later its folder gets another name."""
+    day.morning()
+    day.spse.stop()
+    switch_to_a_copy_of_the_database(day)
+    day.person.words.update(DSN=day.spse.settings().dsn, DIR=f"{UPLOADS}_baru")
+    day.person.knows.add(OTHER_DATABASE)
+    day.bids(3)
+    day.judge_safe()
+    day.tebo.shell(f"mv {UPLOADS} {UPLOADS}_baru")
+    day.spse.configure(uploads=f"{UPLOADS}_baru")
+    day.person.knows ^= {OTHER_DATABASE, OTHER_FOLDER}
+    day.bids(3)
+
+
+@bad_day
+def database_and_folder_move_together(day):
+    """The office would only look quiet, so he follows the guide."""
+    copy_uploads_to_a_nas(day)
+    switch_to_a_copy_of_the_database(day)
+    day.spse.configure(uploads=NAS)
+    day.bids(3)
+    day.person.type(day.tebo, printed(RUNBOOK, "kembarctl protect --spse-is-here --database *", NAME=COPY))
+    day.person.type(day.tebo, printed(RUNBOOK, "kembarctl protect --spse-is-here --documents *", DIR=NAS))
+
+
+def take_over_from_a_running_server(day):
+    """Only the link is down, but Jambi takes Tebo for lost. Both SPSEs then take bids, with equal keys."""
+    day.morning()
+    day.spse.stop()
+    day.network.cut(day.tebo)
+    day.person.unplugged.add(day.tebo)  # he cannot reach it, so it keeps running
+    day.bids(2)
+    day.alarm("the server is lost", until="takeover")
+    day.person.knows.discard("the server is lost")
+    day.bids(2)
+    day.bids(4, day.tebo)
+
+
+def link_returns(day, kept, meanwhile=lambda: None):
+    """The office keeps the SPSE of this server. The other one takes bids until a step says to stop it."""
+    day.spse.start(kept)
+    had = day.spse.bids()
+    day.spse.run_on(day.tebo if kept is day.jambi else day.jambi)
+    day.person.unplugged.clear()
+    day.network.mend(day.tebo)
+    meanwhile()
+    goes_on = f"it goes on in {kept.host.title()}"
+    day.alarm(goes_on, f"{goes_on}, and nobody has broken in there",
+              f"{goes_on}, and nobody has broken in or put back an old disk there")
+    assert day.spse.server is kept and had <= day.spse.bids(), "the SPSE that the office keeps has lost bids"
+
+
+@bad_day
+def two_spses_and_jambi_goes_on(day):
+    def list_too_early():
+        day.wait_for_alarm("writer-replaced")
+        shown = flat(day.tebo.shell("kembarctl quarantine list"))
+        assert "This list is unfinished" in shown and "In all" not in shown, shown
+
+    take_over_from_a_running_server(day)
+    link_returns(day, day.jambi, meanwhile=list_too_early)
+    lists = [one.shown for one in day.person.typed if "quarantine list" in one.line]
+    assert lists and "unfinished" not in "".join(lists), lists
+
+
+@bad_day
+def two_spses_and_tebo_goes_on(day):
+    """SPSE's public address still leads to Tebo."""
+    take_over_from_a_running_server(day)
+    link_returns(day, day.tebo)
+    assert printed(RUNBOOK, "kembarctl protect --spse-is-here") in [one.line for one in day.person.typed]
+
+
+def split_brain(day, stopped):
+    """Tebo has also gone on without Jambi. The site with the lower epoch stops when they meet."""
+    take_over_from_a_running_server(day)
+    failover = printed(RUNBOOK, "kembarctl failover --to tebo --without jambi")
+    day.person.type(day.tebo, failover)
+    if stopped == "jambi":
+        day.person.type(day.tebo, failover)
+    else:
+        day.person.type(day.jambi, printed(RUNBOOK, "kembarctl failover --to jambi --without tebo"))
+    day.bids(2, day.tebo)
+
+
+@bad_day
+def split_brain_stops_tebo_which_goes_on(day):
+    split_brain(day, stopped="tebo")
+    link_returns(day, day.tebo)
+
+
+@bad_day
+def split_brain_stops_tebo_and_jambi_goes_on(day):
+    split_brain(day, stopped="tebo")
+    link_returns(day, day.jambi)
+
+
+@bad_day
+def split_brain_stops_jambi_and_tebo_goes_on(day):
+    split_brain(day, stopped="jambi")
+    link_returns(day, day.tebo)

@@ -10,7 +10,7 @@ from cluster import main
 from live import installed, live
 from person import Typed
 from spse import Bid
-from verdict import wrongs
+from verdict import differences, wrongs
 
 
 class OneDayTest(unittest.TestCase):
@@ -29,6 +29,11 @@ class OneDayTest(unittest.TestCase):
         stated, named = "send again what they sent after 00:01:40 UTC", "paket/7: 3 rows and 1 file"
         self.assertEqual([judged(accepted, stated, 110) for accepted in (99, 105, 111)], [1, 0, 1])
         self.assertEqual([judged(105, stated), judged(105, named), judged(105, named, there=True)], [1, 0, 1])
+
+    def test_the_restore_must_have_exactly_the_bids_of_spse(self):
+        bid, without_file = Bid(7, "a.pdf", 1, "sum"), Bid(7, "a.pdf", 1, None)
+        found = [differences({bid}, restored) for restored in ({bid}, set(), {without_file})]
+        self.assertEqual([len(one) for one in found], [0, 1, 2])
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ from application import PASSWORD, UPLOADS
 from cluster import PATIENCE, say
 from guide import enter_address
 from hardware import SECOND_DISK
-from office import ADDRESSES
+from office import ADDRESSES, DebianPostgres
 from printed import MOVE, printed, text_of
 from sites import OFFLINE
 from roots import POSTGRES
@@ -26,6 +26,7 @@ SCREEN_LINES = 24
 ANSWERS = {r"Type (?!the |yes)([\w/-]+) to [^:]*: ": r"\1", r"Type yes(, no or later| or no): ": "yes",
            r"Enter (new password.*|it again): ": PASSWORD, r"\]: ": ""}
 ONLY_READS = re.compile(r"kembarctl (status|doctor|space|report|\w+ (list|show))|--dry-run|journalctl")
+ELSEWHERE = re.compile(r"Run this on (\S+):")
 FILLER = "/var/log/huge.log"
 
 
@@ -72,8 +73,8 @@ class Person:
         self.typed.append(Typed(line, shown, self.spse_ran))
         if line == "kembarctl doctor" and hint_in(shown):  # to name a fault is its work
             return self.type(server, hint_in(shown))
-        assert not re.search(r"(?m)^error:", shown) and (terminal.process.returncode == 0 or ONLY_READS.search(line)), \
-            f"`{line}` was refused: {flat(shown)[-400:]}"
+        is_done = terminal.process.returncode == 0 or ONLY_READS.search(line) or ELSEWHERE.search(flat(shown))
+        assert is_done and not re.search(r"(?m)^error:", shown), f"`{line}` was refused: {flat(shown)[-400:]}"
         return shown
 
     def type(self, server, line):
@@ -82,11 +83,22 @@ class Person:
         if line.startswith("kembarctl invite"):
             return self._invite(server, line, terminal)
         shown = self._end(server, line, terminal)
+        if found := ELSEWHERE.search(flat(shown)):
+            self._work_elsewhere(found[1], shown)
+            shown = self._end(server, *self._begin(server, line))
+            assert not ELSEWHERE.search(flat(shown)), f"what `{line}` has asked for was not enough"
         if "has taken over." in shown:
             self._finish_takeover(server, shown)
         if "package show" in line and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
             self.type(server, found[1])
         return shown
+
+    def _work_elsewhere(self, address, shown):
+        machine = next(one for one in self.province.machines if one.address == address)
+        for line in re.findall(r"(?m)^ +(sudo (?:.*\\\n)*.*)", shown):
+            self.type(machine, line)
+        if "restart PostgreSQL there" in flat(shown):
+            machine.shell(f"systemctl restart {DebianPostgres.service}")
 
     def _invite(self, server, line, terminal):
         found = terminal.expect(r"Type (\w+) to continue: |sudo (kembarctl init --join .*)\n")
@@ -145,7 +157,10 @@ class Person:
 
     def _do(self, step, desk):
         server, text, command = self.servers.get(step["at"], desk), step["text"], step["command"]
-        work = {"^stop SPSE|while SPSE is stopped": self.spse.stop,
+        named = re.search(r"stop SPSE in (\w+)", text)
+        work = {"^stop SPSE(?! in )|while SPSE is stopped": self.spse.stop,
+                "stop SPSE in ": lambda: self.spse.stop(self.servers[named[1].lower()]),
+                "stop it at the other site|stop any other SPSE": self.spse.stop_others,
                 "unplugged|off the network": lambda: self.unplug(self.spse.server),
                 "install a new one|install Kembar": lambda: self.buy(command.split()[2]),
                 "start an empty PostgreSQL": lambda: self._empty_postgres(server),

@@ -30,22 +30,22 @@ class Disks:
 
 
 class Province(contextlib.ExitStack):
-    """`servers` has today's server of each site."""
+    """`servers` has today's server of each site, and `machines` has all that were started."""
 
     def __init__(self, disks):
         super().__init__()
-        self.disks, self.servers, self.count, self.network = disks, {}, 0, Network()
+        self.disks, self.servers, self.machines, self.network = disks, {}, [], Network()
         self.callback(self.network.end)
 
     def start(self, site, disk, address=None):
-        self.count += 1
         shared = {folder: folder for folder in (os.path.dirname(FAKETIME), CACHE) if os.path.isdir(folder)}
-        server = Hardware(f"{site}{self.count}", site, address or ADDRESSES[site], self.disks.root, self.network,
-                          {"/mnt": self.disks.of("packages"), **shared}, disk and self.disks.of(disk))
+        server = Hardware(f"{site}{len(self.machines) + 1}", site, address or ADDRESSES[site], self.disks.root,
+                          self.network, {"/mnt": self.disks.of("packages"), **shared}, disk and self.disks.of(disk))
         self.callback(server.end)
         self.callback(Mailbox(server).end)
         server.power_on()
         self.servers[site] = server
+        self.machines.append(server)
         return server
 
     def buy(self, site, address=None):

@@ -11,7 +11,6 @@ import time
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, file_sums
 
 EVERY_S, FIRST_PACKAGE, PACKAGES = 3, 4701, 60
-PSQL = f"PGPASSWORD={PASSWORD} psql -XAtq -v ON_ERROR_STOP=1 -h 127.0.0.1 -U {ROLE} {DATABASE}"
 FOR_BIDS = """CREATE SEQUENCE nomor START 1000000; ALTER TABLE peserta ADD psr_harga numeric;
 UPDATE peserta SET psr_harga = psr_id * 1000"""
 BID = """INSERT INTO peserta SELECT nextval('nomor'), lls_id, {price} FROM lelang_seleksi WHERE pkt_id = {package};
@@ -30,6 +29,21 @@ class Bid:
     accepted: float = dataclasses.field(default=0, compare=False)
 
 
+@dataclasses.dataclass(frozen=True)
+class Settings:
+    """Where the application works, by its own configuration."""
+    psql: str
+    uploads: str
+    dsn: str = f"dbname={DATABASE}"  # that database, for root on its server
+
+
+def psql_for(database, host="127.0.0.1", role=ROLE):
+    return f"PGPASSWORD={PASSWORD} psql -XAtq -v ON_ERROR_STOP=1 -h {host} -U {role} {database}"
+
+
+PSQL = psql_for(DATABASE)
+
+
 def install_spse(server):
     """As its installer does: a user, a role, an empty folder, and a fresh database."""
     server.shell(f"id {USER} || useradd --create-home {USER};"
@@ -39,49 +53,78 @@ def install_spse(server):
     server.shell(f"{PSQL} -c 'CREATE TABLE paket (pkt_id int)'", USER)
 
 
-class Spse:
-    def __init__(self, server):
-        self.server, self.folder = server, "2026/08"
-        self.accepted, self.refused = sorted(self.bids(), key=lambda bid: bid.path), []
-        self._stop, self._thread, self._turn = threading.Event(), None, threading.Lock()
+def read_bids(server, settings, user=USER):
+    """Those whose rows this role finds, with what this user reads in their files."""
+    server.shell(f"find {settings.uploads}/ -name '*.pdf' -exec cat {{}} + >/dev/null", user)
+    sums = {line[68:]: line[:64] for line in file_sums(server, settings.uploads).splitlines()}
+    rows = [line.split("|") for line in server.shell(f'{settings.psql} -c "{BIDS}"', user).splitlines()]
+    return {Bid(int(package), path, int(price), sums.get(path)) for package, path, price in rows}
 
-    def sql(self, statement):
-        return self.server.shell(f'{PSQL} -c "{statement}"', USER)
 
-    def bids(self):
-        """Those whose rows the application's own role finds, with what its own user reads in their files."""
-        self.server.shell(f"find {UPLOADS} -name '*.pdf' -exec cat {{}} + >/dev/null", USER)
-        sums = {line[68:]: line[:64] for line in file_sums(self.server, UPLOADS).splitlines()}
-        rows = [line.split("|") for line in self.sql(BIDS).splitlines()]
-        return {Bid(int(package), path, int(price), sums.get(path)) for package, path, price in rows}
+class Bidders:
+    """They call `send` until they are stopped."""
 
-    def bid(self, server=None):
-        """Returns the bid, if it was accepted."""
-        with self._turn:
-            number = len(self.accepted) + len(self.refused)
-            content = f"bid {number} " * 500
-            bid = Bid(FIRST_PACKAGE + number % PACKAGES, f"{self.folder}/b{number}.pdf", 7000 + number,
-                      hashlib.sha256(content.encode()).hexdigest())
-            done = (server or self.server).try_shell(
-                f"{PSQL} -c 'TABLE nomor'; umask 077; cd {UPLOADS}; mkdir -p {self.folder};"
-                f"printf %s '{content}' >{bid.path}; {PSQL} -c \"{BID.format(size=len(content), **vars(bid))}\"", USER)
-            bid = dataclasses.replace(bid, accepted=time.time())
-            (self.refused if done.code else self.accepted).append(bid)
-            return None if done.code else bid
+    def __init__(self, send):
+        def work():
+            while not self._stop.wait(EVERY_S):
+                send()
 
-    def _work(self):
-        while not self._stop.wait(EVERY_S):
-            if self.server.machine is not None:
-                self.bid()
-
-    def start(self, server=None):
-        self.stop()
-        self.server = server or self.server
-        self._stop.clear()
-        self._thread = threading.Thread(target=self._work)
+        self._stop, self._thread = threading.Event(), threading.Thread(target=work)
         self._thread.start()
 
     def stop(self):
         self._stop.set()
-        if self._thread:
-            self._thread.join()
+        self._thread.join()
+
+
+class Spse:
+    """`server` is the one that the office keeps. `running` has each server on which SPSE takes bids now."""
+
+    def __init__(self, server):
+        self.server, self.folder, self.running, self._changed, self._turn = server, "2026/08", {}, {}, threading.Lock()
+        self.accepted, self.refused = sorted(self.bids(), key=lambda bid: bid.path), []
+
+    def settings(self, server=None):
+        return self._changed.get(server or self.server) or Settings(PSQL, UPLOADS)
+
+    def configure(self, **changes):
+        """Its administrator edits its configuration, and tells Kembar nothing."""
+        self._changed[self.server] = dataclasses.replace(self.settings(), **changes)
+
+    def sql(self, statement):
+        return self.server.shell(f'{self.settings().psql} -c "{statement}"', USER)
+
+    def bids(self):
+        return read_bids(self.server, self.settings())
+
+    def bid(self, server=None):
+        """Returns the bid, if it was accepted."""
+        with self._turn:
+            number, settings = len(self.accepted) + len(self.refused), self.settings(server)
+            content = f"bid {number} " * 500
+            bid = Bid(FIRST_PACKAGE + number % PACKAGES, f"{self.folder}/b{number}.pdf", 7000 + number,
+                      hashlib.sha256(content.encode()).hexdigest())
+            rows = BID.format(size=len(content), **vars(bid))
+            done = (server or self.server).try_shell(
+                f"{settings.psql} -c 'TABLE nomor'; umask 077; cd {settings.uploads}; mkdir -p {self.folder};"
+                f"printf %s '{content}' >{bid.path}; {settings.psql} -c \"{rows}\"", USER)
+            bid = dataclasses.replace(bid, accepted=time.time())
+            (self.refused if done.code else self.accepted).append(bid)
+            return None if done.code else bid
+
+    def run_on(self, server):
+        self.stop(server)
+        self.running[server] = Bidders(lambda: server.machine is not None and self.bid(server))
+
+    def start(self, server=None):
+        self.stop()
+        self.server = server or self.server
+        self.run_on(self.server)
+
+    def stop(self, server=None):
+        if bidders := self.running.pop(server or self.server, None):
+            bidders.stop()
+
+    def stop_others(self):
+        for server in set(self.running) - {self.server}:
+            self.stop(server)

@@ -32,6 +32,12 @@ def stated_moment(typed, moments, destroyed):
     return max(moment for moment in stated if moment < destroyed)
 
 
+def differences(there, restored):
+    """Between the bids that SPSE reads and those that the other site has restored, after `status` has said Safe."""
+    return [f"status says Safe, but the restore {what} {len(bids)} bids, such as {min(bid.path for bid in bids)}"
+            for what, bids in (("lacks", there - restored), ("adds", restored - there)) if bids]
+
+
 def wrongs(spse, there, typed, moments, destroyed):
     """`there` are the bids in SPSE. `destroyed` is when the office's own disk has lost data; None: it has not."""
     named, lacking = named_packages(typed), [bid for bid in spse.accepted if bid not in there]
