@@ -61,6 +61,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   }
   out->set_home_site(ReadableText(in.office.home));
   out->set_application_site(ReadableText(in.office.application));
+  out->set_takeover_after_incident(in.office.after_incident);
   out->set_uncounted(in.uncounted);
   if (!in.packages) return;
   v1::PackageTotals* totals = out->mutable_packages();

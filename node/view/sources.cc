@@ -164,8 +164,8 @@ void Sources::TakeTakeover(const Record& record, Log* state) {
       state->late[item] = {Shortened(find.site), find.Amount()};
   }
   for (const auto& [number, takeover] : book.takeovers) {
-    if (number >= state->last_takeover.first)
-      state->last_takeover = {number, Shortened(takeover.site)};
+    if (number >= state->last_takeover.stopped_at)
+      state->last_takeover = {number, Shortened(takeover.site), "", takeover.as_of};
   }
 }
 
@@ -367,8 +367,9 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
 Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
   facts->incidents = IncidentAlarms(state.incidents);
   facts->accepted = state.accepted;
-  const std::string& taken_to = state.last_takeover.second;
-  facts->office = {state.home, taken_to.empty() ? state.home : taken_to};
+  const std::string& taken_to = state.last_takeover.site;
+  facts->office = {state.home, taken_to.empty() ? state.home : taken_to,
+                   MayFollowBreakIn(state.last_takeover, state.incidents.All())};
   for (const auto& [item, find] : state.late) {
     const bool is_site = facts->control.config.Find(find.first) != nullptr;
     if (node_ == (is_site ? find.first : facts->control.primary)) facts->late += find.second;

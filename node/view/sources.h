@@ -25,6 +25,7 @@
 #include "node/service/clock.h"
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
+#include "replicator/health/takeovers.h"
 #include "replicator/log/fold.h"
 #include "replicator/log/store.h"
 #include "replicator/schema/incident.h"
@@ -85,7 +86,7 @@ class Sources final : public Fold {
     std::map<std::string, Alarm> excluded;                         // by source
     std::map<std::string, std::pair<std::string, uint64_t>> late;  // by item: site and amount
     std::string home;
-    std::pair<uint64_t, std::string> last_takeover;  // its number and its site
+    TakeoverRecord last_takeover;  // only its site and its records
     DrillsSeen drills;
     DrillBook drill_book;
     std::map<std::string, ArchiveReport> archives;

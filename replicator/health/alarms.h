@@ -45,6 +45,7 @@ struct SourceSeen {
 struct OfficeSites {
   std::string home = {};         // the log's first primary site
   std::string application = {};  // SPSE runs there: at home, or at the site of the last takeover
+  bool after_incident = false;   // that takeover has answered one (MayFollowBreakIn)
 };
 
 struct PackageCounts {

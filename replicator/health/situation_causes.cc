@@ -199,9 +199,9 @@ void DoubtedSource(Case* seen, Steps* steps) {
       steps);
 }
 
-// An open incident may be a break-in, and a takeover was then the way out of it.
+// An incident may be a break-in, and a takeover was then the way out of it.
 void AddUnlessIncident(const Case& seen, const StepRow& row, Steps* steps) {
-  if (!HasIncident(seen.facts)) Add(seen, {row}, steps);
+  if (!HasIncident(seen.facts) && !seen.facts.office.after_incident) Add(seen, {row}, steps);
 }
 
 void RefusedAgent(Case* seen, Steps* steps) {

@@ -207,6 +207,14 @@ std::set<std::string> TakeoverBook::UnfinishedSites() const {
   return sites;
 }
 
+bool MayFollowBreakIn(const TakeoverRecord& takeover, const std::vector<Incident>& incidents) {
+  return takeover.as_of < takeover.stopped_at ||
+         std::ranges::any_of(incidents, [&takeover](const Incident& one) {
+           return SpoilsNewest(one) && one.last_good_index < takeover.stopped_at &&
+                  (!one.end || one.end->index > takeover.stopped_at);
+         });
+}
+
 Msg RowsAndFilesMsg(std::optional<uint64_t> rows, std::optional<uint64_t> files) {
   if (rows == 0U && files == 0U) return {};
   const Msg of_rows =

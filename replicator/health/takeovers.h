@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "replicator/base/msg.h"
+#include "replicator/schema/incident.h"
 
 namespace kembar {
 
@@ -45,6 +46,10 @@ struct TakeoverRecord {
   std::string Item() const;
   std::string Encode() const;
 };
+
+// Whether the takeover has restored an earlier state, or has closed one of these incidents. Then
+// the old server had spoiled data, and somebody may have broken into it.
+bool MayFollowBreakIn(const TakeoverRecord& takeover, const std::vector<Incident>& incidents);
 
 struct LatePackage {
   uint64_t rows = 0, files = 0;

@@ -45,7 +45,8 @@ void Describe(const std::vector<NodeReport>& reports, LogView* view) {
   view->commit_index = best.log->commit_index();
   view->last_index = best.log->last_index();
   view->drills = DrillsOf(*best.log);
-  view->office = {best.log->home_site(), best.log->application_site()};
+  view->office = {best.log->home_site(), best.log->application_site(),
+                  best.log->takeover_after_incident()};
   const NodeReport latest = std::ranges::max(reports, {}, [](const NodeReport& v) {
     return std::tuple(v.log->control_index() != 0, v.log->epoch(), v.log->control_index());
   });

@@ -149,7 +149,8 @@ class MovePlanner {
         takeover && !plan_.site.empty() ? WriterSite::kTakenOver : WriterSite::kOtherServer;
     if (!takeover) return {};
     one->compared_at = takeover->as_of;
-    ASSIGN_OR_RETURN(facts.went_back, HasGoneBack(handle_, *takeover));
+    ASSIGN_OR_RETURN(const std::vector<Incident> incidents, AllIncidents(handle_));
+    facts.went_back = MayFollowBreakIn(*takeover, incidents);
     return {};
   }
 

@@ -13,7 +13,6 @@
 #include "tools/office/switching/late_list.h"
 #include "tools/office/takeover/old_sources.h"
 #include "tools/restore/plan/ask.h"
-#include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {
@@ -45,15 +44,6 @@ Result<std::optional<TakeoverRecord>> FindTakeoverFromHere(const client::LogHand
     if (stopped_at >= own->index && takeover.site != site) return std::optional(takeover);
   }
   return none;
-}
-
-Result<bool> HasGoneBack(const client::LogHandle& handle, const TakeoverRecord& takeover) {
-  if (takeover.as_of < takeover.stopped_at) return true;
-  ASSIGN_OR_RETURN(const std::vector<Incident> incidents, AllIncidents(handle));
-  return std::ranges::any_of(incidents, [&takeover](const Incident& one) {
-    return SpoilsNewest(one) && one.last_good_index < takeover.stopped_at &&
-           (!one.end || one.end->index > takeover.stopped_at);
-  });
 }
 
 Status AwaitOtherAgents(const client::LogHandle& handle, const std::set<std::string>& sources) {

@@ -21,9 +21,6 @@ namespace kembar::admin {
 Result<std::optional<TakeoverRecord>> FindTakeoverFromHere(const client::LogHandle& handle,
                                                            const std::string& source,
                                                            const std::string& site);
-// Whether it has restored an earlier state, or has closed an incident. Then the old server had
-// spoiled data, and somebody may have broken into it.
-Result<bool> HasGoneBack(const client::LogHandle& handle, const TakeoverRecord& takeover);
 
 // Waits until the agents of `sources` have recorded all that the other SPSE has accepted so far.
 Status AwaitOtherAgents(const client::LogHandle& handle, const std::set<std::string>& sources);

@@ -144,6 +144,13 @@ TEST_F(SituationTest, NoTakeoverIsTakenBackWhileAnIncidentIsOpen) {
   }
 }
 
+TEST_F(SituationTest, ATakeoverThatHasAnsweredAnIncidentIsNotTakenBack) {
+  facts_.primary = facts_.office.application = "jambi";
+  facts_.office.after_incident = true;
+  Raise(Condition::kWriterReplaced, "postgres/epns");
+  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl source leave"));
+}
+
 TEST_F(SituationTest, EachSiteOfASplitBrainGetsItsOwnCommand) {
   facts_.primary = facts_.office.application = "jambi";
   for (const Condition condition : {Condition::kSolo, Condition::kPeerTrouble,
