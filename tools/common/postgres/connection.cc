@@ -473,6 +473,13 @@ Result<Value> Connection::QueryValue(const std::string& sql,
   return rows.empty() ? Value() : std::move(rows.front().at(0));
 }
 
+Result<std::string> Connection::ScramVerifier(const std::string& password) const {
+  const std::unique_ptr<char, decltype(&PQfreemem)> verifier(
+      PQencryptPasswordConn(conn_, password.c_str(), "", "scram-sha-256"), PQfreemem);
+  if (verifier != nullptr) return std::string(verifier.get());
+  return Status(Code::kIo, Msg("cannot hash the password: {}", {PQerrorMessage(conn_)}));
+}
+
 Status Connection::ExecuteOne(const std::string& sql) {
   sqlstate_.clear();
   ASSIGN_OR_RETURN(const std::string text, ForServer(sql));

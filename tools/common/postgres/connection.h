@@ -106,6 +106,8 @@ class Connection {
   Status Execute(const std::string& sql, const std::vector<ValueView>& parameters = {}) {
     return Send(sql, parameters).status();
   }
+  // What PostgreSQL stores for this password. It does not reveal the password, and sends nothing.
+  Result<std::string> ScramVerifier(const std::string& password) const;
   // Begins a transaction that only reads, and may last long. It sees the exported snapshot of this
   // name, or else a new one. Until its end, Query frees its locks before it returns. A kept lock on
   // a catalog would hold up VACUUM FULL, and every login behind that.

@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/move/named_database.h"
 
-#include <absl/strings/escaping.h>
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
 #include <pwd.h>
 
 #include <array>
@@ -128,8 +125,7 @@ Result<Msg> StepsOnOtherHost(const NamedDatabase& named, const Status& login,
   if (!login.ok() && password.empty())
     return login.WithHint(Msg("name the role kembar and its password in --dsn"));
   if (!login.ok()) {
-    const std::string salt = std::string(AsBytes(Sha256({"salt\n", password}))).substr(0, 16);
-    ASSIGN_OR_RETURN(const std::string verifier, ScramVerifier(password, salt));
+    ASSIGN_OR_RETURN(const std::string verifier, named.connection->ScramVerifier(password));
     statements.push_back("ALTER ROLE kembar PASSWORD " + postgres::QuoteLiteral(verifier));
   }
   ASSIGN_OR_RETURN(const postgres::Rows ends,
@@ -235,26 +231,6 @@ Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
   ASSIGN_OR_RETURN(const postgres::Value new_name, named->QueryValue("SELECT current_database()"));
   found.is_same = old_start == new_start && (new_name == name || new_name == owner);
   return found;
-}
-
-Result<std::string> ScramVerifier(const std::string& password, const std::string& salt) {
-  constexpr int kIterations = 4096;
-  std::array<unsigned char, 32> salted{};
-  bool ok = PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()),
-                              reinterpret_cast<const unsigned char*>(salt.data()),
-                              static_cast<int>(salt.size()), kIterations, EVP_sha256(),
-                              salted.size(), salted.data()) == 1;
-  const auto key = [&](std::string_view name) {
-    std::string mac(salted.size(), '\0');
-    ok = ok && HMAC(EVP_sha256(), salted.data(), salted.size(),
-                    reinterpret_cast<const unsigned char*>(name.data()), name.size(),
-                    reinterpret_cast<unsigned char*>(mac.data()), nullptr) != nullptr;
-    return mac;
-  };
-  const std::string stored(AsBytes(Sha256({key("Client Key")}))), server = key("Server Key");
-  if (!ok) return Status(Code::kIo, Msg("OpenSSL cannot hash the password"));
-  return "SCRAM-SHA-256$" + std::to_string(kIterations) + ":" + absl::Base64Escape(salt) + "$" +
-         absl::Base64Escape(stored) + ":" + absl::Base64Escape(server);
 }
 
 }  // namespace kembar::admin

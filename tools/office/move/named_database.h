@@ -45,7 +45,4 @@ struct OldDatabase {
 Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
                                       postgres::Connection* named);
 
-// What PostgreSQL stores for this password (RFC 5803). It does not reveal the password. Pure.
-Result<std::string> ScramVerifier(const std::string& password, const std::string& salt);
-
 }  // namespace kembar::admin

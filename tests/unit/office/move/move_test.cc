@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // When a source may move, and how agent.toml is edited for that.
-#include <absl/strings/escaping.h>
 #include <gtest/gtest.h>
 
 #include "tools/common/settings/site_edits.h"
-#include "tools/office/move/named_database.h"
 #include "tools/office/move/rules.h"
 
 namespace kembar::admin {
@@ -85,15 +83,6 @@ TEST(WithSourcePlace, RefusesWhatItCannotEdit) {
   for (const char* text : {"[postgres]\ndsn = \"\"\"\ndbname=a\"\"\"\n",
                            "postgres = {dsn = \"a\"}\n", "[postgres]\n[sink]\ndsn = \"a\"\n"})
     EXPECT_EQ(WithSourcePlace(text, true, "b").status().code(), Code::kInvalid) << text;
-}
-
-// The password and the salt are those of the example in RFC 7677.
-TEST(ScramVerifier, HasTheFormThatPostgresStores) {
-  std::string salt;
-  ASSERT_TRUE(absl::Base64Unescape("W22ZaJ0SNY7soEsUEjb6gQ==", &salt));
-  EXPECT_EQ(*ScramVerifier("pencil", salt),
-            "SCRAM-SHA-256$4096:W22ZaJ0SNY7soEsUEjb6gQ==$WG5d8oPm3OtcPnkdi4Uo7BkeZkBFzpcXkuLmtbsT4q"
-            "Y=:wfPLwcE6nTWhTAmQ7tl2KeoiWGPlZqQxSrmfPwDl2dU=");
 }
 
 }  // namespace
