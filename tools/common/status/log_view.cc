@@ -529,11 +529,6 @@ Json SourcesJson(const LogView& view) {
   });
 }
 
-LastWrite LastWriteOf(const LogView& view, const std::string& source) {
-  const auto capture = std::ranges::find(view.captures, source, &PartProof::name);
-  return capture == view.captures.end() ? LastWrite{} : capture->wrote;
-}
-
 Json StatusJson(const LogView& view) {
   std::vector<AlarmRow> open = view.alarms;
   std::erase_if(open, [](const AlarmRow& row) { return row.gap; });

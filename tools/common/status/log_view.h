@@ -9,6 +9,7 @@
 // Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -107,7 +108,10 @@ struct LogView {
 };
 
 // Unknown for a retired source, and for an agent of an older release.
-LastWrite LastWriteOf(const LogView& view, const std::string& source);
+inline LastWrite LastWriteOf(const LogView& view, const std::string& source) {
+  const auto capture = std::ranges::find(view.captures, source, &PartProof::name);
+  return capture == view.captures.end() ? LastWrite{} : capture->wrote;
+}
 
 // What to do about an alarm; empty: this version does not know it.
 inline Msg AdviceFor(const AlarmRow& row) { return row.alarm ? AdviceOf(*row.alarm) : Msg(); }
