@@ -66,8 +66,9 @@ class Person:
         return line, Terminal(server, f"stty cols 80 rows {SCREEN_LINES}; PAGER=cat; export PAGER; {line}")
 
     def _end(self, server, line, terminal, answers=None):
-        heir = re.search(r"--to (\w+)", line)
-        answers = {**(answers or {}), r"primary\s+to\s+continue: ": heir[1] if heir else server.host, **ANSWERS}
+        site = re.search(r"--(?:to|node) (\w+)", line)
+        asks_site = r"(primary\s+to\s+continue|site to repair): "
+        answers = {**(answers or {}), asks_site: site[1] if site else server.host, **ANSWERS}
         shown = re.sub(r"(?m)^.*\r|\x1b\[K", "", terminal.finish(None, answers=answers))
         say(f"{time.monotonic() - self.began:4.0f} s  {server.name}# {line}\n{shown}")
         self.typed.append(Typed(line, shown, self.spse_ran))
