@@ -117,7 +117,8 @@ def runbook_links(language):
         english, own = (re.findall(r"(?m)^## (.*)", text_of(guide_page(page, one))) for one in ("en", language))
         for heading, title in zip(english, own):
             target = guide_page(page, language).replace("docs", "..", 1)
-            links[numbers[heading]] = f"[{title}]({target}#{title.lower().replace(' ', '-')})"
+            anchor = title.lower().replace(" ", "-").replace("'", "")
+            links[numbers[heading]] = f"[{title}]({target}#{anchor})"
     return links
 
 
