@@ -42,7 +42,13 @@ Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& 
     return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
   DsnKeywords keywords = postgres::KeywordsOf(dsn);
   keywords.emplace("user", kServiceUserName);
-  keywords.emplace("passfile", std::string(entry.pw_dir) + "/.pgpass");
+  // libpq would look for these in root's home, which the service cannot read.
+  for (const auto& [keyword, file] : {std::pair("passfile", "/.pgpass"),
+                                      {"sslcert", "/.postgresql/postgresql.crt"},
+                                      {"sslkey", "/.postgresql/postgresql.key"},
+                                      {"sslrootcert", "/.postgresql/root.crt"},
+                                      {"sslcrl", "/.postgresql/root.crl"}})
+    keywords.emplace(keyword, std::string(entry.pw_dir) + file);
   const std::string own = "password='' " + DsnOfKeywords(keywords);
   std::unique_ptr<postgres::Connection> connection;
   RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
