@@ -41,9 +41,9 @@ std::string WithoutLeftOut(std::string text) {
 bool TellsNothingOfPackages(const Alarm& alarm) {
   using enum Condition;
   constexpr Condition kHarmless[] = {
-      kSourceSilent, kSourceLate,     kSourceStale,   kNoMoment,  kCaptureBehind, kCaptureFarBehind,
-      kCanaryOld,    kLeftOut,        kDiskFillsSoon, kDrillLate, kAuditLate,     kStandbySilent,
-      kNoNotifier,   kDiskNearlyUsed, kSourceInDoubt, kSpseSilent};
+      kSourceSilent,     kSourceLate,    kSourceStale, kNoMoment,      kCaptureBehind,
+      kCaptureFarBehind, kCanaryOld,     kLeftOut,     kDiskFillsSoon, kDrillLate,
+      kAuditLate,        kStandbySilent, kNoNotifier,  kDiskNearlyUsed};
   const auto is_left_out = [](const std::string& value) { return value == kLeftOutValue; };
   return std::ranges::count(kHarmless, alarm.condition) > 0 ||
          std::ranges::all_of(alarm.values, is_left_out);
