@@ -23,6 +23,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/alarms.h"

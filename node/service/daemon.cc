@@ -34,6 +34,7 @@
 #include "node/service/language.h"
 #include "node/service/refusals.h"
 #include "node/service/users.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -239,6 +240,8 @@ std::string ChecksJson(const std::vector<Check>& checks) {
     if (!check.result.ok()) {
       one["fault"] = check.result.message();
       one["hint"] = check.result.hint();
+      if (check.result.cause() != Cause::kNone) one["cause"] = CauseName(check.result.cause());
+      if (!check.result.command().empty()) one["command"] = check.result.command();
     } else if (!check.warning.ok()) {
       one["warning"] = check.warning.message();
       one["hint"] = check.warning.hint();

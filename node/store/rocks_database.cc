@@ -23,6 +23,7 @@
 #include "node/store/format.h"
 #include "node/store/small_file.h"
 #include "node/store/table_layout.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {

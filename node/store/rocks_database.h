@@ -26,6 +26,7 @@
 #include "node/store/open_files.h"
 #include "node/store/wal.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/status.h"
 
 namespace kembar {

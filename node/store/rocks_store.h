@@ -28,6 +28,7 @@
 #include "node/service/peer.h"
 #include "node/store/format.h"
 #include "node/store/lost_ends.h"
+#include "replicator/base/cause.h"
 #include "replicator/log/store.h"
 
 namespace kembar {

@@ -2,6 +2,7 @@
 #include "proto/wire/convert.h"
 
 #include "kembar/v1/log.pb.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
 #include "replicator/health/gaps.h"
@@ -221,6 +222,7 @@ void ToProto(const Alarm& in, const std::string& node, v1::Alarm* out) {
   for (const std::string& peer : in.peers) out->add_peers(ReadableText(peer));
   for (const std::string& log : in.only_logs) out->add_only_logs(ReadableText(log));
   for (const std::string& table : in.tables) out->add_tables(ReadableText(table));
+  out->set_cause(std::string(CauseName(in.cause)));
 }
 
 std::optional<Alarm> FromProto(const v1::Alarm& in) {
@@ -238,7 +240,8 @@ std::optional<Alarm> FromProto(const v1::Alarm& in) {
                .command = in.command(),
                .peers = {in.peers().begin(), in.peers().end()},
                .only_logs = {in.only_logs().begin(), in.only_logs().end()},
-               .tables = {in.tables().begin(), in.tables().end()}};
+               .tables = {in.tables().begin(), in.tables().end()},
+               .cause = CauseNamed(in.cause())};
 }
 
 bool CountsFor(const v1::Alarm& alarm, const std::string& log) {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
 
 namespace kembar {

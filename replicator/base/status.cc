@@ -3,6 +3,7 @@
 
 #include <array>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 
 namespace kembar {
@@ -33,9 +34,10 @@ const Msg& Status::what() const { return rep_ ? rep_->what : Empty<Msg>(); }
 const Msg& Status::advice() const { return rep_ ? rep_->advice : Empty<Msg>(); }
 const std::string& Status::message() const { return rep_ ? rep_->message : Empty<std::string>(); }
 const std::string& Status::hint() const { return rep_ ? rep_->hint : Empty<std::string>(); }
+const std::string& Status::command() const { return rep_ ? rep_->command : Empty<std::string>(); }
 
 Status Status::Prepend(const Msg& doing) const {
-  return ok() ? *this : Status(Rep{code(), cause(), doing + ": " + what(), advice()});
+  return ok() ? *this : Status(Rep{code(), cause(), doing + ": " + what(), advice(), command()});
 }
 
 Status Status::WithHint(Msg advice) const {
@@ -43,7 +45,13 @@ Status Status::WithHint(Msg advice) const {
 }
 
 Status Status::Because(Cause cause) const {
-  return ok() ? *this : Status(Rep{code(), cause, what(), advice()});
+  return ok() ? *this : Status(Rep{code(), cause, what(), advice(), command()});
+}
+
+Status Status::Fix(std::string command) const {
+  if (ok()) return *this;
+  Msg hint = advice().empty() ? Msg::Plain(command) : advice() + ": " + Msg::Plain(command);
+  return Status(Rep{code(), cause(), what(), std::move(hint), std::move(command)});
 }
 
 Msg Status::Told() const {

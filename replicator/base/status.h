@@ -47,17 +47,8 @@ enum class Code : uint8_t {
 // A stable lower-case name such as "not-primary", for messages and JSON.
 std::string_view CodeName(Code code);
 
-// Tells failures of one code apart, where a caller must. No decision looks at the words.
-enum class Cause : uint8_t {
-  kNone,
-  kWrongUsage,      // the command line is wrong
-  kMisfit,          // this end does not accept the certificate of the other
-  kDamagedLog,      // the store of the log is damaged
-  kNoFormatNumber,  // a database has data, but no format
-  kNoHeader,        // a table to import has no header
-  kPasswordWanted,  // PostgreSQL asks for a password, or has refused one
-  kServerDown,      // PostgreSQL does not run, or is starting or stopping
-};
+// Tells failures of one code apart; see cause.h. No decision looks at the words.
+enum class Cause : uint8_t;
 
 class [[nodiscard]] Status {
  public:
@@ -68,13 +59,15 @@ class [[nodiscard]] Status {
 
   bool ok() const { return rep_ == nullptr; }
   Code code() const { return rep_ ? rep_->code : Code::kOk; }
-  Cause cause() const { return rep_ ? rep_->cause : Cause::kNone; }
+  Cause cause() const { return rep_ ? rep_->cause : Cause{}; }
   // The message and the hint, for a printer or for another message.
   const Msg& what() const;
   const Msg& advice() const;
   // The same in English.
   const std::string& message() const;
   const std::string& hint() const;
+  // The command with which the hint ends, if Fix has given one.
+  const std::string& command() const;
 
   // Puts what was being done first: "fsync segment 12: no space left on device". OK stays OK.
   Status Prepend(const Msg& doing) const;
@@ -82,6 +75,9 @@ class [[nodiscard]] Status {
   Status WithHint(Msg advice) const;
   // Returns a copy with this cause. OK stays OK.
   Status Because(Cause cause) const;
+  // Returns a copy whose hint ends with this command, which repairs the fault without any
+  // condition. `doctor` makes it its next step. OK stays OK.
+  Status Fix(std::string command) const;
 
   // Marks a failure that the caller ignores on purpose.
   void IgnoreError() const {}
@@ -95,6 +91,7 @@ class [[nodiscard]] Status {
     Code code;
     Cause cause;
     Msg what, advice;
+    std::string command = {};
     std::string message = what.English(), hint = advice.English();
   };
   explicit Status(Rep rep);

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/json.h"
@@ -37,6 +38,7 @@ Alarm AlarmOf(const Json& entry) try {
   if (const auto since = ParseTime(entry.value("since", "")); since.ok()) alarm.since_us = *since;
   if (const ConditionInfo* info = FindCondition(id, alarm.values.size())) {
     alarm.condition = info->condition;
+    alarm.cause = CauseNamed(entry.value("cause", ""));
     alarm.subjects = entry.value("subjects", std::vector<std::string>());
     return alarm;
   }
@@ -215,6 +217,7 @@ std::string EncodeTrouble(const std::vector<Alarm>& alarms) {
     list.push_back({{"id", InfoOf(alarm.condition).id},
                     {"values", alarm.values},
                     {"since", JsonTime(alarm.since_us)}});
+    if (alarm.cause != Cause::kNone) list.back()["cause"] = CauseName(alarm.cause);
     if (alarm.subjects.empty()) continue;
     list.back()["subjects"] = FewSubjects(alarm.subjects, kSubjectBytesMax);
   }

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "replicator/base/status.h"
 #include "replicator/text/texts.h"
 
 namespace kembar {
@@ -243,6 +244,7 @@ struct Alarm {
   std::vector<std::string> peers = {};      // the other sites that it is about
   std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
   std::vector<std::string> tables = {};     // of an incident: those that have lost much
+  Cause cause = {};                         // as whoever raises it knows it
 };
 
 // Whether the alarm counts in the verdict of this log.

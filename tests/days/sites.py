@@ -34,12 +34,13 @@ class Province(contextlib.ExitStack):
 
     def __init__(self, disks):
         super().__init__()
-        self.disks, self.servers, self.machines, self.network = disks, {}, [], Network()
+        self.disks, self.servers, self.machines, self.count, self.network = disks, {}, [], 0, Network()
         self.callback(self.network.end)
 
     def start(self, site, disk, address=None):
+        self.count += 1
         shared = {folder: folder for folder in (os.path.dirname(FAKETIME), CACHE) if os.path.isdir(folder)}
-        server = Hardware(f"{site}{len(self.machines) + 1}", site, address or ADDRESSES[site], self.disks.root,
+        server = Hardware(f"{site}{self.count}", site, address or ADDRESSES[site], self.disks.root,
                           self.network, {"/mnt": self.disks.of("packages"), **shared}, disk and self.disks.of(disk))
         self.callback(server.end)
         self.callback(Mailbox(server).end)

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "node/service/fold_text.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/status/log_view.h"

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "node/service/files.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/join.h"
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/ask_example.h"

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "tools/agent/postgres/log_writer.h"
 #include "tools/common/postgres/slots.h"
 

@@ -16,6 +16,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/base/reporter.h"

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/base/cause.h"
 #include "tools/agent/postgres/database.h"
 
 namespace kembar::agent {

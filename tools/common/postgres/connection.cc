@@ -12,6 +12,7 @@
 
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "replicator/base/escape.h"
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/service/users.h"
+#include "replicator/base/cause.h"
 
 namespace kembar::postgres {
 namespace {

@@ -12,6 +12,7 @@
 #include <set>
 
 #include "node/service/files.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/digest.h"
 #include "tools/copies/import/bounds.h"
 #include "tools/copies/import/json_rows.h"

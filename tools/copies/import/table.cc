@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/utf8.h"
 #include "tools/copies/import/bounds.h"

@@ -15,6 +15,7 @@
 
 #include "node/service/config_file.h"
 #include "node/service/files.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "tools/common/client/deadline.h"
 #include "tools/common/client/log_handle.h"

@@ -15,6 +15,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "replicator/base/cause.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/slots.h"
 #include "tools/common/postgres/standby_names.h"

@@ -7,6 +7,7 @@
 
 #include "kembar/v1/log.grpc.pb.h"
 #include "proto/wire/connection.h"
+#include "replicator/base/cause.h"
 #include "replicator/text/catalog.h"
 
 namespace kembar {

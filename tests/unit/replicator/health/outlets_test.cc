@@ -13,6 +13,7 @@
 #include "node/http/pages.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/situation.h"

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/base/cause.h"
+
+#include <utility>
+
+namespace kembar {
+namespace {
+
+// The log stores these names, so they never change.
+constexpr std::pair<Cause, std::string_view> kCauseNames[] = {
+    {Cause::kWrongUsage, "wrong-usage"},
+    {Cause::kNoFormatNumber, "no-format-number"},
+    {Cause::kNoHeader, "no-header"},
+    {Cause::kNoSpace, "no-space"},
+    {Cause::kDiskError, "disk-error"},
+    {Cause::kClockWrong, "clock-wrong"},
+    {Cause::kDamagedLog, "damaged-log"},
+    {Cause::kServiceDown, "service-down"},
+    {Cause::kCertificateExpired, "certificate-expired"},
+    {Cause::kMisfit, "certificate-not-accepted"},
+    {Cause::kVersionsDiffer, "versions-differ"},
+    {Cause::kNodeUnreachable, "node-unreachable"},
+    {Cause::kServerDown, "postgres-down"},
+    {Cause::kServerUnreachable, "postgres-unreachable"},
+    {Cause::kLoginRefused, "login-refused"},
+    {Cause::kPasswordWanted, "password-wanted"},
+    {Cause::kNoDatabase, "no-database"},
+    {Cause::kAccessLacking, "access-lacking"},
+    {Cause::kFolderGone, "folder-gone"},
+    {Cause::kFilesUnreadable, "files-unreadable"},
+    {Cause::kDeletionsHeld, "deletions-held"},
+};
+
+}  // namespace
+
+std::string_view CauseName(Cause cause) {
+  for (const auto& [known, name] : kCauseNames) {
+    if (known == cause) return name;
+  }
+  return {};
+}
+
+Cause CauseNamed(std::string_view name) {
+  for (const auto& [cause, known] : kCauseNames) {
+    if (known == name) return cause;
+  }
+  return Cause::kNone;
+}
+
+}  // namespace kembar
