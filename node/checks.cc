@@ -2,6 +2,7 @@
 // What a node tests before it starts. `kembard --check` runs the same tests.
 #include "node/node.h"
 
+#include <fcntl.h>
 #include <grpcpp/grpcpp.h>
 #include <unistd.h>
 
@@ -15,6 +16,7 @@
 #include "node/http/https_server.h"
 #include "node/rpc/access.h"
 #include "node/service/clock.h"
+#include "node/service/fd.h"
 #include "node/service/listener.h"
 #include "node/service/own_address.h"
 #include "node/service/program.h"
@@ -50,10 +52,11 @@ Status CheckCertificate(const NodeConfig& config) {
   if (OwnIdentity() == nullptr) return {};
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
-  return {Code::kPrecondition,
-          Msg("{} ends in {} {day|days}",
-              {config.tls.certificate, Msg::Finished(alarms.front().values.front())}),
-          Msg(kRenewSite)};
+  return Status(Code::kPrecondition,
+                Msg("{} ends in {} {day|days}",
+                    {config.tls.certificate, Msg::Finished(alarms.front().Get(Field::kNumber))}),
+                Msg(kRenewSite))
+      .Because(Cause::kCertificateExpired);
 }
 
 // The authorities of the peers are known only after these have been asked.
@@ -61,7 +64,9 @@ Status CheckRenewals(const NodeConfig& config) {
   const std::vector<Alarm> alarms =
       WorstFirst(RenewalAlarms({EndsOfCertificateFiles(config), AuthoritiesInUse()}, WallUs()));
   if (alarms.empty()) return {};
-  return {Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front())};
+  const Status due(Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front()));
+  const bool is_own = alarms.front().Get(Field::kName).empty();  // otherwise it names a CA
+  return is_own ? due.Because(Cause::kCertificateExpired) : due;
 }
 
 // While a log is empty here, its members are not known. So on a node with several peers, only the
@@ -113,19 +118,33 @@ Status CheckPort(const NodeConfig& config) {
   const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen));
   if (user.ok() && user->node() == config.name) return {};
   const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
-  return {Code::kPrecondition, free.what(), Msg("sudo ss -ltnp 'sport = :{}'", {port})};
+  return {Code::kPrecondition, free.what(),
+          Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
+              {port})};
+}
+
+// Writes to a file without a name. A disk that cannot make one may still be sound.
+Status CheckDiskWrites(const std::string& folder) {
+  const Fd file(::open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
+  if (file.ok() && ::write(file.get(), "k", 1) == 1 && ::fsync(file.get()) == 0) return {};
+  const int error = errno;
+  if (error != EIO && error != EROFS && error != ESHUTDOWN && error != EUCLEAN) return {};
+  return Status(Code::kIo, Msg("the disk with {} fails: {}", {folder, ErrnoMsg(error)}),
+                Msg("check that disk, and replace it if it is dead"))
+      .Because(Cause::kDiskError);
 }
 
 Status CheckData(const NodeConfig& config) {
   namespace fs = std::filesystem;
+  RETURN_IF_ERROR(CheckDiskWrites(config.data));
   RETURN_IF_ERROR(CheckDirectoryOwner(config.data));
   std::error_code error;
   fs::path folder = fs::absolute(config.data, error);
   // A directory that is missing will be created.
   while (!fs::exists(folder, error) && folder.has_relative_path()) folder = folder.parent_path();
   if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
-    return {Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), folder.string()}),
-            Msg("sudo install -d -o {} -m 700 {}", {UserName(), ShellWord(config.data)})};
+    return Status(Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), folder.string()}))
+        .Fix("sudo install -d -o " + ShellWord(UserName()) + " -m 700 " + ShellWord(config.data));
   }
   const Result<uint64_t> free = FreeBytesAt(folder.string());
   if (!free.ok()) {
@@ -133,10 +152,11 @@ Status CheckData(const NodeConfig& config) {
   }
   const uint64_t needed = kBlobReserves * config.disk_reserve_bytes;
   if (*free >= needed) return {};
-  return {Code::kPrecondition,
-          Msg("only {} MiB are free on the disk with {}, and {} are needed",
-              {*free >> 20, folder.string(), needed >> 20}),
-          Msg("make room there, enlarge the disk, or lower node.disk_reserve")};
+  return Status(Code::kPrecondition,
+                Msg("only {} MiB are free on the disk with {}, and {} are needed",
+                    {*free >> 20, folder.string(), needed >> 20}),
+                Msg("make room there, enlarge the disk, or lower node.disk_reserve"))
+      .Because(Cause::kNoSpace);
 }
 
 // A peer without an address dials this node, so it cannot be asked.
@@ -144,13 +164,16 @@ Status CheckPeer(const PeerConfig& peer) {
   const int64_t asked_us = WallUs();
   const Result<v1::StatusResponse> answer = Ask(peer.address);
   if (!answer.ok()) {
-    return {answer.status().code(),
-            Msg("{} does not answer: {}", {peer.address, answer.status().what()}),
-            answer.status().cause() == Cause::kMisfit
-                ? Msg("trust its authority here: kembar-certificates trust FILE. Has its "
-                      "certificate ended? Renew it there")
-                : Msg("start kembard there, let this server through its firewall, and trust the "
-                      "authority of this site there")};
+    const bool is_misfit = answer.status().cause() == Cause::kMisfit;
+    return Status(
+               answer.status().code(),
+               Msg("{} does not answer: {}", {peer.address, answer.status().what()}),
+               is_misfit
+                   ? Msg("trust its authority here: kembar-certificates trust FILE. Has its "
+                         "certificate ended? Renew it there")
+                   : Msg("start kembard there, let this server through its firewall, and trust the "
+                         "authority of this site there"))
+        .Because(is_misfit ? Cause::kMisfit : Cause::kNodeUnreachable);
   }
   if (answer->node() != peer.name) {
     return {Code::kPrecondition,

@@ -22,6 +22,7 @@
 #include "node/store/format.h"
 #include "node/store/lost_ends.h"
 #include "node/store/rescue.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -227,8 +228,7 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
 Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
   if (free >= reserve + bytes) return {};
-  return {Code::kFull,
-          Msg("the disk is nearly full, less than {} bytes are free", {reserve + bytes}),
+  return {Code::kFull, Msg(kNoSpaceForChunks, {reserve + bytes}),
           Msg("free some space where {} is", {db->dir()})};
 }
 

@@ -3,7 +3,7 @@
 #include "node/http/pages.h"
 
 #include "node/http/manual.h"
-#include "replicator/health/meanings.h"
+#include "replicator/health/conditions.h"
 
 namespace kembar {
 
@@ -19,11 +19,12 @@ HttpAnswer RenderAlarm(const HttpQuery& query) {
   writer.Title(title);
   page.Paragraph(TextIn(page.language, SentenceWithoutValues(*info)));
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What it means"))});
-  page.Paragraph(page.Say(MeaningOf(info->condition)));
+  page.Paragraph(page.Say(info->meaning));
   page.Html("<h2>{}</h2>\n", {page.Say(Words("What to do"))});
-  page.Paragraph(TextIn(page.language, info->WholeAdvice()));
+  const Msg advice = AdviceOf(Alarm{info->condition});
+  page.Paragraph(TextIn(page.language, advice));
   LinkToRunbook(RunbookOf({.condition = info->condition}), &page);
-  writer.LinkToMentioned(TextIn(Language::kEnglish, info->WholeAdvice()));
+  writer.LinkToMentioned(TextIn(Language::kEnglish, advice));
   return writer.End();
 }
 

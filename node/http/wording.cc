@@ -37,38 +37,23 @@ std::string WithoutLeftOut(std::string text) {
   return text;
 }
 
-// Whether its values are only sites, sources and durations. A new condition is not among these.
 bool TellsNothingOfPackages(const Alarm& alarm) {
-  using enum Condition;
-  constexpr Condition kHarmless[] = {
-      kSourceSilent,     kSourceLate,    kSourceStale, kNoMoment,      kCaptureBehind,
-      kCaptureFarBehind, kCanaryOld,     kLeftOut,     kDiskFillsSoon, kDrillLate,
-      kAuditLate,        kStandbySilent, kNoNotifier,  kDiskNearlyUsed};
   const auto is_left_out = [](const std::string& value) { return value == kLeftOutValue; };
-  return std::ranges::count(kHarmless, alarm.condition) > 0 ||
-         std::ranges::all_of(alarm.values, is_left_out);
+  return alarm.Has(trait::kPublic) || std::ranges::all_of(alarm.values, is_left_out);
 }
 
-bool IsIncidentAlarm(const Alarm& alarm) {
-  using enum Condition;
-  constexpr Condition kIncidents[] = {kFilesLost,    kRowsLost,        kDirectoryHidden,
-                                      kRowsVanished, kDatabaseSetBack, kDatabaseMadeAnew};
-  return std::ranges::count(kIncidents, alarm.condition) > 0;
-}
-
-// The alarm of an incident has its id, what was lost, the packages, their value, and a time.
 std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wording) {
   const bool vanished = alarm.condition == Condition::kRowsVanished;  // it has no such time
   std::string text = wording.Say(
       vanished ? Words("SPSE's database is damaged. Kembar keeps the rows that it has lost.")
                : Words("SPSE has lost much data at once."));
-  std::string value = alarm.values.at(3);
-  std::erase_if(value, [](char c) { return c != '.' && (c < '0' || c > '9'); });
-  if (uint64_t packages = 0; see_all && ReadNumber(alarm.values.at(2), &packages) && packages > 0) {
+  const std::string value = PlainNumber(alarm.Get(Field::kWorth));
+  if (uint64_t packages = 0;
+      see_all && ReadNumber(alarm.Get(Field::kPackages), &packages) && packages > 0) {
     text += wording.SayWorth(Words(" It concerns {} worth {}."), Words(" It concerns {}."),
                              wording.Packages(packages), {packages, value});
   }
-  const Result<int64_t> good_us = ParseTime(alarm.values.at(4));
+  const Result<int64_t> good_us = ParseTime(alarm.Get(Field::kLastGood));
   if (vanished || !good_us.ok()) return text;
   return text + wording.Say(Words(" The last good moment is {}."), {wording.Moment(*good_us)});
 }
@@ -116,7 +101,7 @@ std::string Wording::Part(const std::string& name) const {
 }
 
 std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
-  if (IsIncidentAlarm(alarm)) return IncidentSentence(alarm, see_all, *this);
+  if (alarm.Has(trait::kIncident)) return IncidentSentence(alarm, see_all, *this);
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string source = std::exchange(alarm.source, {});
   for (std::string& value : alarm.values) {

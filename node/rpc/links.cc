@@ -13,6 +13,7 @@
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 
@@ -110,7 +111,7 @@ Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
   if (!status.ok() && NoteFailure(stream->dialled() ? stream->peer() : hello.node(), status)) {
     // This lasts until somebody upgrades a node, and the alarm lasts as long. One line is enough.
     const bool told =
-        VersionsIn(status.message()) && peers_.contains(hello.node()) &&
+        status.cause() == Cause::kVersionsDiffer && peers_.contains(hello.node()) &&
         std::exchange(peers_.at(hello.node()).told, status.message()) == status.message();
     if (told) return status;
     const Result<Identity> who = stream->Certified();

@@ -233,22 +233,34 @@ std::string ChecksText(const std::vector<Check>& checks) {
   return text;
 }
 
+nlohmann::ordered_json JsonOfCheck(const Check& check) {
+  nlohmann::ordered_json one = {{"what", check.what}, {"ok", check.result.ok()}};
+  if (!check.result.ok()) {
+    one["fault"] = check.result.message();
+    one["hint"] = check.result.hint();
+    if (check.result.cause() != Cause::kNone) one["cause"] = CauseName(check.result.cause());
+    if (!check.result.command().empty()) one["command"] = check.result.command();
+  } else if (!check.warning.ok()) {
+    one["warning"] = check.warning.message();
+    one["hint"] = check.warning.hint();
+  }
+  return one;
+}
+
+std::string LineOfJson(const nlohmann::ordered_json& json) {
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+}
+
 std::string ChecksJson(const std::vector<Check>& checks) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
-  for (const Check& check : checks) {
-    nlohmann::ordered_json one = {{"what", check.what}, {"ok", check.result.ok()}};
-    if (!check.result.ok()) {
-      one["fault"] = check.result.message();
-      one["hint"] = check.result.hint();
-      if (check.result.cause() != Cause::kNone) one["cause"] = CauseName(check.result.cause());
-      if (!check.result.command().empty()) one["command"] = check.result.command();
-    } else if (!check.warning.ok()) {
-      one["warning"] = check.warning.message();
-      one["hint"] = check.warning.hint();
-    }
-    list.push_back(std::move(one));
-  }
-  return list.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
+  for (const Check& check : checks) list.push_back(JsonOfCheck(check));
+  return LineOfJson(list);
+}
+
+// systemd keeps the status, from which `doctor` learns the cause.
+int FailToStart(const Status& why) {
+  sd_notify(0, ("STATUS=" + LineOfJson(JsonOfCheck({"start", why}))).c_str());
+  return Fail(why, kExitFailed);
 }
 
 int RunChecks(const CommandLine& line, const DaemonInfo& info, Daemon* daemon) {
@@ -331,7 +343,7 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   spdlog::info("starting version={} file=\"{}\" {}", KEMBAR_VERSION, line.config,
                ConfigLine(daemon->Tables()));
   const Result<std::string> started = daemon->Start(line.options);
-  if (!started.ok()) return Fail(started.status(), kExitFailed);
+  if (!started.ok()) return FailToStart(started.status());
   std::fprintf(stderr, "%s ready %s\n", info.name.c_str(), started->c_str());
   sd_notify(0, "READY=1");
 

@@ -230,8 +230,8 @@ std::shared_ptr<rocksdb::Cache> NewBlockCache(size_t bytes) {
 Status CheckDirectoryOwner(const std::string& dir) {
   for (const std::string& path : {dir, dir + "/LOCK"}) {
     if (::access(path.c_str(), R_OK | W_OK) == 0 || errno != EACCES) continue;
-    return {Code::kIo, Msg("{} may not write to {}", {UserName(), path}),
-            Msg("sudo chown -R {} {}", {UserName(), ShellWord(dir)})};
+    return Status(Code::kIo, Msg("{} may not write to {}", {UserName(), path}))
+        .Fix("sudo chown -R " + ShellWord(UserName()) + " " + ShellWord(dir));
   }
   return {};
 }

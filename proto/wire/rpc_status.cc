@@ -12,6 +12,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -86,7 +87,8 @@ struct Reason {
 };
 constexpr Reason kReasons[] = {
     {"Connection refused", Words("nothing listens there"),
-     Words("is kembard running? Its port is 7401, unless the configuration says otherwise")},
+     Words("is kembard running? Its port is 7401, unless the configuration says otherwise"),
+     Cause::kServiceDown},
     {"http1.x server", Words("that is the status page, for a browser"),
      Words("Kembar's own port is 7401")},
     {"DNS resolution failed", Words("no host has this name"), Words("try its address instead")},
@@ -171,7 +173,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   }
   if (text.empty()) text = CodeName(code);
   auto [what, advice] = WordsOfNode(context, text, Trailing(context, kHintKey));
-  return {code, std::move(what), std::move(advice)};
+  return Status(code, std::move(what), std::move(advice)).Because(CauseInReleasedText(text));
 }
 
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context) {

@@ -169,13 +169,19 @@ bool IsRefused(const NodeFact& primary, const std::vector<NodeFact>& nodes) {
 }
 
 // A switchover needs a primary that answers and a candidate that can follow it.
-Status CheckSwitchover(const Request& request, const Plan& plan) {
+Status CheckSwitchover(const std::vector<NodeFact>& nodes, const Request& request,
+                       const Plan& plan) {
   if (!request.switchover || plan.drains) return Status::Ok();
   if (plan.candidate_stopped) {
     return Refuse(plan.outlook.doubts.front(),
                   Msg("kembarctl repair --node {}, or, if the log of this site is the right one, "
                       "kembarctl {} --to {} --accept-loss",
                       {request.to, request.command, request.to}));
+  }
+  if (Answers(FindNode(nodes, plan.old_primary))) {
+    return Status(Code::kUnavailable,
+                  Msg("site {} responds, but does not work as the primary", {plan.old_primary}),
+                  Msg("if it has lost its data: kembarctl failover --to {}", {request.to}));
   }
   return Status(Code::kUnavailable, Msg("primary {} does not answer", {plan.old_primary}),
                 Msg("if its site is lost: kembarctl {} --to {} --without {}",
@@ -287,10 +293,12 @@ Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int
             {HostOfNode(lost)});
     if (Answers(lost) || (lost != nullptr && !lost->refusal.empty())) {
       const std::string command = request.command == "failover" ? "switchover" : request.command;
-      return Refuse(
-          Msg("site {} answers, so it must not be left out", {name}),
-          Msg("use kembarctl {} --to {}, or drop --without {}", {command, request.to, name}) +
-              ". " + way_out);
+      // Only a working primary can hand over.
+      const Msg instead = lost->is_primary ? Msg("use kembarctl {} --to {}, or drop --without {}",
+                                                 {command, request.to, name})
+                                           : Msg("drop --without {}", {name});
+      return Refuse(Msg("site {} answers, so it must not be left out", {name}),
+                    instead + ". " + way_out);
     }
     for (const NodeFact& node : nodes) {
       const auto heard = node.linked_ms_ago.find(name);
@@ -376,8 +384,15 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
                             {request.command, plan.old_primary})
                       : Msg("wait until kembarctl status shows that it is in sync"));
   }
-  RETURN_IF_ERROR(CheckSwitchover(request, plan));
+  RETURN_IF_ERROR(CheckSwitchover(nodes, request, plan));
   return plan;
+}
+
+Result<std::pair<std::string, Plan>> PlanWithoutPrimary(const std::vector<NodeFact>& nodes) {
+  const NodeFact* const best = MostAdvanced(nodes);
+  const Request request{.to = best == nullptr ? "" : best->name};
+  ASSIGN_OR_RETURN(Plan plan, MakePlan(nodes, request));
+  return std::pair(request.to, std::move(plan));
 }
 
 std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const Request& request,

@@ -9,6 +9,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "replicator/base/status.h"
@@ -103,6 +104,10 @@ struct Plan {
 // kInvalid or kUnavailable, with a hint, when the request cannot or must not be carried out. Loss
 // that the operator has not accepted is not an error here: see Plan::outlook.
 Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request);
+
+// For a log whose primary answers, but has lost records: the plan that makes the node with the most
+// records primary. The first member is that node.
+Result<std::pair<std::string, Plan>> PlanWithoutPrimary(const std::vector<NodeFact>& nodes);
 
 // Refuses if a node of `request.without` answers, or if a node that answers has heard it within
 // `since_ms`, which is at most the time since the command began.

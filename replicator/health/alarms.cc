@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/health/damage_alarms.h"
 #include "replicator/health/disk_alarms.h"
@@ -152,7 +153,9 @@ class AlarmJudge {
         break;
     }
     for (const PeerStatus& peer : status.peers) {
-      if (!peer.trouble.empty()) Raise(Condition::kPeerTrouble, {peer.name, peer.trouble});
+      if (peer.trouble.empty()) continue;
+      Raise(Condition::kPeerTrouble, {peer.name, peer.trouble}).cause =
+          IsLackOfRoom(peer.trouble) ? Cause::kNoSpace : Cause::kNone;
     }
     if (status.paused) Raise(Condition::kPaused);
   }

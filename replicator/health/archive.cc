@@ -96,7 +96,7 @@ const Alarm* FindArchiveAlarm(const std::vector<Alarm>& alarms, const std::strin
     const Condition is = alarm.condition;
     return (is == Condition::kArchiveDamaged || is == Condition::kArchiveLocksEnd ||
             is == Condition::kArchiveFails || is == Condition::kArchiveLate) &&
-           !alarm.values.empty() && alarm.values.front() == name;
+           alarm.Get(Field::kName) == name;
   });
   return found == alarms.end() ? nullptr : &*found;
 }

@@ -1,53 +1,139 @@
 // SPDX-License-Identifier: Apache-2.0
-// condition_table.h — the parts of the table of conditions (conditions.h). They are the only place
-// with the words of alarms. Each condition has exactly one row, in any part and in any order.
+// condition_table.h — how the rows of the table of conditions (conditions.h) are written, and the
+// steps that several of them share. Each condition has exactly one row, in any part.
 //
 // Pure.
 #pragma once
 
-#include <cstdint>
 #include <span>
 #include <string_view>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 
 namespace kembar::condition_table {
 
 using enum Condition;
 using enum Severity;
+using enum Runbook;
 
-inline constexpr bool kUnhealthy = true;
+struct Row {
+  constexpr Row(Condition condition, std::string_view id, Severity severity, Layer layer,
+                Runbook page = kNoSection)
+      : info{.condition = condition, .id = id, .severity = severity, .remedy = {layer, page}} {}
 
-constexpr ConditionInfo Row(Condition condition, std::string_view id, Severity severity,
-                            uint8_t runbook, Words sentence, Words advice, bool unhealthy = false) {
-  return {id, sentence, advice, {}, condition, severity, runbook, unhealthy};
+  constexpr Row& Says(Words sentence, FixedList<Field, 7> fields = {}) {
+    info.sentence = sentence;
+    info.fields = fields;
+    return *this;
+  }
+  constexpr Row& Means(Words meaning) {
+    info.meaning = meaning;
+    return *this;
+  }
+  constexpr Row& Is(Traits traits) {
+    info.traits = traits;
+    return *this;
+  }
+  // A note keeps the severity with which the nodes of older releases raise it.
+  constexpr Row& AsNote() {
+    info.demand = Demand::kNothing;
+    return *this;
+  }
+  constexpr Row& Acceptable() {
+    info.demand = Demand::kActOrAccept;
+    return *this;
+  }
+  constexpr Row& Explains(const Effects& effects) {
+    info.effects = effects;
+    return *this;
+  }
+  constexpr Row& Steps(const FixedList<StepRow, 7>& steps) {
+    info.remedy.steps = steps;
+    return *this;
+  }
+  // The only step.
+  constexpr Row& Step(Words text, At at = At::kSite, std::string_view command = {}) {
+    return Steps({{Words(), text, at, command}});
+  }
+
+  ConditionInfo info;
+};
+
+inline constexpr Words kAlways;
+constexpr StepRow Do(Words text, At at, std::string_view command = {}) {
+  return {kAlways, text, at, command};
+}
+constexpr StepRow EndIf(Words when) {
+  return {when, Words("end this warning"), At::kSite,
+          "kembarctl acknowledge {site} --id {id} --reason TEXT{log}"};
 }
 
-// A note keeps the severity with which the nodes of older releases raise it.
-constexpr ConditionInfo AsNote(ConditionInfo row) {
-  row.demand = Demand::kNothing;
-  return row;
-}
-constexpr ConditionInfo Acceptable(ConditionInfo row) {
-  row.demand = Demand::kActOrAccept;
-  return row;
-}
-
-// Advice that several rows give.
-inline constexpr Words kMakeRoom = Words(
-    "make room on the disk or enlarge it; never delete anything in Kembar's own folder. See what "
-    "takes the room: kembarctl space --at SITE");
-inline constexpr Words kCallThatSite =
-    Words("call that site, and check the line between the sites");
-inline constexpr Words kUseSameVersion =
-    Words("use the same version as the sites; yours is shown by: kembarctl --version");
 inline constexpr std::string_view kTypeDoctor = "kembarctl doctor",
                                   kReadNodeJournal = "journalctl -u kembard",
-                                  kReadAgentJournal = "journalctl -u kembar-agent";
+                                  kReadAgentJournal = "journalctl -u kembar-agent",
+                                  kRestartNode = "systemctl restart kembard",
+                                  kShowSpace = "kembarctl space --at {site}{log}",
+                                  kSpseIsHere = "kembarctl protect --spse-is-here";
+inline constexpr Words kLasts = Words("it lasts"), kFindFault = Words("find the fault");
 
-// The number in each row is ConditionInfo::runbook.
-std::span<const ConditionInfo> NodeRows();   // what a node sees of itself
-std::span<const ConditionInfo> LogRows();    // what a node, or kembarctl, sees of a log
-std::span<const ConditionInfo> AgentRows();  // what kembar-agent sees
+inline constexpr StepRow kWait = Do(Words("wait"), At::kAny);
+inline constexpr StepRow kDoctorAtSpse = Do(kFindFault, At::kSpse, kTypeDoctor);
+inline constexpr FixedList<StepRow, 7> kMakeRoom = {
+    Do(Words("see what takes the room"), At::kSite, kShowSpace),
+    Do(Words("make room on that disk, enlarge it, or raise the quota. Never delete anything in "
+             "Kembar's own folder. Data that waits is then sent by itself"),
+       At::kSite)};
+inline constexpr StepRow kRenew = {Words("you have the disk with the CA key"),
+                                   Words("attach it, and renew"), At::kSite,
+                                   "kembar-certificates renew /DISK/authority.key", kCertificates};
+inline constexpr StepRow kReplaceCa = {Words("the CA key is lost for good"), Words("make a new CA"),
+                                       At::kSite, "kembar-certificates renew --new-authority"};
+
+inline constexpr StepRow kFindDatabase = {kAlways, Words("check which database SPSE uses now"),
+                                          At::kAny, "", kSpseMoved};
+inline constexpr StepRow kDatabaseMoved = {
+    Words("SPSE uses another database, such as a promoted standby"),
+    Words("give Kembar its connection string"), At::kSpse,
+    "kembarctl protect --spse-is-here --dsn DSN"};
+inline constexpr StepRow kFindFolder = {
+    kAlways, Words("check which folder SPSE uses for uploads now"), At::kAny, "", kSpseMoved};
+inline constexpr StepRow kFolderMoved = {Words("the uploads have moved to another folder"),
+                                         Words("tell Kembar"), At::kSpse,
+                                         "kembarctl protect --spse-is-here --documents DIR"};
+inline constexpr StepRow kMountUploads = {Words("the disk of the uploads is not mounted"),
+                                          Words("stop SPSE, mount it, and start SPSE again"),
+                                          At::kSpse, "", kMuchLost};
+inline constexpr StepRow kRestoreNewest = {
+    Words("SPSE misses uploads on the right disk"), Words("bring them back"), At::kSpse,
+    "kembarctl restore documents --to {place} --as-of newest{log}"};
+
+// While the log takes no records, no agent can report.
+inline constexpr Effects kLogTakesNothing = {
+    trait::kLinkLag | trait::kCaptureLag,
+    {kCaptureFails, kNotCopied, kFirstCopy},
+    {Cause::kNodeUnreachable, Cause::kServiceDown, Cause::kNoSpace}};
+inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kFirstCopy}};
+inline constexpr Effects kCaptureStands = {
+    trait::kCaptureLag,
+    {kNotCopied, kFirstCopy, kCaptureBlocked, kCaptureFails, kPackagesIncomplete}};
+// These can last for weeks, and hold only the recovery point back.
+inline constexpr Effects kPartIsLeftOut = {0, {kSourceStale}};
+
+inline constexpr Words kMeaningOfSigningFails = Words(
+    "New records are not signed by both sites. They are still copied, but an auditor cannot get a "
+    "proof of them yet.");
+inline constexpr Words kMeaningOfCertificateRefused = Words(
+    "kembarctl could not ask that site, so its state and its own alarms are not known. It may be "
+    "running all the same.");
+inline constexpr Words kMeaningOfWalFillsDisk = Words(
+    "PostgreSQL keeps each change on its disk until an agent has recorded it. That store is called "
+    "WAL. If it fills the disk, SPSE stops.");
+
+std::span<const Row> ServerRows();   // a server, its node and its certificates
+std::span<const Row> SiteRows();     // the link, and the primary site
+std::span<const Row> DataRows();     // PostgreSQL, and SPSE's rows and uploads
+std::span<const Row> CaptureRows();  // the agent
+std::span<const Row> UpkeepRows();
 
 }  // namespace kembar::condition_table

@@ -12,21 +12,26 @@
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
 #include "replicator/health/condition_table.h"
-#include "replicator/health/disk_space.h"
 #include "replicator/health/gaps.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
 
 // All rows, so that a condition's number is its place.
 std::vector<ConditionInfo> JoinedTable() {
+  namespace parts = condition_table;
   std::vector<ConditionInfo> table;
-  for (const auto part :
-       {condition_table::NodeRows(), condition_table::LogRows(), condition_table::AgentRows()}) {
-    table.insert(table.end(), part.begin(), part.end());
+  for (const auto part : {parts::ServerRows(), parts::SiteRows(), parts::DataRows(),
+                          parts::CaptureRows(), parts::UpkeepRows()}) {
+    for (const parts::Row& row : part) table.emplace_back(row.info).rank = table.size();
   }
   std::ranges::sort(table, {}, &ConditionInfo::condition);
-  for (size_t i = 0; i < table.size(); ++i) CHECK(static_cast<size_t>(table[i].condition) == i);
+  for (size_t i = 0; i < table.size(); ++i) {
+    CHECK(static_cast<size_t>(table[i].condition) == i);
+    CHECK(table[i].fields.size() == PlacesIn(table[i].sentence.english));
+  }
   return table;
 }
 
@@ -38,9 +43,8 @@ Alarm AlarmOf(const Json& entry) try {
   if (const auto since = ParseTime(entry.value("since", "")); since.ok()) alarm.since_us = *since;
   if (const ConditionInfo* info = FindCondition(id, alarm.values.size())) {
     alarm.condition = info->condition;
-    alarm.cause = CauseNamed(entry.value("cause", ""));
     alarm.subjects = entry.value("subjects", std::vector<std::string>());
-    return alarm;
+    return WithCause(std::move(alarm), entry.value("cause", ""));
   }
   std::string text = id;
   for (const std::string& value : alarm.values) text += " " + value;
@@ -48,10 +52,6 @@ Alarm AlarmOf(const Json& entry) try {
   return alarm;
 } catch (const Json::exception&) {
   return {Condition::kCaptureFails, {"its report cannot be read"}};
-}
-
-bool IsAmong(Condition condition, std::initializer_list<Condition> any) {
-  return std::ranges::count(any, condition) > 0;
 }
 
 }  // namespace
@@ -99,44 +99,23 @@ bool IsNote(const Alarm& alarm) {
   return InfoOf(alarm.condition).demand == Demand::kNothing || !alarm.accepted_by.empty();
 }
 
-// A node says `log-stopped` also when it is only full (full_site.h).
-const ConditionInfo& RemedyOf(const Alarm& alarm) {
-  const bool is_full =
-      IsAmong(alarm.condition, {Condition::kLogStopped, Condition::kPeerTrouble}) &&
-      !alarm.values.empty() && IsLackOfRoom(alarm.values.back());
-  return InfoOf(is_full ? Condition::kNoRoom : alarm.condition);
+const std::string& Alarm::Get(Field field) const {
+  static const std::string kNone;
+  const auto& fields = InfoOf(condition).fields;
+  const auto place = static_cast<size_t>(std::ranges::find(fields, field) - fields.begin());
+  return place < std::min(fields.size(), values.size()) ? values[place] : kNone;
 }
 
-Msg ConditionInfo::WholeAdvice() const {
-  if (command.empty()) return advice;
-  return Msg(advice) + ": " + Msg::Plain(command.substr(0, command.find('{')));
+std::string CaptureOf(const Alarm& alarm) {
+  if (alarm.source.empty()) return alarm.Get(Field::kSource);
+  return alarm.source.starts_with(kStandbyPrefix) ? "" : alarm.source;
 }
 
-// The last two values of this alarm are the table and its database.
-std::string VanishedRowsCommand(const Alarm& alarm) {
-  const size_t count = alarm.values.size();
-  if (count < 2) return "kembarctl incident list";
-  return "kembarctl restore postgres --dsn " + ShellWord(alarm.values[count - 1]) + " --table " +
-         ShellWord(alarm.values[count - 2]) + " --as-of newest";
-}
-
-Msg AdviceOf(const Alarm& alarm) {
-  if (alarm.condition == Condition::kRowsVanished)
-    return Msg("stop SPSE, and type this on its server: {}", {VanishedRowsCommand(alarm)});
-  if (alarm.condition == Condition::kPackagesIncomplete &&
-      std::ranges::any_of(alarm.subjects, IsLackedHere)) {
-    return Msg(
-        "see which: kembarctl package list --state incomplete. If no other site can send "
-        "their files, bring a copy of them: kembarctl import contents DIR --at SITE");
-  }
-  if (alarm.command.empty()) return RemedyOf(alarm).WholeAdvice();
-  switch (RemedyOf(alarm).condition) {
-    case Condition::kQuotaFull:
-      return Msg("raise the quota, or free room; see what takes it: {}", {alarm.command});
-    case Condition::kNoRoom:
-      return Msg("make room at that site; see what takes it: {}", {alarm.command});
-    default: return Msg("call that site; only if it is lost: {}", {alarm.command});
-  }
+Alarm WithCause(Alarm arrived, std::string_view cause_name) {
+  arrived.cause = CauseNamed(cause_name);
+  if (cause_name.empty() && arrived.Has(trait::kHasCauses))
+    arrived.cause = CauseInReleasedText(arrived.Get(Field::kReason));
+  return arrived;
 }
 
 std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures,
@@ -147,60 +126,54 @@ std::string LostSiteCommand(const std::string& lost, const std::string& heir, bo
   return command + " --to " + heir + (is_other ? " --without " + lost : "");
 }
 
-bool Explains(Condition cause, Condition symptom) {
-  using enum Condition;
-  if (cause == symptom) return false;
-  const bool of_line = IsAmong(symptom, {kStalled, kSolo, kFarBehind, kBehind, kLagUnknown,
-                                         kCatchingUp, kNotHeld, kNotCosigned, kStandbySilent});
-  const bool of_capture = IsAmong(symptom, {kSourceStale, kSourceLate, kCaptureBehind,
-                                            kCaptureFarBehind, kCanaryOld, kWalKept});
-  // While the log takes no records, no agent can report.
-  if (IsAmong(cause, {kNoPrimary, kStalled, kNeededNodeSilent, kNoRoom})) {
-    return of_line || of_capture || IsAmong(symptom, {kSourceSilent, kCaptureFails});
-  }
-  if (IsAmong(cause, {kSolo, kNodeSilent})) return of_line;
-  if (IsAmong(cause, {kIndexBuilding, kPacksUnread})) return symptom == kNotHeld;
-  if (cause == kQuotaFull) return IsAmong(symptom, {kNotHeld, kSourceStale, kCanaryOld});
-  if (cause == kBeingFilled) return symptom == kPackagesIncomplete;
-  if (cause == kSourceInDoubt) return IsAmong(symptom, {kPackagesIncomplete, kSourceStale});
-  if (cause == kWriterStopped) return of_capture || symptom == kSourceSilent;
-  if (IsAmong(cause, {kSourceSilent, kSourceLate, kCaptureBlocked, kCaptureFails})) {
-    return of_capture;
-  }
-  // These can last for weeks, and hold only the moment back.
-  if (IsAmong(cause, {kFilesNotRecorded, kTablesNotCaptured, kSchemaNotCaptured})) {
-    return symptom == kSourceStale;
-  }
-  const bool incident = IsAmong(
-      cause, {kFilesLost, kRowsLost, kDirectoryHidden, kDatabaseSetBack, kDatabaseMadeAnew});
-  return incident && IsAmong(symptom, {kStandbyAtLastGood, kPackagesIncomplete, kSourceStale});
+// The trouble of one capture does not explain that of another.
+bool Explains(const Alarm& cause, const Alarm& symptom) {
+  const std::string one = CaptureOf(cause), other = CaptureOf(symptom);
+  if (cause.condition == symptom.condition || (!one.empty() && !other.empty() && one != other))
+    return false;
+  const Effects& effects = InfoOf(cause.condition).effects;
+  if (symptom.cause != Cause::kNone && symptom.cause != cause.cause &&
+      std::ranges::count(effects.causes, symptom.cause) == 0)
+    return false;
+  return symptom.Has(effects.traits) ||
+         std::ranges::count(effects.conditions, symptom.condition) > 0;
 }
 
-bool ComesWithRestart(Condition condition) {
-  using enum Condition;
-  return IsAmong(condition,
-                 {kStopping, kNoPrimary, kStalled, kSolo, kNeededNodeSilent, kNodeSilent,
-                  kLagUnknown, kCatchingUp, kNotHeld, kNotCounted, kIndexBuilding, kPacksUnread});
+std::string IdentityOf(const Alarm& alarm) {
+  using enum Field;
+  std::string identity = std::string(InfoOf(alarm.condition).id) + " " + alarm.source;
+  for (const Field field : {kSite, kSource, kHost, kName, kIncident}) {
+    if (!alarm.Get(field).empty()) identity += " " + alarm.Get(field);
+  }
+  for (const std::string& peer : alarm.peers) identity += " " + peer;
+  return alarm.cause == Cause::kNone ? identity
+                                     : identity + " " + std::string(CauseName(alarm.cause));
 }
 
 // Values are sent and stored as English writes them.
 Msg AlarmMsg(const Alarm& alarm) {
   std::vector<Msg> values;
-  for (std::string value : alarm.values) {
-    if (value.starts_with("Rp ")) {
-      std::erase(value, ',');
-      values.push_back(RupiahMsg(value.substr(3)));
-    } else {
-      const bool plain = value.find(' ') == value.npos || value.starts_with("exclude = [") ||
-                         (alarm.condition == Condition::kRowsVanished && values.size() > 3);
-      values.push_back(plain ? Msg::Plain(value) : Msg::Finished(value));
-    }
+  const auto& fields = InfoOf(alarm.condition).fields;
+  for (const std::string& value : alarm.values) {
+    const Field field =
+        values.size() < fields.size() ? fields.begin()[values.size()] : Field::kName;
+    const std::string amount = field == Field::kWorth ? PlainNumber(value) : "";
+    const bool plain = value.find(' ') == value.npos || field == Field::kTable ||
+                       field == Field::kDatabase || field == Field::kName;
+    values.push_back(!amount.empty() ? RupiahMsg(amount)
+                     : plain         ? Msg::Plain(value)
+                                     : Msg::Finished(value));
   }
   Msg text(Msg::Kind::kPattern, std::string(InfoOf(alarm.condition).sentence.english),
            std::move(values));
   if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
   return alarm.since_us == 0 ? text
                              : text + " (" + Msg("since {}", {MomentMsg(alarm.since_us, 0)}) + ")";
+}
+
+Msg SentenceWithoutValues(const ConditionInfo& info) {
+  return {Msg::Kind::kPattern, std::string(info.sentence.english),
+          std::vector<Msg>(info.fields.size(), Msg::Plain("…"))};
 }
 
 std::string AlarmLines(const Alarm& alarm) {
@@ -236,11 +209,6 @@ bool IsWorse(Severity a, Severity b) {
   return b != Severity::kCritical && (a == Severity::kCritical || a > b);
 }
 
-bool StopsApplication(Condition condition) {
-  using enum Condition;
-  return IsAmong(condition, {kCommitsWait, kCommitsWaitForOther, kStatementsWait});
-}
-
 std::vector<Alarm> WorstFirst(std::vector<Alarm> alarms) {
   std::ranges::stable_sort(alarms, IsWorse, SeverityOf);
   std::ranges::stable_sort(alarms, {},
@@ -255,7 +223,7 @@ Severity WorstOf(const std::vector<Alarm>& alarms) {
 }
 
 bool IsUnhealthy(const std::vector<Alarm>& alarms) {
-  return std::ranges::any_of(alarms, [](auto& alarm) { return InfoOf(alarm.condition).unhealthy; });
+  return std::ranges::any_of(alarms, [](auto& alarm) { return alarm.Has(trait::kUnhealthy); });
 }
 
 }  // namespace kembar

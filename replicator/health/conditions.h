@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// conditions.h — the table of everything that can be wrong: how severe it is, and what people read
-// about it in English and in Bahasa Indonesia.
+// conditions.h — the table of everything that can be wrong. One row has all about a condition: its
+// severity, its sentence with the names of its values, its meaning, its traits, its effects and its
+// steps. Every program and page takes these from here, and none reads a sentence to decide.
 //
-// Every program and every page that shows an alarm takes its severity and its words from here.
-// Whoever adds a condition also adds a case to tests/unit/replicator/health/outlets_test.cc.
+// A new condition gets a name below, a row (condition_table.h), and a case in
+// tests/unit/replicator/health/outlets_test.cc.
 //
 // Pure.
 #pragma once
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "replicator/health/remedy.h"
 #include "replicator/text/texts.h"
 
 namespace kembar {
@@ -196,23 +198,64 @@ enum class Demand : uint8_t {
   kNothing,      // it is a note: it is shown, but sends no message, and the log stays safe
 };
 
-struct ConditionInfo {
-  std::string_view id;  // the name for programs, such as "no-primary"
-  Words sentence;       // each "{}" in it stands for a value of the alarm
-  Words advice;
-  std::string_view command;  // it ends the advice; may be empty. "{log}" is the place of --log
-  Condition condition;
-  Severity severity;
-  uint8_t runbook = 0;     // which section says more (runbook.h); 0: none
-  bool unhealthy = false;  // the process itself is in trouble: /healthz answers 503
-  Demand demand = Demand::kAct;
+// What a value of an alarm is.
+enum class Field : uint8_t {
+  kNumber,  // a count, a size or a duration
+  kDate,
+  kReason,    // the words of an error, for people only
+  kExamples,  // some files, tables or packages, for people only
+  kSite,
+  kSource,
+  kHost,
+  kName,  // of an archive, a warm copy, an erasure, a program or an institution
+  kIncident,
+  kPackages,  // how many an incident concerns
+  kWorth,
+  kLastGood,
+  kTable,
+  kDatabase,
+};
 
-  constexpr ConditionInfo Then(std::string_view to_type) const {
-    ConditionInfo row = *this;
-    row.command = to_type;
-    return row;
-  }
-  Msg WholeAdvice() const;
+using Traits = uint16_t;
+namespace trait {
+inline constexpr Traits kUnhealthy = 1 << 0;   // the process is in trouble: /healthz answers 503
+inline constexpr Traits kBlocksSpse = 1 << 1;  // it comes first wherever alarms are shown
+inline constexpr Traits kIncident = 1 << 2;
+inline constexpr Traits kSpoilsNewest = 1 << 3;  // an incident whose harm is in the log, too
+inline constexpr Traits kOfRestart = 1 << 4;     // a restart of a node brings it for some seconds
+inline constexpr Traits kEvidence = 1 << 5;      // what the verdict lacks (verdict.h)
+inline constexpr Traits kOfKembarctl = 1 << 6;   // no node raises it
+inline constexpr Traits kPublic = 1 << 7;        // its values tell nothing about packages
+inline constexpr Traits kRefusal = 1 << 8;       // the site that it is about runs, and is refused
+inline constexpr Traits kSiteSilent = 1 << 9;    // it comes when a site does not respond
+// It has many causes. One that it names gives the steps (causes.h).
+inline constexpr Traits kHasCauses = 1 << 10;
+// These only measure how long some cause has lasted.
+inline constexpr Traits kLinkLag = 1 << 11;
+inline constexpr Traits kCaptureLag = 1 << 12;
+}  // namespace trait
+
+// The alarms that follow from a condition, so that one act ends all, and one mail tells of all.
+struct Effects {
+  Traits traits = 0;  // each condition with one of these
+  FixedList<Condition, 10> conditions = {};
+  FixedList<Cause, 6> causes = {};  // an alarm that names any other cause is no effect
+};
+
+struct ConditionInfo {
+  Condition condition;
+  std::string_view id;  // the name for programs, such as "no-primary"
+  Severity severity;
+  Words sentence = {};
+  FixedList<Field, 7> fields = {};  // one for each "{}" of the sentence
+  Words meaning = {};               // for the office's data, in full sentences without values
+  Traits traits = 0;
+  Demand demand = Demand::kAct;
+  Effects effects = {};
+  Remedy remedy = {};  // unless the alarm names a cause that has its own (causes.h)
+  size_t rank = 0;     // within a layer, the lower one is repaired first
+
+  bool Has(Traits any) const { return (traits & any) != 0; }
 };
 
 // All of them, in the order of the enumeration.
@@ -238,32 +281,38 @@ struct Alarm {
   // Not empty: this person has accepted the gap for this reason, so it is a note.
   std::string accepted_by = {};
   std::string reason = {};
-  // The command that the advice names, if it depends on the log; empty: the table's advice holds.
+  // A command that depends on the log, for those who have only this alarm to go by.
   std::string command = {};
   // With one of these, an alarm without `log` is no fault of the whole node (peers.h).
   std::vector<std::string> peers = {};      // the other sites that it is about
   std::vector<std::string> only_logs = {};  // the logs in whose verdicts it counts
   std::vector<std::string> tables = {};     // of an incident: those that have lost much
   Cause cause = {};                         // as whoever raises it knows it
+
+  // The first value of this kind; empty: it has none.
+  const std::string& Get(Field field) const;
+  bool Has(Traits any) const { return InfoOf(condition).Has(any); }
 };
 
 // Whether the alarm counts in the verdict of this log.
 bool CountsFor(const Alarm& alarm, const std::string& log);
 bool IsNote(const Alarm& alarm);
-// What to do about this alarm alone. situation.h also knows the office and its other alarms.
+// The capture that it is about; empty: none.
+std::string CaptureOf(const Alarm& alarm);
+// For an alarm of another program. One of an older release names no cause, so its words are read.
+Alarm WithCause(Alarm arrived, std::string_view cause_name);
+// What to do about this alarm alone, as one line. situation.h also knows the office.
 Msg AdviceOf(const Alarm& alarm);
-// Only for kRowsVanished.
-std::string VanishedRowsCommand(const Alarm& alarm);
-// The condition whose advice and section of the runbook fit this alarm. It is usually its own.
-const ConditionInfo& RemedyOf(const Alarm& alarm);
+// The section of the runbook that says more.
+Runbook RunbookOf(const Alarm& alarm);
 // The runbook's command for a lost primary site. A log that `captures` nothing has no office to
 // take over. A `hub` cannot run SPSE, so it fills a new server.
 std::string LostSiteCommand(const std::string& lost, const std::string& heir, bool captures,
                             bool hub = false);
-// Whether `symptom` follows from `cause`, so that one act ends both, and one message tells of both.
-bool Explains(Condition cause, Condition symptom);
-// Whether a restart of a node brings this condition about for some seconds.
-bool ComesWithRestart(Condition condition);
+// The one relation of cause and effect, for `status` and for the mail; see Effects.
+bool Explains(const Alarm& cause, const Alarm& symptom);
+// The same for each occurrence of one alarm, however it is worded and whatever it has counted.
+std::string IdentityOf(const Alarm& alarm);
 
 Severity SeverityOf(const Alarm& alarm);
 // The sentence with the alarm's values. For a capture it also gives the source and the start time.
@@ -271,6 +320,8 @@ Msg AlarmMsg(const Alarm& alarm);
 inline std::string AlarmText(const Alarm& alarm, Language language = Language::kEnglish) {
   return TextIn(language, AlarmMsg(alarm));
 }
+// The sentence with "…" in the place of each value.
+Msg SentenceWithoutValues(const ConditionInfo& info);
 // For /healthz: one line with the severity and the sentence, and one with the advice. A note has
 // one line.
 std::string AlarmLines(const Alarm& alarm);
@@ -284,8 +335,9 @@ std::vector<Alarm> DecodeTrouble(std::string_view payload, const std::string& so
 
 // Whether `a` must be shown before `b`. Critical comes before unknown, because it is certain.
 bool IsWorse(Severity a, Severity b);
-// Whether SPSE stands still. Such an alarm comes first wherever alarms are shown.
-bool StopsApplication(Condition condition);
+inline bool StopsApplication(Condition condition) {
+  return InfoOf(condition).Has(trait::kBlocksSpse);
+}
 // The worst first, otherwise in the given order.
 std::vector<Alarm> WorstFirst(std::vector<Alarm> alarms);
 // kOk when there is none.

@@ -42,11 +42,6 @@ double UsualPace(std::vector<double> a_day) {
 
 }  // namespace
 
-bool IsLackOfRoom(std::string_view reason) {
-  const auto says = [reason](std::string_view words) { return reason.find(words) != reason.npos; };
-  return says("nearly full") || says("over its quota") || says("reserved for other logs");
-}
-
 uint64_t PercentUsed(uint64_t used, uint64_t free) {
   const double all = static_cast<double>(used) + static_cast<double>(free);
   return used == 0 ? 0 : static_cast<uint64_t>(100 * static_cast<double>(used) / all);
@@ -82,8 +77,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     space.quota_bytes = share.quota_bytes;
     const uint64_t allowance = QuotaAllowance(share.quota_bytes);
     const bool is_over = share.quota_bytes != 0 && space.bytes > share.quota_bytes;
-    if (is_over)
-      space.contents_refused = Msg("over its quota of {}", {SizeText(share.quota_bytes)}).English();
+    if (is_over) space.contents_refused = Msg(kOverQuota, {SizeText(share.quota_bytes)}).English();
     uint64_t spare = reserve / kSpareDivisor;
     if (now->full) {
       space.refused = kDiskNearlyFull;
@@ -91,7 +85,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
       space.refused = space.contents_refused;
       spare = allowance;
     } else if (others != 0 && now->free_bytes < reserve + others + (was_refused ? slack : 0)) {
-      space.refused = Msg("what is free on the disk is reserved for other logs").English();
+      space.refused = Msg(kReservedForOthers).English();
     }
     if (space.refused.empty()) continue;
     space.contents_refused = space.refused;

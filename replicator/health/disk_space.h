@@ -14,14 +14,9 @@
 #include <string_view>
 #include <vector>
 
+#include "replicator/schema/released_phrases.h"
+
 namespace kembar {
-
-// The reason that is given when every log is refused.
-inline constexpr char kDiskNearlyFull[] = "disk nearly full";
-
-// Whether this reason for a refusal says that a disk or a quota is full. It may be that of another
-// node, of any version.
-bool IsLackOfRoom(std::string_view reason);
 
 struct LogShare {
   std::string log;             // "*": each log that has no share of its own

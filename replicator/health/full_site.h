@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/disk_space.h"
 
@@ -27,9 +28,10 @@ inline std::vector<Alarm> AlarmsForPrograms(const std::vector<Alarm>& alarms) {
   for (const Alarm& alarm : alarms) {
     if (!SaysSiteIsFull(alarm) || !logs.insert(alarm.log).second) continue;
     const Msg why = alarm.condition == Condition::kNoRoom
-                        ? Msg("{}: new records are refused", {alarm.values.back()})
-                        : Msg("over its quota of {}", {alarm.values.back() + " MiB"});
+                        ? Msg("{}: new records are refused", {alarm.Get(Field::kReason)})
+                        : Msg(kOverQuota, {alarm.Get(Field::kNumber) + " MiB"});
     all.push_back({Condition::kLogStopped, {why.English()}, alarm.log});
+    all.back().cause = Cause::kNoSpace;
   }
   return WorstFirst(std::move(all));
 }
@@ -39,8 +41,8 @@ inline bool IsOnlyForPrograms(const Alarm& alarm, const std::vector<Alarm>& of_n
   const auto tells = [&alarm](const Alarm& one) {
     return one.log == alarm.log && SaysSiteIsFull(one);
   };
-  return alarm.condition == Condition::kLogStopped &&
-         std::ranges::any_of(alarm.values, IsLackOfRoom) && std::ranges::any_of(of_node, tells);
+  return alarm.condition == Condition::kLogStopped && alarm.cause == Cause::kNoSpace &&
+         std::ranges::any_of(of_node, tells);
 }
 
 }  // namespace kembar

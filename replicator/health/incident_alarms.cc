@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/health/incident_alarms.h"
 
+#include <algorithm>
 #include <set>
 
 #include "replicator/base/decimal.h"
@@ -46,8 +47,7 @@ Alarm IncidentAlarm(const Incident& incident) {
 }
 
 bool IsAboutIncident(const Alarm& alarm) {
-  return alarm.condition >= Condition::kFilesLost &&
-         alarm.condition <= Condition::kDatabaseMadeAnew;
+  return std::ranges::count(InfoOf(alarm.condition).fields, Field::kIncident) > 0;
 }
 
 std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {

@@ -2,10 +2,10 @@
 #include "replicator/health/peers.h"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
-#include "replicator/schema/protocols.h"
+#include "replicator/base/cause.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -46,9 +46,9 @@ std::vector<Alarm> PeerAlarms(const NodeFacts& facts) {
     alarms.push_back(std::move(alarm));
   };
   for (const auto& [peer, why] : facts.refused_links) {
-    const std::optional<std::string> versions = VersionsIn(why);
-    raise(peer, versions ? Alarm{Condition::kVersionsDiffer, {*versions}}
-                         : Alarm{Condition::kLinkRefused, {peer, why}});
+    raise(peer, CauseInReleasedText(why) == Cause::kVersionsDiffer
+                    ? Alarm{Condition::kVersionsDiffer, {VersionsNamedIn(why)}}
+                    : Alarm{Condition::kLinkRefused, {peer, why}});
   }
   for (const auto& [peer, ms] : facts.clocks_apart_ms) {
     if (ms <= kClocksApartMs) continue;
@@ -63,7 +63,7 @@ std::vector<Alarm> RenewalAlarmsOfNode(const NodeFacts& facts) {
   for (Alarm& alarm : alarms) {
     const Condition is = alarm.condition;
     if (is != Condition::kAuthorityEnds && is != Condition::kAuthorityEndsSoon) continue;
-    alarm.peers = PeersOfInstitution(facts, alarm.values.front());
+    alarm.peers = PeersOfInstitution(facts, alarm.Get(Field::kName));
     alarm.only_logs = LogsOfPeers(facts, alarm.peers);
   }
   return alarms;

@@ -60,11 +60,6 @@ const RunbookEntry* FindInRunbook(Runbook number) {
   return found == std::end(kRunbookEntries) ? nullptr : found;
 }
 
-Runbook RunbookOf(const Alarm& alarm) {
-  const auto own = static_cast<Runbook>(RemedyOf(alarm).runbook);
-  return own == Runbook::kNoSection && !alarm.source.empty() ? Runbook::kAgentAlarm : own;
-}
-
 std::string RunbookAnchor(std::string_view title) {
   std::string anchor;
   for (const char c : title) {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "replicator/health/conditions.h"
+#include "replicator/base/msg.h"
 
 namespace kembar {
 
@@ -57,7 +57,6 @@ struct RunbookEntry {
 std::span<const RunbookEntry> RunbookEntries();
 // Null for kNoSection. Of two sections with one number, it is the one about alarms.
 const RunbookEntry* FindInRunbook(Runbook number);
-Runbook RunbookOf(const Alarm& alarm);
 // The name by which Markdown links to a heading: "the-line-is-down".
 std::string RunbookAnchor(std::string_view title);
 

@@ -2,163 +2,138 @@
 #include "replicator/health/situation.h"
 
 #include <algorithm>
-#include <numeric>
+#include <tuple>
 #include <utility>
 
-#include "replicator/base/escape.h"
-#include "replicator/health/situation_table.h"
-#include "replicator/schema/items.h"
+#include "replicator/health/causes.h"
+#include "replicator/health/situation_sites.h"
+#include "replicator/health/steps.h"
 
 namespace kembar {
-namespace situation_table {
 namespace {
 
-// An alarm names its site first. Otherwise it is about the site that raises it.
-Case CaseOf(const SituationFacts& facts, const SituationFacts::Raised& cause) {
-  Case seen{facts, cause};
-  if (!cause.sites.empty()) seen.site = cause.sites.front();
-  const Alarm& alarm = cause.alarm;
-  if (!alarm.source.empty()) {
-    seen.site = alarm.source.starts_with(kStandbyPrefix) ? "" : seen.Application();
-  } else if (alarm.key.empty() && !alarm.values.empty() && seen.Find(alarm.values[0]) != nullptr) {
-    seen.site = alarm.values[0];
+// Each possible cause, without its effects yet, in the order of dependency. A silent primary site
+// comes first: no fault of a third site may hide it.
+std::vector<Situation> PossibleCauses(const SituationFacts& facts) {
+  std::vector<Situation> causes = SituationsOfSites(facts);
+  for (size_t i = 0; i < facts.alarms.size(); ++i) {
+    const SituationFacts::Raised& raised = facts.alarms[i];
+    causes.push_back({.layer = RemedyOf(raised.alarm).layer,
+                      .site = ContextOf(facts, raised).site,
+                      .alarms = {i},
+                      .steps = StepsOfAlarm(facts, raised),
+                      .cause = raised.alarm.condition});
   }
-  return seen;
+  std::ranges::stable_sort(causes, {}, [](const Situation& one) {
+    return std::tuple(one.kind != Situation::Kind::kPrimaryAway, one.layer,
+                      one.cause ? InfoOf(*one.cause).rank : 0);
+  });
+  return causes;
 }
 
-// Empty if the office has several.
-std::string OnlyFolder(const SituationFacts& facts) {
-  std::vector<std::string> folders;
-  for (const auto& [source, place] : facts.places) {
-    if (source.starts_with(kDocumentsSources)) folders.push_back(place);
-  }
-  return folders.size() == 1 ? folders.front() : "";
+bool IsEffectOf(const SituationFacts& facts, const Situation& symptom, const Situation& cause) {
+  if (!symptom.cause) return false;
+  const Alarm& alarm = facts.alarms[symptom.alarms.front()].alarm;
+  return cause.cause ? Explains(facts.alarms[cause.alarms.front()].alarm, alarm)
+                     : SitesExplain(cause.kind, alarm);
 }
 
-std::string CommandOf(const Case& seen, std::string_view pattern, const std::string& at) {
-  const Alarm& alarm = seen.cause.alarm;
-  const auto word = [](const std::string& value, const char* unknown) {
-    return value.empty() ? unknown : ShellWord(value);
+// For each of `causes`, the place of the first cause in its chain. It may be its own. What the
+// sites show outranks an alarm that is only a sign of it.
+std::vector<size_t> FirstCauses(const SituationFacts& facts, const std::vector<Situation>& causes) {
+  std::vector<size_t> parent(causes.size());
+  for (size_t i = 0; i < causes.size(); ++i) parent[i] = i;
+  const auto root_of = [&parent](size_t at) {
+    while (parent[at] != at) at = parent[at];
+    return at;
   };
-  const std::string source = seen.Source();
-  const auto place = seen.facts.places.find(source);
-  const bool names_log = seen.facts.names_log || (seen.Find(at) != nullptr && seen.Find(at)->hub);
-  std::string tables;
-  for (const std::string& table : alarm.tables) tables += " --table " + ShellWord(table);
-  const std::map<std::string_view, std::string> values = {
-      {"site", word(seen.site, "SITE")},
-      {"heir", word(seen.heir, "SITE")},
-      {"spse", word(seen.Application(), "SITE")},
-      {"source", word(source, "SOURCE")},
-      {"place", word(place == seen.facts.places.end() ? "" : place->second,
-                     source.starts_with(kDatabaseSources) ? "DSN" : "DIR")},
-      {"uploads", word(OnlyFolder(seen.facts), "DIR")},
-      {"id", std::string(InfoOf(alarm.condition).id)},
-      {"value", word(alarm.values.empty() ? "" : alarm.values.front(), "NAME")},
-      {"log", names_log ? " --log " + ShellWord(seen.facts.log) : ""},
-      {"tables", tables}};
-  return Fill(pattern, {}, [&values](std::string_view name) { return values.at(name); });
-}
-
-bool Has(const std::vector<Condition>& conditions, const Alarm& alarm) {
-  return std::ranges::count(conditions, RemedyOf(alarm).condition) > 0;
-}
-
-// The trouble of one capture does not explain that of another.
-bool IsEffect(const CauseRow& row, const Case& seen, const SituationFacts::Raised& other) {
-  const std::string source = seen.Source(), its = Case{seen.facts, other}.Source();
-  if (!source.empty() && !its.empty() && source != its) return false;
-  return Has(row.effects, other.alarm) ||
-         Explains(RemedyOf(seen.cause.alarm).condition, other.alarm.condition);
-}
-
-// Takes the alarms of this row's situations out of `open`.
-void FindSituations(const CauseRow& row, const SituationFacts& facts, std::vector<size_t>* open,
-                    std::vector<Situation>* found) {
-  for (const size_t cause : std::vector(*open)) {
-    if (!Has(row.causes, facts.alarms[cause].alarm) || std::ranges::count(*open, cause) == 0)
-      continue;
-    Case seen = CaseOf(facts, facts.alarms[cause]);
-    Steps steps;
-    row.add_steps(&seen, &steps);
-    if (steps.empty()) continue;
-    std::vector<size_t> alarms = {cause};
-    for (const size_t other : *open) {
-      if (other != cause && IsEffect(row, seen, facts.alarms[other])) alarms.push_back(other);
+  for (const bool only_signs : {false, true}) {
+    for (size_t cause = 0; cause < causes.size(); ++cause) {
+      if (causes[cause].Has(trait::kSiteSilent) != only_signs) continue;
+      for (size_t symptom = 0; symptom < causes.size(); ++symptom) {
+        if (parent[symptom] == symptom && root_of(cause) != symptom &&
+            IsEffectOf(facts, causes[symptom], causes[cause]))
+          parent[symptom] = cause;
+      }
     }
-    for (const size_t one : alarms) std::erase(*open, one);
-    found->push_back({row.kind, seen.site, std::move(alarms), std::move(steps)});
+  }
+  for (size_t i = 0; i < causes.size(); ++i) parent[i] = root_of(i);
+  return parent;
+}
+
+// Nobody can type on a server that is away. The steps for that site take the incident into account.
+void LeadIncidentsPastSilentServer(const SituationFacts& facts, std::vector<Situation>* found) {
+  const auto silent = std::ranges::find_if(*found, [&facts](const Situation& one) {
+    return (one.kind == Situation::Kind::kPrimaryAway ||
+            one.kind == Situation::Kind::kMirrorAway) &&
+           one.site == facts.Application();
+  });
+  for (Situation& one : *found) {
+    if (silent != found->end() && one.Has(trait::kIncident)) one.steps = silent->steps;
+  }
+}
+
+// One act ends them both.
+void JoinEqualRemedies(std::vector<Situation>* found) {
+  for (auto one = found->begin(); one != found->end();) {
+    const auto first = std::ranges::find(found->begin(), one, one->steps, &Situation::steps);
+    if (first == one) {
+      ++one;
+      continue;
+    }
+    first->alarms.insert(first->alarms.end(), one->alarms.begin(), one->alarms.end());
+    one = found->erase(one);
   }
 }
 
 }  // namespace
 
-const SituationFacts::Site* Case::Find(const std::string& name) const {
-  const auto found = std::ranges::find(facts.sites, name, &SituationFacts::Site::name);
-  return found == facts.sites.end() ? nullptr : &*found;
-}
-
-// An older node does not tell it.
-const std::string& Case::Application() const {
-  return Find(facts.office.application) != nullptr ? facts.office.application : facts.primary;
-}
-
-std::string Case::Source() const {
-  const Alarm& alarm = cause.alarm;
-  const bool names_it = !alarm.values.empty() && facts.places.contains(alarm.values.front());
-  return alarm.source.empty() && names_it ? alarm.values.front() : alarm.source;
-}
-
-void Add(const Case& seen, const std::vector<StepRow>& rows, Steps* steps) {
-  const std::string sites[] = {"", seen.site, seen.heir, seen.Application()};  // as At
-  const auto filled = [](const Words& words, const std::string& site) {
-    return PlacesIn(words.english) == 0 ? Msg(words) : Msg(words, {SiteName(site)});
-  };
-  for (const StepRow& row : rows) {
-    const std::string& at = sites[static_cast<size_t>(row.at)];
-    const Runbook before = steps->empty() ? RunbookOf(seen.cause.alarm) : steps->back().page;
-    steps->push_back({filled(row.when, seen.heir), filled(row.text, seen.site), at,
-                      CommandOf(seen, row.command, at),
-                      row.page == Runbook::kNoSection ? before : row.page});
-  }
-}
-
-}  // namespace situation_table
-
 std::vector<Situation> SituationsOf(const SituationFacts& facts) {
-  std::vector<size_t> open(facts.alarms.size());
-  std::iota(open.begin(), open.end(), size_t{0});
+  const std::vector<Situation> causes = PossibleCauses(facts);
+  const std::vector<size_t> first_cause = FirstCauses(facts, causes);
   std::vector<Situation> found;
-  for (const auto& row : situation_table::CauseRows()) {
-    situation_table::FindSituations(row, facts, &open, &found);
+  for (size_t cause = 0; cause < causes.size(); ++cause) {
+    if (first_cause[cause] != cause) continue;
+    Situation one = causes[cause];
+    for (size_t effect = 0; effect < causes.size(); ++effect) {
+      if (effect != cause && first_cause[effect] == cause)
+        one.alarms.push_back(causes[effect].alarms.front());
+    }
+    if (!one.alarms.empty()) found.push_back(std::move(one));
   }
-  for (const size_t alarm : open) {
-    situation_table::Case seen = situation_table::CaseOf(facts, facts.alarms[alarm]);
-    Situation& own = found.emplace_back(Situation{.site = seen.site, .alarms = {alarm}});
-    situation_table::AddStepsOfAlarm(&seen, &own.steps);
-  }
+  LeadIncidentsPastSilentServer(facts, &found);
+  JoinEqualRemedies(&found);
   const auto severity = [&facts](size_t alarm) { return SeverityOf(facts.alarms[alarm].alarm); };
   for (Situation& one : found) std::ranges::stable_sort(one.alarms, IsWorse, severity);
   std::ranges::stable_sort(found, IsWorse,
                            [&](const Situation& one) { return severity(one.alarms.front()); });
+  std::ranges::stable_partition(found,
+                                [](const Situation& one) { return one.Has(trait::kBlocksSpse); });
   return found;
 }
 
 std::vector<NextStep> NextSteps(const std::vector<Situation>& situations) {
-  using enum Situation::Kind;
   std::vector<NextStep> steps;
-  for (const Situation& one : situations) {
+  const auto add = [&steps](const Situation& one) {
     steps.insert(steps.end(), one.steps.begin(), one.steps.end());
-    if (one.kind == kStandstill) continue;
-    // A mirror can be away for weeks, and that must hide no trouble of SPSE's server.
-    const auto of_spse = std::ranges::find_if(situations, [&one](const Situation& other) {
-      return (other.kind == kIncident || other.kind == kUnreadSource) &&
-             other.steps.back().at != one.site;
-    });
-    if (one.kind == kMirrorAway && of_spse != situations.end())
-      steps.insert(steps.end(), of_spse->steps.begin(), of_spse->steps.end());
-    break;
-  }
+  };
+  auto first = situations.begin();
+  while (first != situations.end() && first->Has(trait::kBlocksSpse)) add(*first++);
+  if (first == situations.end()) return steps;
+  add(*first);
+  if (first->Has(trait::kIncident)) return steps;
+  // A mirror can be away for weeks, and that must not hide what keeps the agent from recording.
+  const auto is_hidden = [&first](const Situation& other) {
+    const bool stops_capture = other.cause && other.layer >= Layer::kPostgres &&
+                               (other.cause == Condition::kSourceInDoubt ||
+                                (InfoOf(*other.cause).effects.traits & trait::kCaptureLag) != 0);
+    return first->kind == Situation::Kind::kMirrorAway && stops_capture &&
+           other.steps.back().at != first->site;
+  };
+  auto also = std::find_if(first + 1, situations.end(),
+                           [](const Situation& one) { return one.Has(trait::kIncident); });
+  if (also == situations.end()) also = std::find_if(first + 1, situations.end(), is_hidden);
+  if (also != situations.end()) add(*also);
   return steps;
 }
 
@@ -183,25 +158,6 @@ SituationFacts SituationAtNode(const NodeFacts& node, const std::string& log,
   for (const SourceSeen& source : known.sources) facts.places[source.source] = source.place;
   for (const Alarm& alarm : reasons) facts.alarms.push_back({alarm, {node.node}});
   return facts;
-}
-
-Msg StepSentence(const NextStep& step) {
-  const Msg text = step.when.empty() ? step.text : Msg("if {}: {}", {step.when, step.text});
-  if (step.command.empty()) return text + ".";
-  return step.at.empty() ? text + ":" : Msg("{}. In {}:", {text, SiteName(step.at)});
-}
-
-std::vector<Msg> StepLines(const std::vector<NextStep>& steps) {
-  std::vector<Msg> lines;
-  for (size_t i = 0; i < steps.size(); ++i) {
-    const NextStep& step = steps[i];
-    lines.push_back(i == 0 ? StepSentence(step) : "- " + Capitalised(StepSentence(step)));
-    if (!step.command.empty()) lines.push_back("    " + Msg::Plain(step.command));
-    const RunbookEntry* const page = FindInRunbook(step.page);
-    if (page != nullptr && (i + 1 == steps.size() || steps[i + 1].page != step.page))
-      lines.push_back("  " + page->Reference());
-  }
-  return lines;
 }
 
 }  // namespace kembar

@@ -232,11 +232,7 @@ std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdic
   return verdict.safe_until_us;
 }
 
-bool IsGap(Condition condition) {
-  return condition == Condition::kNoSource || condition == Condition::kNotProtectedYet ||
-         condition == Condition::kNoMoment || condition == Condition::kNotHeld ||
-         condition == Condition::kNotCounted;
-}
+bool IsGap(Condition condition) { return InfoOf(condition).Has(trait::kEvidence); }
 
 PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vector<Alarm>& alarms) {
   const Alarm* const broken = FindAlarmOf(

@@ -3,10 +3,12 @@
 
 #include <algorithm>
 
+#include "replicator/base/cause.h"
+#include "replicator/schema/released_phrases.h"
+
 namespace kembar {
 namespace {
 
-constexpr std::string_view kNotTogether = "the versions cannot work together: ";
 constexpr size_t kVersionBytesMax = 64;
 
 constexpr Feature kFeatures[] = {
@@ -52,18 +54,14 @@ Status CheckTogether(const Msg& name, const Release& release, const Msg& other_n
   }
   const bool other_is_older = other.newest_protocol < release.newest_protocol;
   const bool converts = std::min(release.newest_protocol, other.newest_protocol) == 0;
-  return {Code::kPrecondition,
-          Msg("the versions cannot work together: {}, and {}",
-              {NameWithVersion(name, release), NameWithVersion(other_name, other)}),
-          Msg("upgrade {}{}",
-              {other_is_older ? other_name : name,
-               converts ? Msg(", and convert its data: kembard --config FILE --migrate") : Msg()})};
-}
-
-std::optional<std::string> VersionsIn(std::string_view message) {
-  const size_t at = message.find(kNotTogether);
-  if (at == message.npos) return std::nullopt;
-  return std::string(message.substr(at + kNotTogether.size()));
+  return Status(Code::kPrecondition,
+                Msg(kNoCommonProtocol,
+                    {NameWithVersion(name, release), NameWithVersion(other_name, other)}),
+                Msg("upgrade {}{}",
+                    {other_is_older ? other_name : name,
+                     converts ? Msg(", and convert its data: kembard --config FILE --migrate")
+                              : Msg()}))
+      .Because(Cause::kVersionsDiffer);
 }
 
 std::span<const Feature> Features() { return kFeatures; }

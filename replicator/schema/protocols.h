@@ -35,11 +35,10 @@ Release ThisRelease();
 // The programs that write log format 1 state no range. They work with no other release.
 Release ReleaseOfFormat1(const std::string& version);
 
-// kPrecondition if the two share no protocol. The message names both programs and their versions.
+// kPrecondition and Cause::kVersionsDiffer if the two share no protocol. The message names both
+// programs and their versions.
 Status CheckTogether(const Msg& name, const Release& release, const Msg& other_name,
                      const Release& other);
-// If CheckTogether has made this message, here or in another program: the part that names both.
-std::optional<std::string> VersionsIn(std::string_view message);
 
 // The `storage` of a table that was recorded in log format 1. No table of a server has this one.
 inline constexpr char kConvertedStorage[] = "format 1";

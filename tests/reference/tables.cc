@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "node/config/config.h"
-#include "replicator/health/meanings.h"
+#include "replicator/health/conditions.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar {
@@ -18,10 +18,10 @@ nlohmann::ordered_json AlarmEntries(Language language) {
                        {"severity", SeverityWord(info.severity, language)},
                        {"note", info.demand == Demand::kNothing},
                        {"acceptable", info.demand == Demand::kActOrAccept},
-                       {"runbook", info.runbook},
+                       {"runbook", info.remedy.page},
                        {"sentence", TextIn(language, SentenceWithoutValues(info))},
-                       {"meaning", TextIn(language, MeaningOf(info.condition))},
-                       {"advice", TextIn(language, info.WholeAdvice())}});
+                       {"meaning", TextIn(language, info.meaning)},
+                       {"advice", TextIn(language, AdviceOf(Alarm{info.condition}))}});
   }
   return entries;
 }

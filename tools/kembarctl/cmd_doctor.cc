@@ -9,11 +9,15 @@
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/alarms.h"
+#include "replicator/health/local_faults.h"
+#include "replicator/schema/items.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/cmd_archive.h"
+#include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/first_copy.h"
@@ -32,10 +36,12 @@ struct DoctorOptions {
 Status CheckOwnCertificate(const Context& context) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
-  return {Code::kPrecondition,
-          Msg("{} ends in {} {day|days}, and then no command works any more",
-              {context.globals.tls.certificate, Msg::Finished(alarms.front().values.front())}),
-          Msg(kRenewSite)};
+  return Status(Code::kPrecondition,
+                Msg("{} ends in {} {day|days}, and then no command works any more",
+                    {context.globals.tls.certificate,
+                     Msg::Finished(alarms.front().Get(Field::kNumber))}),
+                Msg(kRenewSite))
+      .Because(Cause::kCertificateExpired);
 }
 
 // The view of the log; on a hub, that of its worst log.
@@ -47,7 +53,7 @@ Result<LogView> AskForView(Context* context) {
   if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
     RETURN_IF_ERROR(context->handle.Open());
     LogView view = MakeLogView(cluster->nodes(), context->handle.log());
-    view.names_log = !context->globals.log.empty();
+    AddWhatReaderKnows(*context, &view);
     return view;
   }
   std::vector<std::pair<std::string, LogVerdict>> verdicts;
@@ -65,28 +71,31 @@ Result<LogView> AskForView(Context* context) {
   LogView view = MakeLogView(cluster->nodes(), worst->first);
   view.verdict = worst->second;
   view.names_log = true;
+  view.here = context->globals.here;
   return view;
 }
 
-// The steps of the log, of which none may only lead back here. If this server has faults,
-// their hints come first, unless a situation says that they are only effects.
-std::vector<NextStep> StepsAfterDoctor(const LogView& view, const std::string& here,
-                                       bool faultless) {
-  using enum Situation::Kind;
-  const std::vector<Situation> situations = SituationsIn(view);
-  if (view.verdict.safe || situations.empty()) return {};
-  const auto is_here = [&here](const std::string& site) { return here.empty() || site == here; };
-  const Situation& first = situations.front();
-  const bool is_away = first.kind == kPrimaryAway || first.kind == kMirrorAway;
-  if (!faultless && (first.kind == kOther || (is_away && is_here(first.site)))) return {};
-  std::vector<NextStep> steps = NextSteps(situations);
-  for (NextStep& step : steps) {
-    if (step.command != "kembarctl doctor" || (!step.at.empty() && !is_here(step.at))) continue;
-    step.text = faultless ? Msg("ask for help, with the file that this writes")
-                          : Msg("type the commands above, and test again");
-    if (faultless) step.command = "kembarctl support --to support.txt";
+// What a check has looked at. A fault that does not block is no finding of a probe.
+LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
+  if (!check.blocks) return {check.result, Layer::kUpkeep};
+  if (check.program != "kembar-agent") return {check.result, Layer::kNode};
+  const std::string kind = check.what == "documents" ? kDocumentsSources : kDatabaseSources;
+  const auto source = facts.places.lower_bound(kind);
+  const bool is_known = source != facts.places.end() && source->first.starts_with(kind);
+  return {check.result, check.what == "running" ? Layer::kCapture : Layer::kAccess,
+          is_known ? source->first : kind};
+}
+
+std::vector<NextStep> NextAction(const Result<LogView>& view, const std::string& here,
+                                 const std::vector<Check>& checks) {
+  SituationFacts facts =
+      view.ok() ? FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
+  if (view.ok() && view->verdict.safe) facts.alarms.clear();
+  std::vector<LocalFault> faults;
+  for (const Check& check : checks) {
+    if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
   }
-  return steps;
+  return StepsAfterProbes(std::move(facts), faults);
 }
 
 // The first lines of `doctor` for a server without faults. It may still protect nothing.
@@ -105,7 +114,8 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
 }
 
 // The exit code stays that of the checks, because `check` is the command that tests the verdict.
-Answer WithVerdict(Context* context, Answer answer) {
+Answer WithVerdict(Context* context, const std::vector<Check>& checks) {
+  Answer answer = FaultsOf(checks);
   const Result<LogView> view = AskForView(context);
   const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
@@ -115,8 +125,7 @@ Answer WithVerdict(Context* context, Answer answer) {
   const std::string moment = MomentSentence(verdict, WallUs(), ReaderLanguage());
   std::string head = moment.empty() ? "" : Printable(moment) + "\n";
   if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
-  const auto steps = view.ok() ? StepsAfterDoctor(*view, context->globals.here, faultless)
-                               : std::vector<NextStep>();
+  const std::vector<NextStep> steps = NextAction(view, context->globals.here, checks);
   answer.json["next"] = StepsJson(steps);
   const std::string next = steps.empty() ? "" : "\n" + Say(StepsText(steps));
   answer.layout = [=, faults = answer.layout](const Json& json) {
@@ -156,15 +165,15 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   if (daemons.status().code() != Code::kNotFound || of_archive.empty())
     RETURN_IF_ERROR(daemons.status());
   std::vector<Check> checks = daemons.ok() ? *daemons : std::vector<Check>();
-  checks.insert(checks.end(), of_archive.begin(), of_archive.end());
+  for (const Check& check : of_archive) checks.emplace_back(check).blocks = false;
   for (Check& check : departed ? std::vector{CheckOfDeparture(*departure)}
                                : MappingChecks(options.dir + "/agent.toml"))
-    checks.push_back(std::move(check));
+    checks.emplace_back(std::move(check)).blocks = departed;
   for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   AddAddressChecks(options.dir, &checks);
-  return WithVerdict(context, FaultsOf(checks));
+  return WithVerdict(context, checks);
 }
 
 }  // namespace

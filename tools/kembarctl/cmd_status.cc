@@ -19,6 +19,7 @@
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/status_text.h"
+#include "tools/office/switching/failover.h"
 
 namespace kembar::admin {
 namespace {
@@ -33,7 +34,7 @@ Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
   if (is_person) limits.certificate_s = OwnSecondsValid();
   limits.authorities = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
   LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
-  view.names_log = !context->globals.log.empty();
+  AddWhatReaderKnows(*context, &view);
   return view;
 }
 
@@ -52,8 +53,11 @@ Result<Answer> ShowStatus(Context* context) {
 }
 
 Result<Answer> RunStatus(Context* context) {
-  ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
-  if (context->globals.log.empty() && cluster->Logs().size() > 1) return RunHubStatus(context);
+  const auto cluster = context->handle.Connect();
+  if (!cluster.ok() && !context->globals.here.empty() && cluster.status().command().empty())
+    return cluster.status().WithHint(Msg("find the fault on this server")).Fix("kembarctl doctor");
+  RETURN_IF_ERROR(cluster.status());
+  if (context->globals.log.empty() && (*cluster)->Logs().size() > 1) return RunHubStatus(context);
   return ShowStatus(context);
 }
 
@@ -170,10 +174,10 @@ Status ExplainNothingEnded(const client::NodeView& view, const std::string& log,
     return {Code::kNotFound, Msg("no alarm has the id {}", {id}),
             Msg("this shows the ids: kembarctl --output json status")};
   }
-  if (row->condition >= Condition::kNoSource && row->condition <= Condition::kOwnCertificateEnds) {
+  if (row->Has(trait::kEvidence | trait::kOfKembarctl)) {
     return {Code::kPrecondition,
             Msg("the alarm {} cannot be accepted: it ends with its cause", {id}),
-            row->WholeAdvice()};
+            AdviceOf(Alarm{row->condition})};
   }
   return {};
 }
@@ -286,6 +290,13 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
 }
 
 }  // namespace
+
+void AddWhatReaderKnows(const Context& context, LogView* view) {
+  view->names_log = !context.globals.log.empty();
+  view->here = context.globals.here;
+  if (view->primary_lost_data && context.handle.log() == view->log)
+    view->primary_lost_data = AskFailoverPlanner(context.handle);
+}
 
 Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
 

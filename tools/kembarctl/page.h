@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/office/site/site_files.h"
 
@@ -11,6 +12,9 @@ namespace kembar::admin {
 
 AddCommands AddAccountCommands, AddReportCommand;
 
+// Adds what the steps need beyond the answers of the sites: where the reader is, and what the
+// planner of a failover says.
+void AddWhatReaderKnows(const Context& context, LogView* view);
 // Returns the answer of `status`, which `report` includes.
 Result<Answer> ShowStatusOfLog(Context* context);
 

@@ -112,13 +112,19 @@ Summary Explain(const LogView& view, const Situation& situation) {
   const AlarmRow& worst = view.alarms[situation.alarms.front()];
   const NodeRow* const site = FindRow(view, situation.site);
   const NodeRow* const mirror = BestMirror(view);
-  if (situation.kind == kTwoPrimaries) return ExplainTwoPrimaries(view, situation.site);
+  if (situation.cause == Condition::kSecondPrimary)
+    return ExplainTwoPrimaries(view, situation.site);
+  if (situation.kind == kPrimaryLostData) {
+    return WithMoment(view, {.verdict = Say("the primary site {} responds, but has lost its data",
+                                            {SiteName(situation.site)}),
+                             .covered = {Condition::kNoPrimary, Condition::kLagUnknown}});
+  }
   if (situation.kind == kPrimaryAway && mirror != nullptr)
     return ExplainLostPrimary(*site, *mirror);
   if (situation.kind == kMirrorAway && worst.severity == Severity::kCritical)
     return ExplainLostMirror(view, *site);
   Summary summary{.verdict = AlarmOf(worst, view), .quoted = {&worst}};
-  if (situation.kind == kVersions)
+  if (situation.cause == Condition::kVersionsDiffer)
     summary.covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown};
   return WithMoment(view, std::move(summary));
 }
@@ -126,7 +132,7 @@ Summary Explain(const LogView& view, const Situation& situation) {
 // If SPSE stands still, that comes first. What is wrong with the sites follows.
 Summary Summarise(const LogView& view, const std::vector<Situation>& situations) {
   if (situations.empty()) return ExplainSafe(view);
-  if (situations.size() == 1 || situations[0].kind != Situation::Kind::kStandstill)
+  if (situations.size() == 1 || !situations[0].Has(trait::kBlocksSpse))
     return Explain(view, situations[0]);
   Summary summary = Explain(view, situations[1]);
   const AlarmRow& first = view.alarms[situations[0].alarms.front()];
@@ -144,7 +150,8 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   for (const AlarmRow& row : view.alarms) {
     const bool is_verdict = summary.quoted.contains(&row);
     if (is_verdict || (row.alarm && summary.covered.contains(row.alarm->condition))) continue;
-    if (++shown > kAlarmsShown) continue;
+    const bool is_urgent = row.alarm && row.alarm->Has(trait::kIncident | trait::kBlocksSpse);
+    if (!is_urgent && ++shown > kAlarmsShown) continue;
     text += SeverityWord(row.severity, ReaderLanguage()) + ": " + AlarmOf(row, view) + ".\n";
   }
   if (shown <= kAlarmsShown) return text;

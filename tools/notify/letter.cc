@@ -12,8 +12,8 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/conditions.h"
 #include "replicator/health/gaps.h"
-#include "replicator/health/meanings.h"
 
 namespace kembar::notify {
 namespace {
@@ -273,8 +273,7 @@ Letter Meanings(const Memory& memory, const News& news, Language language) {
       const ConditionInfo* info = FindCondition(id);
       if (info == nullptr || !told.insert(id).second) continue;
       lines.emplace_back();
-      lines.push_back(
-          TextIn(language, Msg("What {} means: {}", {id, Msg(MeaningOf(info->condition))})));
+      lines.push_back(TextIn(language, Msg("What {} means: {}", {id, Msg(info->meaning)})));
       lines.push_back(page + id);
     }
   }

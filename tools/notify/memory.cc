@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/json.h"
 
 namespace kembar::notify {
@@ -34,6 +35,7 @@ Notice DecodeNotice(const nlohmann::json& json) {
   for (const auto& [subject, span] : json.value("subjects", Spans())) {
     notice.subjects[subject] = {span.first, span.second};
   }
+  notice.cause = json.value("cause", "");
   if (json.contains("away_s")) notice.away_s = json["away_s"].get<int64_t>();
   return notice;
 }
@@ -137,10 +139,13 @@ class NewsFinder {
   }
 
   static bool Follows(const Entry& symptom, const Entry& cause) {
-    const std::string &one = symptom.alarm->source, &other = cause.alarm->source;
+    const auto alarm_of = [](const Entry& one) {
+      return Alarm{.condition = one.row->condition,
+                   .source = one.alarm->source,
+                   .cause = CauseNamed(one.alarm->cause)};
+    };
     return symptom.row != nullptr && cause.row != nullptr &&
-           (one.empty() || other.empty() || one == other) &&
-           Explains(cause.row->condition, symptom.row->condition);
+           Explains(alarm_of(cause), alarm_of(symptom));
   }
 
   // A person has ordered this stop, and the takeover ends it. Only one that lasts is news.
@@ -163,8 +168,11 @@ class NewsFinder {
   }
 
   // The receiver was asked for this act already, or it is under way. A new subject, and a worse
-  // severity, are news.
+  // severity, are news. So is a critical alarm that says more than how long its cause has lasted.
   bool IsExplained(const Entry& one, const std::vector<Entry>& others) const {
+    if (one.alarm->severity == "critical" &&
+        (one.row == nullptr || !one.row->Has(trait::kLinkLag | trait::kCaptureLag)))
+      return false;
     return one.subjects.empty() && std::ranges::any_of(others, [&](const Entry& cause) {
              return (cause.known || IsYoungTakeover(cause)) &&
                     now_ - cause.alarm->last < kSymptomEndsS && Follows(one, cause) &&
@@ -324,6 +332,7 @@ std::string EncodeMemory(const Memory& memory) {
     for (const auto& [subject, span] : alarm.subjects) {
       alarms[key]["subjects"][subject] = json::array({span.from, span.to});
     }
+    if (!alarm.cause.empty()) alarms[key]["cause"] = alarm.cause;
     if (alarm.away_s) alarms[key]["away_s"] = *alarm.away_s;
   }
   for (const auto& [name, receiver] : memory.receivers) {

@@ -67,6 +67,7 @@ struct Notice {
   // A restart could be the cause, and the site has been away for so long; negative: nobody knows.
   std::optional<int64_t> away_s = {};
   std::string former_key = {};  // its key in the state file of an older release; may be empty
+  std::string cause = {};       // its name (cause.h); may be empty
 };
 
 // A note of a log. Only the weekly report tells of it.

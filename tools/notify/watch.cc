@@ -6,6 +6,7 @@
 
 #include "proto/wire/convert.h"
 #include "proto/wire/credentials.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/incident_alarms.h"
@@ -95,22 +96,17 @@ int64_t AwaySeconds(const admin::LogView& view) {
   return view.config.members().empty() ? -1 : away_s;
 }
 
-// The text of an alarm changes with its subjects, so it is no part of such a key. Each incident has
-// a key of its own.
+// A key has no words, so that no new wording repeats a mail. Those of incidents and of alarms with
+// subjects are the keys of earlier releases. The errors of two servers are two alarms.
 std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
+  if (!row.alarm) return AlarmKey(log, row.id, ReadableText(row.text));
+  const Alarm& alarm = *row.alarm;
   const std::string begin = log + " " + row.id + " ";
-  if (row.alarm && IsAboutIncident(*row.alarm)) {
-    return begin + row.alarm->source + " " + row.alarm->values.front();
-  }
-  if (row.alarm && !row.alarm->subjects.empty()) return begin + row.alarm->source;
-  return AlarmKey(log, row.id, ReadableText(row.text));
-}
-
-std::string CaptureOfAlarm(const Alarm& alarm) {
-  using enum Condition;
-  const Condition is = alarm.condition;
-  if (is == kSourceSilent || is == kSourceLate || is == kSourceStale) return alarm.values.front();
-  return alarm.source.starts_with(kStandbyPrefix) ? "" : alarm.source;
+  if (IsAboutIncident(alarm)) return begin + alarm.source + " " + alarm.Get(Field::kIncident);
+  if (!alarm.subjects.empty()) return begin + alarm.source;
+  const bool is_of_one_server = alarm.log.empty() && alarm.source.empty() &&
+                                !alarm.Get(Field::kReason).empty() && !row.nodes.empty();
+  return log + " " + ReadableText(IdentityOf(alarm)) + (is_of_one_server ? " " + row.nodes[0] : "");
 }
 
 // Two sites can raise one alarm with different subjects.
@@ -127,8 +123,9 @@ void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, const P
                 .former_key = AlarmKey(view.log, row.id, text)};
   if (row.alarm) {
     for (const std::string& subject : row.alarm->subjects) notice.subjects[subject] = {};
-    notice.source = CaptureOfAlarm(*row.alarm);
-    if (ComesWithRestart(row.alarm->condition)) notice.away_s = AwaySeconds(view);
+    notice.source = CaptureOf(*row.alarm);
+    notice.cause = CauseName(row.alarm->cause);
+    if (row.alarm->Has(trait::kOfRestart)) notice.away_s = AwaySeconds(view);
   }
   Notice& kept = seen->alarms[key];
   if (kept.subjects.size() <= notice.subjects.size()) std::swap(kept, notice);
@@ -169,11 +166,12 @@ void AddPeersWithoutLog(const client::NodeView& node, Seen* seen) {
   for (const v1::Alarm& said : node.status.alarms()) {
     const std::optional<Alarm> alarm = FromProto(said);
     if (!alarm || alarm->peers.empty() || !alarm->only_logs.empty()) continue;
-    seen->alarms[AlarmKey("", said.id(), said.text())] = {
+    seen->alarms[" " + ReadableText(IdentityOf(*alarm))] = {
         .severity = std::string(SeverityName(SeverityOf(*alarm))),
         .id = said.id(),
         .text = InBoth(AlarmMsg(*alarm)),
-        .advice = InBoth(AdviceOf(*alarm))};
+        .advice = InBoth(AdviceOf(*alarm)),
+        .former_key = AlarmKey("", said.id(), said.text())};
   }
 }
 

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/protocols.h"
 #include "tools/agent/base/incident_watcher.h"
 #include "tools/agent/postgres/history_gap.h"
@@ -72,7 +73,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     if (status.code() == Code::kDiverged) context->diverged = true;
     const client::Millis pause = pauses.After(status.message(), ReachOf(stats, context->began_us));
     // Another version or another writer lasts until somebody acts. One line is enough for that.
-    const bool lasts = VersionsIn(status.message()) || context->writer->refusal();
+    const bool lasts = status.cause() == Cause::kVersionsDiffer || context->writer->refusal();
     if (!lasts || stats.trouble != status.ToString()) {
       LogError("source={} {}; trying again in {} ms", context->config.postgres->Source(),
                status.ToString(), pause.count());

@@ -11,6 +11,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/conditions.h"
 
@@ -236,7 +237,7 @@ Status Cluster::Refresh(Millis longest) {
 
 Status Cluster::CheckVersions() const {
   for (const NodeView& view : nodes_) {
-    if (VersionsIn(view.error.message())) return view.error;
+    if (view.error.cause() == Cause::kVersionsDiffer) return view.error;
   }
   return {};
 }

@@ -16,6 +16,7 @@
 #include "replicator/health/alarms.h"
 #include "replicator/health/full_site.h"
 #include "replicator/log/epoch_history.h"
+#include "replicator/schema/released_phrases.h"
 #include "tools/common/status/verdict_facts.h"
 
 namespace kembar::admin {
@@ -145,7 +146,9 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
   row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
   row.version = node.status.version();
-  row.versions_differ = VersionsIn(node.error.message());
+  row.node_down = node.error.cause() == Cause::kServiceDown;
+  if (node.error.cause() == Cause::kVersionsDiffer)
+    row.versions_differ = VersionsNamedIn(node.error.message());
   row.counts = Contains(view.config.members(), row.name);
   const NodeReport* own = nullptr;
   const v1::PeerStatus* peer = nullptr;
@@ -184,9 +187,9 @@ void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view)
   std::vector<AlarmRow>& rows = known && IsNote(*known) ? view->notes : *list;
   // Compare the values too: the texts differ if two nodes noticed the alarm at different times.
   auto row = std::ranges::find_if(rows, [&](const AlarmRow& r) {
-    const bool same = known && r.alarm && r.alarm->values == known->values &&
-                      r.alarm->accepted_by == known->accepted_by &&
-                      r.alarm->reason == known->reason;
+    const bool same =
+        known && r.alarm && r.alarm->values == known->values && r.alarm->source == known->source &&
+        r.alarm->accepted_by == known->accepted_by && r.alarm->reason == known->reason;
     return r.id == alarm.id() && (same || r.text == alarm.text());
   });
   if (row == rows.end()) {
@@ -198,19 +201,7 @@ void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view)
       if (have.insert(subject).second) subjects.push_back(subject);
     }
   }
-  row->nodes.push_back(alarm.node());
-}
-
-// Without --at, `space` reads the primary. A node does not send this command, because an older tool
-// would take it for that of a failover.
-void LeadToFullSite(const std::string& log, AlarmRow* row) {
-  if (!row->alarm || row->nodes.empty()) return;
-  Alarm& alarm = *row->alarm;
-  const Condition remedy = RemedyOf(alarm).condition;
-  if (remedy != Condition::kQuotaFull && remedy != Condition::kNoRoom) return;
-  const bool of_peer = alarm.condition == Condition::kPeerTrouble;
-  const std::string& site = of_peer ? alarm.values.front() : row->nodes.front();
-  alarm.command = "kembarctl space --at " + ShellWord(site) + " --log " + ShellWord(log);
+  if (std::ranges::count(row->nodes, alarm.node()) == 0) row->nodes.push_back(alarm.node());
 }
 
 uint64_t EpochNumberAtNode(const NodeView& node, const std::string& name) {
@@ -240,14 +231,6 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
       if (holds(note)) AddSaid(note, &view->notes, view);
     }
   }
-  // The mirror with the most records should take over, and an older node names no command.
-  const NodeRow* const heir = BestMirror(*view);
-  for (AlarmRow& row : view->alarms) {
-    LeadToFullSite(view->log, &row);
-    if (heir == nullptr || !row.alarm || row.alarm->condition != Condition::kNoPrimary) continue;
-    row.alarm->command =
-        LostSiteCommand(view->primary, heir->name, !view->sources.empty(), heir->hub);
-  }
 }
 
 void Raise(Condition condition, std::vector<std::string> values, LogView* view) {
@@ -272,6 +255,14 @@ void JudgeEpochs(const std::vector<NodeReport>& reports, LogView* view) {
   }
 }
 
+// A node that has lost its disk responds, and is no primary any more. A committed record was on the
+// disk of the primary, so one that merely restarts has it.
+bool HasPrimaryLostData(const LogView& view) {
+  const auto primary = std::ranges::find(view.nodes, view.primary, &NodeRow::name);
+  return !view.primary_reachable && primary != view.nodes.end() && primary->reachable &&
+         primary->durable_index.value_or(0) < view.commit_index;
+}
+
 void JudgeReach(LogView* view) {
   size_t mirrors_in_contact = 0;
   for (const NodeRow& row : view->nodes) {
@@ -281,8 +272,8 @@ void JudgeReach(LogView* view) {
   for (const NodeRow& row : view->nodes) {
     if (row.versions_differ) {
       const auto is_told = [&row](const AlarmRow& alarm) {
-        return alarm.id == InfoOf(Condition::kVersionsDiffer).id &&
-               alarm.text.find("node " + row.name + " has") != std::string::npos;
+        return alarm.alarm && alarm.alarm->condition == Condition::kVersionsDiffer &&
+               std::ranges::count(alarm.alarm->peers, row.name) > 0;
       };
       if (std::ranges::none_of(view->alarms, is_told)) {
         Raise(Condition::kVersionsDiffer, {*row.versions_differ}, view);
@@ -407,32 +398,6 @@ void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
   }
 }
 
-Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
-  if (!documents) return nullptr;
-  const bool whole = documents->missing() == 0;
-  return {{"missing", documents->missing()},
-          {"left_bytes", OrNull(whole || documents->left_bytes() != 0, documents->left_bytes())},
-          {"left_seconds", OrNull(whole || documents->left_s() != 0, documents->left_s())}};
-}
-
-Json FirstCopyLeftJson(const PartProof& capture) {
-  return {{"source", capture.name},
-          {"left_bytes", capture.left_bytes},
-          {"left_seconds", OrNull(capture.left_s != 0, capture.left_s)}};
-}
-
-Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
-  if (!packages) return nullptr;
-  return {{"complete", packages->complete()}, {"incomplete", packages->incomplete()},
-          {"at_risk", packages->at_risk()},   {"unproven", packages->unproven()},
-          {"arriving", packages->arriving()}, {"outdated", packages->outdated()}};
-}
-
-Json ProtocolsJson(const std::optional<Release>& release) {
-  if (!release) return nullptr;
-  return {{"oldest", release->oldest_protocol}, {"newest", release->newest_protocol}};
-}
-
 }  // namespace
 
 DrillsSeen DrillsOf(const v1::LogStatus& log) {
@@ -480,11 +445,12 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
     Raise(Condition::kOwnCertificateEnds, own.values, &view);
   }
   for (const Alarm& own : limits.authorities) {
-    const auto is_told = [text = AlarmText(own)](const AlarmRow& alarm) {
-      return alarm.text.find(text) != std::string::npos;
+    const auto is_told = [&own](const AlarmRow& row) {
+      return row.alarm && row.alarm->condition == own.condition && row.alarm->values == own.values;
     };
     if (std::ranges::none_of(view.alarms, is_told)) Raise(own.condition, own.values, &view);
   }
+  if (HasPrimaryLostData(view)) view.primary_lost_data.emplace();
   JudgeReach(&view);
   JudgeLag(limits, &view);
   JudgeSources(limits, &view);
@@ -515,83 +481,5 @@ Releases ReleasesOf(const LogView& view) {
 }
 
 Severity WorstOf(const LogView& view) { return view.verdict.severity; }
-
-Json SourcesJson(const LogView& view) {
-  return ListOf(view.sources, [&view](const v1::SourceStatus& source) -> Json {
-    const LastWrite wrote = LastWriteOf(view, source.source());
-    return {{"source", source.source()},
-            {"last_index", source.last_index()},
-            {"last_time", JsonTime(source.last_time_us())},
-            {"age_seconds", AgeSeconds(source)},
-            {"troubles", source.troubles()},
-            {"retired", source.retired()},
-            {"last_write", TimeOrNull(wrote.seen ? wrote.time_us : 0)},
-            {"no_write_since", TimeOrNull(wrote.time_us)}};
-  });
-}
-
-Json StatusJson(const LogView& view) {
-  std::vector<AlarmRow> open = view.alarms;
-  std::erase_if(open, [](const AlarmRow& row) { return row.gap; });
-  open.insert(open.end(), view.for_programs.begin(), view.for_programs.end());
-  std::ranges::stable_sort(open, IsWorse, &AlarmRow::severity);
-  const Json alarms = ListOf(open, [](const AlarmRow& row) -> Json {
-    return {
-        {"id", row.id},
-        {"severity", SeverityName(row.severity)},
-        {"text", row.text},
-        {"nodes", row.nodes},
-        {"advice", AdviceFor(row).English()},
-        {"subjects", row.alarm ? SubjectNames(row.alarm->subjects) : std::vector<std::string>()}};
-  });
-  const Json notes = ListOf(view.notes, [](const AlarmRow& row) -> Json {
-    return {{"id", row.id}, {"text", NoteOf(row).English()}, {"nodes", row.nodes}};
-  });
-  static constexpr std::string_view kRoles[] = {"", "primary", "mirror", "left-out",
-                                                "removed"};  // as NodeRole
-  Json nodes = ListOf(view.nodes, [](const NodeRow& row) -> Json {
-    return {{"name", row.name},
-            {"address", row.address},
-            {"role", kRoles[static_cast<size_t>(row.role)]},
-            {"reachable", row.reachable},
-            {"durable_index", OrNull(row.durable_index)},
-            {"commit_index", OrNull(row.commit_index)},
-            {"lag_records", OrNull(row.lag_records)},
-            {"lag_bytes", OrNull(row.lag_bytes)},
-            {"lag_seconds", OrNull(row.lag_seconds)},
-            {"data_until", TimeOrNull(row.data_to_us.value_or(0))},
-            {"last_contact", TimeOrNull(row.last_contact_us.value_or(0))},
-            {"packages", PackagesJson(row.packages)},
-            {"documents", DocumentsLeftJson(row.documents)},
-            {"trouble", row.trouble},
-            {"quarantines", row.quarantines},
-            {"version", row.version},
-            {"protocols", ProtocolsJson(row.release)}};
-  });
-  const Releases releases = ReleasesOf(view);
-  const Json features = ListOf(Features(), [&releases](const Feature& feature) -> Json {
-    const std::vector<std::string> without = MembersWithout(feature, releases);
-    return {{"name", feature.name}, {"on", without.empty()}, {"waits_for", without}};
-  });
-  Json json = {{"log", view.log},
-               {"epoch", EpochNumber(view.epoch)},
-               {"restarts", EpochCount(view.epoch)},
-               {"primary", OrNull(!view.primary.empty(), view.primary)},
-               {"mode", ModeText(view.config.mode())},
-               {"state", LogStateText(view.state)},
-               {"last_index", view.last_index},
-               {"commit_index", view.commit_index},
-               {"sync_mirrors", view.config.sync_mirrors()},
-               {"left_out", ListOf(view.config.left_out(), &v1::Member::name)},
-               {"alarms", alarms},
-               {"notes", notes},
-               {"sources", SourcesJson(view)},
-               {"first_copies", ListOf(view.first_copies, FirstCopyLeftJson)},
-               {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
-               {"features", features},
-               {"nodes", std::move(nodes)}};
-  json.update(VerdictJson(view.verdict));
-  return json;
-}
 
 }  // namespace kembar::admin

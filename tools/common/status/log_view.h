@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "replicator/health/drill.h"
+#include "replicator/health/situation.h"
 #include "replicator/health/verdict.h"
 #include "replicator/schema/protocols.h"
 #include "tools/common/client/cluster.h"
@@ -32,6 +33,7 @@ struct NodeRow {
   NodeRole role = NodeRole::kUnknown;
   bool reachable = false;                 // it answered this program
   bool misfit = false;                    // it is unreachable because we refuse its certificate
+  bool node_down = false;                 // its server responds, and no node listens there
   bool linked = false;                    // another node is in contact with it
   bool counts = false;                    // it is a member: its acknowledgements count
   std::optional<uint64_t> durable_index;  // if it does not answer: the last acknowledged index
@@ -105,6 +107,9 @@ struct LogView {
   std::vector<PartProof> captures = {};      // all, as the site with the most records has them
   OfficeSites office = {};
   bool names_log = false;  // the reader has several logs, so his commands must name this one
+  std::string here = {};   // the site of the reader's server; empty: none
+  // Set if the primary site responds, but has lost records. AskFailoverPlanner fills it in.
+  std::optional<SituationFacts::Failover> primary_lost_data = {};
 };
 
 // Unknown for a retired source, and for an agent of an older release.
@@ -113,8 +118,6 @@ inline LastWrite LastWriteOf(const LogView& view, const std::string& source) {
   return capture == view.captures.end() ? LastWrite{} : capture->wrote;
 }
 
-// What to do about an alarm; empty: this version does not know it.
-inline Msg AdviceFor(const AlarmRow& row) { return row.alarm ? AdviceOf(*row.alarm) : Msg(); }
 inline Msg NoteOf(const AlarmRow& row) {
   return row.alarm ? NoteMsg(*row.alarm) : Msg::Finished(row.text);
 }

@@ -3,20 +3,25 @@
 
 #include <algorithm>
 
+#include "replicator/health/steps.h"
+
 namespace kembar::admin {
 
-std::vector<Situation> SituationsIn(const LogView& view) {
+SituationFacts FactsOfView(const LogView& view) {
   SituationFacts facts{.log = view.log,
                        .primary = view.primary,
                        .office = view.office,
                        .captures = !view.sources.empty(),
-                       .names_log = view.names_log};
+                       .names_log = view.names_log,
+                       .primary_lost_data = view.primary_lost_data,
+                       .here = view.here};
   const NodeRow* const best = BestMirror(view);
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;
     if (!row.counts && !left_out && row.name != view.primary && &row != best) continue;
     facts.sites.insert(&row == best ? facts.sites.begin() : facts.sites.end(),
-                       {row.name, row.answers(), left_out, row.hub, row.diverged});
+                       {row.name, row.answers(), left_out, row.hub, row.diverged,
+                        row.versions_differ.has_value(), row.node_down});
   }
   for (const v1::SourceStatus& source : view.sources)
     facts.places[source.source()] = source.place();
@@ -24,7 +29,18 @@ std::vector<Situation> SituationsIn(const LogView& view) {
   for (const AlarmRow& row : view.alarms) {
     facts.alarms.push_back({row.alarm.value_or(Alarm{Condition::kStateUnknown}), row.nodes});
   }
-  return SituationsOf(facts);
+  return facts;
+}
+
+Msg AdviceFor(const LogView& view, const AlarmRow& row) {
+  if (!row.alarm) return {};
+  const SituationFacts facts = FactsOfView(view);
+  for (const Situation& one : SituationsOf(facts)) {
+    const auto is_it = [&](size_t place) { return view.alarms[place].id == row.id; };
+    if (!one.cause && row.alarm->Has(trait::kSiteSilent) && std::ranges::any_of(one.alarms, is_it))
+      return AdviceOf(one.steps);
+  }
+  return AdviceOf(StepsOfAlarm(facts, {*row.alarm, row.nodes}));
 }
 
 Json StepsJson(const std::vector<NextStep>& steps) {

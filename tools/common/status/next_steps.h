@@ -12,8 +12,13 @@
 
 namespace kembar::admin {
 
+SituationFacts FactsOfView(const LogView& view);
 // Their `alarms` are places in `view.alarms`.
-std::vector<Situation> SituationsIn(const LogView& view);
+inline std::vector<Situation> SituationsIn(const LogView& view) {
+  return SituationsOf(FactsOfView(view));
+}
+// The key `advice`: the steps for one alarm, as a line. Empty: this version does not know it.
+Msg AdviceFor(const LogView& view, const AlarmRow& row);
 // The key `next`.
 Json StepsJson(const std::vector<NextStep>& steps);
 // "Next: " and the steps, with a line break at the end. Empty: there are none.

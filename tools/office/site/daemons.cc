@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/daemons.h"
 
+#include <algorithm>
 #include <filesystem>
 
 #include "node/service/host.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 #include "tools/office/site/first_copy.h"
@@ -12,44 +14,81 @@
 namespace kembar::admin {
 namespace {
 
-// A daemon that passes all its own checks still protects nothing while it does not run.
-Status CheckRunning(const std::string& program, const std::string& file) {
-  const bool agent = program == "kembar-agent";
-  if (!DaemonRuns(program, file)) {
-    return {
-        Code::kPrecondition,
-        agent ? Msg("the agent does not run, so it records nothing") : Msg("the node does not run"),
-        agent && CanProtect().ok() ? Msg("sudo kembarctl protect")
-                                   : Msg("sudo systemctl restart {}", {program})};
-  }
-  if (!agent) return {};
-  ASSIGN_OR_RETURN(const AgentFile config, ReadAgentFile(file));
-  if (config.http.empty()) return {};
-  const Result<CopyState> state = AskAgent(config.http);
-  if (!state.ok()) {
-    return state.status()
-        .Prepend(Msg("the agent"))
-        .WithHint(Msg("sudo systemctl restart kembar-agent"));
-  }
-  if (!state->alarm.empty())
-    return {Code::kPrecondition, Msg::Finished(state->alarm), Msg::Finished(state->advice)};
-  if (state->finished()) return {};
-  if (!state->is_first) {
-    return {Code::kPrecondition, Msg("the agent has not caught up since its start"),
-            Msg::Plain("kembarctl status")};
-  }
-  return {Code::kPrecondition, Msg("the first copy is not finished"),
-          Msg("sudo kembarctl protect    (it shows the time that is left)")};
-}
-
-// Reads one element of what `--check --json` prints.
-Check CheckOfDaemon(const char* program, const Json& json) {
+// Reads one element of what `--check --json` prints. Its hint has the command already.
+Check CheckOfDaemon(const std::string& program, const Json& json) {
   const auto said = [&json](const char* key) {
-    return Status(Code::kPrecondition, Msg::Finished(json.value(key, "")),
-                  Msg::Finished(json.value("hint", "")));
+    const std::string command = json.value("command", "");
+    std::string hint = json.value("hint", "");
+    if (!command.empty() && hint.ends_with(command))
+      hint.resize(hint.size() - std::min(hint.size(), command.size() + sizeof ": " - 1));
+    const Status found = Status(Code::kPrecondition, Msg::Finished(json.value(key, "")),
+                                hint.empty() ? Msg() : Msg::Finished(hint))
+                             .Because(CauseNamed(json.value("cause", "")));
+    return command.empty() ? found : found.Fix(command);
   };
   return {json.value("what", ""), json.value("ok", false) ? Status() : said("fault"),
           json.contains("warning") ? said("warning") : Status(), program};
+}
+
+// Empty if systemd does not run, or does not know the unit.
+std::string UnitProperty(const std::string& unit, const std::string& name) {
+  if (!HasSystemd()) return "";
+  const Result<std::string> shown = OutputOf({.words = {"systemctl", "show", "-p", name, unit}});
+  if (!shown.ok() || !shown->starts_with(name + "=")) return "";
+  return shown->substr(name.size() + 1, shown->find('\n') - name.size() - 1);
+}
+
+// A daemon whose start fails leaves the reason with systemd (daemon.cc), which keeps trying.
+Status WhyNotRunning(const std::string& program) {
+  const bool agent = program == "kembar-agent";
+  const Status down =
+      Status(Code::kPrecondition, agent ? Msg("the agent does not run, so it records nothing")
+                                        : Msg("the node does not run"))
+          .Because(Cause::kServiceDown);
+  const Json failure = ParseJson<Json>(UnitProperty(program, "StatusText"));
+  if (failure.is_object() && UnitProperty(program, "SubState") == "auto-restart") {
+    const Status why = CheckOfDaemon(program, failure).result.Prepend(down.what());
+    if (!why.ok()) return why.cause() == Cause::kNone ? why.Because(down.cause()) : why;
+  }
+  if (agent && CanProtect().ok()) return down.Fix("sudo kembarctl protect");
+  const std::string state = UnitProperty(program, "UnitFileState");
+  const std::string enable = "sudo systemctl enable --now " + program;
+  if (state.starts_with("masked"))
+    return down.Fix("sudo systemctl unmask " + program + " && " + enable);
+  return down.Fix(state == "disabled" ? enable : "sudo systemctl restart " + program);
+}
+
+// A daemon that passes all its own checks still protects nothing while it does not run.
+Check CheckRunning(const std::string& program, const std::string& file) {
+  const auto blocks = [&program](Status fault) {
+    return Check{"running", std::move(fault), {}, program};
+  };
+  const auto tells = [&program](const Msg& what, const Msg& hint) {
+    return Check{"running", {Code::kPrecondition, what, hint}, {}, program, /*blocks=*/false};
+  };
+  if (!DaemonRuns(program, file)) return blocks(WhyNotRunning(program));
+  if (program != "kembar-agent") return blocks({});
+  const Result<AgentFile> config = ReadAgentFile(file);
+  if (!config.ok() || config->http.empty()) return blocks(config.status());
+  const Result<CopyState> state = AskAgent(config->http);
+  if (!state.ok()) {
+    return blocks(state.status()
+                      .Prepend(Msg("the agent"))
+                      .WithHint({})
+                      .Fix("sudo systemctl restart kembar-agent"));
+  }
+  if (!state->alarm.empty()) {
+    const bool leads_back = state->advice.ends_with("kembarctl doctor");
+    return tells(Msg::Finished(state->alarm),
+                 leads_back ? Msg("this tells more: journalctl -u kembar-agent")
+                            : Msg::Finished(state->advice));
+  }
+  if (state->finished()) return blocks({});
+  if (!state->is_first)
+    return tells(Msg("the agent has not caught up since its start"),
+                 Msg::Plain("kembarctl status"));
+  return tells(Msg("the first copy is not finished"),
+               Msg("sudo kembarctl protect    (it shows the time that is left)"));
 }
 
 }  // namespace
@@ -70,8 +109,7 @@ Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_age
                     Msg("{} --check: {}{}", {program, ended.output, ended.errors}));
     }
     for (const Json& check : found) checks.push_back(CheckOfDaemon(program, check));
-    checks.push_back(
-        {.what = "running", .result = CheckRunning(program, file), .program = program});
+    checks.push_back(CheckRunning(program, file));
   }
   if (!checks.empty() || without_agent) return checks;
   return Status(Code::kNotFound,

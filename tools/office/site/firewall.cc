@@ -136,12 +136,14 @@ Status CheckFirewall(const std::string& listen) {
   // A reload would also open the port, but it drops the rules that others have not saved.
   const std::string add = "--zone=" + zone + " --add-port=" + port;
   if (!is_open(false)) {
-    return {Code::kPrecondition, Msg("firewalld lets no other machine reach port {}", {at.port}),
-            Msg::Plain("sudo firewall-cmd " + add + " && sudo firewall-cmd --permanent " + add)};
+    return Status(Code::kPrecondition,
+                  Msg("firewalld lets no other machine reach port {}", {at.port}))
+        .Fix("sudo firewall-cmd " + add + " && sudo firewall-cmd --permanent " + add);
   }
   if (is_open(true)) return {};
-  return {Code::kPrecondition, Msg("firewalld will close port {} at its next start", {at.port}),
-          Msg::Plain("sudo firewall-cmd --permanent " + add)};
+  return Status(Code::kPrecondition,
+                Msg("firewalld will close port {} at its next start", {at.port}))
+      .Fix("sudo firewall-cmd --permanent " + add);
 }
 
 }  // namespace kembar::admin

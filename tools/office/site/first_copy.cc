@@ -15,6 +15,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/health/conditions.h"
+#include "replicator/schema/released_phrases.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/saved_sites.h"
@@ -89,7 +90,7 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
                   .files = count("kembar_agent_documents_files"),
                   .new_files = count("kembar_agent_documents_recorded_total"),
                   .new_bytes = count("kembar_agent_documents_bytes_sent_total")};
-  state.is_first = health.find(InfoOf(Condition::kFirstCopy).sentence.english) != health.npos;
+  state.is_first = health.find(kInitialSyncRuns.english) != health.npos;
   constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
   const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');
   const auto alarm = std::ranges::find_if(

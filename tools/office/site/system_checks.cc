@@ -43,10 +43,10 @@ Check JudgeSelinux(const std::string& program, const std::string& label) {
     return check;
   }
   const std::filesystem::path tree = std::filesystem::path(program).parent_path().parent_path();
-  check.result = {
-      Code::kPrecondition,
-      Msg("SELinux may not let systemd start {}, which has the label {}", {program, label}),
-      Msg::Plain("sudo restorecon -R " + ShellWord(tree.string()))};
+  check.result =
+      Status(Code::kPrecondition,
+             Msg("SELinux may not let systemd start {}, which has the label {}", {program, label}))
+          .Fix("sudo restorecon -R " + ShellWord(tree.string()));
   return check;
 }
 

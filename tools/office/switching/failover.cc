@@ -106,6 +106,13 @@ class FailoverRun {
                       not_waited_for_};
   }
 
+  // What the nodes report now. It changes nothing.
+  std::vector<NodeFact> LookAtAll() {
+    std::vector<NodeFact> facts;
+    for (const client::NodeView& view : cluster_->nodes()) facts.push_back(Look(view));
+    return facts;
+  }
+
  private:
   // Calls a method of the node's Admin service.
   template <class Request, class Response>
@@ -127,7 +134,7 @@ class FailoverRun {
     }
     // If no node answers, the facts show that.
     cluster_->Refresh().IgnoreError();
-    for (const client::NodeView& view : cluster_->nodes()) facts_.push_back(Look(view));
+    facts_ = LookAtAll();
     return failover::Seen{facts_};
   }
 
@@ -393,6 +400,13 @@ Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std:
 
 Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request) {
   return FailoverRun(handle, std::move(request)).Run();
+}
+
+SituationFacts::Failover AskFailoverPlanner(const client::LogHandle& handle) {
+  const auto planned = failover::PlanWithoutPrimary(FailoverRun(handle, {}).LookAtAll());
+  if (!planned.ok()) return {};
+  const failover::Completeness& outlook = planned->second.outlook;
+  return {planned->first, outlook.proven() || (outlook.records_proven && outlook.checking)};
 }
 
 Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request) {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "replicator/failover/plan.h"
+#include "replicator/health/situation.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/target/handover.h"
 
@@ -24,6 +25,9 @@ struct FailedOver {
 };
 // Tells what is known, asks, and changes the primary. The handle is open.
 Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request);
+
+// For the steps of a log whose primary site has lost data. It changes nothing. The handle is open.
+SituationFacts::Failover AskFailoverPlanner(const client::LogHandle& handle);
 
 // What a failover shows before its question.
 struct Foreseen {

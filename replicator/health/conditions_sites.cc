@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+// conditions_sites.cc — the rows about the link between the sites, and the primary site; see
+// condition_table.h.
+#include "replicator/health/condition_table.h"
+
+namespace kembar::condition_table {
+namespace {
+
+constexpr FixedList<StepRow, 7> kWaitForOtherSite = {
+    Do(Words("wait until the other site has caught up"), At::kAny),
+    {kLasts, Words("find the fault at each site"), At::kAny, kTypeDoctor}};
+constexpr FixedList<StepRow, 7> kReachSite = {
+    Do(Words("find out why this server cannot reach it"), At::kAny, kTypeDoctor)};
+constexpr StepRow kStayPrimaryIfChosen = {Words("it goes on in {}"),
+                                          Words("make that the only primary site"), At::kOther,
+                                          "kembarctl failover --to {other}{log}"};
+constexpr Words kMeaningOfSolo = Words(
+    "New data is confirmed without a site that should hold it. If no other site has it, it is lost "
+    "together with the primary site.");
+constexpr Words kMeaningOfCatchingUp = Words(
+    "The other site may lack the newest data. A takeover now would bring back everything up to the "
+    "moment that the status names, and no more.");
+
+constexpr Row kSiteRows[] = {
+    Row(kLinkRefused, "link-refused", kCritical, Layer::kLink, kWrongDirectory)
+        .Says(Words("the link with {} is refused: {}"), {Field::kSite, Field::kReason})
+        .Means(Words("A server has come with an old or a copied data folder. It may have forgotten "
+                     "what it once confirmed, so the sites exchange nothing."))
+        .Is(trait::kRefusal)
+        .Explains({trait::kSiteSilent})
+        .Step(Words("call that site; find out which server has an old or a copied data folder, and "
+                    "rebuild that one")),
+    Row(kPeerTrouble, "peer-trouble", kCritical, Layer::kLink)
+        .Says(Words("something is wrong with {}: {}"), {Field::kSite, Field::kReason})
+        .Means(Words("The other site says that it cannot take data, and gives the reason. Its copy "
+                     "does not grow meanwhile."))
+        .Is(trait::kHasCauses)
+        .Explains({0, {kStalled, kBehind, kFarBehind}})
+        .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
+    Row(kNeededNodeSilent, "needed-node-silent", kCritical, Layer::kLink)
+        .Says(Words("{} does not answer, and is needed"), {Field::kSite})
+        .Means(kMeaningOfCertificateRefused)
+        .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
+        .Explains(kLogTakesNothing)
+        .Steps(kReachSite),
+    Row(kNodeSilent, "node-silent", kWarning, Layer::kLink)
+        .Says(Words("{} does not answer"), {Field::kSite})
+        .Means(kMeaningOfCertificateRefused)
+        .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
+        .Explains({trait::kLinkLag})
+        .Steps(kReachSite),
+    Row(kStalled, "stalled", kCritical, Layer::kLink, kLineDown)
+        .Says(Words("new data is at one site only, and waits for the other"))
+        .Means(Words("New data waits on the server of SPSE. If that server is lost now, this data "
+                     "is lost with it. SPSE goes on, unless its commits wait for both sites."))
+        .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
+        .Explains(kLogTakesNothing)
+        .Steps(kWaitForOtherSite),
+    Row(kSolo, "solo", kCritical, Layer::kLink, kLineDown)
+        .Says(Words("the primary site works alone: new data has no second copy"))
+        .Means(kMeaningOfSolo)
+        .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
+        .Explains({trait::kLinkLag})
+        .Steps(kWaitForOtherSite),
+    Row(kOneCopy, "one-copy", kCritical, Layer::kLink, kLineDown)
+        .Says(Words("there is one copy only, because the log has no mirror site"))
+        .Means(kMeaningOfSolo)
+        .Is(trait::kSiteSilent)
+        .Steps({Do(Words("switch the other site on"), At::kAny),
+                {Words("its server is new"), Words("install Kembar, and join it"), At::kSite,
+                 "kembarctl invite NAME"}}),
+    Row(kLeftOut, "left-out", kWarning, Layer::kLink, kLineDown)
+        .Says(Words("{} is left out: new data does not wait for it"), {Field::kSite})
+        .Means(kMeaningOfSolo)
+        .Is(trait::kSiteSilent | trait::kPublic)
+        .Steps(kWaitForOtherSite),
+    Row(kFarBehind, "far-behind", kCritical, Layer::kLink)
+        .Says(Words("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
+        .Means(kMeaningOfCatchingUp)
+        .Is(trait::kOfKembarctl | trait::kSiteSilent | trait::kLinkLag)
+        .Steps(kWaitForOtherSite),
+    Row(kBehind, "behind", kWarning, Layer::kLink)
+        .Says(Words("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
+        .Means(kMeaningOfCatchingUp)
+        .Is(trait::kOfKembarctl | trait::kSiteSilent | trait::kLinkLag)
+        .Steps(kWaitForOtherSite),
+    Row(kLagUnknown, "lag-unknown", kWarning, Layer::kLink)
+        .Says(Words("nobody knows how much {} holds"), {Field::kSite})
+        .Means(kMeaningOfCatchingUp)
+        .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
+        .Steps(kWaitForOtherSite),
+    Row(kBeingFilled, "being-filled", kWarning, Layer::kLink)
+        .Says(Words("site {} is being filled with documents, the newest first"), {Field::kSite})
+        .Means(Words("A site is new, or was away. It fetches the files that it lacks from another "
+                     "site. Until they have come, it cannot restore them by itself."))
+        .Explains({0, {kPackagesIncomplete}})
+        .Steps({kWait,
+                {Words("that takes days"), Words("bring the files on a disk"), At::kSite,
+                 "kembarctl import contents DIR --at {site}{log}"}}),
+    Row(kCatchingUp, "catching-up", kWarning, Layer::kLink, kLineDown)
+        .Says(Words("the mirror site is fetching what it missed"))
+        .Means(kMeaningOfCatchingUp)
+        .Is(trait::kOfRestart | trait::kLinkLag)
+        .Steps(kWaitForOtherSite),
+    Row(kNotHeld, "not-held", kWarning, Layer::kLink, kLineDown)
+        .Says(Words("too few sites are known to hold the newest data with its documents"))
+        .Means(kMeaningOfCatchingUp)
+        .Is(trait::kEvidence | trait::kOfRestart | trait::kLinkLag)
+        .Steps(kWaitForOtherSite),
+    Row(kNotCosigned, "not-cosigned", kWarning, Layer::kLink)
+        .Says(Words("{} holds new records, but has not signed them"), {Field::kSite})
+        .Means(kMeaningOfSigningFails)
+        .Is(trait::kLinkLag)
+        .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
+    Row(kSecondPrimary, "second-primary", kCritical, Layer::kPrimary)
+        .Says(Words("{} also says that it is the primary site (epoch {})"),
+              {Field::kSite, Field::kNumber})
+        .Means(Words("Two sites each act as the primary site. If SPSE runs at both, they take "
+                     "different bids, and one side must be set aside later."))
+        .Is(trait::kOfKembarctl)
+        .Explains({trait::kSiteSilent, {kFailoverUnfinished}})
+        .Steps({{kAlways, Words("find out where SPSE works now, and stop it at the other site"),
+                 At::kAny, "", kLineDown},
+                kStayPrimaryIfChosen,
+                kStayPrimaryIfChosen.Swapped()}),
+    Row(kLogStopped, "log-stopped", kCritical, Layer::kPrimary, kContradiction)
+        .Says(Words("this site takes no more data: {}"), {Field::kReason})
+        .Means(Words("This site has found that it must not go on with the log, for example because "
+                     "the two sites hold different records. It keeps all that it has, and waits "
+                     "for a person. Metrics, hooks and JSON also have this alarm beside quota-full "
+                     "and no-room. Then follow their advice."))
+        .Is(trait::kHasCauses)
+        .Explains({0, {kStalled}})
+        .Step(Words("delete nothing, and call the other site; see the runbook, \"Two sites "
+                    "contradict each other\""),
+              At::kAny),
+    Row(kTwoHistories, "two-histories", kCritical, Layer::kPrimary, kContradiction)
+        .Says(Words("{} has signed a history that contradicts the signed records up to record {}"),
+              {Field::kSite, Field::kNumber})
+        .Means(Words("The primary site has signed records that contradict what was signed before. "
+                     "Somebody has put back an old disk, or both sites have gone on alone, or the "
+                     "data was tampered with."))
+        .Explains({0, {kStalled}})
+        .Step(Words("delete nothing, and keep what this prints"), At::kAny,
+              "kembarctl checkpoint --evidence{log}"),
+    // The primary site has every record, so it can always be chosen again.
+    Row(kFailoverUnfinished, "failover-unfinished", kCritical, Layer::kPrimary)
+        .Says(Words("a failover is not finished: {} has promised epoch {} to {}"),
+              {Field::kSite, Field::kNumber, Field::kName})
+        .Means(Words("A change of the primary site was begun, and not ended. No site may take new "
+                     "data until it is ended."))
+        .Is(trait::kOfKembarctl)
+        .Explains({0, {kNoPrimary, kStalled, kPeerTrouble}})
+        .Steps({Do(Words("call the person who has begun it, and repeat that command"), At::kAny),
+                StepRow{Words("that does not end it"), Words("let {} stay the primary site"),
+                        At::kSite, "kembarctl failover --to {site}{log}"}
+                    .Swapped()}),
+    Row(kNoPrimary, "no-primary", kCritical, Layer::kPrimary, kServerLost)
+        .Says(Words("the primary site does not answer"))
+        .Means(Words("This site does not hear the primary site, and gets no new data. The line may "
+                     "be down, or that server may be lost. Kembar never takes over by itself."))
+        .Is(trait::kOfRestart | trait::kSiteSilent)
+        .Explains(kLogTakesNothing)
+        .Steps(
+            {Do(Words("call that site"), At::kAny),
+             {kLasts, Words("find the fault at each site"), At::kAny, kTypeDoctor},
+             StepRow{Words("its server is lost"), Words("go on without it"), At::kSite, "{given}"}
+                 .If(Only::kMayBeLost)}),
+    Row(kPaused, "paused", kWarning, Layer::kPrimary)
+        .Says(Words("a switchover is under way, and new data waits"))
+        .Means(Words("The sites are changing their roles as planned. Nothing can be lost by that."))
+        .AsNote()
+        .Step(Words("wait: it goes on by itself"), At::kAny),
+};
+
+}  // namespace
+
+std::span<const Row> SiteRows() { return kSiteRows; }
+
+}  // namespace kembar::condition_table

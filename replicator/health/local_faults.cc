@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/local_faults.h"
+
+#include <algorithm>
+#include <tuple>
+
+#include "replicator/base/cause.h"
+#include "replicator/health/causes.h"
+#include "replicator/health/condition_table.h"
+#include "replicator/health/steps.h"
+
+namespace kembar {
+namespace {
+
+Layer LayerOfFault(const LocalFault& fault) {
+  const Remedy* const remedy = RemedyOfCause(fault.found.cause());
+  return remedy == nullptr ? fault.layer : remedy->layer;
+}
+
+bool IsDoctorHere(const SituationFacts& facts, const NextStep& step) {
+  return step.command == condition_table::kTypeDoctor &&
+         (step.at.empty() || facts.here.empty() || step.at == facts.here);
+}
+
+// The steps of its cause, unless they begin by asking for what has just been done.
+std::vector<NextStep> StepsOfCause(const SituationFacts& facts, const LocalFault& fault) {
+  const Remedy* const remedy = RemedyOfCause(fault.found.cause());
+  if (remedy == nullptr) return {};
+  std::vector<NextStep> steps;
+  const StepContext context{facts, {.source = fault.source}, facts.here, {}, remedy->page};
+  context.Add(remedy->steps, &steps);
+  if (!steps.empty() && IsDoctorHere(facts, steps.front())) return {};
+  return steps;
+}
+
+// The check's own command, or the steps of its cause, or else its hint.
+std::vector<NextStep> StepsOfFault(const SituationFacts& facts, const LocalFault& fault) {
+  const Status& found = fault.found;
+  const Remedy* const remedy = RemedyOfCause(found.cause());
+  const Runbook page = remedy == nullptr ? Runbook::kNoSection : remedy->page;
+  if (!found.command().empty())
+    return {{{}, Msg("type this, and then test again"), facts.here, found.command(), page}};
+  if (std::vector<NextStep> steps = StepsOfCause(facts, fault); !steps.empty()) return steps;
+  return {{{},
+           found.advice().empty() ? Msg("repair this: {}", {found.what()}) : found.advice(),
+           facts.here,
+           "",
+           page}};
+}
+
+// A service that is down is started when nothing that it needs is broken. The node needs its own
+// certificate, but no other site. Within a layer, a fault with a repair comes first.
+const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<LocalFault>& faults) {
+  const auto order = [&facts](const LocalFault& fault) {
+    const bool is_down = fault.found.cause() == Cause::kServiceDown;
+    const bool has_repair = !fault.found.command().empty() || !StepsOfCause(facts, fault).empty();
+    const Layer layer = LayerOfFault(fault);
+    return std::tuple(is_down ? std::max(layer, Layer::kCertificates) : layer,
+                      fault.found.cause() == Cause::kMisfit, is_down, !has_repair);
+  };
+  return faults.empty() ? nullptr : &*std::ranges::min_element(faults, {}, order);
+}
+
+}  // namespace
+
+std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
+                                       const std::vector<LocalFault>& faults) {
+  facts.probed = true;
+  const std::vector<Situation> situations = SituationsOf(facts);
+  const LocalFault* const fault = FirstFault(facts, faults);
+  const auto first = std::ranges::find_if(
+      situations, [](const Situation& one) { return !one.Has(trait::kBlocksSpse); });
+  // The probes know more of this server than an alarm of its agent, which may also be out of date.
+  // But only the sites know of an incident, a takeover, or another site that is away.
+  const auto outranks_fault = [&](const Situation& one) {
+    const bool was_probed = one.Has(trait::kHasCauses) && one.site == facts.here;
+    const Layer layer = LayerOfFault(*fault);
+    return was_probed ? layer == Layer::kUpkeep : one.layer <= layer;
+  };
+  const bool sites_know_more = first != situations.end() &&
+                               !IsDoctorHere(facts, first->steps.front()) &&
+                               (fault == nullptr || outranks_fault(*first));
+  if (fault != nullptr && !sites_know_more) {
+    std::vector<NextStep> steps = NextSteps({situations.begin(), first});
+    std::ranges::copy(StepsOfFault(facts, *fault), std::back_inserter(steps));
+    const auto incident = std::find_if(
+        first, situations.end(), [](const Situation& one) { return one.Has(trait::kIncident); });
+    if (incident != situations.end() && !IsDoctorHere(facts, incident->steps.front()))
+      std::ranges::copy(incident->steps, std::back_inserter(steps));
+    return steps;
+  }
+  std::vector<NextStep> steps = NextSteps(situations);
+  for (NextStep& step : steps) {
+    if (!IsDoctorHere(facts, step)) continue;
+    const NextStep instead =
+        fault != nullptr ? StepsOfFault(facts, *fault).front()
+                         : NextStep{.text = Msg("ask for help, with the file that this writes"),
+                                    .command = "kembarctl support --to support.txt"};
+    step.text = instead.text;
+    step.command = instead.command;
+  }
+  return steps;
+}
+
+}  // namespace kembar

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: Apache-2.0
+// local_faults.h — the one next action with which `doctor` ends. It weighs what its probes have
+// found on this server against what the sites show, in the order of dependency.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "replicator/base/status.h"
+#include "replicator/health/situation.h"
+
+namespace kembar {
+
+struct LocalFault {
+  Status found;             // with its cause and its command, if the check knows them
+  Layer layer;              // of what was checked; a known cause has its own
+  std::string source = {};  // the capture that was checked; may be empty
+};
+
+// `facts` has no alarms if the log is safe, and nothing but `here` if no site can be asked. No step
+// leads back to `doctor` on this server without a repair before it. Empty: nothing is to be done.
+std::vector<NextStep> StepsAfterProbes(SituationFacts facts, const std::vector<LocalFault>& faults);
+
+}  // namespace kembar

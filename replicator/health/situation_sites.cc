@@ -1,0 +1,257 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/situation_sites.h"
+
+#include <algorithm>
+
+#include "replicator/health/condition_table.h"
+#include "replicator/health/steps.h"
+
+namespace kembar {
+namespace site_diagnosis {
+namespace {
+
+using condition_table::Do;
+using condition_table::kAlways;
+using condition_table::kFindFault;
+using condition_table::kSpseIsHere;
+using condition_table::kTypeDoctor;
+using enum At;
+using enum Runbook;
+using Kind = Situation::Kind;
+using Site = SituationFacts::Site;
+using Steps = std::vector<NextStep>;
+
+constexpr Words kIsLost = Words("the server is lost");
+constexpr std::string_view kInvite = "kembarctl invite {site}";
+constexpr std::string_view kTakeover = "kembarctl takeover --to {other} --without {site}{log}";
+constexpr std::string_view kFailover = "kembarctl failover --to {other} --without {site}{log}";
+
+// A site that is refused runs, so the steps for a lost one would be wrong.
+bool IsAway(const SituationFacts& facts, const Site& site) {
+  const auto refuses_it = [&site](const SituationFacts::Raised& one) {
+    return one.alarm.Has(trait::kRefusal) && (one.alarm.Get(Field::kSite) == site.name ||
+                                              std::ranges::count(one.alarm.peers, site.name) > 0);
+  };
+  return !site.answers && !site.refused && std::ranges::none_of(facts.alarms, refuses_it);
+}
+
+bool RunsSpse(const StepContext& away) {
+  return away.facts.captures && away.site == away.facts.Application();
+}
+
+void AddCall(const StepContext& away, const Site& site, Steps* steps) {
+  away.Add({{kAlways, Words("call the server room in {}"), kAny, "", kLineDown}}, steps);
+  if (site.node_down) return;
+  away.Add({{Words("only the line or the power is cut"), Words("wait. Nothing is lost")}}, steps);
+}
+
+// `doctor` has found this server in order. If it says the same there, the fault is between them.
+void AddSearch(const StepContext& away, const Site& site, Steps* steps) {
+  if (site.node_down && !site.left_out && !away.facts.probed) {
+    away.Add(
+        {Do(Words("its server responds, but Kembar does not. Find the fault"), kSite, kTypeDoctor)},
+        steps);
+  } else {
+    away.Add({{Words("the server and its line work"), kFindFault, kSite, kTypeDoctor}}, steps);
+  }
+  if (away.facts.probed) {
+    away.Add({{Words("Kembar runs there, too"),
+               Words("open Kembar's port, usually TCP 7401, in each firewall between the sites")}},
+             steps);
+  }
+  away.Add({{Words("the server has a new address"), Words("correct it at both sites"), kAny, "",
+             kNewAddress}},
+           steps);
+}
+
+// The best mirror that can run SPSE takes over. A hub can only fill a new server.
+void AddWaysWithoutSpse(StepContext away, Steps* steps) {
+  const std::vector<Site>& sites = away.facts.sites;
+  const auto heir = std::ranges::find_if(
+      sites, [](const Site& site) { return site.answers && !site.left_out && !site.hub; });
+  if (heir == sites.end())
+    return away.Add({{kIsLost, Words("install a new one, and fill it"), kOther, kInvite, kHub}},
+                    steps);
+  away.other = heir->name;
+  constexpr Words kTakeOver = Words("have it unplugged, and take over");
+  if (!NewestIsSpoiled(away.facts))
+    return away.Add({{kIsLost, kTakeOver, kOther, kTakeover, kServerLost}}, steps);
+  away.Add(
+      {{Words("the server is lost or broken into, and the incident has spoiled its data"),
+        Words("have it unplugged, and take over without all later work"), kOther,
+        "kembarctl takeover --to {other} --without {site} --as-of last-good{log}", kServerLost},
+       {Words("the server is lost, and the incident was harmless"), kTakeOver, kOther,
+        "kembarctl takeover --to {other} --without {site} --as-of newest{log}"}},
+      steps);
+}
+
+// The reader types on that server, so it is neither lost nor cut off.
+bool AddOwnNodeDown(const StepContext& away, const Site& site, Steps* steps) {
+  if (site.name != away.facts.here || site.left_out) return false;
+  away.Add({{kAlways, Words("the node on this server does not respond. Find the fault"), kSite,
+             kTypeDoctor, kStopAndStart}},
+           steps);
+  return true;
+}
+
+Situation PrimaryAway(const SituationFacts& facts) {
+  const Site* const primary = facts.Find(facts.primary);
+  const auto heir = std::ranges::find(facts.sites, true, &Site::answers);
+  if (primary == nullptr || !IsAway(facts, *primary) || heir == facts.sites.end()) return {};
+  const StepContext away{.facts = facts, .site = primary->name, .other = heir->name};
+  Situation found{Kind::kPrimaryAway, Layer::kLink, away.site};
+  Steps* const steps = &found.steps;
+  if (AddOwnNodeDown(away, *primary, steps)) return found;
+  AddCall(away, *primary, steps);
+  AddSearch(away, *primary, steps);
+  if (RunsSpse(away) || heir->hub) return AddWaysWithoutSpse(away, steps), found;
+  away.Add({{kIsLost, Words("go on without it"), kOther, kFailover, kMirrorLost}}, steps);
+  // The log does not tell of a move by hand.
+  if (facts.captures) {
+    away.Add({{Words("SPSE has run on that lost server"), Words("take over"), kOther, kTakeover,
+               kServerLost}},
+             steps);
+  }
+  return found;
+}
+
+// SPSE has left that site. If it started there again, it would take bids that nobody records.
+void AddFailback(const StepContext& away, Steps* steps) {
+  away.Add({{kAlways, Words("bring a server back in {}, but do not start SPSE there"), kAny, "",
+             kServerBack},
+            {Words("it is the old server, and nobody has broken into it"),
+             Words("switch it on, and stop SPSE there if it starts by itself")},
+            {Words("the server is new"), Words("install Kembar, and join it"), kOther, kInvite}},
+           steps);
+}
+
+void AddWaysWithoutMirror(const StepContext& away, const Site& mirror, Steps* steps) {
+  if (AddOwnNodeDown(away, mirror, steps)) return;
+  if (mirror.left_out && away.facts.captures && away.site == away.facts.office.home &&
+      !RunsSpse(away))
+    return AddFailback(away, steps);
+  AddCall(away, mirror, steps);
+  if (!mirror.left_out && !mirror.node_down) {
+    away.Add({{Words("that takes days, and the Head of LPSE agrees"), Words("go on without it"),
+               kOther, kFailover}},
+             steps);
+  }
+  AddSearch(away, mirror, steps);
+  if (!mirror.left_out && mirror.node_down) {
+    away.Add({{Words("that takes days, and the Head of LPSE agrees"), Words("go on without it"),
+               kOther, kFailover, kLineDown}},
+             steps);
+  }
+  if (RunsSpse(away)) {
+    away.Add({{Words("SPSE moves to a new server"), Words("install Kembar, and join it"), kOther,
+               kInvite, kMove}},
+             steps);
+    return AddWaysWithoutSpse(away, steps);
+  }
+  away.Add({{Words("the server is lost, and is no hub"), Words("install a new one, and fill it"),
+             kOther, kInvite, kMirrorLost},
+            {Words("it is a lost hub"), Words("its staff tell you what to type")}},
+           steps);
+}
+
+// Nothing waits for a mirror that is left out, so no other layer depends on it.
+Situation MirrorAway(const SituationFacts& facts, bool left_out) {
+  const auto mirror = std::ranges::find_if(facts.sites, [&](const Site& site) {
+    return IsAway(facts, site) && site.left_out == left_out && site.name != facts.primary;
+  });
+  const Site* const primary = facts.Find(facts.primary);
+  if (mirror == facts.sites.end() || primary == nullptr || !primary->answers) return {};
+  Situation found{Kind::kMirrorAway, left_out ? Layer::kUpkeep : Layer::kLink, mirror->name};
+  AddWaysWithoutMirror({.facts = facts, .site = mirror->name, .other = facts.primary}, *mirror,
+                       &found.steps);
+  return found;
+}
+
+// SPSE stays where it is, and its agent sends to the new primary site.
+Situation PrimaryLostData(const SituationFacts& facts) {
+  if (!facts.primary_lost_data || facts.sites.empty()) return {};
+  const auto& [to, complete] = *facts.primary_lost_data;
+  const std::string& best_mirror = facts.sites.front().name;
+  const StepContext lost{.facts = facts,
+                         .site = facts.primary,
+                         .other = to.empty() ? best_mirror : to,
+                         .page = kWrongDirectory};
+  Situation found{Kind::kPrimaryLostData, Layer::kPrimary, facts.primary};
+  if (to.empty()) {
+    lost.Add({Do(Words("choose another primary site. The command says first what that site has"),
+                 kOther, "kembarctl failover --to {other}{log}")},
+             &found.steps);
+  } else if (complete) {
+    lost.Add({StepRow{kAlways,
+                      Words("make {} the primary site. It has all the data, and SPSE stays "
+                            "where it is"),
+                      kSite, "kembarctl failover --to {site}{log}"}
+                  .Swapped()},
+             &found.steps);
+  } else {
+    lost.Add({{Words("the right disk is only not mounted"),
+               Words("stop the node in {}, mount that disk, and start the node"), kSite},
+              {Words("that disk is lost, and the Head of LPSE accepts that its last records may be "
+                     "missing"),
+               Words("change the primary site. The command says what a second person must approve"),
+               kOther, "kembarctl failover --to {other} --accept-loss{log}"}},
+             &found.steps);
+  }
+  return found;
+}
+
+// A primary site with an old disk looks the same, but there the stopped site has the right log.
+Situation SplitBrain(const SituationFacts& facts) {
+  const auto stopped = std::ranges::find(facts.sites, true, &Site::diverged);
+  const Site* const primary = facts.Find(facts.primary);
+  if (!facts.captures || stopped == facts.sites.end() || primary == nullptr ||
+      primary == &*stopped || !primary->answers)
+    return {};
+  constexpr Words kIsRight =
+      Words("it goes on in {}, and nobody has broken in or put back an old disk there");
+  const StepContext split{.facts = facts, .site = stopped->name, .other = primary->name};
+  Situation found{Kind::kSplitBrain, Layer::kPrimary, split.site};
+  split.Add({{kAlways, Words("find out where SPSE works now, and stop it at the other site"), kAny,
+              "", kContradiction},
+             {kIsRight, Words("move the other records to quarantine"), kSite,
+              "kembarctl repair --node {site} --reason TEXT{log}"}},
+            &found.steps);
+  // Only a takeover that the primary's log knows can be taken back.
+  const std::string& application = facts.Application();
+  const bool is_taken_over = application != facts.office.home && application != stopped->name;
+  constexpr StepRow kTakeItBack = {kIsRight, Words("take the takeover back"), kOther, kSpseIsHere};
+  constexpr StepRow kKeepItsLog = {
+      kIsRight, Words("keep its log. The command says what a second person must approve"), kOther,
+      "kembarctl failover --to {other}{log}"};
+  const StepRow& keep = is_taken_over ? kTakeItBack : kKeepItsLog;
+  if (!stopped->hub) split.Add({keep.If(Only::kNoBreakIn).Swapped()}, &found.steps);
+  split.Add({{Words("an old disk was put back, or somebody has broken in"),
+              Words("delete nothing, and compare the two logs")}},
+            &found.steps);
+  return found;
+}
+
+}  // namespace
+}  // namespace site_diagnosis
+
+std::vector<Situation> SituationsOfSites(const SituationFacts& facts) {
+  namespace sites = site_diagnosis;
+  std::vector<Situation> found = {sites::PrimaryAway(facts), sites::MirrorAway(facts, false),
+                                  sites::PrimaryLostData(facts), sites::SplitBrain(facts),
+                                  sites::MirrorAway(facts, true)};
+  std::erase_if(found, [](const Situation& one) { return one.steps.empty(); });
+  return found;
+}
+
+bool SitesExplain(Situation::Kind kind, const Alarm& alarm) {
+  using enum Condition;
+  constexpr Condition kOfTwoLogs[] = {kLogStopped,  kPeerTrouble,    kTwoHistories,
+                                      kNotCosigned, kPrimaryChanged, kQuarantine};
+  if (alarm.Has(trait::kSiteSilent)) return true;
+  if (kind == Situation::Kind::kPrimaryLostData)
+    return alarm.condition == kPeerTrouble || alarm.condition == kFailoverUnfinished;
+  return kind == Situation::Kind::kSplitBrain && alarm.cause == Cause::kNone &&
+         std::ranges::count(kOfTwoLogs, alarm.condition) > 0;
+}
+
+}  // namespace kembar

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// released_phrases.h — the English phrases that released programs search for, or by which alone
+// they tell a cause. They are part of the protocol, and never change. Text from another program is
+// classified here, once, where it arrives. All other code tests the Cause.
+//
+// Pure.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "replicator/base/msg.h"
+#include "replicator/base/status.h"
+
+namespace kembar {
+
+// Why a node refuses data. The link protocol has only these words for it.
+inline constexpr char kDiskNearlyFull[] = "disk nearly full";
+inline constexpr Words kOverQuota = Words("over its quota of {}");
+inline constexpr Words kReservedForOthers =
+    Words("what is free on the disk is reserved for other logs");
+inline constexpr Words kNoSpaceForChunks =
+    Words("the disk is nearly full, less than {} bytes are free");
+// The values name two programs and their versions.
+inline constexpr Words kNoCommonProtocol = Words("the versions cannot work together: {}, and {}");
+// On the agent's /healthz.
+inline constexpr Words kInitialSyncRuns = Words("the first copy is not finished");
+
+// kNone: the text has no known phrase.
+Cause CauseInReleasedText(std::string_view text);
+bool IsLackOfRoom(std::string_view reason);
+// Of a text with kNoCommonProtocol, the part that names the programs. It is for people.
+std::string VersionsNamedIn(std::string_view text);
+
+}  // namespace kembar
