@@ -294,18 +294,27 @@ def disk_full_in_jambi(day):
     fill_disk(day, day.jambi)
 
 
+def let_certificates_expire(server, days=0):
+    """In so many days and 20 seconds."""
+    server.shell(f"""cd /etc/kembar; for file in node-*.pem agent-*.pem person-*.pem; do
+        openssl pkey -in $file >/tmp/ending
+        openssl x509 -in $file -x509toreq -key $file -copy_extensions copy | LD_PRELOAD={FAKETIME} \
+            FAKETIME=-86380 openssl x509 -req -copy_extensions copy -CA authority.pem -days {days + 1} \
+            -CAkey {OFFLINE}/authority.key -set_serial $RANDOM >>/tmp/ending
+        cat /tmp/ending >$file; done""")
+
+
+def wait_for_expiry(server):
+    wait_for("their end", lambda: server.try_shell("openssl x509 -in /tmp/ending -checkend 0").code, poll_s=2)
+
+
 @bad_day
 def certificates_expired(day):
     """Nobody has heeded the warnings. Both sites were set up on one day, so all certificates end together."""
     day.morning()
     for server in (day.tebo, day.jambi):
-        server.shell(f"""cd /etc/kembar; for file in node-*.pem agent-*.pem person-*.pem; do
-            openssl pkey -in $file >/tmp/ending
-            openssl x509 -in $file -x509toreq -key $file -copy_extensions copy | LD_PRELOAD={FAKETIME} \
-                FAKETIME=-86380 openssl x509 -req -copy_extensions copy -CA authority.pem -days 1 \
-                -CAkey {OFFLINE}/authority.key -set_serial $RANDOM >>/tmp/ending
-            cat /tmp/ending >$file; done""")
-    wait_for("their end", lambda: day.jambi.try_shell("openssl x509 -in /tmp/ending -checkend 0").code, poll_s=2)
+        let_certificates_expire(server)
+    wait_for_expiry(day.jambi)
     day.jambi.shut_down()  # an open link outlasts its certificates
     day.jambi.power_on()
     day.alarm("its certificate has ended", "the server and its line work")

@@ -47,6 +47,15 @@ echo "$3" >"$1/root/etc/hostname"; echo "127.0.0.1 localhost $3" >"$1/root/etc/h
         yield
         must(*self._outside(MOUNT))
 
+    def add_disk(self, name):
+        """An empty ext4, which the server finds below SECOND_DISK from its next start."""
+        must(*self._outside(f'cd "$1"; truncate -s 16G {name}.image; mkfs.ext4 -qm0 {name}.image; mkdir second/{name};'
+                            f"mount -o loop,noinit_itable {name}.image second/{name}; chmod 755 second/{name}/lost*"))
+
+    def break_disk(self, name):
+        """From now on, that added disk answers with errors."""
+        shut_down_without_journal(f"/proc/{self.place.holder.pid}/root{self.folder.name}/second/{name}")
+
     def shut_down(self):
         self.try_shell("systemctl poweroff")  # this may end the shell too
         self.machine.wait(120 * PATIENCE)

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import glob
 import os
+import pathlib
 
 from chaos_faults import FAKETIME
 from cluster import wait_for
@@ -35,19 +36,26 @@ class Province(contextlib.ExitStack):
     def __init__(self, disks):
         super().__init__()
         self.disks, self.servers, self.machines, self.count, self.network = disks, {}, [], 0, Network()
+        self.mailboxes = {}  # by their servers
         self.callback(self.network.end)
 
-    def start(self, site, disk, address=None):
+    def start(self, site, disk, address=None, added_disks=()):
         self.count += 1
         shared = {folder: folder for folder in (os.path.dirname(FAKETIME), CACHE) if os.path.isdir(folder)}
         server = Hardware(f"{site}{self.count}", site, address or ADDRESSES[site], self.disks.root,
                           self.network, {"/mnt": self.disks.of("packages"), **shared}, disk and self.disks.of(disk))
         self.callback(server.end)
-        self.callback(Mailbox(server).end)
+        self.start_mail(server)
+        for name in added_disks:
+            server.add_disk(name)
         server.power_on()
         self.servers[site] = server
         self.machines.append(server)
         return server
+
+    def start_mail(self, server):
+        self.mailboxes[server] = Mailbox(server)
+        self.callback(self.mailboxes[server].end)
 
     def buy(self, site, address=None):
         """A new server with an empty PostgreSQL, and with the programs of Kembar."""
@@ -91,3 +99,14 @@ def install(folder):
             server.shut_down()
             server.copy_disk(disks.of(site))
     return disks
+
+
+def kept_disks(folder):
+    """Installs only if the folder is empty. Its file `root` is written last, and names the root of the disks."""
+    folder = os.path.abspath(folder)
+    root = pathlib.Path(folder, "root")
+    os.makedirs(folder, exist_ok=True)
+    if not os.listdir(folder):
+        root.write_text(install(folder).root + "\n", encoding="utf-8")
+    assert root.exists(), f"{folder} has no finished install (hint: empty it)"
+    return Disks(folder, root.read_text(encoding="utf-8").strip())
