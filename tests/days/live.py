@@ -12,8 +12,9 @@ import unittest
 
 from days import DAYS, Day
 from hardware import require_loop_devices
+from matrix import CELLS
 from person import ONLY_READS
-from sites import Province, install
+from sites import Province, install, kept_disks
 from servers import require_servers
 
 # Each wrong hint must spoil its day in this way. It replaces a text in all that `status` prints.
@@ -22,6 +23,7 @@ PLANTED = {
     "newest-for-last-good": ("ransomware", "--as-of last-good", "--as-of newest", "is lost|files are back|nowhere"),
     "wrong-site": ("database-disk-dead", "takeover --to tebo", "takeover --to jambi", "was refused"),
 }
+SCENARIOS, GROUPS = {**DAYS, **CELLS}, {"days": DAYS, "matrix": CELLS}
 
 
 def live(disks, name):
@@ -32,13 +34,13 @@ def live(disks, name):
             name, right, wrong, _ = PLANTED[name]
             day.person.misread = lambda text: text.replace(right, wrong)
         try:
-            DAYS[name](day)
+            SCENARIOS[name](day)
             wrongs = day.evening()
         except unittest.SkipTest as why:
             return "skipped", [str(why)], []
-        except AssertionError as error:
+        except Exception as error:  # a fault of the bed spoils this day too, and the others go on
             traceback.print_exc(file=sys.stdout)
-            wrongs = [str(error)]
+            wrongs = [str(error) if isinstance(error, AssertionError) else f"the test bed has failed: {error!r}"]
         for server in day.person.desks() if wrongs and day.spse else []:
             print(server.try_shell("journalctl -n 20 -o cat -u kembard -u kembar-agent | cut -c -300").out)
         return "wrong" if wrongs else "right", wrongs, day.person.typed
@@ -54,6 +56,9 @@ def live_into_file(disks, logs, name):
 def installed():
     require_servers()
     require_loop_devices()
+    if folder := os.environ.get("KEMBAR_DAY_DISKS"):
+        yield kept_disks(folder)
+        return
     with tempfile.TemporaryDirectory(prefix="kembar-days-") as folder:
         yield install(folder)
 
@@ -74,17 +79,20 @@ def live_all(disks, names, logs, jobs):
 
 def main():
     parser = argparse.ArgumentParser(prog="tests/days/run.sh", description=__doc__, epilog=(
-        f"The days: {', '.join(DAYS)}. These have a wrong hint, and must fail: {', '.join(PLANTED)}."))
-    parser.add_argument("days", nargs="*", metavar="DAY", default=list(DAYS))
+        f"`days` stands for {', '.join(DAYS)}. `matrix` stands for {', '.join(CELLS)}. "
+        f"These have a wrong hint, and must fail: {', '.join(PLANTED)}. "
+        "KEMBAR_DAY_DISKS names a folder that keeps the installed disks for later runs."))
+    parser.add_argument("days", nargs="*", metavar="DAY", default=["days"], help="the default is `days`")
     parser.add_argument("--jobs", type=int, default=3, help="how many days run at once")
     args = parser.parse_args()
-    if unknown := set(args.days) - {*DAYS, *PLANTED}:
+    names = list(dict.fromkeys(name for word in args.days for name in GROUPS.get(word, [word])))
+    if unknown := set(names) - {*SCENARIOS, *PLANTED}:
         parser.error(f"there is no day {min(unknown)} (hint: see --help)")
     logs = tempfile.mkdtemp(prefix="kembar-days-logs-")
     print(f"All that the operator types and reads is in {logs}.", flush=True)
     try:
         with installed() as disks:
-            verdicts = live_all(disks, args.days, logs, args.jobs)
+            verdicts = live_all(disks, names, logs, args.jobs)
     except unittest.SkipTest as why:
         print(f"No day can run: {why}")
         verdicts = []
