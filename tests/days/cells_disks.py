@@ -100,10 +100,11 @@ def uploads_disk_gone(day):
     day.alarm()
 
 
-def fill(day, folder):
+def fill(day, folder, then=lambda: None):
     """Somebody's backup takes the last byte. Returns the work that removes it."""
     def remove():
         day.tebo.shell(f"rm -f {backup}")
+        then()
 
     backup = f"{folder}/backup.tar"
     day.tebo.shell(f"fallocate -l 17G {backup} || cat /dev/zero >>{backup} || test -s {backup}")
@@ -127,10 +128,10 @@ def uploads_disk_full(day):
 
 @cell
 def database_disk_full(day):
-    """PostgreSQL cannot begin its next file of WAL, and ends."""
+    """PostgreSQL cannot begin its next file of WAL, and crashes. It may do so again until there is space."""
     tebo = morning_with_a_disk(day, "tebo", DATABASE_FOLDER, DebianPostgres.service)
     day.spse.stop()
-    fill(day, DATABASE_FOLDER)
+    fill(day, DATABASE_FOLDER, then=lambda: can_start_postgres(day, tebo))
     wait_for("PostgreSQL to need a new file", lambda: tebo.try_shell(
         "psql -Xc 'SELECT txid_current()' -c 'SELECT pg_switch_wal()'", "postgres").code)
     sees(day, SPSE_STAYS)

@@ -24,5 +24,6 @@ class Session(socketserver.StreamRequestHandler):
 
 
 if __name__ == "__main__":
+    socketserver.TCPServer.allow_reuse_address = True  # a test may start it again
     with socketserver.TCPServer(("127.0.0.1", 25), Session) as server:
         server.serve_forever()
