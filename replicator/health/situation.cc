@@ -107,8 +107,8 @@ std::vector<Situation> SituationsOf(const SituationFacts& facts) {
   for (Situation& one : found) std::ranges::stable_sort(one.alarms, IsWorse, severity);
   std::ranges::stable_sort(found, IsWorse,
                            [&](const Situation& one) { return severity(one.alarms.front()); });
-  std::ranges::stable_partition(found,
-                                [](const Situation& one) { return one.Has(trait::kBlocksSpse); });
+  std::ranges::stable_sort(found, {},
+                           [](const Situation& one) { return !one.Has(trait::kBlocksSpse); });
   return found;
 }
 

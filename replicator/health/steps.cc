@@ -139,8 +139,11 @@ void StepContext::Add(const FixedList<StepRow, 7>& rows, std::vector<NextStep>* 
     const std::string sites[] = {"", own.site, own.other, facts.Application()};  // as At
     const std::string& at = sites[static_cast<size_t>(row.at)];
     const Runbook before = steps->empty() ? page : steps->back().page;
-    steps->push_back({WithSite(row.when, own.other, unknown_other),
-                      WithSite(row.text, own.site, unknown_site), at, CommandOfRow(own, row, at),
+    Msg text = WithSite(row.text, own.site, unknown_site);
+    if (row.at == At::kSpse && at.empty() && !row.command.empty())
+      text = Msg("{}. On SPSE's server", {text});
+    steps->push_back({WithSite(row.when, own.other, unknown_other), std::move(text), at,
+                      CommandOfRow(own, row, at),
                       row.page == Runbook::kNoSection ? before : row.page});
   }
 }

@@ -79,7 +79,7 @@ Result<LogView> AskForView(Context* context) {
 LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
   if (!check.blocks) return {check.result, Layer::kUpkeep};
   if (check.program != "kembar-agent") return {check.result, Layer::kNode};
-  const std::string kind = check.what == "documents" ? kDocumentsSources : kDatabaseSources;
+  const std::string kind(check.what == "documents" ? kDocumentsSources : kDatabaseSources);
   const auto source = facts.places.lower_bound(kind);
   const bool is_known = source != facts.places.end() && source->first.starts_with(kind);
   return {check.result, check.what == "running" ? Layer::kCapture : Layer::kAccess,

@@ -96,19 +96,6 @@ int64_t AwaySeconds(const admin::LogView& view) {
   return view.config.members().empty() ? -1 : away_s;
 }
 
-// A key has no words, so that no new wording repeats a mail. Those of incidents and of alarms with
-// subjects are the keys of earlier releases. The errors of two servers are two alarms.
-std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
-  if (!row.alarm) return AlarmKey(log, row.id, ReadableText(row.text));
-  const Alarm& alarm = *row.alarm;
-  const std::string begin = log + " " + row.id + " ";
-  if (IsAboutIncident(alarm)) return begin + alarm.source + " " + alarm.Get(Field::kIncident);
-  if (!alarm.subjects.empty()) return begin + alarm.source;
-  const bool is_of_one_server = alarm.log.empty() && alarm.source.empty() &&
-                                !alarm.Get(Field::kReason).empty() && !row.nodes.empty();
-  return log + " " + ReadableText(IdentityOf(alarm)) + (is_of_one_server ? " " + row.nodes[0] : "");
-}
-
 // Two sites can raise one alarm with different subjects.
 void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, const Phrase& steps,
                  Seen* seen) {
@@ -219,6 +206,19 @@ Seen LookAtLogs(const Config& config, const Status& certified) {
 }
 
 }  // namespace
+
+// The keys of incidents and of alarms with subjects are those of earlier releases. The errors of
+// two servers are two alarms.
+std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
+  if (!row.alarm) return AlarmKey(log, row.id, ReadableText(row.text));
+  const Alarm& alarm = *row.alarm;
+  const std::string begin = log + " " + row.id + " ";
+  if (IsAboutIncident(alarm)) return begin + alarm.source + " " + alarm.Get(Field::kIncident);
+  if (!alarm.subjects.empty()) return begin + alarm.source;
+  const bool is_of_one_server = alarm.log.empty() && alarm.source.empty() &&
+                                !alarm.Get(Field::kReason).empty() && !row.nodes.empty();
+  return log + " " + ReadableText(IdentityOf(alarm)) + (is_of_one_server ? " " + row.nodes[0] : "");
+}
 
 Seen WatchLogs(const Config& config, const Memory& memory) {
   const Status certified =

@@ -3,6 +3,7 @@
 // All nodes are asked once and at the same time, however many logs there are.
 #pragma once
 
+#include "tools/common/status/log_view.h"
 #include "tools/notify/config.h"
 #include "tools/notify/memory.h"
 
@@ -12,5 +13,8 @@ namespace kembar::notify {
 // program's certificate, so it is called once. It looks again for up to kRestartS while `memory`
 // wants that.
 Seen WatchLogs(const Config& config, const Memory& memory);
+
+// The key by which the memory knows an alarm. It has no words, so no new wording repeats a mail.
+std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row);
 
 }  // namespace kembar::notify

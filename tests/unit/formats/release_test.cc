@@ -6,6 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
+#include "replicator/schema/released_phrases.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/status_text.h"
@@ -22,13 +24,13 @@ TEST(Releases, WorkTogetherIfTheyShareAProtocol) {
   EXPECT_TRUE(CheckTogether(Msg("a"), ours, Msg("b"), {"0.1.0", 1, 1}).ok());
   EXPECT_TRUE(CheckTogether(Msg("a"), ours, Msg("b"), {"0.7.0", 2, 9}).ok());
   const Status newer = CheckTogether(Msg("node a"), ours, Msg("node b"), {"1.0\n", 3, 3});
+  EXPECT_EQ(newer.cause(), Cause::kVersionsDiffer);
   EXPECT_EQ(
-      VersionsIn(newer.message()),
+      VersionsNamedIn(newer.message()),
       "node a has version 0.2.0 (protocols 1 to 2), and node b has version 1.0? (protocol 3)");
   EXPECT_EQ(newer.hint(), "upgrade node a");
   EXPECT_THAT(CheckTogether(Msg("node a"), ours, Msg("node b"), ReleaseOfFormat1("0.1.0")).hint(),
               HasSubstr("upgrade node b, and convert"));
-  EXPECT_EQ(VersionsIn("a copied data directory"), std::nullopt);
 }
 
 TEST(Releases, TheTwoCommitsOfVersion010AreToldApart) {

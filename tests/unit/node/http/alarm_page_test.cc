@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/health/meanings.h"
+#include "replicator/health/conditions.h"
 
 namespace kembar {
 namespace {
@@ -28,7 +28,7 @@ TEST(AlarmPage, SaysWhatIsWrongWhatItMeansAndWhatToDo) {
 
 TEST(AlarmPage, EveryAlarmHasOneInBothLanguages) {
   for (const ConditionInfo& info : Conditions()) {
-    const Words meaning = MeaningOf(info.condition);
+    const Words meaning = info.meaning;
     EXPECT_TRUE(meaning.english.ends_with('.')) << info.id;
     EXPECT_NE(TextIn(Language::kIndonesian, meaning), meaning.english) << info.id;
     EXPECT_EQ(RenderAlarm({{"id", std::string(info.id)}, {"lang", "id"}}).status, 200) << info.id;

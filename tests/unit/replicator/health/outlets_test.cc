@@ -285,7 +285,7 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
   ASSERT_FALSE(steps.empty());
   ExpectOnPage(info, alarms[0], steps, pages.at("/"));
   const HttpAnswer health = pages.at("/healthz")({});
-  EXPECT_EQ(health.status, info.unhealthy ? 503 : 200);
+  EXPECT_EQ(health.status, info.Has(trait::kUnhealthy) ? 503 : 200);
   EXPECT_THAT(health.body, HasSubstr(severity + ": " + AlarmText(alarms[0]) + "\n"));
   EXPECT_THAT(pages.at("/metrics")({}).body,
               HasSubstr("kembar_alarm{log=\"" + alarms[0].log + "\",id=\"" + std::string(info.id) +

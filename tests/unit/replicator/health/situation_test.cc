@@ -8,6 +8,7 @@
 #include <random>
 
 #include "node/http/pages.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -77,7 +78,7 @@ TEST_F(SituationTest, OnlyATakeoverLeadsToTheWayHome) {
   facts_.office.application = "jambi";
   EXPECT_THAT(Text(), ContainsRegex("do not start SPSE there.*page 9"));
   EXPECT_THAT(Text(), Not(HasSubstr("The mirror is lost")));
-  Raise(Condition::kCaptureFails, "postgres/epns");
+  Raise(Condition::kCaptureFails, "postgres/epns").cause = Cause::kServerDown;
   EXPECT_THAT(Text(), ContainsRegex("page 9.*PostgreSQL is only stopped"));
   Raise(Condition::kDatabaseSetBack, "postgres/epns");
   EXPECT_EQ(Commands().front(), "jambi: kembarctl takeover --to jambi --as-of last-good");
@@ -105,12 +106,12 @@ TEST_F(SituationTest, ADoubtedSourceAsksWhereSpseWorksAndHidesItsIncompletePacka
 }
 
 TEST_F(SituationTest, AnUnreadSourceMayHaveMoved) {
-  Raise(Condition::kCaptureFails, "postgres/epns");
+  Raise(Condition::kCaptureFails, "postgres/epns").cause = Cause::kServerDown;
   EXPECT_THAT(Text(), ContainsRegex("^check which database.*--dsn DSN.*only stopped: start it"));
   for (const Condition condition : {Condition::kCaptureBlocked, Condition::kDirectoryHidden,
                                     Condition::kFilesLost, Condition::kPackagesIncomplete}) {
     facts_.alarms.clear();
-    Raise(condition, "documents/files");
+    Raise(condition, "documents/files").cause = Cause::kFolderGone;
     EXPECT_THAT(Text(), HasSubstr("--spse-is-here --documents DIR"));
   }
 }
@@ -169,6 +170,34 @@ TEST_F(SituationTest, EachSiteOfASplitBrainGetsItsOwnCommand) {
   EXPECT_EQ(Commands().size(), 1U);
 }
 
+TEST_F(SituationTest, ACauseHidesNeitherAnIncidentNorAnAlarmWithAnotherCause) {
+  Raise(Condition::kDiskFull);
+  Raise(Condition::kCanaryOld, "postgres/epns");
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  Raise(Condition::kCaptureFails, "postgres/epns").cause = Cause::kServerDown;
+  EXPECT_EQ(SituationsOf(facts_).size(), 2U);
+  Raise(Condition::kFilesLost, "documents/files");
+  Raise(Condition::kCommitsWait, "postgres/epns");
+  facts_.places["postgres/epns"] = "host=/run/postgresql port=5433 dbname=epns";
+  EXPECT_THAT(Text(), ContainsRegex("psql.* -p 5433 .*kembarctl space.*somebody has broken in"));
+}
+
+TEST_F(SituationTest, ARefusedThirdSiteDoesNotHideALostPrimary) {
+  facts_.sites.push_back({.name = "padang", .answers = false});
+  Raise(Condition::kCertificateRefused).values = {"padang"};
+  Raise(Condition::kLagUnknown);
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  tebo().answers = false;
+  Raise(Condition::kNoPrimary);
+  EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
+}
+
+TEST_F(SituationTest, AFileOfAnAlarmIsNamedAsTheShellNeedsIt) {
+  facts_.places["documents/files"] = "/srv/uploads";
+  Raise(Condition::kUploadDamaged, "documents/files").subjects = {"2026/a%20b.pdf"};
+  EXPECT_EQ(Commands().front(), "tebo: touch -c '/srv/uploads/2026/a b.pdf'");
+}
+
 TEST_F(SituationTest, ValuesOfTheLogAreQuoted) {
   Raise(Condition::kFilesLost, "documents/files");
   EXPECT_THAT(Commands(), Contains("tebo: kembarctl restore documents --to '/home/$(id) {site}' "
@@ -187,19 +216,21 @@ TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
     facts_.alarms.clear();
     for (auto& site : facts_.sites)
       site = {site.name, chance() % 3 > 0, chance() % 4 == 0, chance() % 4 == 0, chance() % 4 == 0};
+    facts_.primary_lost_data.reset();
+    if (seed % 7 == 0) facts_.primary_lost_data = {{"jambi", chance() % 2 == 0}};
     for (uint32_t i = 0; i <= seed % 5; ++i) {
       const Condition condition = Conditions()[chance() % Conditions().size()].condition;
-      Raise(condition, sources[chance() % 4]);
+      Raise(condition, sources[chance() % 4]).cause = static_cast<Cause>(chance() % 44);
     }
     std::multiset<size_t> told;
     for (const Situation& one : SituationsOf(facts_)) {
       told.insert(one.alarms.begin(), one.alarms.end());
       ASSERT_FALSE(one.steps.empty()) << seed;
       for (const NextStep& step : one.steps) {
-        ASSERT_THAT(step.command, Not(HasSubstr("--accept-loss"))) << seed;
         if (!step.when.empty()) continue;
-        for (const char* word :
-             {"acknowledge", "close", "retire", "--without", "last-good", "repair --node"})
+        for (const char* word : {"acknowledge", "close", "retire", "--without", "last-good",
+                                 "repair --node", "--accept-loss", "--new-authority", "touch",
+                                 "give-up", "takeover --to", "ALTER SYSTEM"})
           ASSERT_THAT(step.command, Not(HasSubstr(word))) << seed;
         if (IsNote(facts_.alarms[one.alarms.front()].alarm)) continue;
         ASSERT_THAT(step.command, Not(HasSubstr("--spse-is-here"))) << seed;
@@ -213,7 +244,7 @@ TEST_F(SituationTest, EachAdviceNamesACommandOrWhomToCall) {
   for (const ConditionInfo& info : Conditions()) {
     if (info.demand == Demand::kNothing) continue;
     EXPECT_THAT(
-        info.WholeAdvice().English(),
+        AdviceOf(Alarm{info.condition}).English(),
         ContainsRegex("(ctl|kembar-certificates|kembar-notify|psql:?|touch|: du|: ss|call) "))
         << info.id;
   }
