@@ -190,7 +190,7 @@ class Definitions(Finder):
         self.found.update(interfaces.command_lines("kembar-notify", program("kembar-notify")))
         for names in re.findall(r"^(?:Usage:| {6}) \S+ ([a-z|]+) ", run(CERTIFICATES, "--help").out, re.M):
             self.found.update(f"command kembar-certificates {name}" for name in names.split("|"))
-        for name in re.findall(r"(?m)^  (--[a-z]+)", run(os.path.join(SOURCE, "deploy", "try.sh"), "--help").out):
+        for name in re.findall(r"(?m)^  (--[a-z-]+)", run(os.path.join(SOURCE, "deploy", "try.sh"), "--help").out):
             self.found.add(f"option kembar-try {name}")
         self.compare("commands")
 
