@@ -450,7 +450,7 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
     };
     if (std::ranges::none_of(view.alarms, is_told)) Raise(own.condition, own.values, &view);
   }
-  if (HasPrimaryLostData(view)) view.primary_lost_data.emplace();
+  if (HasPrimaryLostData(view)) view.primary_lost_data = SituationFacts::Failover{};
   JudgeReach(&view);
   JudgeLag(limits, &view);
   JudgeSources(limits, &view);
