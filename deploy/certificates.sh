@@ -15,7 +15,10 @@ usage() {
   cat <<TEXT
 Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
        $self renew [KEY]                       all certificates of this server, with authority.key
+       $self renew --new-authority [RECEIPT]   the same with a new CA, if authority.key is lost for good
        $self trust FILE                        the authority of the other site
+       $self trust [--receipt] --base64 TEXT   its new CA, as renew --new-authority prints it
+       $self distrust KEY-ID                   a CA that was replaced
        $self revoke FILE                       one certificate whose key was stolen
        $self authority INSTITUTION
        $self node|agent|person INSTITUTION NAME [DAYS]
@@ -40,12 +43,18 @@ kembarctl: --tls-cert person-siti.pem --tls-ca authorities.pem, or KEMBAR_TLS_CE
 Once a year: sudo $self renew /DISK/authority.key
 It works in /etc/kembar, unless the current directory has an authorities.pem. Programs take the new files
 within seconds. It also renews the authority in its last two years.
+
+renew --new-authority installs nothing until every other site trusts the new CA. Until then it says what is
+missing and exits with 1; type it again afterwards. It asks first, as trust --base64 and distrust do.
+A script answers with --yes.
 TEXT
 }
 
 site_folder=/etc/kembar
 authority=authority.pem authority_key=authority.key
+former_authority=  # while a CA is replaced, the certificate of the old one
 day=86400
+if_key_is_lost="if the key is lost for good: sudo $self renew --new-authority"
 
 fail() { echo "error: $*" >&2; exit 1; }
 
@@ -68,8 +77,17 @@ institution_of() {  # authority
   names_in "$1" | sed -n 's|.*URI:spiffe://||p'
 }
 
+fingerprint_of() {  # file
+  ssl x509 -in "$1" -noout -fingerprint -sha256
+}
+
+# It stays the same when a CA is renewed.
+key_id_of() {  # file
+  ssl x509 -in "$1" -noout -pubkey | sha256sum | cut -c 1-24
+}
+
 is_signed_here() {  # file
-  (ssl verify -no_check_time -trusted "$authority" "$1") >/dev/null 2>&1
+  (ssl verify -no_check_time -trusted "$authority" ${former_authority:+-trusted "$former_authority"} "$1") >/dev/null 2>&1
 }
 
 is_own_page() {
@@ -114,12 +132,13 @@ find_authority() {
   fail "authority.pem is not here (hint: copy it from $site_folder of the server)"
 }
 
-make_authority() {  # institution
+make_authority() {  # institution, further parts of its name (optional)
   [ ! -e authority.key ] || fail "authority.key is there already (hint: one authority is enough; to renew it: $self renew)"
-  [ ! -e authority.pem ] || fail "authority.pem is there already (hint: to renew it: $self renew /DISK/authority.key)"
+  [ ! -e authority.pem ] ||
+    fail "authority.pem is there already (hint: to renew it, give renew the key on the offline disk; $if_key_is_lost)"
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
   trap 'rm -rf "$new"' EXIT
-  new_key -x509 -days 3650 -subj "/O=$1/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
+  new_key -x509 -days 3650 -subj "/O=$1${2:-}/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
     -addext "subjectAltName=URI:spiffe://$1" -addext "basicConstraints=critical,CA:TRUE,pathlen:0" \
     -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout "$new/key" -out "$new/certificate"
   sync "$new/key" "$new/certificate" 2>/dev/null || sync
@@ -136,7 +155,7 @@ trust() {  # file
     fail "$1 is not the authority.pem of an institution"
   add_authority "$1"
   echo "authorities.pem now also trusts $(ssl x509 -in "$1" -noout -subject -nameopt sep_comma_plus)"
-  echo "Compare this by telephone: $(ssl x509 -in "$1" -noout -fingerprint -sha256)"
+  echo "Compare this by telephone: $(fingerprint_of "$1")"
 }
 
 revoke() {  # file
@@ -219,7 +238,7 @@ renew_authority() {  # institution
   until=$(ssl x509 -in authority.pem -noout -enddate)
   afterwards+=("The authority of $1 is renewed until ${until#*=}. Send $PWD/authority.pem to the other sites."
     "There, and on each other machine, type in the folder with authorities.pem: sudo $self trust FILE"
-    "They compare this by telephone: $(ssl x509 -in authority.pem -noout -fingerprint -sha256)")
+    "They compare this by telephone: $(fingerprint_of authority.pem)")
 }
 
 # Browsers must accept a new one again, so it stays while it outlasts the next renewal.
@@ -234,25 +253,22 @@ renew_page() {
   make_page_certificate "${hosts[@]}"
 }
 
-# It can be typed again after any failure.
-renew() {  # key
-  [ ! -d "$1" ] || set -- "${1%/}/authority.key"
-  [[ $1 != /* ]] && [ -e "$1" ] && set -- "$PWD/$1"
+enter_site_folder() {
   [ -e authorities.pem ] || cd "$site_folder" 2>/dev/null || true
   [ -e authorities.pem ] || fail "no authorities.pem is here or in $site_folder (hint: type the command on the server)"
   [ -w . ] && [ -w authorities.pem ] || fail "$PWD cannot be changed (hint: type the command with sudo)"
-  [ -r "$1" ] || fail "$1 cannot be read (hint: attach the offline disk, then: $self renew /DISK/authority.key)"
-  authority_key=$1
-  find_authority
-  local institution file uri kind name own=() afterwards=()
-  institution=$(institution_of "$authority")
+}
+
+# Adds KIND/NAME of each certificate that can be renewed to `own`, and what people must know to `afterwards`.
+find_own_certificates() {  # institution
+  local file uri kind name
   for file in {node,agent,person}-*.pem person-*.crt; do
     [ -e "$file" ] || continue
     [[ $file == *.pem ]] || [ ! -e "${file%.crt}.pem" ] || continue
     kind=${file%%-*} name=${file#*-} name=${name%.*}
     [ -r "$file" ] || fail "$file cannot be read (hint: type the command with sudo)"
     uri=$(names_in "$file" 2>/dev/null | grep -o 'spiffe://[^, ]*') || uri=
-    if [ "$uri" != "spiffe://$institution/$kind/$name" ] || ! is_signed_here "$file"; then
+    if [ "$uri" != "spiffe://$1/$kind/$name" ] || ! is_signed_here "$file"; then
       afterwards+=("$file was not renewed, because it is not $kind/$name of this authority.")
     elif [ "$kind" = person ] && grep -qi "$(ssl x509 -in "$file" -noout -serial | cut -d= -f2)" authorities.pem; then
       afterwards+=("$file was not renewed, because it is revoked.")
@@ -261,6 +277,19 @@ renew() {  # key
       [[ $file == *.pem ]] || afterwards+=("Give $PWD/person-$name.pem to that person, and delete it here.")
     fi
   done
+}
+
+# It can be typed again after any failure.
+renew() {  # key
+  [ ! -d "$1" ] || set -- "${1%/}/authority.key"
+  [[ $1 != /* ]] && [ -e "$1" ] && set -- "$PWD/$1"
+  enter_site_folder
+  [ -r "$1" ] || fail "$1 cannot be read (hint: attach the offline disk, and give the key's path; $if_key_is_lost)"
+  authority_key=$1
+  find_authority
+  local institution name own=() afterwards=()
+  institution=$(institution_of "$authority")
+  find_own_certificates "$institution"
   [ ${#own[@]} -gt 0 ] || fail "$PWD has no certificate that $1 has signed (hint: is this the disk of another site?)"
   echo "renewing the certificates of $institution in $PWD"
   renew_authority "$institution"
@@ -269,7 +298,28 @@ renew() {  # key
   printf '%s\n' ${afterwards[@]+"${afterwards[@]}"} "Nothing has to be restarted. Keep authority.key offline."
 }
 
+# It lies beside this script in the source tree.
+load_new_authority() {
+  local here
+  here=$(dirname "$(readlink -f "$0")")
+  [ -e "$here/new_authority.sh" ] || here+=/../share/kembar
+  # shellcheck source=deploy/new_authority.sh
+  . "$here/new_authority.sh"
+}
+
 plain='^[A-Za-z0-9._-]+$'
+yes='' receipt='' new_authority='' base64='' words=()
+for word; do
+  case ${1:-}/$word in
+    renew/--yes | trust/--yes | distrust/--yes) yes=1 ;;
+    renew/--new-authority) new_authority=1 ;;
+    trust/--base64) base64=1 ;;
+    trust/--receipt) receipt=1 ;;
+    *) words+=("$word") ;;
+  esac
+done
+set -- ${words[@]+"${words[@]}"}
+pasted=$(printf %s "${@:2}" | tr -d '[:space:]\\')
 case ${1:-} in
   --help | -h) usage ;;
   site)
@@ -281,18 +331,24 @@ case ${1:-} in
     make_authority "$2"
     for who in "${@:3}"; do make_certificate "${who%/*}" "$2" "${who#*/}"; done ;;
   renew)
+    if [ -n "$new_authority" ]; then load_new_authority; renew_with_new_authority "$pasted"; exit; fi
     [ $# -le 2 ] || { usage >&2; exit 2; }
     renew "${2:-authority.key}" ;;
   trust | revoke)
-    [ $# -eq 2 ] || { usage >&2; exit 2; }
+    if [ -n "$base64" ]; then load_new_authority; trust_new_authority "$pasted"; exit; fi
+    [ $# -eq 2 ] && [ -z "$receipt" ] || { usage >&2; exit 2; }
     "$1" "$2" ;;
+  distrust)
+    [ $# -eq 2 ] && [[ $2 =~ ^[0-9a-f]{24}$ ]] || { usage >&2; exit 2; }
+    load_new_authority
+    distrust "$2" ;;
   authority)
     [ $# -eq 2 ] && [[ $2 =~ $plain ]] || { usage >&2; exit 2; }
     make_authority "$2" ;;
   node | agent | person)
     [ $# -ge 3 ] && [ $# -le 4 ] && [[ $2 =~ $plain && $3 =~ $plain ]] || { usage >&2; exit 2; }
     if [ ! -r authority.key ]; then
-      [ ! -e authority.pem ] || fail "authority.key is not here (hint: bring it back; to renew: $self renew /DISK/authority.key)"
+      [ ! -e authority.pem ] || fail "authority.key is not here (hint: copy it from the offline disk; $if_key_is_lost)"
       fail "authority.key is not here (hint: $self authority $2)"
     fi
     find_authority

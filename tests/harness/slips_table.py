@@ -454,6 +454,9 @@ def on_keys(command, words, first, again, other, own="/etc/kembar", slips=(), **
 
 THERE = refused("is there already")
 STRANGER = "tebo: kembar-certificates site padang.go.id person/agus"
+TWO_OF_STRANGER = ("tebo: cd /mnt/disk; openssl x509 -in authority.pem -noout -pubkey | sha256sum | cut -c 1-24"
+                   " >key-id; mkdir second; cd second; kembar-certificates authority padang.go.id;"
+                   " cat ../authority.pem authority.pem >>/etc/kembar/authorities.pem")
 CERTIFICATES = [
     on_keys("authority", "tebo.go.id", done("made authority.pem"), THERE, THERE, ".",
             [Slip("live", "/mnt/tebo/etc", THERE, **RENAMED)]),
@@ -469,6 +472,8 @@ CERTIFICATES = [
     on_keys("page", ADDRESS["tebo"], done("made page.pem"), done("made page.pem"), None, replaces=["tebo/etc/page.pem"],
             slips=[Slip("bought", ".", done("is kept as"), [STRANGER + "; mv person-agus.pem page.pem"])]),
     on_keys("trust", "/mnt/disk/authority.pem", done("also trusts"), done("also trusts"), None, given=[STRANGER]),
+    on_keys("distrust", "--yes $(</mnt/disk/key-id)", done("no longer trusts"), done("already distrusted"),
+            refused("has the key"), given=[STRANGER, TWO_OF_STRANGER], replaces=["tebo/etc/authorities.pem"]),
     on_keys("revoke", "/mnt/disk/person-agus.pem", done("revoked"), done("revoked"), None, given=[STRANGER]),
 ]
 

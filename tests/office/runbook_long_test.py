@@ -220,7 +220,7 @@ class RunbookTest(OfficeTest):
         self.tebo.shell(f"echo '{line}' >>/etc/kembar/authorities.pem")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi cannot be asked")
         self.jambi.shell("mkdir /srv/offline; mv /etc/kembar/authority.key /srv/offline")
-        self.type(self.jambi, printed(RUNBOOK, "kembar-certificates renew *", replace={"/DISK": "/srv/offline"}))
+        self.type(self.jambi, printed(RUNBOOK, "kembar-certificates renew /*", replace={"/DISK": "/srv/offline"}))
         self.jambi.shell("mv /srv/offline/authority.key /etc/kembar")
         in_folder(printed(RUNBOOK, "kembar-certificates person *", NAME="budi"))
         self.wait_safe()
@@ -291,7 +291,6 @@ class RunbookTest(OfficeTest):
 
     def the_mirror_is_right(self):
         self.split("second")
-        self.type(self.jambi, COLLEAGUE + printed(RUNBOOK, "kembarctl approve *"))
         self.type(self.jambi, printed(RUNBOOK, "kembarctl --tls-cert * approve *"))
         self.type(self.jambi, printed(RUNBOOK, "kembarctl failover * --accept-loss"), agree="jambi")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Tebo: this site takes no more data")

@@ -34,7 +34,7 @@ class RenewalTest(InitCase):
         return done
 
     def renew(self, server, disk=None, code=0):
-        line = printed(RUNBOOK, "kembar-certificates renew *", replace={"/DISK": disk or server.disk})
+        line = printed(RUNBOOK, "kembar-certificates renew /*", replace={"/DISK": disk or server.disk})
         return self.shell(server, line, code)
 
     def alarms(self):
