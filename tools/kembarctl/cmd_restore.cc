@@ -413,6 +413,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     std::erase_if(report->written, [&](const auto* one) { return !occupied.contains(one->index); });
     CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
+  AcceptFilesInPlace(options.dir, &plan);
   const bool is_back = is_own && rules.whole && report->missing.empty() && report->refused.empty();
   if (is_back) MarkUploadsAgain(context->handle, options.dir);
   if (is_back && context->selected.as_of == kLastGood)

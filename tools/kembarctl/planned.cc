@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/common/files/tree.h"
+#include "tools/office/takeover/old_places.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/outcome.h"
 
 namespace kembar::admin {
 
@@ -21,6 +24,28 @@ Result<PlanRequest> RequestOfRestore(Context* context, RestoreScope scope) {
   }
   RETURN_IF_ERROR(RequireChoice(context->handle, as_of, open));
   return RequestOf(context->handle, as_of, open, std::move(scope));
+}
+
+void AcceptFilesInPlace(const std::string& dir, RestorePlan* plan) {
+  FilesCopy& files = plan->files;
+  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  if (!tree.ok()) return;                       // then no file is in place
+  files.staying = FindNeededFiles(files, dir);  // those with a hash
+  for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
+    const Result<documents::FileFacts> there = tree->Stat(path);
+    const auto fits_by_size = [&there](const StatedFile& one) {
+      return one.algorithm == HashKind::kNone &&
+             (one.size ? *one.size == there->size : there->size > 0);
+    };
+    if (there.ok() && std::ranges::all_of(stated, fits_by_size)) files.staying.insert(path);
+  }
+  if (files.staying.empty()) return;
+  ForgetStayingFiles(files, &plan->losses);
+  std::erase_if(files.found.referenced.dangling,
+                [&files](const auto& one) { return files.staying.contains(one.path); });
+  plan->notes.push_back(Msg(
+      "These files are not in the log yet, but the folder has them, and they fit their rows: {}.",
+      {FirstNames(files.staying)}));
 }
 
 Answer WithPlan(const RestorePlan& plan, const TargetFacts& target, Answer answer) {

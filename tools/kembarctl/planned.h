@@ -12,6 +12,9 @@ namespace kembar::admin {
 
 // Adds --package and --source to the scope. kPrecondition: an open incident needs --as-of.
 Result<PlanRequest> RequestOfRestore(Context* context, RestoreScope scope);
+// A file may be in `dir` before it is in the log, such as a new upload. If it fits what its
+// rows state, it is no loss. This takes such files out of the plan's losses, and names them.
+void AcceptFilesInPlace(const std::string& dir, RestorePlan* plan);
 // Shows the losses, and adds them to the answer. The table of policies may change its exit code.
 Answer WithPlan(const RestorePlan& plan, const TargetFacts& target, Answer answer);
 

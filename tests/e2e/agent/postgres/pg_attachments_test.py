@@ -64,6 +64,11 @@ class AttachmentsTest(AttachmentsCase):
             self.assertEqual([(one["package"], one["path"]) for one in report["dangling"]],
                              [("paket/2", "2019/hilang.pdf"), ("paket/5", "attachment/public.content/15")])
             self.assertEqual(sorted(one["package"] for one in report["differing"]), ["paket/3", "paket/4"])
+        upload = self.sent["2019/hilang.pdf"]
+        for content, dangling in ((upload[::-1], 1), (upload, 0)):  # in the folder, and not yet in the log
+            with open(os.path.join(target, "2019/hilang.pdf"), "wb") as file:
+                file.write(content)
+            self.assertEqual(len(self.restore_documents(self.cluster, "--package", "2")[1]["dangling"]), dangling)
         os.chmod(self.folder, 0o755)  # the server of a drill runs as postgres where we are root
         os.mkdir(self.path("scratch"))
         drilled = self.cluster.try_ctl("drill", "run", "--dir", self.path("scratch"), seconds=240)

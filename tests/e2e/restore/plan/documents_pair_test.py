@@ -204,9 +204,14 @@ class DocumentsPairTest(PgTest, DocumentsCase):
         """A row whose file was never recorded is reported."""
         self.server.sql(DATABASE, f"INSERT INTO dokumen VALUES (9999, 3, '{BASE}hilang.pdf', '')")
         self.wait_captured(self.agent)
-        _, report = self.restore_documents(self.cluster)
+        target, report = self.restore_documents(self.cluster)
         self.assertEqual([(d["package"], d["path"]) for d in report["dangling"]],
                          [("paket/3", "hilang.pdf")])
+        for content, is_lost in (("", True), ("a new upload", False)):  # in the folder, and not yet in the log
+            with open(os.path.join(target, "hilang.pdf"), "w", encoding="utf-8") as file:
+                file.write(content)
+            _, report = self.restore_documents(self.cluster)
+            self.assertEqual([bool(report["dangling"]), "hilang.pdf" in str(report["losses"])], [is_lost] * 2)
 
 
 if __name__ == "__main__":
