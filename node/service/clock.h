@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <string>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
@@ -42,10 +43,12 @@ inline Status CheckClock(const std::string& node, int64_t its_us, int64_t asked_
   const int64_t ahead_us = asked_us - its_us;
   const int64_t apart_us = std::max(behind_us, ahead_us);
   if (apart_us <= kApartUsMax) return {};
-  return {Code::kPrecondition,
-          Msg("the clock of this server is {} s {} that of {}",
-              {apart_us / 1'000'000, behind_us > 0 ? Msg("behind") : Msg("ahead of"), node}),
-          Msg("sudo timedatectl set-ntp true    (on the server whose clock is wrong)")};
+  return Status(Code::kPrecondition,
+                Msg("the clock of this server is {} s {} that of {}",
+                    {apart_us / 1'000'000, behind_us > 0 ? Msg("behind") : Msg("ahead of"), node}),
+                Msg("on the server whose clock is wrong"))
+      .Because(Cause::kClockWrong)
+      .Fix("timedatectl set-ntp true");
 }
 
 // Returns the seconds since `start_ns`, a result of MonoNs(), rounded down to milliseconds.

@@ -27,7 +27,9 @@
 
 #include "node/service/files.h"
 #include "proto/wire/signed_order.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
+#include "replicator/base/time.h"
 #include "replicator/health/renewal.h"
 
 namespace kembar {
@@ -232,9 +234,16 @@ class Tls {
       return {Code::kInvalid, Msg("{} is now of {}", {files_.certificate, who.ToString()})};
     ASSIGN_OR_RETURN(const int64_t authority_us, AuthorityEndUs(certificate, authorities));
     if (authority_us / 1'000'000 <= std::time(nullptr)) {
-      return {Code::kInvalid,
-              Msg("the authority of {} in {} has ended", {who.institution, files_.authorities}),
-              Msg(kRenewAuthority)};
+      return Status(
+                 Code::kInvalid,
+                 Msg("the authority of {} in {} has ended", {who.institution, files_.authorities}) +
+                     ": " +
+                     Msg("it is valid until {}, and the clock of this machine says that today is "
+                         "{}",
+                         {FormatTime(authority_us),
+                          FormatTime(int64_t{std::time(nullptr)} * 1'000'000, "%Y-%m-%d")}),
+                 Msg(kRenewAuthority))
+          .Because(Cause::kCertificateExpired);
     }
     trust->SetAuthorities(authorities);
     RETURN_IF_ERROR(trust->Recognise(certificate).status());  // so its authority is in use

@@ -18,6 +18,8 @@
 #include <vector>
 
 #include "proto/wire/revocations.h"
+#include "replicator/base/cause.h"
+#include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/renewal.h"
 
@@ -71,10 +73,22 @@ std::vector<std::string> UrisOf(X509* certificate) {
 }
 
 // 0: the time is wrong.
+int64_t CertificateTimeUs(const ASN1_TIME* time) {
+  std::tm parts{};
+  if (ASN1_TIME_to_tm(time, &parts) != 1) return 0;
+  return int64_t{::timegm(&parts)} * 1'000'000;
+}
+
 int64_t NotAfterUs(const X509* certificate) {
-  std::tm end{};
-  if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) != 1) return 0;
-  return int64_t{::timegm(&end)} * 1'000'000;
+  return CertificateTimeUs(X509_get0_notAfter(certificate));
+}
+
+// The clock is named without its time of day, so that a repeated error stays the same text.
+Msg ValidityAndToday(const X509* certificate) {
+  return Msg("it is valid from {} to {}, and the clock of this machine says that today is {}",
+             {FormatTime(CertificateTimeUs(X509_get0_notBefore(certificate))),
+              FormatTime(NotAfterUs(certificate)),
+              FormatTime(int64_t{std::time(nullptr)} * 1'000'000, "%Y-%m-%d")});
 }
 
 // A hub trusts hundreds of authorities, and reading them would cost each handshake a tenth of a
@@ -171,11 +185,16 @@ Result<int64_t> SecondsValid(std::string_view certificate) {
   ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(leaf.get()));
   const int64_t left = int64_t{days} * 86'400 + seconds;
   if (left <= 0) {
-    return Status(Code::kInvalid, Msg("it has expired"), Msg(kRenewSite));
+    return Status(
+               Code::kInvalid, Msg("it has expired") + ": " + ValidityAndToday(leaf.get()),
+               Msg("if today's date is wrong, correct the clock; otherwise, {}", {Msg(kRenewSite)}))
+        .Because(Cause::kCertificateExpired);
   }
   if (X509_cmp_current_time(X509_get0_notBefore(leaf.get())) > 0) {
-    return Status(Code::kInvalid, Msg("it is not valid yet"),
-                  Msg("is the clock of this machine right?"));
+    return Status(Code::kInvalid, Msg("it is not valid yet") + ": " + ValidityAndToday(leaf.get()),
+                  Msg("correct the clock"))
+        .Because(Cause::kClockWrong)
+        .Fix("timedatectl set-ntp true");
   }
   return left;
 }

@@ -8,13 +8,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <openssl/pem.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
 
+#include "node/service/clock.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/signed_order.h"
+#include "replicator/base/cause.h"
+#include "replicator/base/time.h"
 
 namespace kembar {
 namespace {
@@ -134,6 +139,43 @@ TEST_F(CertificateTest, WhatIsNoCertificateOfOursIsRefusedByName) {
   EXPECT_THAT(Identify("rubbish", authorities_).status().ToString(), HasSubstr("no certificate"));
   EXPECT_FALSE(Identify(Read("tebo.go.id/authority.pem"), authorities_).ok());
   EXPECT_FALSE(SecondsValid("").ok());
+}
+
+TEST_F(CertificateTest, DatesThatContradictTheClockAreNamedWithTheirCause) {
+  Make("tebo.go.id", "node tebo.go.id tebo");
+  const std::string own = folder_ + "/tebo.go.id/node-tebo.pem";
+  const auto use_with_dates = [&](const char* from, const char* until) {
+    BIO* file = BIO_new_file((folder_ + "/tebo.go.id/authority.key").c_str(), "r");
+    EVP_PKEY* const key = PEM_read_bio_PrivateKey(file, nullptr, nullptr, nullptr);
+    BIO_free(file);
+    file = BIO_new_file(own.c_str(), "r");
+    X509* const certificate = PEM_read_bio_X509(file, nullptr, nullptr, nullptr);
+    BIO_free(file);
+    ASN1_TIME_set_string(X509_getm_notBefore(certificate), from);
+    ASN1_TIME_set_string(X509_getm_notAfter(certificate), until);
+    EXPECT_GT(X509_sign(certificate, key, EVP_sha256()), 0);
+    file = BIO_new_file(own.c_str(), "w");
+    PEM_write_bio_X509(file, certificate);
+    BIO_free(file);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+    return UseTls({own, "", folder_ + "/tebo.go.id/authority.pem"});
+  };
+  const Status early = use_with_dates("20900615120000Z", "20910615120000Z");
+  EXPECT_EQ(early.cause(), Cause::kClockWrong);
+  EXPECT_EQ(early.command(), "timedatectl set-ntp true");
+  EXPECT_THAT(early.message(), ::testing::ContainsRegex("from 2090-06.* to 2091-06.* today is 20"));
+  const Status late = use_with_dates("20110615120000Z", "20120615120000Z");
+  EXPECT_EQ(late.cause(), Cause::kCertificateExpired);
+  EXPECT_EQ(late.command(), "") << "the renewal needs the path of the key";
+  EXPECT_THAT(late.message(), ::testing::ContainsRegex("to 2012-06.* today is 20"));
+}
+
+TEST(ClockTest, AClockThatDiffersHasItsCauseAndCommand) {
+  EXPECT_TRUE(CheckClock("jambi", kDayUs, kDayUs, kDayUs).ok());
+  const Status apart = CheckClock("jambi", 2 * kDayUs, kDayUs, kDayUs);
+  EXPECT_EQ(apart.cause(), Cause::kClockWrong);
+  EXPECT_EQ(apart.command(), "timedatectl set-ntp true");
 }
 
 TEST_F(CertificateTest, AWrongFileIsNamed) {
