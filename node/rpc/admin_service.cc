@@ -472,11 +472,12 @@ class AdminService final : public v1::Admin::Service {
     }
     return kembar::Status(
         Code::kPrecondition, Msg("whoever destroys data needs a second person"),
-        Msg("a colleague runs: kembarctl approve {}{}",
-            {parts_.node, act == Act::kRemoval
-                              ? Msg(" --remove")
-                              : Msg("; --emergency goes on without him, and check is critical "
-                                    "until he has used kembarctl acknowledge")}));
+        Msg("a colleague types this, with the path of his own certificate: kembarctl --tls-cert "
+            "/etc/kembar/person-colleague.pem --log {} approve {}{}",
+            {log, parts_.node,
+             act == Act::kRemoval ? Msg(" --remove")
+                                  : Msg("; --emergency goes on without him, and check is critical "
+                                        "until he has used kembarctl acknowledge")}));
   }
 
   // Returns the status of the log `asked`, or of all logs on which the caller has this right.

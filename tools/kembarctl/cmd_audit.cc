@@ -60,10 +60,10 @@ struct AuditFindings {
   void AddNever(const std::string& source) {
     json["sources"].push_back(
         {{"source", source}, {"index", nullptr}, {"time", nullptr}, {"age_seconds", nullptr}});
-    troubles.emplace_back(
-        Code::kDiverged, Msg("source {} was never audited", {source}),
-        Msg("kembar-agent runs an audit every audit_every_s, counted from its start; SIGUSR1 asks "
-            "it for one now, and --dsn or --dir runs one here"));
+    troubles.emplace_back(Code::kDiverged, Msg("source {} was never audited", {source}),
+                          Msg("kembar-agent runs an audit every audit_every_s, counted from the "
+                              "last one; SIGUSR1 asks "
+                              "it for one now, and --dsn or --dir runs one here"));
   }
 };
 
@@ -234,8 +234,8 @@ void AddAuditCommands(CommandLine* line) {
               {.min = 1e-9})
       .Shared({"--source", "--at"})
       .Footer(Msg("Exit code 1 when anything is unequal, or the audit of a source is too old, is "
-                  "missing\nor could not run. kembar-agent runs its first audit audit_every_s "
-                  "after its start;\nSIGUSR1 asks it for one now."));
+                  "missing\nor could not run. kembar-agent runs an audit audit_every_s "
+                  "after the last one in the log;\nSIGUSR1 asks it for one now."));
 }
 
 }  // namespace kembar::admin

@@ -485,7 +485,7 @@ class SecurityTest(ClusterTest):
         order = ("--yes", "failover", "--to", "jambi", "--without", "tebo", "--accept-loss")
         self.cluster.ctl("approve", "jambi")  # one's own approval does not count
         refused = self.cluster.try_ctl(*order)
-        self.assertIn("needs a second person", str(refused))
+        self.assertRegex(str(refused), r"needs a second person.* kembarctl --tls-cert \S+ --log \S+ approve jambi")
         self.assertEqual(refused.code, 1)
         # The node sees the loss by itself, if the order does not name it.
         control = data(2, "jambi") + data(3, data(1, data(1, "jambi")) + number(4, 3))
