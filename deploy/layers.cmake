@@ -130,8 +130,8 @@ kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/pa
 kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/files agent/base)
 kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/past common/sql
   common/incidents common/settings common/room common/target restore/rows agent/base)
-kembar_layer(tools/agent agent_core USES ${client} common/files common/target restore/rows restore/warm agent/base
-  agent/documents agent/postgres)
+kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm
+  agent/base agent/documents agent/postgres)
 
 kembar_layer(tools/notify notify USES ${client} node/transfer common/settings common/status common/target)
 

@@ -25,6 +25,11 @@ check_own_server() {
   echo "SET client_encoding = 'UTF8';" | cat - "$dir/work/opening" >"$dir/owners.sql"
 }
 
+# Only root can open the file, so the shell that redirects it must be root's.
 owners_command() {
-  printf 'sudo -iu postgres psql -v ON_ERROR_STOP=1 -p %q -d %q <%q\n' "$own_port" "$own_name" "$dir/owners.sql"
+  local inner sudo=
+  [[ $EUID -eq 0 && -z ${SUDO_USER:-} ]] || sudo='sudo '
+  printf -v inner 'runuser -u postgres -- psql -v ON_ERROR_STOP=1 -p %q -d %q <%q' "$own_port" "$own_name" \
+    "$dir/owners.sql"
+  printf "%sbash -c '%s'\n" "$sudo" "$(printf %s "$inner" | sed "s/'/'\\\\''/g")"
 }

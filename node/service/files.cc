@@ -9,6 +9,7 @@
 
 #include <sys/stat.h>
 
+#include "node/service/errno_cause.h"
 #include "node/service/fd.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
@@ -56,7 +57,8 @@ Status SystemError(const Msg& doing) { return FileError(doing, {errno, std::gene
 
 Status FileError(const Msg& doing, const std::error_code& error) {
   const bool full = error.value() == ENOSPC || error.value() == EDQUOT;
-  return {full ? Code::kFull : Code::kIo, doing + ": " + ErrnoMsg(error.value())};
+  return Status(full ? Code::kFull : Code::kIo, doing + ": " + ErrnoMsg(error.value()))
+      .Because(CauseOfErrno(error.value()));
 }
 
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {

@@ -96,7 +96,7 @@ class Person:
 
     def _work_elsewhere(self, address, shown):
         machine = next(one for one in self.province.machines if one.address == address)
-        for line in re.findall(r"(?m)^ +(sudo (?:.*\\\n)*.*)", shown):
+        for line in re.findall(r"(?m)^ +((?:sudo|runuser) (?:.*\\\n)*.*)", shown):
             self.type(machine, line)
         if "restart PostgreSQL there" in flat(shown):
             machine.shell(f"systemctl restart {DebianPostgres.service}")
@@ -121,7 +121,7 @@ class Person:
         if "Type the commands above" in tasks:
             above = shown.rpartition("second terminal")[2].replace("\\\n", "")
             tasks += "".join(dict.fromkeys(re.findall(r"\n +(?:sudo )?kembarctl restore .*", above)))
-        for line in re.findall(r"(?m)^ +((?:sudo|kembarctl) .*)", tasks):
+        for line in re.findall(r"(?m)^ +((?:sudo|runuser|kembarctl) .*)", tasks):
             self.type(self.old_server if "source leave" in line else server, line)
         self.knows -= {"the database is lost", "SPSE's server is new", "SPSE needs the lost rows",
                        "that is SPSE's server, and an old state was put back"}

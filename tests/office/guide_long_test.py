@@ -169,7 +169,7 @@ class GuideTest(OfficeTest):
         self.type("jambi", printed(INSTALL, "kembarctl takeover --rehearse"), {"en": "yes", "id": "ya"}[self.language])
         self.type("tebo", printed(INSTALL, "kembarctl incident expect *"))
         self.tebo.shell("kembarctl incident expect --for 0")
-        for pattern in ("systemctl stop kembar-agent", "sudo * psql *ALTER PUBLICATION *"):
+        for pattern in ("systemctl stop kembar-agent", "runuser * psql *ALTER PUBLICATION *"):
             self.type("tebo", printed(INSTALL, pattern))
         self.application.sql("ALTER TABLE paket_satker DROP CONSTRAINT paket_satker_pkey;"
                              "UPDATE paket_satker SET pks_id = pks_id + 1000;"

@@ -50,7 +50,7 @@ class RedmineRunbookTest(RedmineTest):
 
     def give_passwords(self, site, shown):
         password = Redmine(self.servers[site], RedminePostgres.programs).setting("password")
-        for line in re.findall(r"sudo -u postgres psql .*password.*", shown):
+        for line in re.findall(r"runuser -u postgres -- .*password.*", shown):
             terminal = self.type_in("en", site, line)
             for question in ("Enter new password.*: ", "Enter it again: "):
                 terminal.answer(question, password + "\n")

@@ -201,7 +201,7 @@ class RunbookTest(OfficeTest):
         self.wait_incident("rows-lost")
         self.type(self.tebo, printed(RESTORE, "systemctl stop kembar-agent"))
         self.type(self.tebo, printed(RESTORE, "*pg_drop_replication_slot*"))
-        self.type(self.tebo, printed(RESTORE, "sudo -u postgres createdb *"))
+        self.type(self.tebo, printed(RESTORE, "runuser * createdb *"))
         self.type(self.tebo, printed(RESTORE, "kembarctl restore *epns_baru*--roles*", PASSWORD=PASSWORD))
         self.assertEqual(row_sums(self.tebo, "psql", "epns_baru"), rows)
         move = printed(RESTORE, "kembarctl source move postgres/*")

@@ -324,7 +324,7 @@ class From020(OldOffice):
     def give_the_warm_database_a_role(self, server):
         server.shell(printed(PAGE, "systemctl stop *"))
         statements = printed(PAGE, "*CREATE ROLE *", {"'PASSWORD'": f"'{WARM_PASSWORD}'"})
-        server.shell(printed(PAGE, "sudo -u postgres psql *") + f" -v ON_ERROR_STOP=1 <<'END'\n{statements}END")
+        server.shell(printed(PAGE, "runuser * psql *") + f" -v ON_ERROR_STOP=1 <<'END'\n{statements}END")
         server.shell(printed(PAGE, "chown *"))
         server.shell(printed(PAGE, "chmod *"))
         edit_agent_file(server, "dsn")

@@ -4,20 +4,20 @@
 
 #include "node/service/clock.h"
 #include "node/service/program.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/room_checks.h"
 #include "tools/agent/postgres/setup_checks.h"
 #include "tools/agent/tasks.h"
+#include "tools/common/client/failure_cause.h"
 #include "tools/common/files/tree.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/restore/rows/standby.h"
 
 namespace kembar::agent {
 namespace {
-
-using postgres::QuoteIdent;
-using postgres::Text;
 
 Status CheckLog(const AgentConfig& config) {
   LogClient log(config, config.postgres ? config.postgres->Source() : "");
@@ -29,47 +29,8 @@ Status CheckLog(const AgentConfig& config) {
 Status CheckClocks(const client::Cluster& nodes, int64_t asked_us, int64_t answered_us) {
   for (const client::NodeView& node : nodes.nodes()) {
     if (!node.reachable) continue;
-    RETURN_IF_ERROR(CheckClock(node.name, node.status.wall_us(), asked_us, answered_us));
-  }
-  return {};
-}
-
-// Checks that the role may create its publication and capture all configured tables. The first row
-// names the application's role: the non-superuser that owns most tables.
-Status CheckTableRights(const PostgresConfig& config, postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      connection->Query("SELECT n.nspname, c.relname, r.rolname, r.rolsuper, "
-                        "pg_catalog.pg_has_role(c.relowner, 'USAGE'), current_user, "
-                        "pg_catalog.current_database(), pg_catalog.has_database_privilege("
-                        "pg_catalog.current_database(), 'CREATE') FROM pg_catalog.pg_class c "
-                        "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
-                        "JOIN pg_catalog.pg_roles r ON r.oid = c.relowner "
-                        "WHERE c.relkind IN ('r', 'p') AND n.nspname !~ '^pg_' "
-                        "AND n.nspname NOT IN ('information_schema', 'kembar') AND " +
-                        postgres::OutsideRepack("n.oid") +
-                        " ORDER BY r.rolsuper, count(*) OVER (PARTITION BY r.oid) DESC, 1, 2"));
-  if (!rows.empty() && Text(rows[0][7]) != "t") {
-    return Status(
-        Code::kPrecondition,
-        Msg("role {} cannot create its publication in {}", {Text(rows[0][5]), Text(rows[0][6])}),
-        Msg("sudo -u postgres psql -c {}",
-            {ShellWord("GRANT CREATE ON DATABASE " + QuoteIdent(Text(rows[0][6])) + " TO " +
-                       QuoteIdent(Text(rows[0][5])))}));
-  }
-  for (const auto& row : rows) {
-    const TableName table{Text(row[0]), Text(row[1])};
-    if (Text(row[4]) == "t" || !Captures(config, table)) continue;
-    const std::string owner = QuoteIdent(Text(row[2]));
-    const std::string statement = Text(row[3]) == "t"
-                                      ? "ALTER TABLE " + postgres::QuoteTable(table) +
-                                            " OWNER TO " + QuoteIdent(Text(rows.front()[2]))
-                                      : "GRANT " + owner + " TO " + QuoteIdent(Text(row[5]));
-    return Status(
-        Code::kPrecondition,
-        Msg("table {} belongs to {}, so role {} cannot record it",
-            {table.Display(), owner, Text(row[5])}),
-        Msg("sudo -u postgres psql -d {} -c {}", {ShellWord(Text(row[6])), ShellWord(statement)}));
+    RETURN_IF_ERROR(CheckClock(node.name, node.status.wall_us(), asked_us, answered_us)
+                        .Because(Cause::kClockWrong));
   }
   return {};
 }
@@ -82,9 +43,22 @@ Status CheckMapping(const PostgresConfig& config, postgres::Connection* connecti
 void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check>* checks) {
   const PostgresConfig& config = *agent.postgres;
   Database database(config);
-  checks->push_back({"database", database.Connect()});
-  if (database.connection() == nullptr) return;
-  checks->push_back({"tables", CheckTableRights(config, database.connection())});
+  const Status connected = database.Connect();
+  if (database.connection() == nullptr) {
+    std::map<std::string, std::string> dsn = postgres::KeywordsOf(config.dsn);
+    const std::string role = dsn.emplace("user", UserName()).first->second;
+    checks->push_back(
+        {"database",
+         postgres::WithRepairOfLogin(connected, role, dsn.emplace("dbname", role).first->second,
+                                     postgres::RepairOf(postgres::PlaceOfDsn(config.dsn), role))});
+    return;
+  }
+  const Result<postgres::PostgresFacts> facts = database.ReadAccess();
+  const Check access = facts.ok() ? database.JudgeAccess(*facts) : Check{"", facts.status()};
+  checks->push_back({"database", connected.ok() ? access.result : connected, access.warning});
+  checks->push_back(
+      {"tables", facts.ok() ? postgres::JudgeForeignTables(*facts, database.connection()->where())
+                            : facts.status()});
   if (!config.mapping_file.empty()) {
     checks->push_back({"mapping", CheckMapping(config, database.connection())});
   }
@@ -102,18 +76,26 @@ Status CheckReadable(const std::string& dir) {
       "a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who "
       "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself");
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  if (tree.status().code() == Code::kIo) return tree.status().WithHint(kByCapability);
+  if (tree.status().cause() == Cause::kFilesUnreadable)
+    return tree.status().WithHint(kByCapability);
   RETURN_IF_ERROR(tree.status());
   documents::TreeScan scan = tree->Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
   for (const auto& [path, facts] : scan.files) {
-    if (tree->OpenFile(path).status().code() == Code::kIo) unreadable.push_back(path);
+    const Status opened = tree->OpenFile(path).status();
+    if (opened.code() != Code::kIo) continue;
+    unreadable.push_back(path);
+    scan.causes[path] = opened.cause();
   }
   if (unreadable.empty()) return {};
-  return {Code::kPrecondition,
-          Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
-              {UserName(), unreadable.size(), dir, unreadable.front()}),
-          scan.remote ? Msg(kByOwner) : Msg(kByCapability)};
+  const Cause cause = documents::CauseOfUnreadable(scan.causes);
+  const Msg by_rights = scan.remote ? Msg(kByOwner) : Msg(kByCapability);
+  return Status(Code::kPrecondition,
+                Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
+                    {UserName(), unreadable.size(), dir, unreadable.front()}),
+                cause == Cause::kDiskError ? Msg("its disk answers with errors; see journalctl -k")
+                                           : by_rights)
+      .Because(cause);
 }
 
 Status CheckSink(const SinkConfig& config) {
@@ -157,6 +139,7 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
     checks.push_back({Msg("warm directory").English(),
                       CheckStandbyDirectory(config.documents_sink->options.dir)});
   }
+  for (Check& check : checks) check.result = check.result.Because(client::CauseOf(check.result));
   return checks;
 }
 

@@ -18,6 +18,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/reports.h"
 #include "tools/agent/base/carried.h"
@@ -135,8 +136,12 @@ Report StandbyReport(const std::string& name, const auto& status, double lag_s,
                      const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
                      const SourceMetrics& out) {
   std::vector<Alarm> alarms;
-  if (status.state == "stopped") alarms.push_back({Condition::kSinkStopped, {status.error}});
-  if (status.state == "failing") alarms.push_back({Condition::kSinkFails, {status.error}});
+  if (status.state == "stopped" || status.state == "failing") {
+    alarms.push_back(
+        {.condition = status.state == "stopped" ? Condition::kSinkStopped : Condition::kSinkFails,
+         .values = {status.error},
+         .cause = status.cause});
+  }
   if (const auto behind = StandbyLagAlarm(status, lag_s, config)) alarms.push_back(*behind);
   alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
   Report report{.component = status.source.empty() ? name : name + " " + status.source,
@@ -199,18 +204,25 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
   std::vector<Alarm> alarms;
   // A time that was never set must not look healthy, so it counts as the start of this process.
   const auto or_start = [&status](int64_t us) { return us != 0 ? us : status.started_us; };
-  if (!status.held.empty()) alarms.push_back({Condition::kCaptureBlocked, {status.held}});
+  if (!status.held.empty()) {
+    alarms.push_back({.condition = Condition::kCaptureBlocked,
+                      .values = {status.held},
+                      .cause = Cause::kDeletionsHeld});
+  }
   if (!status.trouble.empty()) {
-    alarms.push_back({status.needs_operator ? Condition::kCaptureBlocked : Condition::kCaptureFails,
-                      {status.trouble}});
+    alarms.push_back(
+        {.condition = status.needs_operator ? Condition::kCaptureBlocked : Condition::kCaptureFails,
+         .values = {status.trouble},
+         .cause = status.trouble_cause});
   }
   constexpr double kBehindWarnS = 300;
   constexpr double kBehindCriticalS = 3'600;
   const double behind = AgeSeconds(or_start(status.caught_up_us), now_us);
   if (status.held.empty() && behind >= kBehindWarnS) {
-    alarms.push_back(
-        {behind >= kBehindCriticalS ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
-         {WholeSeconds(behind)}});
+    alarms.push_back({.condition = behind >= kBehindCriticalS ? Condition::kCaptureFarBehind
+                                                              : Condition::kCaptureBehind,
+                      .values = {WholeSeconds(behind)},
+                      .cause = status.trouble_cause});
   }
   const double canary = AgeSeconds(or_start(status.canary_us), now_us);
   const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kBehindWarnS;

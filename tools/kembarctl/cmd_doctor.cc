@@ -18,6 +18,7 @@
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/mappings.h"
+#include "tools/office/site/postgres_probe.h"
 #include "tools/office/site/system_checks.h"
 #include "tools/office/takeover/leave.h"
 
@@ -160,6 +161,8 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   for (Check& check : departed ? std::vector{CheckOfDeparture(*departure)}
                                : MappingChecks(options.dir + "/agent.toml"))
     checks.push_back(std::move(check));
+  if (!departed)
+    std::ranges::move(ProbePostgres(options.dir + "/agent.toml"), std::back_inserter(checks));
   for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});

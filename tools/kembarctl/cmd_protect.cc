@@ -199,7 +199,7 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
   RETURN_IF_ERROR(ChooseRecorded(handle, questions, given, &protection));
   const Recorded& recorded = protection.recorded;
   if (!recorded.database.empty()) {
-    ASSIGN_OR_RETURN(protection.postgres, ReadPostgresFacts({recorded.database, recorded.port}));
+    ASSIGN_OR_RETURN(protection.postgres, ReadFactsForProtection(handle, recorded));
   }
   RETURN_IF_ERROR(CheckRoomForProtection(handle, &protection));
   if (protection.postgres) {

@@ -3,8 +3,11 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "node/service/files.h"
+#include "replicator/base/cause.h"
 #include "tools/agent/documents/file_alarms.h"
 #include "tools/agent/tasks.h"
+#include "tools/common/files/root_path.h"
 
 namespace kembar::agent {
 namespace {
@@ -139,6 +142,24 @@ TEST(DocumentsAlarmsTest, AuditsAreMetrics) {
   EXPECT_THAT(page, HasSubstr("documents_audit_age_seconds{source=\"documents/uji\"} 5\n"));
   EXPECT_THAT(page, HasSubstr("documents_audit_differences{source=\"documents/uji\"} 2\n"));
   EXPECT_THAT(page, HasSubstr("documents_audit_repaired_total{source=\"documents/uji\"} 3\n"));
+}
+
+TEST(DocumentsAlarms, PassOnTheirCauses) {
+  documents::SourceStatus status;
+  status.started_us = status.caught_up_us = status.canary_us = status.audit_us = kAuditNow;
+  status.held = "9 deletions";
+  status.trouble = "gone";
+  status.trouble_cause = documents::Tree::Open("/proc/no such folder").status().cause();
+  status.unreadable = 2;
+  status.unreadable_cause = documents::CauseOfUnreadable(
+      {{"a", documents::CauseOfReading(EACCES)}, {"b", documents::CauseOfReading(ESHUTDOWN)}});
+  status.unsynced = {1, {"a"}, "sync", FileError({}, {ENOSPC, std::generic_category()}).cause()};
+  std::map<Condition, Cause> causes;
+  for (const Alarm& alarm : AlarmsOf(status, {})) causes[alarm.condition] = alarm.cause;
+  EXPECT_EQ(causes, (std::map<Condition, Cause>{{Condition::kCaptureBlocked, Cause::kDeletionsHeld},
+                                                {Condition::kCaptureFails, Cause::kFolderGone},
+                                                {Condition::kFilesNotRecorded, Cause::kDiskError},
+                                                {Condition::kUploadsNotSynced, Cause::kNoSpace}}));
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "replicator/schema/authors.h"
 #include "replicator/schema/other_data.h"
 #include "tools/agent/base/file_census.h"
+#include "tools/common/client/failure_cause.h"
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/target/confirm_place.h"
@@ -359,7 +360,9 @@ void CrossChecker::Check(LogClient* log, std::vector<Report>* reports) {
     if (fault.ok() || IsRetryable(fault.code())) continue;
     const Msg why =
         Msg("rows and files cannot be compared with each other: {}", {fault.ToString()});
-    report.alarms.push_back({Condition::kCaptureFails, {why.English()}});
+    report.alarms.push_back({.condition = Condition::kCaptureFails,
+                             .values = {why.English()},
+                             .cause = client::CauseOf(fault)});
   }
 }
 

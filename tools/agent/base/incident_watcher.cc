@@ -19,6 +19,7 @@
 #include "replicator/schema/takeover_note.h"
 #include "replicator/schema/writer.h"
 #include "tools/agent/base/deletions.h"
+#include "tools/common/client/failure_cause.h"
 #include "tools/common/client/follower.h"
 #include "tools/common/client/incident_book.h"
 #include "tools/common/incidents/expiry.h"
@@ -54,21 +55,21 @@ class IncidentWatcher {
       // The capture raises the alarm when the nodes cannot be reached.
       const bool lasts = !IsRetryable(ended.code()) && ended.code() != Code::kGap &&
                          ended.code() != Code::kCancelled && !look().source.empty();
-      NoteTrouble(lasts ? Msg("incidents are not noticed: {}", {ended.ToString()}).English() : "");
+      NoteTrouble(lasts ? ended.Prepend(Msg("incidents are not noticed")) : Status());
       LogDebug("source={} the watcher of incidents starts again: {}", source_, ended.ToString());
     } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherRetry));
   }
 
-  std::string trouble() const {
+  Status trouble() const {
     const std::lock_guard lock(trouble_mutex_);
     return trouble_;
   }
 
  private:
-  void NoteTrouble(const std::string& text) {
+  void NoteTrouble(const Status& why) {
     const std::lock_guard lock(trouble_mutex_);
-    if (std::exchange(trouble_, text) == text || text.empty()) return;
-    LogError("source={} {}", source_, text);
+    if (std::exchange(trouble_, why).message() == why.message() || why.ok()) return;
+    LogError("source={} {}", source_, why.ToString());
   }
 
   // One thread reads the log. This one lets time pass, and writes what the judge has found.
@@ -96,7 +97,7 @@ class IncidentWatcher {
         }
         for (const incidents::Finding& finding : findings) RETURN_IF_ERROR(Write(finding, stop));
       }
-      NoteTrouble("");
+      NoteTrouble({});
     }
     return {};
   }
@@ -358,7 +359,7 @@ class IncidentWatcher {
   std::unique_ptr<incidents::Judge> judge_;
   std::optional<Status> ended_;
   mutable std::mutex trouble_mutex_;
-  std::string trouble_;
+  Status trouble_;
 };
 
 }  // namespace
@@ -376,8 +377,10 @@ Component WithIncidents(Component capture, const AgentConfig& config, const std:
   };
   capture.report = [watcher, report = capture.report](MetricsPage* page) {
     Report answer = report(page);
-    if (const std::string trouble = watcher->trouble(); !trouble.empty()) {
-      answer.alarms.push_back({Condition::kCaptureFails, {trouble}});
+    if (const Status trouble = watcher->trouble(); !trouble.ok()) {
+      answer.alarms.push_back({.condition = Condition::kCaptureFails,
+                               .values = {trouble.ToString()},
+                               .cause = client::CauseOf(trouble)});
     }
     return answer;
   };

@@ -479,10 +479,11 @@ void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1:
   const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
   std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
   if (trouble == recorded_) return;
+  const auto kind = [](const Alarm& alarm) { return std::pair(alarm.condition, alarm.cause); };
   const bool only_texts_differ =
       !trouble.empty() && !recorded_.empty() &&
       std::ranges::is_permutation(DecodeTrouble(trouble, ""), DecodeTrouble(recorded_, ""), {},
-                                  &Alarm::condition, &Alarm::condition);
+                                  kind, kind);
   if (only_texts_differ && now.mono_ms - trouble_written_ms_ < kRewriteMs) return;
   const std::string item = kTroublePrefix + report.source;
   drafts->push_back(trouble.empty() ? DeleteDraft(item) : PutDraft(item, trouble));

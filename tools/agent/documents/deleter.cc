@@ -139,8 +139,10 @@ void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
 }
 
 void Deleter::TellHeld(const std::string& why, uint64_t held) const {
-  const Msg text = Msg("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}",
-                       {why, held, "touch " + ShellWord(parts_.options.dir + "/" + kConfirmFile)});
+  const Msg text =
+      Msg("{}; {} {deletion is|deletions are} held; only if {that file was|those files were} "
+          "deleted on purpose: {}",
+          {why, held, "touch " + ShellWord(parts_.options.dir + "/" + kConfirmFile)});
   parts_.on_held(why.empty() ? why : text.English(), held);
 }
 

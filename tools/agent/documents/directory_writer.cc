@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "node/service/files.h"
+#include "replicator/base/escape.h"
 #include "tools/common/files/canary.h"
 
 namespace kembar::documents {
@@ -60,8 +61,8 @@ Status DirectoryWriter::RefuseOldCopy(const Tree& tree) const {
               "captures as {}, or this is an old copy of the directory",
               {dir_, source_}),
           Msg("to bring all safe files here: kembarctl takeover. Only if this directory has them "
-              "all, stop the other agent, and: touch {}/{}",
-              {dir_, kConfirmFile})};
+              "all, stop the other agent, and: touch {}",
+              {ShellWord(dir_ + "/" + kConfirmFile)})};
 }
 
 }  // namespace kembar::documents

@@ -198,7 +198,7 @@ void DiskSync::Recheck(const Tree& tree, const std::set<std::string>& paths,
 
 SyncFailures DiskSync::failures() const {
   const MutexLock lock(&mutex_);
-  return {failed_.size(), FirstPaths({&failed_}), why_.message()};
+  return {failed_.size(), FirstPaths({&failed_}), why_.message(), why_.cause()};
 }
 
 }  // namespace kembar::documents

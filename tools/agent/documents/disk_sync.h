@@ -26,6 +26,7 @@ struct SyncFailures {
   uint64_t count = 0;                   // of files and folders
   std::vector<std::string> paths = {};  // the first ones, percent-encoded
   std::string why = {};                 // the newest error
+  Cause cause = {};
 };
 
 class DiskSync {

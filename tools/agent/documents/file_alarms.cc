@@ -34,7 +34,8 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
     alarms.push_back(
         {.condition = Condition::kFilesNotRecorded,
          .values = {std::to_string(count), names.empty() ? dir : dir + " (" + names + ")"},
-         .subjects = NamesThatFit(status.unrecorded, kSubjectsBytesMax)});
+         .subjects = NamesThatFit(status.unrecorded, kSubjectsBytesMax),
+         .cause = status.unreadable_cause});
   }
   if (!status.damaged.empty()) {
     std::vector<std::string> paths = NamesThatFit(status.damaged, kSubjectsBytesMax);
@@ -48,7 +49,8 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
     alarms.push_back(
         {.condition = Condition::kUploadsNotSynced,
          .values = {std::to_string(unsynced.count), SomeFilesText(unsynced.paths), unsynced.why},
-         .subjects = NamesThatFit(unsynced.paths, kSubjectsBytesMax)});
+         .subjects = NamesThatFit(unsynced.paths, kSubjectsBytesMax),
+         .cause = unsynced.cause});
   }
   return alarms;
 }

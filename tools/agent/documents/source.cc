@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/percent.h"
 #include "tools/agent/documents/audit.h"
 #include "tools/agent/documents/confirmation.h"
@@ -23,6 +24,7 @@
 #include "tools/agent/documents/recorder.h"
 #include "tools/agent/documents/rereader.h"
 #include "tools/agent/documents/rollback.h"
+#include "tools/agent/documents/troubles.h"
 #include "tools/common/files/canary.h"
 #include "tools/common/files/file_system.h"
 
@@ -89,7 +91,7 @@ class DocumentsSource::Capture {
     if (MonoNs() >= reconcile_at_ns_) RETURN_IF_ERROR(Reconcile(tree));
     if (options_.canary_every_s > 0 && MonoNs() >= canary_at_ns_) {
       // Report the error but continue: the files can be recorded without a canary.
-      canary_trouble_ = WriteCanary(tree).Prepend(Msg("canary")).message();
+      canary_trouble_ = WriteCanary(tree).Prepend(Msg("canary"));
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
@@ -197,7 +199,9 @@ class DocumentsSource::Capture {
   Status WriteCanary(const Tree& tree) {
     // A wrong directory, such as an empty mount point, must not get a canary.
     if (other_root_) {
-      return {Code::kPrecondition, Msg("not written, because this is not the known directory")};
+      return Status(Code::kPrecondition,
+                    Msg("not written, because this is not the known directory"))
+          .Because(Cause::kFolderGone);
     }
     if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
@@ -271,7 +275,7 @@ class DocumentsSource::Capture {
 
   // A path that is a link is reported at once, and what is gone is not reported any more.
   void Reconsider(const Tree& tree, const std::string& path) {
-    if (!path.empty() && tree.LinkOnTheWayTo(path) == path) return NoteLink(path);
+    if (!path.empty() && tree.LinkOnTheWayTo(path) == path) return troubles_.NoteLink(path);
     ForgetGonePaths(tree, path, &unreadable_);
   }
 
@@ -306,8 +310,7 @@ class DocumentsSource::Capture {
     const int64_t grace_ns = directory.empty() ? options_.settle_ms * kMsNs / 4 : 0;
     if (!deaf) lineage_.NoteMissed(scan, hints_, scanned_ns + grace_ns);
     deleter_.NoteScan(directory, scan);
-    unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
-    for (const std::string& path : scan.linked) NoteLink(path);
+    troubles_.NoteScan(scan);
     places_.Consider(directory, scan);
     return scan;
   }
@@ -368,7 +371,7 @@ class DocumentsSource::Capture {
     const Result<FileFacts> facts = tree.Stat(path);
     if (!facts.ok()) {
       if (facts.status().code() == Code::kIo) {
-        unreadable_.insert(path);  // a later reconciliation checks it again
+        troubles_.NoteUnreadable(path, facts.status());  // a later reconciliation checks it again
       } else if (known_.contains(path)) {
         vanished_.try_emplace(path, now);  // it was deleted, or is no longer a regular file
       } else {
@@ -426,7 +429,7 @@ class DocumentsSource::Capture {
         case Code::kNotFound: candidates_.Touch(path); break;  // it is judged again
         default:
           candidates_.Erase(path);
-          NoteUnreadable(path, status.message());
+          troubles_.NoteUnreadable(path, status);
           break;
       }
     }
@@ -475,33 +478,10 @@ class DocumentsSource::Capture {
 
   // ---- Reporting --------------------------------------------------------------------------------
 
-  void NoteUnreadable(const std::string& path, const std::string& why) {
-    if (!unreadable_.insert(path).second) return;
-    source_->on_note(false, EncodePath(path) + " cannot be recorded: " + why);
-  }
-
-  // The files behind a link may be used as before, but they are not captured.
-  void NoteLink(const std::string& path) {
-    NoteUnreadable(
-        path, Msg("it is a symbolic link, which is not followed; mount its target there instead")
-                  .English());
-  }
-
-  void NoteHeld(const std::string& why, uint64_t held) {
-    NoteChange(&facts_.held, why, "deletions are recorded again");
-    facts_.held_deletions = held;
-  }
-
-  // Logs a trouble once, when it begins or changes. Logs the text `over` when it ends.
-  void NoteChange(std::string* last, const std::string& now, const char* over) const {
-    if (std::exchange(*last, now) != now) source_->on_note(now.empty(), now.empty() ? over : now);
-  }
-
   // Publishes the result of the last step, and logs it if it is new.
   void Report(const Status& result, const char* state = "watching") {
     const Status& trouble = result.ok() ? no_room_ : result;
-    NoteChange(&facts_.trouble, trouble.ok() ? canary_trouble_ : trouble.ToString(),
-               "the capture works again");
+    troubles_.NoteFailure(trouble.ok() ? canary_trouble_ : trouble);
     Publish(trouble.ok() ? state : "waiting");
   }
 
@@ -516,7 +496,7 @@ class DocumentsSource::Capture {
     facts_.left_bytes = facts_.captured_us == 0 ? rest_.bytes() : 0;
     facts_.left_s = rest_.Seconds(MonoUs());
     facts_.upload = recorder_.transfers().totals();
-    facts_.unreadable = unreadable_.size();
+    troubles_.CountUnreadable();
     facts_.restless = candidates_.restless().size();
     facts_.unrecorded = FirstPaths({&unreadable_, &candidates_.restless()});
     facts_.unreadable_records = recorder_.unreadable();
@@ -533,6 +513,8 @@ class DocumentsSource::Capture {
   Watcher& watcher_ = source_->watcher_;
   SourceStatus facts_ = source_->status();
   const capture::Exclusion exclude_ = *capture::Exclusion::Parse(options_.exclude);
+  std::set<std::string> unreadable_;
+  Troubles troubles_{&source_->on_note, &facts_, &unreadable_};
   Recorder recorder_;
   DirectoryWriter writer_;
   const KnownFiles& known_ = recorder_.known();
@@ -547,14 +529,13 @@ class DocumentsSource::Capture {
   DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
   Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_, recorder_.disk(),
                     std::bind_front(&Capture::Skips, this),
-                    std::bind_front(&Capture::NoteLink, this),
-                    std::bind_front(&Capture::NoteHeld, this), source_->on_note}};
+                    std::bind_front(&Troubles::NoteLink, &troubles_),
+                    std::bind_front(&Troubles::NoteHeld, &troubles_), source_->on_note}};
   Lineage lineage_{&candidates_, [this](const std::string& path) {
                      return IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
                    }};
   RollbackWatch rollback_;
   Status no_room_;  // why files are set aside
-  std::set<std::string> unreadable_;
   CtimeKeeper ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory
@@ -571,7 +552,7 @@ class DocumentsSource::Capture {
   int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
   int64_t files_behind_us_ = 0;  // see PutCanary
-  std::string canary_trouble_;
+  Status canary_trouble_;
 };
 
 DocumentsSource::DocumentsSource(SourceOptions options, std::vector<std::string> nodes,

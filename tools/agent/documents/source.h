@@ -40,8 +40,9 @@ struct SourceStatus {
   std::string source;
   std::string state = "starting";  // "starting", "reconciling", "watching", "waiting", "stopped"
   std::string trouble;             // why it cannot continue; empty: it works
-  bool needs_operator = false;     // the trouble stays until an operator acts
-  std::string held;                // why deletions are held back; empty: they are not
+  Cause trouble_cause = {};
+  bool needs_operator = false;  // the trouble stays until an operator acts
+  std::string held;             // why deletions are held back; empty: they are not
   uint64_t held_deletions = 0;
   uint64_t files = 0;     // files that the log holds
   uint64_t pending = 0;   // changed files that are not recorded yet
@@ -53,7 +54,8 @@ struct SourceStatus {
   uint64_t symlinks = 0;    // links that the last reconciliation skipped
   uint64_t special = 0;     // pipes, sockets and devices that it skipped
   uint64_t unreadable = 0;  // files and directories that could not be read
-  uint64_t restless = 0;    // files that do not settle
+  Cause unreadable_cause = {};
+  uint64_t restless = 0;  // files that do not settle
   // The first paths of these two, and all damaged files. They are percent-encoded.
   // Behind one that is recorded stand a blank, and the options that restore its trusted version.
   std::vector<std::string> unrecorded = {}, damaged = {};

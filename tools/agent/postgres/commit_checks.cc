@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
 #include "tools/agent/postgres/lookout.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/sql/sql.h"
@@ -63,9 +63,8 @@ Result<std::vector<WritingRole>> ReadWritingRoles(postgres::Connection* connecti
   return roles;
 }
 
-Msg AsSuperuser(const std::string& statement) {
-  return Msg("sudo -u postgres psql -c {}",
-             {ShellWord(statement) + " -c 'SELECT pg_reload_conf()'"});
+Msg AsSuperuser(const std::string& place, const std::string& statement) {
+  return PsqlHint(place, {statement, "SELECT pg_reload_conf()"});
 }
 
 // The setting does not name the agent. That is right if the office has a standby of its own.
@@ -82,10 +81,10 @@ Status CheckOtherStandby(postgres::Connection* connection, const PostgresConfig&
               "the name {}",
               {names, config.application_name}),
           Msg("start that standby, or correct the name; to go on without waiting: {}",
-              {postgres::kReleaseCommits})};
+              {postgres::ReleaseCommitsHint(connection->where())})};
 }
 
-Check CheckConfirming(const WaitLook& look, int version) {
+Check CheckConfirming(const WaitLook& look, int version, const std::string& place) {
   Check check{.what = "commits", .result = {}};
   if (look.confirmed == 0 || !look.lock.empty()) {
     check.result = {
@@ -93,7 +92,7 @@ Check CheckConfirming(const WaitLook& look, int version) {
         Msg("commits wait for this agent, and it cannot confirm them: {}",
             {look.lock.empty() ? Msg("it has no slot yet")
                                : Msg("its stream waits for a lock on {}", {look.lock})}),
-        postgres::kReleaseCommits};
+        Msg("to go on without waiting: {}", {postgres::ReleaseCommitsHint(place)})};
     return check;
   }
   Msg text = Msg(
@@ -102,11 +101,12 @@ Check CheckConfirming(const WaitLook& look, int version) {
     text = Msg("{}; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps",
                {text});
   }
-  check.warning = {Code::kPrecondition, text, Msg("to end this: {}", {postgres::kReleaseCommits})};
+  check.warning = {Code::kPrecondition, text,
+                   Msg("to end this: {}", {postgres::ReleaseCommitsHint(place)})};
   return check;
 }
 
-Check CheckRolesWait(const std::vector<WritingRole>& roles) {
+Check CheckRolesWait(const std::vector<WritingRole>& roles, const std::string& place) {
   Check check{.what = "synchronous_commit", .result = {}};
   for (const WritingRole& role : roles) {
     if (restore::Contains({"on", "true", "yes", "1", "remote_apply"}, role.commits)) continue;
@@ -115,7 +115,7 @@ Check CheckRolesWait(const std::vector<WritingRole>& roles) {
         Msg("the role {} has synchronous_commit = {}, so its commits do not wait for both sites",
             {role.name, role.commits}),
         Msg("give that setting only to the session of a maintenance job, and type: {}",
-            {AsSuperuser("ALTER " + role.given_by + " SET synchronous_commit = on")})};
+            {AsSuperuser(place, "ALTER " + role.given_by + " SET synchronous_commit = on")})};
     if (!check.result.ok()) break;
   }
   return check;
@@ -142,8 +142,10 @@ Check CheckConnectionIsLeft(postgres::Connection* connection,
       Msg("waiting commits of {} can take all connections, and then the agent cannot return",
           {restore::CommaList(roles, [](const WritingRole& role) { return role.name; })}),
       Msg("allow these roles {} connections in all, as with: {}",
-          {spare, AsSuperuser("ALTER ROLE " + postgres::QuoteIdent(largest) + " CONNECTION LIMIT " +
-                              std::to_string(std::max<int64_t>(spare / std::ssize(roles), 1)))})};
+          {spare,
+           AsSuperuser(connection->where(),
+                       "ALTER ROLE " + postgres::QuoteIdent(largest) + " CONNECTION LIMIT " +
+                           std::to_string(std::max<int64_t>(spare / std::ssize(roles), 1)))})};
   return check;
 }
 
@@ -156,8 +158,8 @@ std::vector<Check> CheckCommits(postgres::Connection* connection, const Postgres
     return {{"commits", CheckOtherStandby(connection, config, look->standby_names)}};
   const Result<std::vector<WritingRole>> roles = ReadWritingRoles(connection, config);
   if (!roles.ok()) return {{"commits", roles.status()}};
-  return {CheckConfirming(*look, connection->server_version()), CheckRolesWait(*roles),
-          CheckConnectionIsLeft(connection, *roles)};
+  return {CheckConfirming(*look, connection->server_version(), connection->where()),
+          CheckRolesWait(*roles, connection->where()), CheckConnectionIsLeft(connection, *roles)};
 }
 
 }  // namespace kembar::agent

@@ -5,12 +5,12 @@
 
 #include <algorithm>
 
-#include "node/service/host.h"
 #include "node/service/log.h"
-#include "replicator/base/escape.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
 #include "tools/agent/postgres/harm.h"
 #include "tools/agent/postgres/publish.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/publication_note.h"
 #include "tools/common/sql/sql.h"
 
@@ -58,6 +58,7 @@ Status NameForeignOwners(postgres::Connection* connection, Inventory* inventory)
             " AND NOT pg_catalog.pg_has_role(tableowner, 'USAGE')",
             {table.schema, table.table}));
     if (!owner) continue;
+    inventory->denied.insert(table);
     inventory->refused[table] =
         Msg("it belongs to the role {}, and kembarctl doctor names the command for that", {*owner})
             .English();
@@ -129,29 +130,32 @@ Status Database::Connect() {
   version_ = opened->server_version();
   connection_ = std::move(opened);
   const std::string& where = connection_->where();
-  ASSIGN_OR_RETURN(
-      const Rows rows,
-      connection_->Query("SELECT current_setting('wal_level'), rolreplication OR rolsuper, "
-                         "current_user, pg_catalog.pg_is_in_recovery() "
-                         "FROM pg_catalog.pg_roles WHERE rolname = current_user"));
-  if (rows.empty()) return Status(Code::kInvalid, Msg("{}: the role is not in pg_roles", {where}));
-  const std::vector<Value>& row = rows[0];
-  if (row[3] == "t") {
+  ASSIGN_OR_RETURN(const Value role, connection_->QueryValue("SELECT current_user"));
+  postgres::PostgresFacts facts;
+  facts.role = role_ = Text(role);
+  RETURN_IF_ERROR(postgres::ReadStreamFacts(connection(), &facts));
+  if (facts.standby) {
     return Status(Code::kUnavailable, Msg("{}: the server is a standby", {where}),
                   Msg("capture from the primary server"));
   }
-  if (row[0] != "logical") {
-    return Status(Code::kInvalid, Msg("{}: wal_level is {}, not logical", {where, Text(row[0])}),
-                  Msg("sudo -u postgres psql -c \"ALTER SYSTEM SET wal_level = logical\" && sudo "
-                      "systemctl restart {}",
-                      {HostSystem().PostgresService(connection_->server_version() / 10000)}));
-  }
-  if (row[1] != "t") {
-    return Status(Code::kInvalid, Msg("{}: role {} may not replicate", {where, Text(row[2])}),
-                  Msg("sudo -u postgres psql -c {}",
-                      {ShellWord("ALTER ROLE " + QuoteIdent(Text(row[2])) + " REPLICATION")}));
-  }
-  return {};
+  if (!postgres::PlanAccess(facts).Lacks(postgres::AccessLack::Weight::kStops)) return {};
+  ASSIGN_OR_RETURN(facts, ReadAccess());
+  return JudgeAccess(facts).result;
+}
+
+Result<postgres::PostgresFacts> Database::ReadAccess() {
+  ASSIGN_OR_RETURN(postgres::PostgresFacts facts,
+                   postgres::ReadAccessOfAgent(connection(), role_, config_.publication,
+                                               config_.slot, CapturedBy(config_)));
+  facts.hba_admits = true;  // it has admitted this connection
+  return facts;
+}
+
+Check Database::JudgeAccess(const postgres::PostgresFacts& facts) const {
+  const postgres::AccessRepair repair = postgres::RepairOf(connection_->where(), role_);
+  Check check = postgres::JudgeAccess(facts, repair);
+  if (repair.by_protect) check.warning = {};  // `doctor` has it from a look of its own
+  return check;
 }
 
 bool Database::StreamsTruncate() const { return version_ >= kVersionTruncate; }
@@ -172,11 +176,19 @@ Status Database::CheckNotEmptied() {
   return emptied ? Emptied() : Status();
 }
 
+Status Database::ExplainOther(const Status& other) {
+  if (other.ok()) return other;
+  const Result<bool> filled = HasAnyTable(connection());
+  return filled.ok() && !*filled ? other.Because(Cause::kNoDatabase) : other;
+}
+
 Status Database::Emptied() const {
-  return {
-      Code::kPrecondition,
-      Msg("{}: the database is empty now, so the log keeps what it has", {connection_->where()}),
-      Msg("load its data, and the agent goes on; or start once with --accept-new-database")};
+  return Status(
+             Code::kPrecondition,
+             Msg("{}: the database is empty now, so the log keeps what it has",
+                 {connection_->where()}),
+             Msg("load its data, and the agent goes on; or start once with --accept-new-database"))
+      .Because(Cause::kNoDatabase);
 }
 
 // Everybody may see the name of a session and its locks, but not its statement. A session holds a
@@ -361,17 +373,20 @@ Status Database::PublishTables(Inventory* inventory) {
   const std::vector<postgres::TableInfo> tables = inventory->Unpublished();
   if (tables.empty()) return {};
   // Add all tables at once. If that fails, add them one by one: one may belong to another role.
-  std::map<TableName, std::string> refused;
+  std::map<TableName, Status> refused;
   if (!PublishNow(connection(), config_, tables).ok()) {
     for (const postgres::TableInfo& table : tables) {
       const Status status = PublishNow(connection(), config_, {table});
       if (status.ok() || status.code() == Code::kUnavailable || status.code() == Code::kGap)
         continue;
-      refused[table.shape.name] = status.message();
+      refused[table.shape.name] = status;
     }
   }
   ASSIGN_OR_RETURN(*inventory, ReadInventory(connection(), config_));
-  for (const auto& [table, why] : refused) inventory->Refuse(table, why);
+  for (const auto& [table, why] : refused) {
+    inventory->Refuse(table, why.message());
+    if (why.cause() == Cause::kAccessLacking) inventory->denied.insert(table);
+  }
   return {};
 }
 
@@ -383,6 +398,21 @@ Status Database::PrepareCanary() {
       "CREATE TABLE IF NOT EXISTS kembar.canary (source text PRIMARY KEY, at timestamptz NOT "
       "NULL); "
       "COMMENT ON TABLE kembar.canary IS 'written by kembar-agent: how fresh is the copy?'");
+}
+
+// A reload drops the publication before the schema, and creates it after the schema.
+Status Database::RestoreCanary() {
+  ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
+  if (table) return {};
+  ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
+  if (publication == Publication::kMissing) return PublicationDropped();
+  // Without that right the next step fails anyway, and the stream need not wait for the look.
+  ASSIGN_OR_RETURN(
+      const Value may_create,
+      connection_->QueryValue("SELECT has_database_privilege(current_database(), 'CREATE')"));
+  if (may_create == "t") RETURN_IF_ERROR(CheckNoReload());
+  RETURN_IF_ERROR(PrepareCanary());
+  return ShareOwnObjects();
 }
 
 Status Database::WriteCanary(bool echo) {

@@ -10,9 +10,11 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "tools/common/postgres/access_plan.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/settings/agent_config.h"
@@ -23,12 +25,13 @@ namespace kembar::agent {
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
 inline constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
-using postgres::kReleaseCommits;
+using postgres::ReleaseCommitsHint;
 
 // Lists the tables to capture, and those that cannot be captured.
 struct Inventory {
   std::map<TableName, postgres::TableInfo> captured;
   std::map<TableName, std::string> refused;  // each with the reason; the log keeps its old rows
+  std::set<TableName> denied;                // refused: the role lacks a right
   std::vector<TableName> without_identity;   // refused: no key and no REPLICA IDENTITY FULL
   // The tables that are refused because the stream could not identify their rows. They have no key.
   std::map<TableName, capture::TableShape> unidentified;
@@ -66,6 +69,10 @@ class Database {
   Result<std::unique_ptr<postgres::Connection>> OpenReader(const std::string& snapshot,
                                                            const std::stop_token& let_go) const;
 
+  // What the planner of the agent's access needs, and its verdict. Connect must have been called.
+  Result<postgres::PostgresFacts> ReadAccess();
+  Check JudgeAccess(const postgres::PostgresFacts& facts) const;
+
   bool StreamsTruncate() const;
 
   // kInvalid: captured tables have no key, and the agent may not give them an identity.
@@ -73,6 +80,8 @@ class Database {
   // kPrecondition: the database has neither a table nor the publication.
   Status CheckNotEmptied();
   Status Emptied() const;  // the error of that check
+  // Takes the error that this is not the log's database, and adds the cause if it is empty.
+  Status ExplainOther(const Status& other);
   // kUnavailable: pg_restore or psql is at work in the database. It may take two seconds.
   Status CheckNoReload();
 
@@ -99,6 +108,8 @@ class Database {
   Result<Inventory> PrepareTables();
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
+  // The same while the stream runs. kUnavailable: the office may be loading a dump.
+  Status RestoreCanary();
   // kTimeout: the table is locked. kDenied: it is gone, or is not as the agent has created it.
   // An `echo` leaves the time of the row as it is (canary_pace.h).
   Status WriteCanary(bool echo);
@@ -116,7 +127,8 @@ class Database {
   std::unique_ptr<postgres::Connection> connection_;
   postgres::CatalogStamp stamp_;  // the last one that was read
   postgres::Value place_;         // tells its database, and the start of its server
-  int version_ = 0;               // a lost connection no longer tells it
+  std::string role_;
+  int version_ = 0;  // a lost connection no longer tells it
   bool must_repeat_correction_ = false;
 };
 

@@ -23,6 +23,7 @@
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/publish.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/publication_note.h"
 #include "tools/common/postgres/slots.h"
 
@@ -388,8 +389,10 @@ Status GuardOnce(const AgentConfig& config) {
             Msg("the WAL of slot {} fills the server's disk, but the slot stays, because {}",
                 {slot.name,
                  source.guard ? Msg("commits may wait for it") : Msg("postgres.guard is false")}),
-            Msg("make room on that disk; or to give up the slot: {}",
-                {source.guard ? Msg(kReleaseCommits) : Msg("set postgres.guard = true")})};
+            Msg("make room on that disk; or, only if the agent cannot return in time, let the "
+                "guard give up the slot: {}",
+                {source.guard ? ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))
+                              : Msg("set postgres.guard = true")})};
   }
   return {};
 }

@@ -33,6 +33,7 @@ Status ProgressJobs::PollServer() {
   }
   if (std::exchange(synchronous_, slot->synchronous) != slot->synchronous)
     jobs_.Want(SideJob::kOffice);
+  if (IsCanaryRetryDue()) jobs_.Want(SideJob::kCanary);
   stats_.slot = *slot;
   stats_.server_seen_us = now_us;
   const LogWriter::Progress log = CountAcknowledged();
@@ -78,9 +79,29 @@ Status ProgressJobs::AdvanceMoment(CaptureMoment::Look look) {
 
 // Switches the canary on, or off because of the error.
 void ProgressJobs::SetCanary(const Status& status) {
+  constexpr int64_t kRetryCanaryMs = 4'000;
   stats_.canary_on = status.ok();
-  stats_.canary_why_off = status.message();
-  if (!status.ok()) LogWarning("source={} no canary: {}", source_, status.ToString());
+  stats_.canary_cause = status.cause();
+  canary_retry_ms_ = MonoMs() + kRetryCanaryMs;
+  const bool is_new = std::exchange(stats_.canary_why_off, status.message()) != status.message();
+  if (!status.ok() && is_new) LogWarning("source={} no canary: {}", source_, status.ToString());
+}
+
+bool ProgressJobs::IsCanaryRetryDue() const {
+  return postgres_.canary_every_s > 0 && !stats_.canary_on && MonoMs() >= canary_retry_ms_;
+}
+
+// The right may be back, or the table that was dropped can be made again.
+Status ProgressJobs::RetryCanary() {
+  Status status = database_.RestoreCanary();
+  if (status.ok()) status = database_.WriteCanary(/*echo=*/false);
+  if (database_.connection()->is_lost()) return status;
+  SetCanary(status);
+  if (!status.ok()) return {};
+  LogInfo("source={} the canary is written again", source_);
+  stats_.canary_us = WallUs();
+  stream_.NoteCanary();
+  return {};
 }
 
 // If it does not, a canary must try to get there, so that this agent raises its own alarms.
@@ -93,7 +114,7 @@ bool ProgressJobs::LogTakesRecords() {
 }
 
 Status ProgressJobs::Canary() {
-  if (!stats_.canary_on) return {};
+  if (!stats_.canary_on) return IsCanaryRetryDue() ? RetryCanary() : Status();
   if (stats_.canary_us == 0) stats_.canary_us = WallUs();
   const LogWriter::Progress log = stream_.progress();
   const uint64_t batches = log.batches + log.waiting;

@@ -10,6 +10,7 @@
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/common/client/deadline.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/publication_note.h"
 #include "tools/common/postgres/slots.h"
 
@@ -48,7 +49,7 @@ Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& sou
     } else {
       shared = shared || near;
       LogWarning("slot {} of database {} stays; if no other agent uses it: {}", slot.name,
-                 slot.database, DropSlotCommand(slot.name));
+                 slot.database, DropSlotHint(connection->where(), slot.name).English());
     }
   }
   if (!shared) RETURN_IF_ERROR(DisarmPublication(connection, source.publication));
@@ -69,7 +70,8 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
         .WithHint(
             why.code() == Code::kUnavailable
                 ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
-                : Msg("drop the slot yourself: {}; {}", {DropSlotCommand(source.slot), way_out}));
+                : Msg("if this capture has ended for good, drop the slot yourself: {}; {}",
+                      {DropSlotHint(postgres::PlaceOfDsn(source.dsn), source.slot), way_out}));
   };
   if (!entered.ok()) return must_stay(entered);
   const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
@@ -80,7 +82,7 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
     const ServerFacts& facts = *read;
     if (NamesStandby(facts.standby_names, source.application_name)) {
       return {Code::kPrecondition, Msg("the package stays, because commits wait for the agent"),
-              Msg("to end this: {}", {kReleaseCommits})};
+              Msg("to end this: {}", {ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))})};
     }
     if (!releases) return {};
     const Result<WaitLook> look = ReadWaits(connection, source);

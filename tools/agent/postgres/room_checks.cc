@@ -7,6 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/decimal.h"
 #include "replicator/text/texts.h"
 #include "tools/agent/postgres/database.h"
@@ -46,8 +47,9 @@ Result<RoomPlan> PlanFirstCopy(const AgentConfig& config, bool with_uploads) {
 Status RefusalOfFirstCopy(const RoomPlan& plan) {
   const Status& fault = plan.fault_at_postgres;
   if (fault.ok()) return {};
-  return {Code::kInvalid, Msg("the first copy is not begun, because {}", {fault.what()}),
-          fault.advice()};
+  return Status(Code::kInvalid, Msg("the first copy is not begun, because {}", {fault.what()}),
+                fault.advice())
+      .Because(Cause::kNoSpace);
 }
 
 }  // namespace

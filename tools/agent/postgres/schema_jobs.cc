@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/fit.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/sql/sql.h"
@@ -190,7 +191,10 @@ bool SchemaJobs::NoteSchema(const Status& status) {
     const Msg hint =
         Msg("if a job keeps replacing a table whose rows nobody needs, name it as SCHEMA.TABLE in "
             "postgres.exclude");
-    if (++torn_dumps_ >= kTornDumpsMax) stats_.schema_trouble = status.WithHint(hint).ToString();
+    if (++torn_dumps_ >= kTornDumpsMax) {
+      stats_.schema_trouble = status.WithHint(hint).ToString();
+      stats_.schema_cause = status.cause();
+    }
     return false;
   }
   torn_dumps_ = 0;
@@ -198,6 +202,7 @@ bool SchemaJobs::NoteSchema(const Status& status) {
   if (!status.ok()) LogWarning("source={} the dump failed: {}", source_, status.ToString());
   if (status.code() == Code::kUnavailable && dump_failures_ < kDumpsMax) return false;
   stats_.schema_trouble = status.ok() ? "" : status.ToString();
+  stats_.schema_cause = status.cause();
   return true;
 }
 
@@ -225,12 +230,14 @@ void SchemaJobs::ListNotCaptured() {
   const std::map<std::string, LeftOutTable> before = std::exchange(stats_.not_captured, {});
   stats_.mapping_mistake = MappingMistake();
   // If a table has several reasons, the first one is kept.
-  const auto add = [&](const std::string& name, const std::string& why, bool passes) {
+  const auto add = [&](const std::string& name, const std::string& why, bool passes,
+                       Cause cause = Cause::kNone) {
     const int64_t since_us = before.contains(name) ? before.at(name).since_us : WallUs();
-    stats_.not_captured.insert({name, {why, since_us, passes}});
+    stats_.not_captured.insert({name, {why, since_us, passes, cause}});
   };
   for (const auto& [table, failure] : shared_.unread) {
-    add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable);
+    add(table.Display(), failure.why.message(), failure.why.code() == Code::kUnavailable,
+        failure.why.cause());
   }
   for (const postgres::TableInfo& table : inventory_.Unpublished()) {
     add(table.shape.name.Display(),
@@ -238,18 +245,21 @@ void SchemaJobs::ListNotCaptured() {
   }
   for (const TableName& table : state_.pending)
     add(table.Display(), Msg("it is not copied yet").English(), true);
-  for (const auto& [table, why] : inventory_.refused)
-    add(table.Display(), why, AwaitsIdentity(table));
+  for (const auto& [table, why] : inventory_.refused) {
+    add(table.Display(), why, AwaitsIdentity(table),
+        inventory_.denied.contains(table) ? Cause::kAccessLacking : Cause::kNone);
+  }
   for (const TableName& table : inventory_.unlogged) {
     add(table.Display(), Msg("it is unlogged").English(), false);
   }
   for (const auto& [sequence, table] : shared_.refused_sequences) {
-    add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(),
-        false);
+    add(table.Display(), Msg("no right to read sequence {}", {sequence.Display()}).English(), false,
+        Cause::kAccessLacking);
   }
   if (shared_.refused_objects.empty()) return;
   add(Msg("large objects").English(),
-      Msg("no right to read {}", {restore::NamesText(shared_.refused_objects)}).English(), false);
+      Msg("no right to read {}", {restore::NamesText(shared_.refused_objects)}).English(), false,
+      Cause::kAccessLacking);
 }
 
 // A mapping may name tables that this SPSE never had. But a table that is gone has left its

@@ -5,6 +5,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "tools/common/client/failure_cause.h"
 
 namespace kembar::agent {
 
@@ -80,7 +81,9 @@ Status Session::RunJob(SideJob job) {
     RETURN_IF_ERROR(batches_.Flush());
   }
   jobs_.NoteEnded(job, result, began_ms, MonoMs());
-  const std::string trouble = jobs_.Trouble(MonoMs());
+  const Status failure = jobs_.Trouble(MonoMs());
+  const std::string trouble = failure.ok() ? "" : failure.ToString();
+  stats_.side_cause = client::CauseOf(failure);
   if (std::exchange(stats_.side_trouble, trouble) != trouble) context_->Publish();
   return stream_.failure();
 }

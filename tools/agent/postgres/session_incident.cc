@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/schema/other_data.h"
 #include "tools/agent/postgres/incident_records.h"
@@ -136,10 +137,11 @@ Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
     RETURN_IF_ERROR(records.Append(std::move(drafts)));
   }
   if (plan.way == kStream || plan.way == kCopy) return plan;
-  if (!same.ok() && !IsSuccessor(*facts)) return NoteWrongSetup(same);
+  if (!same.ok() && !IsSuccessor(*facts)) return NoteWrongSetup(database_.ExplainOther(same));
   if (!records.open) return database_.Emptied();
   const Status waits = WaitsForPerson(*records.open);
-  return facts->emptied ? waits.Prepend(database_.Emptied().what()) : waits;
+  return facts->emptied ? waits.Prepend(database_.Emptied().what()).Because(Cause::kNoDatabase)
+                        : waits;
 }
 
 }  // namespace kembar::agent

@@ -15,6 +15,7 @@
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/session_pause.h"
 #include "tools/agent/postgres/session_start.h"
+#include "tools/common/client/failure_cause.h"
 #include "tools/common/postgres/slots.h"
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
@@ -79,6 +80,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     }
     stats.state = "waiting";
     stats.trouble = status.ToString();
+    stats.trouble_cause = client::CauseOf(status);
     if (stats.failing_since_us == 0) stats.failing_since_us = WallUs();
     ++stats.reconnects;
     context->Publish();

@@ -62,7 +62,7 @@ Result<std::vector<v1::Draft>> Session::BecomeWriter(const postgres::SystemIdent
   // Another database under this name is a wrong setup, which ends the agent at its start.
   if (!admission.ok() && context_->writer->refusal() == Condition::kWriterRefused) {
     const Status same = CheckSameDatabase(source_, known, server);
-    if (same.code() == Code::kInvalid) return NoteWrongSetup(same);
+    if (same.code() == Code::kInvalid) return NoteWrongSetup(database_.ExplainOther(same));
   }
   RETURN_IF_ERROR(admission.status());
   if (admission->taken) context_->first.accept_new_database = true;

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
 #include "replicator/schema/writer.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/commit_checks.h"
@@ -19,8 +19,6 @@
 
 namespace kembar::agent {
 namespace {
-
-constexpr int kVersionWalLimit = 130'000;
 
 // Asks the log what the running agent says of its sessions. A report may be a few seconds old, so
 // an agent that has just recovered gets the time to take it back.
@@ -37,7 +35,8 @@ Status CheckRunningCapture(const PostgresConfig& source, Database* database, Log
     ASSIGN_OR_RETURN(const WaitLook server, ReadWaits(database->connection(), source));
     if (!server.agent_runs) return {};
     if (deadline.expired())
-      return {Code::kPrecondition, AlarmMsg(*fails), Msg("journalctl -u kembar-agent")};
+      return Status(Code::kPrecondition, AlarmMsg(*fails), Msg("journalctl -u kembar-agent"))
+          .Because(fails->cause);
     client::WaitUnlessStopped({}, deadline.Within(client::Millis(500)).when());
   }
 }
@@ -63,7 +62,7 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
       if (Status same = CheckSameDatabase(source.Source(), known, server); !same.ok()) {
         const Result<StartFacts> facts =
             log.CompareWith(source, database->connection(), known, server);
-        if (!facts.ok() || !IsSuccessor(*facts)) return same;
+        if (!facts.ok() || !IsSuccessor(*facts)) return database->ExplainOther(same);
       }
     }
     ASSIGN_OR_RETURN(const LogStanding standing, log.Standing());
@@ -77,7 +76,8 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
 }
 
 // Says what protects the server's disk while the slot is not read.
-Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
+Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
+                      const std::string& place) {
   Check check{.what = Msg("room for WAL").English(), .result = {}};
   for (const Alarm& alarm : HarmAlarms(facts, config)) {
     if (alarm.condition != Condition::kWalFillsDisk) continue;
@@ -90,12 +90,12 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
                     Msg("name a directory on the disk of pg_wal that the agent's user can reach")};
   }
   if (facts.limits_wal || !check.result.ok()) return check;
-  if (facts.version >= kVersionWalLimit) {
+  if (facts.version >= postgres::kFirstVersionWithWalLimit) {
     check.result = {
         Code::kPrecondition,
         Msg("while this agent is down, the server keeps WAL for it until its disk is full"),
-        Msg("sudo -u postgres psql -c \"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'\" -c "
-            "'SELECT pg_reload_conf()'")};
+        PsqlHint(place,
+                 {"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'", "SELECT pg_reload_conf()"})};
     return check;
   }
   const Msg no_limit = Msg("PostgreSQL {} has no limit for the WAL that it keeps for this agent",
@@ -125,13 +125,14 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config) {
   return check;
 }
 
-Status CheckLeftBehind(const ServerFacts& facts) {
+Status CheckLeftBehind(const ServerFacts& facts, const std::string& place) {
   for (const KembarSlot& slot : facts.slots) {
     if (!slot.IsLeftBehind()) continue;
-    return {Code::kPrecondition,
-            Msg("no agent reads slot {} of database {}, and it keeps {} MiB of WAL",
-                {slot.name, slot.database, slot.retained_bytes >> 20}),
-            Msg("start its agent; or if that capture has ended: {}", {DropSlotCommand(slot.name)})};
+    return {
+        Code::kPrecondition,
+        Msg("no agent reads slot {} of database {}, and it keeps {} MiB of WAL",
+            {slot.name, slot.database, slot.retained_bytes >> 20}),
+        Msg("start its agent; or if that capture has ended: {}", {DropSlotHint(place, slot.name)})};
   }
   return {};
 }
@@ -140,10 +141,9 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
   Check check{.what = "statements", .result = {}};
   if (!facts.failing.empty()) {
     const std::string statement = UnpublishStatement(config, facts.failing.front());
-    check.result = {
-        Code::kPrecondition,
-        Msg("the server refuses updates and deletes in {}", {NamesText(facts.failing)}),
-        Msg("psql {} -c {}", {ShellWord(database->connection()->where()), ShellWord(statement)})};
+    check.result = {Code::kPrecondition,
+                    Msg("the server refuses updates and deletes in {}", {NamesText(facts.failing)}),
+                    PsqlHint(database->connection()->where(), {statement}, /*in_database=*/true)};
     return check;
   }
   const Result<Inventory> inventory = ReadInventory(database->connection(), config);
@@ -188,8 +188,9 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
     checks.push_back({Msg("room for WAL").English(), facts.status()});
     return checks;
   }
-  checks.push_back(CheckRoomForWal(*facts, source));
-  checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts)});
+  const std::string& place = database->connection()->where();
+  checks.push_back(CheckRoomForWal(*facts, source, place));
+  checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts, place)});
   for (Check& check : CheckCommits(database->connection(), source))
     checks.push_back(std::move(check));
   checks.push_back(CheckStatements(*facts, source, database));

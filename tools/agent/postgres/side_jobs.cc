@@ -100,12 +100,11 @@ bool SideJobs::HoldsMoment() const {
   return !Of(SideJob::kSchema).failure.ok() || !Of(SideJob::kSql).failure.ok();
 }
 
-std::string SideJobs::Trouble(int64_t now_ms) const {
+Status SideJobs::Trouble(int64_t now_ms) const {
   for (const Schedule& one : jobs_) {
     const int64_t after_ms =
         &one == &Of(SideJob::kSequences) ? kSequencesToldAfterMs : kToldAfterMs;
-    if (!one.failure.ok() && now_ms - one.failing_since_ms >= after_ms)
-      return one.failure.ToString();
+    if (!one.failure.ok() && now_ms - one.failing_since_ms >= after_ms) return one.failure;
   }
   return {};
 }

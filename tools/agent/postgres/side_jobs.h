@@ -64,8 +64,8 @@ class SideJobs {
   bool OwesReading() const;
   // Whether a job has failed without which no newer moment is proven.
   bool HoldsMoment() const;
-  // Why a job has been failing for so long that a person should know; empty: none has.
-  std::string Trouble(int64_t now_ms) const;
+  // Why a job has been failing for so long that a person should know; OK: none has.
+  Status Trouble(int64_t now_ms) const;
 
  private:
   struct Schedule {

@@ -249,6 +249,7 @@ Result<std::unique_ptr<postgres::Connection>> SnapshotJob::OpenSnapshot(Inventor
   ASSIGN_OR_RETURN(*inventory, ReadInventory(connection.get(), postgres_));
   // A table that the server does not publish is also left out of the snapshot.
   for (const auto& [table, why] : inventory_.refused) inventory->Refuse(table, why);
+  inventory->denied = inventory_.denied;
   // The transaction has the snapshot now. Drop the temporary slot, because it keeps WAL.
   snapshot_->connection.reset();
   return connection;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/attachment.h"
 #include "tools/common/sql/sql.h"
@@ -34,11 +35,39 @@ bool MakesFirstCopy(const SourceStats& s) {
   return s.caught_up_us == 0 && (s.earlier_us == 0 || s.state == "copying");
 }
 
+void AddTablesLeftOut(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
+                      std::vector<Alarm>* alarms) {
+  const bool copies = WaitsForCopy(s, config, now_us);
+  std::vector<std::string> tables, names;
+  Cause cause = Cause::kNone;
+  for (const auto& [name, table] : s.not_captured) {
+    const bool early = table.passes && (copies || AgeSeconds(table.since_us, now_us) <
+                                                      static_cast<double>(config.lag_critical_s));
+    if (early) continue;
+    tables.push_back(name + " (" + table.why + ")");
+    names.push_back(SubjectOf(name, table));
+    if (cause == Cause::kNone) cause = table.cause;
+  }
+  if (!tables.empty()) {
+    Alarm& alarm = alarms->emplace_back(Alarm{.condition = Condition::kTablesNotCaptured,
+                                              .values = {restore::NamesText(tables)},
+                                              .cause = cause});
+    alarm.subjects = std::move(names);
+    // This is for the agent's own pages. Each node decides for itself what is a note.
+    if (const std::vector<Alarm> parts = s.accepted.Split(alarm);
+        std::ranges::all_of(parts, IsNote)) {
+      alarm.accepted_by = parts.front().accepted_by;
+      alarm.reason = parts.front().reason;
+    }
+  }
+}
+
 std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
                                   int64_t now_us) {
   std::vector<Alarm> alarms;
-  const auto add = [&](Condition condition, std::vector<std::string> values = {}) {
-    alarms.push_back({condition, std::move(values), {}});
+  const auto add = [&](Condition condition, std::vector<std::string> values = {},
+                       Cause cause = {}) {
+    alarms.push_back({.condition = condition, .values = std::move(values), .cause = cause});
   };
   const double lag = AgeSeconds(s.caught_up_us, now_us);
   const auto critical_lag = static_cast<double>(config.lag_critical_s);
@@ -48,50 +77,35 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
     const bool stuck = !copies && AgeSeconds(since_us, now_us) >= critical_lag;
     if (MakesFirstCopy(s)) {
-      add(stuck ? Condition::kNotCopied : Condition::kFirstCopy);
+      add(stuck ? Condition::kNotCopied : Condition::kFirstCopy, {}, s.trouble_cause);
     } else {
       add(stuck ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
-          {WholeSeconds(AgeSeconds(s.earlier_us, now_us))});
+          {WholeSeconds(AgeSeconds(s.earlier_us, now_us))}, s.trouble_cause);
     }
   } else if (lag >= static_cast<double>(config.lag_warn_s)) {
     add(lag >= critical_lag && !copies ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
-        {WholeSeconds(lag)});
+        {WholeSeconds(lag)}, s.trouble_cause);
   }
   for (Alarm& alarm : HarmAlarms(s.server, config)) alarms.push_back(std::move(alarm));
   if (!s.trouble.empty()) {
-    add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble});
+    add(s.wrong_setup ? Condition::kCaptureBlocked : Condition::kCaptureFails, {s.trouble},
+        s.trouble_cause);
   } else if (!s.side_trouble.empty()) {
-    add(Condition::kCaptureFails, {s.side_trouble});
+    add(Condition::kCaptureFails, {s.side_trouble}, s.side_cause);
   }
   if (s.history_gap) add(Condition::kHistoryGap);
   AddUnseenNotes(s, config, now_us, &alarms);
-  std::vector<std::string> tables, names;
-  for (const auto& [name, table] : s.not_captured) {
-    const bool early =
-        table.passes && (copies || AgeSeconds(table.since_us, now_us) < critical_lag);
-    if (early) continue;
-    tables.push_back(name + " (" + table.why + ")");
-    names.push_back(SubjectOf(name, table));
-  }
-  if (!tables.empty()) {
-    add(Condition::kTablesNotCaptured, {restore::NamesText(tables)});
-    Alarm& alarm = alarms.back();
-    alarm.subjects = std::move(names);
-    // This is for the agent's own pages. Each node decides for itself what is a note.
-    if (const std::vector<Alarm> parts = s.accepted.Split(alarm);
-        std::ranges::all_of(parts, IsNote)) {
-      alarm.accepted_by = parts.front().accepted_by;
-      alarm.reason = parts.front().reason;
-    }
-  }
-  if (!s.schema_trouble.empty()) add(Condition::kSchemaNotCaptured, {s.schema_trouble});
+  AddTablesLeftOut(s, config, now_us, &alarms);
+  if (!s.schema_trouble.empty())
+    add(Condition::kSchemaNotCaptured, {s.schema_trouble}, s.schema_cause);
   if (!s.mapping_mistake.empty()) add(Condition::kMappingMistaken, {s.mapping_mistake});
   if (!s.waits_for.empty()) add(Condition::kCopyWaits, {s.waits_for});
   const double canary = AgeSeconds(s.canary_us, now_us);
   if (s.canary_on && s.canary_us != 0 && s.caught_up_us != 0 && canary >= critical_lag && !copies) {
     add(Condition::kCanaryOld, {WholeSeconds(canary)});
   }
-  if (!s.canary_on && !s.canary_why_off.empty()) add(Condition::kCanaryOff, {s.canary_why_off});
+  if (!s.canary_on && !s.canary_why_off.empty())
+    add(Condition::kCanaryOff, {s.canary_why_off}, s.canary_cause);
   uint64_t replaced = 0;
   for (const auto& [table, rows] : s.audit_replaced) replaced += rows;
   AddAuditAlarms(std::max(s.audit_differences, replaced), s.audit_us, config.audit_every_s, now_us,

@@ -22,6 +22,7 @@ struct LeftOutTable {
   std::string why;
   int64_t since_us = 0;
   bool passes = false;  // the cause is temporary, such as a lock: no alarm at first
+  Cause cause = {};
 };
 // A person accepts a table with its reason, so another reason is an alarm again. Nobody can accept
 // a cause that passes.
@@ -38,6 +39,7 @@ struct SourceStats {
   // Why the last attempt ended. Only progress clears it; a new session alone does not.
   std::string trouble;
   std::string side_trouble;  // why a side job keeps failing, while the stream goes on
+  Cause trouble_cause = {}, side_cause = {};
   bool wrong_setup = false;  // an operator must correct the cause of `trouble`
 
   // Times are microseconds since 1970 UTC; 0: never.
@@ -53,6 +55,7 @@ struct SourceStats {
   uint64_t rows_estimate = 0;
   bool canary_on = false;
   std::string canary_why_off;
+  Cause canary_cause = {};
   // When a canary last reached the log or came as the log has it, or else when the first was
   // written. 0: none is expected.
   int64_t canary_us = 0;
@@ -81,7 +84,8 @@ struct SourceStats {
 
   std::map<std::string, LeftOutTable> not_captured;  // by table
   AcceptedGaps accepted;                             // of these tables
-  std::string schema_trouble;   // why the schema is not captured; empty: it is captured
+  std::string schema_trouble;  // why the schema is not captured; empty: it is captured
+  Cause schema_cause = {};
   std::string mapping_mistake;  // what the mapping names and the tables lack; empty: nothing
   std::string waits_for;        // open transactions that delay a copy
 
@@ -105,6 +109,7 @@ struct SourceStats {
     progress_us = now_us;
     failing_since_us = 0;
     trouble.clear();
+    trouble_cause = {};
   }
 };
 

@@ -11,6 +11,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/conditions.h"
 
@@ -229,14 +230,20 @@ Status Cluster::Refresh(Millis longest) {
     tried.push_back(Msg::Plain(view.address) + ": " + view.error.what());
   }
   RETURN_IF_ERROR(CheckVersions());
-  if (nodes_.size() == 1) return nodes_.front().error.Prepend(Msg::Plain(nodes_.front().address));
-  return Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
-                nodes_.front().error.advice());
+  const Status& first = nodes_.front().error;
+  const Status silent =
+      nodes_.size() == 1
+          ? first.Prepend(Msg::Plain(nodes_.front().address))
+          : Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
+                   first.advice());
+  const bool is_away = first.cause() == Cause::kNone &&
+                       (first.code() == Code::kUnavailable || first.code() == Code::kTimeout);
+  return silent.Because(is_away ? Cause::kNodeUnreachable : first.cause());
 }
 
 Status Cluster::CheckVersions() const {
   for (const NodeView& view : nodes_) {
-    if (VersionsIn(view.error.message())) return view.error;
+    if (VersionsIn(view.error.message())) return view.error.Because(Cause::kVersionsDiffer);
   }
   return {};
 }

@@ -14,6 +14,7 @@
 
 #include "replicator/base/status.h"
 #include "tools/common/client/deadline.h"
+#include "tools/common/client/failure_cause.h"
 
 namespace kembar::client {
 
@@ -30,6 +31,7 @@ struct StandbyStatus {
   bool found_empty = false;        // the sink has looked, and no sink had filled the standby
   bool role_refused = false;       // it fails because its role has too many rights
   double tried_s = 0;              // how long the sink had run when it last failed
+  Cause cause = {};                // of `error`
 };
 
 // `Facts` is derived from StandbyStatus.
@@ -62,6 +64,7 @@ class StandbyKeeper {
       facts_.state = incurable_ ? "stopped" : "failing";
       facts_.tried_s =
           std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
+      facts_.cause = CauseOf(status);
       const std::string before = std::exchange(facts_.error, status.ToString());
       Publish();
       if (incurable_) return status;
@@ -81,6 +84,7 @@ class StandbyKeeper {
   void PublishFollowing(const std::string& text) {
     const bool is_new = std::exchange(facts_.state, "following") != "following";
     facts_.error.clear();
+    facts_.cause = {};
     Publish();
     if (is_new) on_note(true, text);
   }

@@ -12,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "node/service/errno_cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar::documents {
@@ -61,17 +62,20 @@ class PathWalk {
   Status Failure(int error) const {
     const bool gone =
         error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
-    return {gone ? Code::kNotFound : Code::kIo,
-            Msg("{}: {}", {Msg("directory {}", {named_}), ErrnoMsg(error)})};
+    return Status(gone ? Code::kNotFound : Code::kIo,
+                  Msg("{}: {}", {Msg("directory {}", {named_}), ErrnoMsg(error)}))
+        .Because(gone ? Cause::kFolderGone : CauseOfReading(error));
   }
 
   static Status Refusal(const UsersLink& link) {
-    return {Code::kDenied,
-            Msg("the symbolic link {} is not followed: root does not own it, and it does not lead "
-                "to a directory of its owner",
-                {PlainLine(link.path)}),
-            Msg("find out who has made it. Only if it is right: sudo chown -h root {}",
-                {ShellWord(link.path)})};
+    return Status(Code::kDenied,
+                  Msg("the symbolic link {} is not followed: root does not own it, and it does not "
+                      "lead "
+                      "to a directory of its owner",
+                      {PlainLine(link.path)}),
+                  Msg("find out who has made it. Only if it is right: sudo chown -h root {}",
+                      {ShellWord(link.path)}))
+        .Because(Cause::kFolderGone);
   }
 
   Status Go(const std::filesystem::path& path, bool create, const std::optional<UsersLink>& via) {
@@ -132,6 +136,10 @@ class PathWalk {
 
 Result<OpenedRoot> OpenRootPath(const std::string& path, bool create) {
   return PathWalk(path).Open(create);
+}
+
+Cause CauseOfReading(int error) {
+  return error == EACCES || error == EPERM ? Cause::kFilesUnreadable : CauseOfErrno(error);
 }
 
 }  // namespace kembar::documents

@@ -25,4 +25,7 @@ struct OpenedRoot {
 // kDenied: a link on the way may not be followed. kIo: any other error.
 Result<OpenedRoot> OpenRootPath(const std::string& path, bool create);
 
+// Why a file or a folder cannot be opened or read.
+Cause CauseOfReading(int error);
+
 }  // namespace kembar::documents

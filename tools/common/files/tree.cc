@@ -13,6 +13,7 @@
 #include <memory>
 
 #include "node/service/clock.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
@@ -25,11 +26,16 @@ namespace {
 constexpr int kDepthMax = 200;  // each level needs an open descriptor
 constexpr size_t kShortBytes = 1'000;
 
+bool IsGoneError(int error) {
+  return error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
+}
+
 // Turns errno into a Status with the code kNotFound or kIo.
 Status Failed(const Msg& what) {
   const int error = errno;
-  const bool gone = error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
-  return {gone ? Code::kNotFound : Code::kIo, Msg("{}: {}", {what, ErrnoMsg(error)})};
+  return Status(IsGoneError(error) ? Code::kNotFound : Code::kIo,
+                Msg("{}: {}", {what, ErrnoMsg(error)}))
+      .Because(CauseOfReading(error));
 }
 
 // Replaces control characters, so that a message stays on one line.
@@ -74,8 +80,13 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
   if (std::ranges::count(directory, '/') + 1 >= kDepthMax) return unreadable.push_back(directory);
   if (visitor.entered) visitor.entered(directory, at);
   if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
+  const auto note_errno = [scan](const std::string& path) {
+    const Cause cause = CauseOfReading(errno);
+    scan->unreadable.push_back(path);
+    scan->causes[path] = cause;
+  };
   std::vector<std::string> names;
-  if (!ListNames(at, &names)) unreadable.push_back(directory);
+  if (!ListNames(at, &names)) note_errno(directory);
   for (const std::string& name : names) {
     const std::string path = directory.empty() ? name : directory + "/" + name;
     if (visitor.skip && visitor.skip(path)) continue;
@@ -83,7 +94,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
     if (!IsPlainPath(path)) {
       unreadable.push_back(ShortPath(path));
     } else if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
-      if (errno != ENOENT) unreadable.push_back(path);
+      if (errno != ENOENT) note_errno(path);
     } else if (S_ISREG(facts.st_mode)) {
       scan->files.insert_or_assign(path, FactsOf(facts));
     } else if (S_ISLNK(facts.st_mode)) {
@@ -91,8 +102,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
       scan->linked.insert(path);
     } else if (S_ISDIR(facts.st_mode)) {
       const Fd fd(openat(at, name.c_str(), kDirectoryFlags));
-      if (!fd.ok() && Failed(Msg::Plain(name)).code() != Code::kNotFound)
-        unreadable.push_back(path);
+      if (!fd.ok() && !IsGoneError(errno)) note_errno(path);
       if (!fd.ok()) continue;
       if (mounts->IsMounted(path, fd.get())) {
         scan->mounts.insert(path);
@@ -156,6 +166,14 @@ bool ListNames(int directory, std::vector<std::string>* names) {
   }
 }
 
+Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes) {
+  Cause found = Cause::kNone;
+  for (const auto& [path, cause] : causes) {
+    if (cause == Cause::kDiskError || found == Cause::kNone) found = cause;
+  }
+  return found;
+}
+
 Result<Tree> Tree::Of(Fd root, std::string real_path) {
   struct stat facts;
   if (fstat(root.get(), &facts) != 0) return Failed(Msg("directory {}", {real_path}));
@@ -186,7 +204,8 @@ Result<Tree> ConfiguredTree::Open() {
   return Status(Code::kDenied,
                 Msg("a symbolic link has changed: {} now leads to {}, and no longer to {}",
                     {dir_, Shown(tree.real_path()), Shown(first_path_)}),
-                Msg("put it back; or, if the change is right: systemctl restart kembar-agent"));
+                Msg("put it back; or, if the change is right: systemctl restart kembar-agent"))
+      .Because(Cause::kFolderGone);
 }
 
 Result<Fd> Tree::OpenParent(const std::string& path, bool create,
@@ -218,7 +237,10 @@ TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
   MountFinder mounts(root());
   scan.remote = fd.ok() && IsRemote(fd->get());
   if (fd.ok()) Walk(path, fd->get(), visitor, &mounts, &scan);
-  if (fd.status().code() == Code::kIo) scan.unreadable.push_back(path);
+  if (fd.status().code() == Code::kIo) {
+    scan.unreadable.push_back(path);
+    scan.causes[path] = fd.status().cause();
+  }
   return scan;
 }
 

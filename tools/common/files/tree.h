@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -74,7 +75,10 @@ struct TreeScan {
   bool remote = false;                  // other machines can change a part of it (IsRemote)
   // The directories that were read, by path, also the one where the scan began.
   std::unordered_map<std::string, FileFacts> directories = {};
+  std::map<std::string, Cause> causes = {};  // of those in `unreadable` that gave an error
 };
+// One cause for them all. A disk that answers with errors comes first.
+Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes);
 
 class Tree {
  public:

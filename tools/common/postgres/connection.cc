@@ -14,7 +14,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/check.h"
-#include "replicator/base/escape.h"
+#include "tools/common/postgres/refusal.h"
 
 namespace kembar::postgres {
 namespace {
@@ -100,39 +100,33 @@ bool HasSocketInTmp(PGconn* conn) {
   return port != nullptr && std::filesystem::is_socket(std::string("/tmp/.s.PGSQL.") + port, error);
 }
 
-// Explains why libpq could not connect. kInvalid: a retry cannot help, because somebody must
-// correct the server's rights or the DSN.
-Status ConnectFailure(PGconn* conn) {
-  const std::string why = OneLine(PQerrorMessage(conn));
-  const auto says = [&why](std::string_view words) { return why.find(words) != why.npos; };
-  const bool absent = says("Connection refused") || says("No such file or directory");
-  Msg hint;
-  if (says("pg_hba.conf")) {
-    hint = Msg("add a line for this user and database to pg_hba.conf");
-  } else if (says("password authentication failed") || says("no password supplied")) {
-    hint = Msg("set the password in ~/.pgpass or the configuration's DSN");
-  } else if (says("role \"") && says("does not exist")) {
-    const std::string name = why.substr(why.find("role \"") + 6);
-    hint =
-        Msg("if the database has its data, and only this role is missing: sudo -u postgres "
-            "createuser --replication {}",
-            {ShellWord(name.substr(0, name.find('"')))});
-  } else if (says("No such file or directory") && HasSocketInTmp(conn)) {
-    hint = Msg("its socket is in /tmp; write host=/tmp into the DSN");
-  } else if (absent) {
-    hint = Msg("is the server running, and does it listen there (listen_addresses, port)?");
-  } else if (says("number of requested standby connections exceeds max_wal_senders")) {
-    hint = Msg("raise max_wal_senders");
-  }
-  const bool refused = says("FATAL") && (says("pg_hba.conf") || says("authentication failed") ||
-                                         says("role \"") || says("database \"") ||
-                                         says("no password supplied") || says("permission denied"));
-  const Status failed(refused ? Code::kInvalid : Code::kUnavailable,
-                      Msg("cannot connect to {}: {}", {WhereOf(conn), why}), hint);
-  if (says("password")) return failed.Because(Cause::kPasswordWanted);
-  // A name may have several addresses, of which only one has a server.
-  const bool down = says("FATAL") ? says("the database system is") : absent && !says("timeout");
-  return down ? failed.Because(Cause::kServerDown) : failed;
+// libpq tells the SQLSTATE of a refusal only in its verbose text, which cannot be chosen before the
+// first attempt. So a server that has answered is asked again. OK: it has accepted that login.
+Status ExplainOrLogInAgain(PGconn* conn) {
+  const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };
+  FailedLogin login{.error = PQerrorMessage(conn),
+                    .verbose = {},
+                    .where = WhereOf(conn),
+                    .user = text(PQuser(conn)),
+                    .database = text(PQdb(conn)),
+                    .over_socket = text(PQhost(conn)).find_first_of("/@") == 0,
+                    .has_password = !text(PQpass(conn)).empty(),
+                    .password_was_asked = PQconnectionUsedPassword(conn) == 1,
+                    .socket_in_tmp = HasSocketInTmp(conn)};
+  if (!HasServersError(login.error)) return ExplainFailedLogin(login);
+  const PGVerbosity usual = PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
+  PQreset(conn);
+  PQsetErrorVerbosity(conn, usual);
+  if (PQstatus(conn) == CONNECTION_OK) return {};
+  const std::string again = PQerrorMessage(conn);
+  (HasServersError(again) ? login.verbose : login.error) = again;
+  return ExplainFailedLogin(login);
+}
+
+Cause CauseOfSqlstate(std::string_view sqlstate) {
+  // No right, or no free replication slot.
+  if (sqlstate == "42501" || sqlstate == "53400") return Cause::kAccessLacking;
+  return sqlstate == "53100" ? Cause::kNoSpace : Cause::kNone;
 }
 
 Code CodeOf(std::string_view sqlstate) {
@@ -227,7 +221,8 @@ Status Connection::Failure(const PGresult* result) {
   std::string hint = OneLine(field(PG_DIAG_MESSAGE_HINT));
   FromServer(&message);
   FromServer(&hint);
-  return {code, Msg("{}: {}", {where_, message}), Msg::Plain(hint)};
+  return Status(code, Msg("{}: {}", {where_, message}), Msg::Plain(hint))
+      .Because(CauseOfSqlstate(sqlstate_));
 }
 
 void Connection::FromServer(std::string* text) const {
@@ -282,8 +277,8 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   RETURN_IF_ERROR(CheckDsn(options.dsn));
   conn_ = CallServer(PQconnectdbParams, options, replication);
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
+  if (PQstatus(conn_) != CONNECTION_OK) RETURN_IF_ERROR(ExplainOrLogInAgain(conn_));
   where_ = WhereOf(conn_);
-  if (PQstatus(conn_) != CONNECTION_OK) return ConnectFailure(conn_);
   if (options.let_go.stop_possible()) RETURN_IF_ERROR(BreakOffOn(options.let_go));
   const auto ignore = [](void*, const char*) {};
   PQsetNoticeProcessor(conn_, ignore, nullptr);

@@ -8,6 +8,7 @@
 
 #include "node/service/host.h"
 #include "node/service/program.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "tools/common/postgres/catalog.h"
@@ -85,8 +86,9 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
                     says("terminating connection") || says("server closed the connection") ||
                     says("snapshot") || says("cache lookup failed") ||
                     says("could not open relation");
-  return {away ? Code::kUnavailable : Code::kInvalid, Msg("pg_dump of {}: {}", {section, why}),
-          hint};
+  return Status(away ? Code::kUnavailable : Code::kInvalid,
+                Msg("pg_dump of {}: {}", {section, why}), hint)
+      .Because(says("permission denied") ? Cause::kAccessLacking : Cause::kNone);
 }
 
 // Dumps what pg_dump leaves out, in the format of pg_dump: the roles that own objects or have

@@ -6,7 +6,14 @@
 #include <algorithm>
 #include <cctype>
 
+#include "replicator/base/postgres_command.h"
+
 namespace kembar::postgres {
+
+Msg ReleaseCommitsHint(std::string_view place) {
+  return PsqlHint(place,
+                  {"ALTER SYSTEM SET synchronous_standby_names = ''", "SELECT pg_reload_conf()"});
+}
 
 Msg WaitsFor(const std::string& standby_names) {
   return Msg(

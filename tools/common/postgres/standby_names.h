@@ -12,10 +12,8 @@
 
 namespace kembar::postgres {
 
-// The command that lets commits return without any standby.
-inline constexpr Words kReleaseCommits(
-    "sudo -u postgres psql -c \"ALTER SYSTEM SET synchronous_standby_names = ''\" -c "
-    "'SELECT pg_reload_conf()'");
+// The command that lets commits return without any standby. `place`: see postgres_command.h.
+Msg ReleaseCommitsHint(std::string_view place);
 // Says that the next commit waits for these standbys.
 Msg WaitsFor(const std::string& standby_names);
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/standby_names.h"
 
 namespace kembar::agent {
@@ -88,16 +89,15 @@ Result<Value> UseCanary(postgres::Connection* connection, const std::string& sql
             " AND NOT EXISTS (SELECT FROM pg_rewrite WHERE ev_class = c.oid)"
             " AND NOT EXISTS (SELECT FROM pg_statistic_ext WHERE stxrelid = c.oid)"));
     if (plain) return connection->QueryValue(sql, parameters);
-    return Status(
-        Code::kDenied,
-        Msg("somebody has changed the table kembar.canary: drop it, and restart the agent"));
+    return Status(Code::kDenied, Msg("somebody has changed the table kembar.canary: drop it, and "
+                                     "the agent creates it again"));
   };
   Result<Value> result = use();
   const std::string sqlstate = connection->sqlstate();
   RETURN_IF_ERROR(connection->Execute(result.ok() ? "COMMIT" : "ROLLBACK"));
   if (sqlstate == "55P03") return Status(Code::kTimeout, result.status().what());
   if (sqlstate.starts_with("42") || sqlstate == "3F000") {
-    return Status(Code::kDenied, result.status().what());
+    return Status(Code::kDenied, result.status().what()).Because(result.status().cause());
   }
   return result;
 }
@@ -134,7 +134,7 @@ Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
              row[6] ? Msg("another plugin or another database ({})", {*row[6]})
                     : Msg("a physical standby")}),
         Msg("if nothing reads it any more: {}; otherwise set postgres.slot to another name",
-            {DropSlotCommand(config.slot)}));
+            {DropSlotHint(connection->where(), config.slot)}));
   }
   SlotState state{.confirmed = LsnOf(row[2]),
                   .written = LsnOf(row[3]),
@@ -149,9 +149,8 @@ Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
   return std::optional<SlotState>(std::move(state));
 }
 
-// The name of a slot has only letters, digits and '_'.
-std::string DropSlotCommand(const std::string& slot) {
-  return "sudo -u postgres psql -c \"SELECT pg_drop_replication_slot('" + slot + "')\"";
+Msg DropSlotHint(const std::string& place, const std::string& slot) {
+  return PsqlHint(place, {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot) + ")"});
 }
 
 }  // namespace kembar::agent

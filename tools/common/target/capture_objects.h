@@ -55,7 +55,7 @@ struct SlotState {
 // nullopt: there is no slot. kInvalid: the slot belongs to somebody else.
 Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
                                           const PostgresConfig& config);
-// The command with which an operator drops a slot.
-std::string DropSlotCommand(const std::string& slot);
+// The command with which an operator drops a slot. The text around it must name its condition.
+Msg DropSlotHint(const std::string& place, const std::string& slot);
 
 }  // namespace kembar::agent

@@ -26,6 +26,7 @@
 #include "tools/office/rebuild/database_builder.h"
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/office/rebuild/restored_office.h"
+#include "tools/office/takeover/login.h"
 #include "tools/office/takeover/readiness.h"
 
 namespace kembar::admin {
@@ -39,7 +40,7 @@ class RehearsalRun {
   Result<Rehearsed> Run(const AskPeople& ask) {
     const Status restored = Restore();
     drill_.seconds = SecondsSince(start_ns_);
-    if (restored.ok()) handle_.audience()->Note(RehearsalTasks(handle_, plan_, logins_));
+    if (restored.ok()) handle_.audience()->Note(RehearsalTasks(handle_, plan_, password_tasks_));
     plan_.survey.server.reset();  // people may restart PostgreSQL
     plan_.survey.plan = {};
     if (restored.ok()) return Conclude(ask());
@@ -150,7 +151,10 @@ class RehearsalRun {
                             setting_.options.trust_schema);
     ASSIGN_OR_RETURN(const LocalRoles before, server().Roles());
     RETURN_IF_ERROR(builder.Begin([&] { return NoteNewRoles(builder.roles(), before); }));
-    logins_ = builder.roles().logins;
+    const std::set<std::string>& logins = builder.roles().logins;
+    ASSIGN_OR_RETURN(const auto with_password, RolesWithPassword(server().admin(), logins));
+    password_tasks_ =
+        PasswordTasks(server().admin()->where(), {logins.begin(), logins.end()}, with_password);
     const std::string name = NameWhileBuilt(state_);
     RETURN_IF_ERROR(builder
                         .Create(setting_.options.extensions,
@@ -240,7 +244,7 @@ class RehearsalRun {
   const int64_t start_ns_ = MonoNs();
   Drill drill_{.site = setting_.options.to, .time_us = WallUs(), .kind = DrillKind::kRehearsal};
   RehearsalState state_;
-  std::set<std::string> logins_;
+  std::vector<Msg> password_tasks_;
 };
 
 }  // namespace

@@ -172,7 +172,7 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
 }
 
 Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
-                   const std::set<std::string>& logins) {
+                   const std::vector<Msg>& password_tasks) {
   const TakeoverFacts& facts = plan.survey.facts;
   Msg text = Msg("The data is ready for the rehearsal.") + "\n";
   if (facts.database) text += Msg("SPSE's database: {}", {facts.database->name}) + "\n";
@@ -185,8 +185,7 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
       Msg("First cut SPSE on this server off from the outside. It must send no mail, and reach "
           "neither another system nor the office's database. No bidder may reach it. Kembar's port "
           "stays open."));
-  if (!logins.empty()) add(Msg("The log has no passwords. Give SPSE's roles theirs:"));
-  for (const std::string& role : logins) text += PasswordCommand(role);
+  for (const Msg& task : password_tasks) add(task);
   const Msg why = Msg("SPSE must not touch the warm copy.") + " ";
   if (!plan.warm_database.empty())
     add(why + PointingTask(plan.warm_database, facts.database->name));

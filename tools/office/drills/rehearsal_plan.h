@@ -4,8 +4,8 @@
 // Thread-safety: none.
 #pragma once
 
-#include <set>
 #include <string>
+#include <vector>
 
 #include "tools/office/rebuild/survey.h"
 
@@ -20,9 +20,9 @@ struct RehearsalPlan {
 // Changes nothing, and shows its warnings.
 Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting);
 
-// What people do when the data is ready. `logins` are the roles that need a password.
+// What people do when the data is ready.
 Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
-                   const std::set<std::string>& logins);
+                   const std::vector<Msg>& password_tasks);
 // What they undo afterwards.
 Msg TasksAfterRehearsal(const RehearsalPlan& plan);
 

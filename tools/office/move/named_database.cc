@@ -1,9 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/move/named_database.h"
 
-#include <pwd.h>
-
-#include <array>
 #include <cstdlib>
 #include <map>
 #include <utility>
@@ -12,8 +9,11 @@
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
-#include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/refusal.h"
+#include "tools/common/target/capture_objects.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
 #include "tools/office/takeover/leave.h"
@@ -29,33 +29,6 @@ std::string DsnOfKeywords(const DsnKeywords& keywords) {
     if (!value.empty()) postgres::AppendOption(keyword, value, &dsn);
   }
   return dsn.empty() ? dsn : dsn.substr(1);
-}
-
-// Logs in as the service would: without root's PGPASSWORD and ~/.pgpass.
-Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn) {
-  const std::optional<SystemUser> user = ServiceUser();
-  passwd entry{};
-  passwd* found = nullptr;
-  std::array<char, 4096> buffer{};
-  if (user) ::getpwuid_r(user->user, &entry, buffer.data(), buffer.size(), &found);
-  if (!user || found == nullptr)
-    return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
-  DsnKeywords keywords = postgres::KeywordsOf(dsn);
-  keywords.emplace("user", kServiceUserName);
-  // libpq would look for these in root's home, which the service cannot read.
-  for (const auto& [keyword, file] : {std::pair("passfile", "/.pgpass"),
-                                      {"sslcert", "/.postgresql/postgresql.crt"},
-                                      {"sslkey", "/.postgresql/postgresql.key"},
-                                      {"sslrootcert", "/.postgresql/root.crt"},
-                                      {"sslcrl", "/.postgresql/root.crl"}})
-    keywords.emplace(keyword, std::string(entry.pw_dir) + file);
-  const std::string own = "password='' " + DsnOfKeywords(keywords);
-  std::unique_ptr<postgres::Connection> connection;
-  RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
-    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({own, "kembarctl"}));
-    return {};
-  }));
-  return connection;
 }
 
 // ---- On this machine
@@ -138,12 +111,14 @@ Result<Msg> StepsOnOtherHost(const NamedDatabase& named, const Status& login,
                    named.connection->Query("SELECT current_setting('port'), "
                                            "inet_client_addr()::text"));
   const std::string& database = named.facts.database;
-  const std::string psql = "sudo -u postgres psql -p " + postgres::Text(ends.at(0)[0]) + " -d " +
-                           ShellWord(database) + " -c ";
+  // The port of the DSN may be that of a tunnel.
+  const std::string place =
+      "host=localhost port=" + postgres::Text(ends.at(0)[0]) + " dbname=" + database;
   Msg text = Msg("The agent cannot record this database yet. Run this on {}:",
                  {postgres::KeywordsOf(named.connection->where())["host"]}) +
              "\n";
-  for (const std::string& one : statements) text += "  " + Msg::Plain(psql + ShellWord(one)) + "\n";
+  for (const std::string& one : statements)
+    text += "  " + Msg::Plain(PsqlCommand(place, {one}, true)) + "\n";
   if (named.plan.restart) text += Msg("Then restart PostgreSQL there.") + "\n";
   if (login.ok()) return text;
   return text +
@@ -152,8 +127,7 @@ Result<Msg> StepsOnOtherHost(const NamedDatabase& named, const Status& login,
          "\n" +
          Msg("Unless pg_hba.conf there already admits this server, add this line and reload:") +
          "\n  " +
-         Msg::Plain("host " + postgres::QuoteIdent(database) + " kembar " +
-                    postgres::Text(ends[0][1]) + " scram-sha-256") +
+         Msg::Plain(postgres::HbaLine(database, kServiceUserName, postgres::Text(ends[0][1]))) +
          "\n" + Msg("The server's answer to the agent was: {}", {login.what()}) + "\n";
 }
 
@@ -216,9 +190,7 @@ Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
           Msg("The replication slot {} stays in the old database ({}). If that PostgreSQL runs "
               "again, the slot retains WAL until you drop it there:",
               {old.slot, place}) +
-          "\n  " +
-          Msg::Plain("SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(old.slot) + ");") +
-          "\n"};
+          "\n  " + agent::DropSlotHint(postgres::PlaceOfDsn(old.dsn), old.slot) + "\n"};
   auto server = ConnectToAgentsServer(old.dsn, "postgres");
   if (!server.ok()) return found;
   found.server = *std::move(server);

@@ -9,6 +9,8 @@
 #include "node/service/host.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/postgres_command.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/target/database.h"
 #include "tools/office/site/local_postgres.h"
@@ -131,8 +133,9 @@ Status TargetServer::CheckAgentRole() const {
           Msg("the agent's role {} has the rights of a superuser here, and functions in the log "
               "could get them",
               {role}),
-          Msg("in psql: {}", {*super == role ? "ALTER ROLE " + role + " NOSUPERUSER REPLICATION"
-                                             : "REVOKE " + QuoteIdent(*super) + " FROM " + role})};
+          PsqlHint(admin_->where(),
+                   {*super == role ? "ALTER ROLE " + role + " NOSUPERUSER REPLICATION"
+                                   : "REVOKE " + QuoteIdent(*super) + " FROM " + role})};
 }
 
 // The agent of another database may be stopped, so its slot counts, too.
@@ -276,7 +279,7 @@ Status TargetServer::AdmitAgent(const std::string& database, Audience* audience)
   ASSIGN_OR_RETURN(const auto connection, Connect(database));
   PostgresFacts facts;
   facts.database = database;
-  RETURN_IF_ERROR(ReadAgentRights(connection.get(), &facts));
+  RETURN_IF_ERROR(postgres::ReadAgentRights(connection.get(), &facts));
   facts.hba_admits = true;
   ASSIGN_OR_RETURN(const PostgresPlan plan, PlanPostgres(facts));
   return plan.rights.empty() ? Status() : connection->Execute(absl::StrJoin(plan.rights, "; "));

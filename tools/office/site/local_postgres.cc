@@ -3,10 +3,12 @@
 
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
+#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <filesystem>
 #include <functional>
 #include <iterator>
@@ -19,6 +21,7 @@
 #include "replicator/base/check.h"
 #include "tools/common/client/deadline.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/office/site/site_files.h"
@@ -26,18 +29,11 @@
 namespace kembar::admin {
 namespace {
 
+using postgres::IsRoleForAgent, postgres::kOfficeRelations;
 using AdminConnection = std::unique_ptr<postgres::Connection>;
 
 constexpr std::string_view kSocketName = ".s.PGSQL.";
 constexpr std::string_view kHbaMark = "  # added by Kembar";
-
-// The tables, sequences and views of the application. `c` is one of them, `n` its schema and `o`
-// its owner.
-constexpr char kOfficeRelations[] =
-    " FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace "
-    "JOIN pg_roles o ON o.oid = c.relowner WHERE n.nspname !~ '^pg_' "
-    "AND n.nspname NOT IN ('information_schema', 'kembar') AND NOT EXISTS (SELECT 1 FROM pg_depend "
-    "WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')";
 
 Status AsPostgresUser(const std::function<Status()>& work) {
   const std::optional<SystemUser> user = FindUser("postgres");
@@ -65,56 +61,6 @@ std::string ServiceOfServer(const std::string& data_dir) {
   return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
 }
 
-// Every role may read these.
-Status ReadServerFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      connection->Query(
-          "SELECT pg_is_in_recovery(), current_setting('wal_level'), "
-          "current_setting('max_slot_wal_keep_size', true), current_database(), "
-          "current_setting('max_replication_slots'), (SELECT count(*) FROM pg_replication_slots "
-          "WHERE slot_name !~ '^kembar_'), current_setting('max_wal_senders'), (SELECT count(*) "
-          "FROM pg_stat_replication WHERE usename <> 'kembar'), current_setting('is_superuser')"));
-  const std::vector<postgres::Value>& row = rows.at(0);
-  facts->version = connection->server_version();
-  facts->standby = row[0] == "t";
-  facts->wal_level = postgres::Text(row[1]);
-  facts->wal_unlimited = row[2] == "-1";
-  facts->slots_max = postgres::Number(row[4]);
-  facts->slots_of_others = postgres::Number(row[5]);
-  facts->senders_max = postgres::Number(row[6]);
-  facts->senders_of_others = postgres::Number(row[7]);
-  facts->database = postgres::Text(row[3]);
-  facts->files_read = row[8] == "on";
-  return {};
-}
-
-Status ReadConfigurationFacts(postgres::Connection* connection, PostgresFacts* facts) {
-  // This sets pending_restart also for settings that nobody has reloaded yet.
-  RETURN_IF_ERROR(connection->Execute("SELECT count(*) FROM pg_file_settings"));
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      connection->Query(
-          "SELECT current_setting('hba_file'), "
-          // A setting that only waits for a restart is listed as an error, too.
-          "coalesce((SELECT min(sourcefile || ':' || sourceline::text) FROM pg_file_settings f "
-          "WHERE error IS NOT NULL AND NOT EXISTS (SELECT 1 FROM pg_settings s "
-          "WHERE lower(s.name) = lower(f.name) AND s.pending_restart)), "
-          "(SELECT current_setting('hba_file') || ':' || min(line_number)::text "
-          "FROM pg_hba_file_rules WHERE type IS NULL))"));
-  facts->hba_file = postgres::Text(rows.at(0)[0]);
-  facts->broken_file = postgres::Text(rows.at(0)[1]);
-  ASSIGN_OR_RETURN(const postgres::Rows next,
-                   connection->Query(
-                       "SELECT s.name, lower(coalesce((SELECT f.setting FROM pg_file_settings f "
-                       "WHERE lower(f.name) = s.name ORDER BY seqno DESC LIMIT 1), boot_val))"
-                       " FROM pg_settings s WHERE s.name IN ('wal_level', 'max_replication_slots', "
-                       "'max_wal_senders') AND source <> 'command line'"));
-  for (const auto& one : next)
-    facts->at_next_start[postgres::Text(one[0])] = postgres::Text(one[1]);
-  return {};
-}
-
 Status ReadMachineFacts(postgres::Connection* connection, PostgresFacts* facts) {
   ASSIGN_OR_RETURN(const postgres::Value setting, connection->QueryValue("SHOW data_directory"));
   const std::string& data_dir = postgres::Text(setting);
@@ -125,17 +71,6 @@ Status ReadMachineFacts(postgres::Connection* connection, PostgresFacts* facts) 
   facts->free_bytes = std::filesystem::space(facts->wal_dir, error).available;
   return error ? Status(Code::kIo, Msg("{}/pg_wal: {}", {data_dir, ErrnoMsg(error.value())}))
                : Status();
-}
-
-// The condition under which the plan makes the agent a member of the role `r`. A member of a
-// superuser could become one, so the agent is never made one.
-std::string IsRoleForAgent() {
-  return std::string(
-             "(r.rolname IN ('pg_read_all_settings', 'pg_read_all_stats') OR r.rolname !~ '^pg_' "
-             "AND r.oid IN (SELECT c.relowner") +
-         kOfficeRelations +
-         " UNION SELECT lomowner FROM pg_largeobject_metadata UNION SELECT datdba "
-         "FROM pg_database WHERE datname = current_database())) AND NOT r.rolsuper";
 }
 
 // `held` are the roles whose rights the agent will have. Only an owner can publish a table.
@@ -165,15 +100,6 @@ Status ReadClosedObjects(postgres::Connection* connection, PostgresFacts* facts)
   for (const auto& row : rows)
     facts->closed.push_back(
         {postgres::Text(row[0]), postgres::Text(row[1]), row[2] == "t", postgres::Text(row[3])});
-  ASSIGN_OR_RETURN(
-      const postgres::Value owner,
-      connection->QueryValue(
-          "SELECT r.rolname FROM pg_roles r WHERE r.rolname !~ '^(pg_|kembar$)' AND (r.rolname = "
-          "$1 OR " +
-              IsRoleForAgent() +
-              ") ORDER BY (SELECT count(*) FROM pg_class WHERE relowner = r.oid) DESC, 1 LIMIT 1",
-          {kAdvisedOwner}));
-  facts->plain_owner = postgres::Text(owner);
   return {};
 }
 
@@ -313,34 +239,49 @@ Result<AdminConnection> ConnectToLocal(const FoundDatabase& database) {
   return connection;
 }
 
-Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows role,
-      connection->Query("SELECT rolcanlogin AND (rolreplication OR rolsuper), "
-                        "has_database_privilege(oid, current_database(), 'CREATE') AND "
-                        "has_database_privilege(oid, current_database(), 'CONNECT') "
-                        "FROM pg_roles WHERE rolname = 'kembar'"));
-  facts->role_exists = !role.empty();
-  facts->role_replicates = facts->role_exists && role[0][0] == "t";
-  facts->role_creates = facts->role_exists && role[0][1] == "t";
-  ASSIGN_OR_RETURN(
-      facts->roles_lacking,
-      FirstColumn(
-          connection,
-          "SELECT r.rolname FROM pg_roles r LEFT JOIN pg_roles k ON k.rolname = 'kembar' WHERE " +
-              IsRoleForAgent() + " AND pg_has_role(k.oid, r.oid, 'USAGE') IS NOT TRUE ORDER BY 1"));
-  if (!facts->files_read) return {};
-  // The first rule that may apply decides. It admits the role only if it certainly applies.
-  ASSIGN_OR_RETURN(
-      const postgres::Value admits,
-      connection->QueryValue(
-          "SELECT auth_method IN ('peer', 'trust') AND options IS NULL AND user_name && "
-          "'{all,kembar}' AND database && ARRAY['all', current_database()::text] "
-          "FROM pg_hba_file_rules WHERE type = 'local' AND (user_name && '{all,kembar}' OR "
-          "user_name::text ~ '[+/]') AND (database && ARRAY['all', 'samerole', 'samegroup', "
-          "current_database()::text] OR database::text ~ '/') ORDER BY line_number LIMIT 1"));
-  facts->hba_admits = admits == "t";
-  return {};
+std::optional<std::string> LocalPortOf(const std::string& dsn) {
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("port", kUsualPostgresPort);
+  const std::string& host = keywords["host"];
+  const std::string& port = keywords["port"];
+  std::error_code error;
+  if (::geteuid() != 0 || keywords.contains("hostaddr") || keywords.contains("service") ||
+      std::ranges::count(LocalPostgresPorts(), port) == 0) {
+    return std::nullopt;
+  }
+  if (host.empty() || std::filesystem::equivalent(host, SocketDirOf(port), error)) return port;
+  // An office that has chosen TCP may have closed the socket for postgres.
+  const bool loopback = host == "localhost" || host == "127.0.0.1";
+  return loopback && ConnectToLocal({"postgres", port}).ok() ? std::optional(port) : std::nullopt;
+}
+
+Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn) {
+  const std::optional<SystemUser> user = ServiceUser();
+  passwd entry{};
+  passwd* found = nullptr;
+  std::array<char, 4096> buffer{};
+  if (user) ::getpwuid_r(user->user, &entry, buffer.data(), buffer.size(), &found);
+  if (!user || found == nullptr)
+    return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
+  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
+  keywords.emplace("user", kServiceUserName);
+  // libpq would look for these in root's home, which the service cannot read.
+  for (const auto& [keyword, file] : {std::pair("passfile", "/.pgpass"),
+                                      {"sslcert", "/.postgresql/postgresql.crt"},
+                                      {"sslkey", "/.postgresql/postgresql.key"},
+                                      {"sslrootcert", "/.postgresql/root.crt"},
+                                      {"sslcrl", "/.postgresql/root.crl"}})
+    keywords.emplace(keyword, std::string(entry.pw_dir) + file);
+  std::string own = "password=''";
+  for (const auto& [keyword, value] : keywords) {
+    if (!value.empty()) postgres::AppendOption(keyword, value, &own);
+  }
+  std::unique_ptr<postgres::Connection> connection;
+  RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
+    ASSIGN_OR_RETURN(connection, postgres::Connection::Open({own, "kembarctl"}));
+    return {};
+  }));
+  return connection;
 }
 
 Status AddHbaLine(const std::string& file, const std::string& line) {
@@ -428,10 +369,7 @@ Result<PostgresFacts> ReadPostgresFacts(const FoundDatabase& database) {
 
 Result<PostgresFacts> ReadPostgresFactsAt(postgres::Connection* connection) {
   PostgresFacts facts;
-  facts.machine_read = false;
-  RETURN_IF_ERROR(ReadServerFacts(connection, &facts));
-  if (facts.files_read) RETURN_IF_ERROR(ReadConfigurationFacts(connection, &facts));
-  RETURN_IF_ERROR(ReadAgentRights(connection, &facts));
+  RETURN_IF_ERROR(postgres::ReadAccessFacts(connection, &facts));
   RETURN_IF_ERROR(ReadTableFacts(connection, &facts));
   RETURN_IF_ERROR(ReadClosedObjects(connection, &facts));
   return facts;

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // local_postgres.h — looks at the PostgreSQL servers of this machine, and follows a plan there.
 //
-// It connects through their sockets as the system's user postgres, as `sudo -u postgres psql` does.
-// So the caller must be root.
+// It connects through their sockets as the system's user postgres. So the caller must be root.
 //
 // Thread-safety: none. The whole process is that user for a moment.
 #pragma once
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,8 +32,10 @@ Result<PostgresFacts> ReadPostgresFactsAt(postgres::Connection* connection);
 // How the system's user postgres reaches this database.
 std::string LocalDsn(const FoundDatabase& database);
 Result<std::unique_ptr<postgres::Connection>> ConnectToLocal(const FoundDatabase& database);
-// Reads only the facts about the agent's role, on any server, as a superuser.
-Status ReadAgentRights(postgres::Connection* connection, PostgresFacts* facts);
+// The port of the agent's PostgreSQL, if this process can enter it as the user postgres.
+std::optional<std::string> LocalPortOf(const std::string& dsn);
+// Logs in as the service would: without root's PGPASSWORD and ~/.pgpass.
+Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn);
 // Makes `line` the first one of this pg_hba.conf.
 Status AddHbaLine(const std::string& file, const std::string& line);
 // The lines that AddHbaLine has put into this file.

@@ -9,38 +9,11 @@
 
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/refusal.h"
 #include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
 namespace {
-
-constexpr int kFirstVersionWithWalLimit = 130'000;
-// The agent has one slot and one connection for the stream, and one more of each during a copy.
-constexpr uint64_t kAgentSlots = 2;
-
-// Half of the free room, so that the application keeps the other half.
-std::string WalLimitFor(uint64_t free_bytes) {
-  const uint64_t megabytes = std::clamp<uint64_t>((free_bytes / 2) >> 20, 64, uint64_t{50} << 10);
-  if (megabytes < 10'240) return std::to_string(megabytes) + "MB";
-  return std::to_string(megabytes >> 10) + "GB";
-}
-
-std::vector<std::string> MissingRights(const PostgresFacts& facts) {
-  const std::string role = kServiceUserName;
-  std::vector<std::string> rights;
-  if (!facts.role_replicates) {
-    rights.push_back((facts.role_exists ? "ALTER ROLE " : "CREATE ROLE ") + role +
-                     " LOGIN REPLICATION");
-  }
-  for (const std::string& other : facts.roles_lacking) {
-    rights.push_back(Fill("GRANT {} TO {}", {postgres::QuoteIdent(other), role}));
-  }
-  if (!facts.role_creates) {
-    rights.push_back("GRANT CONNECT, CREATE ON DATABASE " + postgres::QuoteIdent(facts.database) +
-                     " TO " + role);
-  }
-  return rights;
-}
 
 std::string HeirOfClosed(const PostgresFacts& facts) {
   return facts.plain_owner.empty() ? kAdvisedOwner : facts.plain_owner;
@@ -60,7 +33,7 @@ Msg PlanRemarks(const PostgresFacts& facts) {
     text += Msg("It sets REPLICA IDENTITY FULL on each table without a key ({} of them).",
                 {facts.keyless_tables.size()}) +
             "\n";
-  if (facts.version < kFirstVersionWithWalLimit) {
+  if (facts.version < postgres::kFirstVersionWithWalLimit) {
     text +=
         Msg("This version of PostgreSQL has no limit for the WAL that it keeps for the agent.") +
         "\n" + Msg("Kembar gives up its slot before the disk is full, and copies again later.") +
@@ -85,7 +58,7 @@ Msg PlanRemarks(const PostgresFacts& facts) {
 }  // namespace
 
 std::string AgentHbaLine(const std::string& database) {
-  return "local " + postgres::QuoteIdent(database) + " " + kServiceUserName + " peer";
+  return postgres::HbaLine(database, kServiceUserName);
 }
 
 Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
@@ -93,39 +66,9 @@ Result<PostgresPlan> PlanPostgres(const PostgresFacts& facts) {
     return Status(Code::kPrecondition, Msg("the PostgreSQL of this server is a standby"),
                   Msg("record the database at its primary server"));
   }
-  PostgresPlan plan;
-  plan.rights = MissingRights(facts);
-  const auto set = [&plan](const std::string& name, const std::string& value) {
-    plan.settings.push_back("ALTER SYSTEM SET " + name + " = " + postgres::QuoteLiteral(value));
-    plan.values[name] = value;
-  };
-  // A server with a slot would not start again with less than the slot needs.
-  const auto require = [&](const std::string& name, const std::string& now, const auto& enough,
-                           const std::string& value) {
-    const auto next = facts.at_next_start.find(name);
-    if (!enough(next == facts.at_next_start.end() ? now : next->second) || !enough(now))
-      set(name, value);
-    plan.restart = plan.restart || !enough(now);
-  };
-  const auto require_room = [&](const std::string& name, uint64_t now, uint64_t used) {
-    const auto enough = [used](const std::string& value) {
-      return postgres::Number(value) >= used + kAgentSlots;
-    };
-    require(name, std::to_string(now), enough, std::to_string(used + 2 * kAgentSlots));
-  };
-  require(
-      "wal_level", facts.wal_level, [](const std::string& value) { return value == "logical"; },
-      "logical");
-  require_room("max_replication_slots", facts.slots_max, facts.slots_of_others);
-  require_room("max_wal_senders", facts.senders_max, facts.senders_of_others);
-  if (facts.wal_unlimited && facts.machine_read)
-    set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes));
-  if (!facts.hba_admits && facts.files_read) {
-    if (facts.database.find_first_of("\r\n") != std::string::npos) {
-      return Status(Code::kInvalid, Msg("pg_hba.conf cannot name a database with a line break"));
-    }
-    plan.hba_line = AgentHbaLine(facts.database);
-  }
+  PostgresPlan plan = postgres::PlanAccess(facts);
+  if (plan.hba_line.find_first_of("\r\n") != std::string::npos)
+    return Status(Code::kInvalid, Msg("pg_hba.conf cannot name a database with a line break"));
   if (!facts.broken_file.empty() && (!plan.settings.empty() || !plan.hba_line.empty())) {
     return Status(Code::kPrecondition,
                   Msg("{} has an error, so PostgreSQL would not start again", {facts.broken_file}),

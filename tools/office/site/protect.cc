@@ -3,19 +3,23 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "replicator/base/cause.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/room/memory.h"
 #include "tools/common/room/survey.h"
 #include "tools/common/status/log_view.h"
+#include "tools/common/target/capture_objects.h"
 #include "tools/common/target/uploads_mark.h"
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
+#include "tools/office/site/postgres_probe.h"
 
 namespace kembar::admin {
 namespace {
@@ -76,6 +80,12 @@ Result<RoomPlan> PlanRoomForProtection(const client::LogHandle& handle,
 }  // namespace
 
 Status StartInstalledAgent() {
+  ASSIGN_OR_RETURN(const ProgramEnd state,
+                   RunProgram({{"systemctl", "is-enabled", "kembar-agent"}}));
+  if (state.output.starts_with("masked")) {
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "unmask", "kembar-agent"}));
+    RETURN_IF_ERROR(RunToEnd({"systemctl", "unmask", "--runtime", "kembar-agent"}));
+  }
   RETURN_IF_ERROR(RunToEnd({"systemctl", "enable", "kembar-agent"}));
   // A restart would interrupt a copy that is running.
   return RunToEnd({"systemctl", "start", "kembar-agent"})
@@ -98,6 +108,29 @@ Status CanProtect() {
 Result<bool> LogHasSources(const client::LogHandle& handle) {
   RETURN_IF_ERROR(handle.Open());
   return !MakeLogView(handle.cluster()->nodes(), handle.log()).sources.empty();
+}
+
+Result<PostgresFacts> ReadFactsForProtection(const client::LogHandle& handle,
+                                             const Recorded& recorded) {
+  Result<PostgresFacts> facts = ReadPostgresFacts({recorded.database, recorded.port});
+  const bool is_empty =
+      facts.ok() ? !facts->has_tables : facts.status().cause() == Cause::kNoDatabase;
+  if (!is_empty) return facts;
+  RETURN_IF_ERROR(handle.Open());
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  const bool in_log = std::ranges::any_of(view.sources, [](const v1::SourceStatus& one) {
+    return one.source().starts_with(kDatabaseSources) && !one.retired() && one.last_index() > 0;
+  });
+  if (!in_log) return facts;
+  // A database that the agent has recorded without any table still has the publication.
+  if (facts.ok() && postgres::PlanAccess(*facts).empty()) {
+    ASSIGN_OR_RETURN(const auto connection, ConnectToLocal({recorded.database, recorded.port}));
+    ASSIGN_OR_RETURN(const bool emptied,
+                     agent::IsEmptied(connection.get(), agent::PostgresConfig()));
+    if (!emptied) return facts;
+  }
+  return DatabaseIsGone(recorded.database, recorded.port)
+      .Prepend(Msg("nothing was changed, because the log has SPSE's database"));
 }
 
 Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {

@@ -32,6 +32,9 @@ Status CanProtect();
 
 // Whether a source has ever written to the log. From then on it must keep its name.
 Result<bool> LogHasSources(const client::LogHandle& handle);
+// kPrecondition: the database is missing or empty, and the log has one. That needs a takeover.
+Result<PostgresFacts> ReadFactsForProtection(const client::LogHandle& handle,
+                                             const Recorded& recorded);
 // Takes what agent.toml says. A database counts only if it is reached as `init` sets it up.
 Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
 
@@ -41,7 +44,7 @@ Status CheckRoomForProtection(const client::LogHandle& handle, Protection* prote
 
 // Follows the plan, and proposes the mapping.
 Status PrepareProtection(const Protection& protection, Audience* audience);
-// Enables and starts the service. One that runs is left alone.
+// Unmasks, enables and starts the service. One that runs is left alone.
 Status StartInstalledAgent();
 // Starts the agent, and returns when the first copy is finished.
 Status StartProtection(const Protection& protection, Audience* audience);

@@ -66,6 +66,9 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   // That of version 0.5.0 lacks these.
   each("rebuilds", j->rebuilds);
   each("owner_dsn", j->owner_dsn);
+  // That of version 0.6.0 lacks these.
+  each("logins_with_password", j->logins_with_password);
+  each("place", j->place);
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.

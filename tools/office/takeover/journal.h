@@ -67,6 +67,8 @@ struct TakeoverJournal {
   std::vector<restore::RefusedPart> refused;  // without the SQL of rows
   std::vector<Msg> remarks;
   std::vector<std::string> logins;
+  std::vector<std::string> logins_with_password;  // those of them that had one here already
+  std::string place;      // of the server, for the commands of its superuser
   std::string owner_dsn;  // how the owner of the database enters it
   Repairs repairs;
 

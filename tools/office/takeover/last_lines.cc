@@ -10,6 +10,7 @@
 #include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_list.h"
 #include "tools/office/takeover/login.h"
@@ -23,10 +24,13 @@ std::string ConfigDirOf(const TakeoverOptions& command) {
   return command.config_dir.empty() ? kConfigDir : command.config_dir;
 }
 
-Msg PasswordTask(const TakeoverJournal& journal) {
-  Msg task = Msg("The log has no passwords. Give SPSE's roles theirs:") + "\n";
-  for (const std::string& role : journal.logins) task += PasswordCommand(role);
-  return task;
+std::vector<Msg> PasswordTasksOf(const TakeoverJournal& journal) {
+  if (!journal.place.empty())
+    return PasswordTasks(journal.place, journal.logins, journal.logins_with_password);
+  // An earlier release has not noted which roles have a password.
+  const std::string place =
+      journal.owner_dsn.empty() ? "" : postgres::PlaceOfDsn(journal.owner_dsn);
+  return PasswordTasks(place, journal.logins, journal.logins);
 }
 
 // What needs more rights, or is not allowed in a log, is only a comment in the file.
@@ -52,7 +56,7 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
                     ShellWord(config_dir + "/agent.toml") + "\n");
   }
-  if (!journal.logins.empty()) tasks.push_back(PasswordTask(journal));
+  for (const Msg& task : PasswordTasksOf(journal)) tasks.push_back(task + "\n");
   if (std::error_code error;
       config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
     tasks.push_back(
@@ -155,7 +159,7 @@ Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& co
     return one.hint.empty() && OriginOf(one.kind) != LossOrigin::kResult;
   });
   Msg text = PlanText(journal.remarks, of_server);
-  if (!journal.logins.empty()) text += PasswordTask(journal);
+  for (const Msg& task : PasswordTasksOf(journal)) text += task + "\n";
   text += RepairsText(journal.repairs);
   if (text.empty())
     return Msg("The agent compares the log with this server. SPSE may be started meanwhile.");

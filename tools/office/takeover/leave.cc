@@ -62,22 +62,6 @@ client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile
              : handle.OfLog(file.config.log);
 }
 
-std::optional<std::string> LocalPortOf(const std::string& dsn) {
-  std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
-  keywords.emplace("port", kUsualPostgresPort);
-  const std::string& host = keywords["host"];
-  const std::string& port = keywords["port"];
-  std::error_code error;
-  if (::geteuid() != 0 || keywords.contains("hostaddr") || keywords.contains("service") ||
-      std::ranges::count(LocalPostgresPorts(), port) == 0) {
-    return std::nullopt;
-  }
-  if (host.empty() || std::filesystem::equivalent(host, SocketDirOf(port), error)) return port;
-  // An office that has chosen TCP may have closed the socket for postgres.
-  const bool loopback = host == "localhost" || host == "127.0.0.1";
-  return loopback && ConnectToLocal({"postgres", port}).ok() ? std::optional(port) : std::nullopt;
-}
-
 Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
                                                                     const std::string& database) {
   const std::optional<std::string> port = LocalPortOf(dsn);
@@ -89,8 +73,7 @@ Status CheckNoCommitWaits(postgres::Connection* connection, const agent::Postgre
                    connection->QueryValue("SHOW synchronous_standby_names"));
   if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
   return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
-          Msg("as its superuser: ALTER SYSTEM RESET synchronous_standby_names; SELECT "
-              "pg_reload_conf()")};
+          Msg("to end this: {}", {postgres::ReleaseCommitsHint(connection->where())})};
 }
 
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline) {

@@ -60,9 +60,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
 
 // The handle of the log that this file names, whatever --log says.
 client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file);
-// The port of the agent's PostgreSQL, if this process can enter it as the user postgres.
-std::optional<std::string> LocalPortOf(const std::string& dsn);
-// Enters `database` in that way. Any other server is entered as the DSN says.
+// Enters `database` as the user postgres, if LocalPortOf allows it, or else as the DSN says.
 Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
                                                                     const std::string& database);
 // kPrecondition: SPSE would stand still without the agent.

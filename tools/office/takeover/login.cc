@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "node/service/host.h"
-#include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
 #include "tools/office/rebuild/survey.h"
 #include "tools/office/site/this_server.h"
 
@@ -144,7 +144,7 @@ Result<std::vector<Msg>> CheckLogins(const TargetServer& server, const DatabaseC
                                      const std::string& database) {
   ASSIGN_OR_RETURN(const LocalRoles local, server.Roles());
   ASSIGN_OR_RETURN(const RolePlan plan, PlanRoles(copy.captured, copy.office, local));
-  LoginFacts of_server{.role = "", .database = database};
+  LoginFacts of_server{.role = "", .database = database, .place = server.admin()->where()};
   RETURN_IF_ERROR(ReadLoginRules(server.admin(), &of_server));
   // If the owner of the tables does not log in at the office, SPSE may have any role that does.
   const std::set<std::string> roles =
@@ -167,9 +167,10 @@ Result<std::vector<Msg>> CheckLogins(const TargetServer& server, const DatabaseC
 std::vector<Msg> JudgeLogin(const LoginFacts& facts) {
   std::vector<Msg> warnings;
   if (facts.locked) {
-    warnings.push_back(Msg("The role {} may not log in here. Type this in psql: {}",
-                           {facts.role, "ALTER ROLE " + postgres::QuoteIdent(facts.role) +
-                                            " LOGIN CONNECTION LIMIT -1 VALID UNTIL 'infinity';"}));
+    const std::string statement = "ALTER ROLE " + postgres::QuoteIdent(facts.role) +
+                                  " LOGIN CONNECTION LIMIT -1 VALID UNTIL 'infinity'";
+    warnings.push_back(Msg("The role {} may not log in here. To allow it: {}",
+                           {facts.role, PsqlHint(facts.place, {statement})}));
   }
   if (!ListensAtLoopback(facts.listen_addresses)) {
     warnings.push_back(
@@ -213,10 +214,38 @@ std::vector<Msg> LoginWarnings(const Survey& survey) {
       Msg("It is not known whether pg_hba.conf lets SPSE log in: {}", {warnings.status().what()})};
 }
 
-std::string PasswordCommand(const std::string& role) {
-  const bool plain = role.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == role.npos;
-  return "  sudo -u postgres " + HostSystem().PostgresProgram("psql") + " -c " +
-         ShellWord("\\password " + (plain ? role : postgres::QuoteIdent(role))) + "\n";
+Result<std::vector<std::string>> RolesWithPassword(postgres::Connection* admin,
+                                                   const std::set<std::string>& roles) {
+  ASSIGN_OR_RETURN(const postgres::Rows rows,
+                   admin->Query("SELECT rolname FROM pg_authid WHERE rolpassword IS NOT NULL"));
+  std::vector<std::string> found;
+  for (const auto& row : rows) {
+    if (roles.contains(postgres::Text(row[0]))) found.push_back(postgres::Text(row[0]));
+  }
+  return found;
+}
+
+std::vector<Msg> PasswordTasks(const std::string& place, const std::vector<std::string>& logins,
+                               const std::vector<std::string>& with_password) {
+  const std::string psql =
+      RemoteHostOf(place).empty() ? HostSystem().PostgresProgram("psql") : "psql";
+  Msg give, change;
+  for (const std::string& role : logins) {
+    const bool plain = role.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") == role.npos;
+    const std::string statement = "\\password " + (plain ? role : postgres::QuoteIdent(role));
+    Msg& lines = std::ranges::count(with_password, role) > 0 ? change : give;
+    lines += "\n  " + PsqlHint(place, {statement}, /*in_database=*/false, psql);
+  }
+  std::vector<Msg> tasks;
+  if (!give.empty())
+    tasks.push_back(Msg("The log has no passwords. Give SPSE's roles theirs:") + give);
+  if (!change.empty()) {
+    tasks.push_back(
+        Msg("SPSE's configuration needs the password that its role has here. Only if no "
+            "other application uses that role, you may change it instead:") +
+        change);
+  }
+  return tasks;
 }
 
 }  // namespace kembar::admin

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/base/msg.h"
+#include "tools/common/postgres/connection.h"
 
 namespace kembar::admin {
 
@@ -38,13 +38,19 @@ struct LoginFacts {
   std::vector<LoginRule> rules = {};
   // Since PostgreSQL 16, a slash begins a pattern. These are the words and names that match.
   std::set<std::pair<std::string, std::string>> matches = {};
+  std::string place = {};  // of the server
 };
 // Returns a warning for each obstacle.
 std::vector<Msg> JudgeLogin(const LoginFacts& facts);
 // The same for the server and the office of a survey. A check that fails is a warning, too.
 std::vector<Msg> LoginWarnings(const Survey& survey);
 
-// The indented line with which people give a role its password.
-std::string PasswordCommand(const std::string& role);
+// Those of these roles that have a password on the server of `admin`.
+Result<std::vector<std::string>> RolesWithPassword(postgres::Connection* admin,
+                                                   const std::set<std::string>& roles);
+// What people do about the passwords of `logins` at `place` (replicator/base/postgres_command.h).
+// Another application may use one of those in `with_password`, so its command has a condition.
+std::vector<Msg> PasswordTasks(const std::string& place, const std::vector<std::string>& logins,
+                               const std::vector<std::string>& with_password);
 
 }  // namespace kembar::admin

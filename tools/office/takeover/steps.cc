@@ -17,6 +17,7 @@
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/login.h"
 #include "tools/office/takeover/old_places.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"
@@ -177,12 +178,9 @@ Status TakeoverSteps::ChooseDatabase() {
 Status TakeoverSteps::BuildDatabase() {
   ASSIGN_OR_RETURN(DatabaseBuilder* const builder, Builder());
   journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
-  if (journal_->rebuilds) {  // a role that has outlived its database still has its password
-    ASSIGN_OR_RETURN(const postgres::Rows kept,
-                     survey_->server->admin()->Query(
-                         "SELECT rolname FROM pg_authid WHERE rolpassword IS NOT NULL"));
-    for (const auto& role : kept) std::erase(journal_->logins, postgres::Text(role[0]));
-  }
+  ASSIGN_OR_RETURN(journal_->logins_with_password,
+                   RolesWithPassword(survey_->server->admin(), builder->roles().logins));
+  journal_->place = survey_->server->admin()->where();
   journal_->owner_dsn = survey_->server->PasswordDsn(builder->roles().owner, journal_->database);
   if (const auto standby = std::exchange(standby_, std::nullopt))
     RETURN_IF_ERROR(builder->Promote(*standby));

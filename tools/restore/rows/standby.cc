@@ -109,9 +109,11 @@ Status TakeSinkRole(postgres::Connection* connection) {
   RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
-  return {Code::kUnavailable, role.what(),
-          Msg("GRANT SET ON PARAMETER session_replication_role TO the warm copy's role; this needs "
-              "PostgreSQL 15")};
+  return Status(Code::kUnavailable, role.what(),
+                Msg("GRANT SET ON PARAMETER session_replication_role TO the warm copy's role; this "
+                    "needs "
+                    "PostgreSQL 15"))
+      .Because(role.cause());
 }
 
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn) {

@@ -3,6 +3,9 @@
 
 #include <string>
 
+#include "replicator/base/postgres_command.h"
+#include "tools/common/postgres/standby_names.h"
+
 namespace kembar::restore {
 
 Result<std::vector<Msg>> FindStoppingSettings(postgres::Connection* connection) {
@@ -14,13 +17,14 @@ Result<std::vector<Msg>> FindStoppingSettings(postgres::Connection* connection) 
   if (const std::string& names = postgres::Text(settings.at(0)[0]); !names.empty()) {
     warnings.push_back(
         Msg("Each commit of SPSE would wait here for a standby: {}. An agent cannot confirm any "
-            "before its first copy. Unless another standby does that, type this in psql: {}",
-            {names, "ALTER SYSTEM SET synchronous_standby_names = ''; SELECT pg_reload_conf();"}));
+            "before its first copy. Unless another standby does that: {}",
+            {names, postgres::ReleaseCommitsHint(connection->where())}));
   }
   if (settings[0][1] == "on") {
     warnings.push_back(
-        Msg("SPSE could only read here. Type this in psql: {}",
-            {"ALTER SYSTEM SET default_transaction_read_only = off; SELECT pg_reload_conf();"}));
+        Msg("SPSE could only read here. To allow writes: {}",
+            {PsqlHint(connection->where(), {"ALTER SYSTEM SET default_transaction_read_only = off",
+                                            "SELECT pg_reload_conf()"})}));
   }
   return warnings;
 }

@@ -26,7 +26,7 @@ class Upgrade(VanishedCase):
     def type(self, line, server=None):
         server = server or self.server
         server._run("/usr/bin/env", f"PGHOST={server.folder}", f"PGPORT={server.port}", "PGUSER=postgres",
-                    *shlex.split(re.sub("^sudo -i?u postgres ", "", line)))
+                    *shlex.split(re.sub("^(sudo -iu postgres|runuser -u postgres --) | -p 5432", "", line)))
 
     def stop_capture(self):
         self.wait_captured(self.agent)
@@ -140,7 +140,7 @@ class Upgrade(VanishedCase):
                                         f"ALTER ROLE epns IN DATABASE {DATABASE} SET bytea_output = escape;"
                                         "CREATE ROLE laporan; GRANT SELECT ON paket TO laporan")
         self.audit()
-        self.type(printed(RESTORE, "sudo -u postgres createdb *"))
+        self.type(printed(RESTORE, "runuser * createdb *"))
         self.cluster.ctl(*shlex.split(printed(RESTORE, "kembarctl restore *epns_baru*--roles*", {
             "localhost": f"127.0.0.1 port={self.server.port}", "last-good": "newest"}))[1:])
         self.assertEqual(self.server.sql("epns_baru", "SELECT current_setting('timezone'),"

@@ -136,7 +136,7 @@ class SpseIsHere(unittest.TestCase):
         spare.type(f"{PG_CTL} promote")
         spare.sql("INSERT INTO tawaran VALUES (4, 1, 'on the standby')")
         printed = self.here(f"--dsn '{dsn}'", 1)
-        for line in re.findall(r"(?m)^ +sudo -u postgres (psql .*)", printed):
+        for line in re.findall(r"(?m)^ +(runuser -u postgres -- psql .*)", printed):
             spare.type(line)
         [rule] = re.findall(r"(?m)^ +(host .* scram-sha-256)$", printed)
         spare.type(f"echo '{rule}' >>/srv/pg/pg_hba.conf; {PG_CTL} reload")

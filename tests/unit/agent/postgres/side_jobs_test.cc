@@ -79,13 +79,13 @@ TEST_F(SideJobsTest, AFailedJobIsRepeatedAfterGrowingPauses) {
   int64_t now_ms = 0;
   for (const int64_t pause_s : {1, 2, 4, 8, 16, 30, 30}) {
     Fail(kSnapshot, now_ms, now_ms);
-    EXPECT_EQ(jobs_.Trouble(now_ms).empty(), now_ms < 5'000);
+    EXPECT_EQ(jobs_.Trouble(now_ms).ok(), now_ms < 5'000);
     now_ms += pause_s * 1'000;
     EXPECT_FALSE(jobs_.IsDue(kSnapshot, {now_ms - 1}));
     EXPECT_TRUE(jobs_.IsDue(kSnapshot, {now_ms}));
   }
   Round({now_ms});
-  EXPECT_EQ(jobs_.Trouble(now_ms), "");
+  EXPECT_TRUE(jobs_.Trouble(now_ms).ok());
 }
 
 TEST_F(SideJobsTest, AfterASlowFailureTheStreamAndThenTheOthersHaveTheirTurn) {

@@ -64,5 +64,16 @@ TEST(Login, TheServerAndTheRoleCountToo) {
   EXPECT_THAT(LoginText(LoginBy({LoopbackRule("md5"), {.line = 9}})), HasSubstr("Line 9"));
 }
 
+TEST(PasswordTasks, ARoleThatHasAPasswordGetsACondition) {
+  const std::string place = "host=/run/postgresql port=5433 dbname=postgres";
+  const std::vector<Msg> tasks = PasswordTasks(place, {"epns", "laporan"}, {"epns"});
+  ASSERT_EQ(tasks.size(), 2U);
+  EXPECT_THAT(tasks[0].English(), testing::EndsWith("psql -p 5433 -c '\\password laporan'"));
+  EXPECT_THAT(tasks[0].English(), testing::Not(testing::HasSubstr("epns")));
+  EXPECT_THAT(tasks[1].English(),
+              testing::ContainsRegex("Only if .*\n.*-p 5433 .*password epns'$"));
+  EXPECT_TRUE(PasswordTasks(place, {}, {}).empty());
+}
+
 }  // namespace
 }  // namespace kembar::admin

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/documents/troubles.h"
+
+#include <utility>
+
+#include "replicator/schema/percent.h"
+#include "tools/common/client/failure_cause.h"
+
+namespace kembar::documents {
+
+void Troubles::NoteUnreadable(const std::string& path, const Status& why) {
+  causes_[path] = why.cause();
+  if (!unreadable_.insert(path).second) return;
+  on_note_(false, EncodePath(path) + " cannot be recorded: " + why.message());
+}
+
+void Troubles::NoteLink(const std::string& path) {
+  NoteUnreadable(
+      path, {Code::kInvalid,
+             Msg("it is a symbolic link, which is not followed; mount its target there instead")});
+}
+
+void Troubles::NoteScan(const TreeScan& scan) {
+  unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
+  for (const auto& [path, cause] : scan.causes) causes_[path] = cause;
+  for (const std::string& path : scan.linked) NoteLink(path);
+}
+
+void Troubles::NoteHeld(const std::string& why, uint64_t held) {
+  NoteChange(&facts_.held, why, "deletions are recorded again");
+  facts_.held_deletions = held;
+}
+
+void Troubles::NoteFailure(const Status& why) {
+  NoteChange(&facts_.trouble, why.ok() ? "" : why.ToString(), "the capture works again");
+  facts_.trouble_cause = client::CauseOf(why);
+}
+
+void Troubles::CountUnreadable() {
+  std::erase_if(causes_, [this](const auto& one) { return !unreadable_.contains(one.first); });
+  facts_.unreadable = unreadable_.size();
+  facts_.unreadable_cause = CauseOfUnreadable(causes_);
+}
+
+// Logs the text `over` when the trouble ends.
+void Troubles::NoteChange(std::string* last, const std::string& now, const char* over) const {
+  if (std::exchange(*last, now) != now) on_note_(now.empty(), now.empty() ? over : now);
+}
+
+}  // namespace kembar::documents

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// postgres_probe.h — looks as the superuser at the database that the agent records. The agent
+// cannot tell a server that shuts it out from an empty one, and it cannot read pg_hba.conf.
+//
+// Thread-safety: none. The whole process is another user for a moment.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/service/finding.h"
+
+namespace kembar::admin {
+
+// Returns the check "access", and changes nothing. It returns nothing if it cannot look: the caller
+// is not root, the file names no database, or its server is remote, down or a standby.
+std::vector<Check> ProbePostgres(const std::string& agent_toml);
+
+// The error for a running server that lacks this database, or all of its tables.
+Status DatabaseIsGone(const std::string& database, const std::string& port);
+
+}  // namespace kembar::admin
