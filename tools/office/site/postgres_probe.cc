@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "replicator/base/cause.h"
+#include "replicator/base/escape.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/protect.h"
@@ -64,12 +65,15 @@ std::vector<Check> ProbePostgres(const std::string& agent_toml) {
 }
 
 Status DatabaseIsGone(const std::string& database, const std::string& port) {
+  const Result<SavedSites> saved = ReadSavedSites(kConfigDir);
+  const std::string site = saved.ok() && !saved->here.empty() ? ShellWord(saved->here) : "SITE";
   return Status(
              Code::kPrecondition,
              Msg("PostgreSQL runs at port {}, but the database {} is missing or has no tables",
                  {port, database}),
              Msg("if SPSE uses another database now: kembarctl protect --spse-is-here --database "
-                 "NAME; if its data is lost, a takeover restores it: kembarctl takeover"))
+                 "NAME; if its data is lost, a takeover restores it: kembarctl takeover --to {}",
+                 {site}))
       .Because(Cause::kNoDatabase);
 }
 

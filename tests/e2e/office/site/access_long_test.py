@@ -69,7 +69,7 @@ class AccessTest(unittest.TestCase):
             self.assertIn("missing or has no tables", self.fault()["fault"])
             code, said = tebo.begin(PROTECT).end()
             self.assertEqual(code, 1, said)
-            self.assertIn("kembarctl takeover", said)
+            self.assertIn("kembarctl takeover --to tebo", said)
         self.assertEqual(tebo.sql("SELECT 1 FROM pg_roles WHERE rolname = 'kembar'"), [])
 
 
