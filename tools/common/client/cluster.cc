@@ -230,9 +230,15 @@ Status Cluster::Refresh(Millis longest) {
     tried.push_back(Msg::Plain(view.address) + ": " + view.error.what());
   }
   RETURN_IF_ERROR(CheckVersions());
-  if (nodes_.size() == 1) return nodes_.front().error.Prepend(Msg::Plain(nodes_.front().address));
-  return Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
-                nodes_.front().error.advice());
+  const Status& first = nodes_.front().error;
+  const Status silent =
+      nodes_.size() == 1
+          ? first.Prepend(Msg::Plain(nodes_.front().address))
+          : Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
+                   first.advice());
+  const bool is_away = first.cause() == Cause::kNone &&
+                       (first.code() == Code::kUnavailable || first.code() == Code::kTimeout);
+  return silent.Because(is_away ? Cause::kNodeUnreachable : first.cause());
 }
 
 Status Cluster::CheckVersions() const {
