@@ -109,10 +109,9 @@ inline constexpr StepRow kRestoreNewest = {
     "kembarctl restore documents --to {place} --as-of newest{log}"};
 
 // While the log takes no records, no agent can report.
-inline constexpr Effects kLogTakesNothing = {
-    trait::kLinkLag | trait::kCaptureLag,
-    {kCaptureFails, kNotCopied, kFirstCopy},
-    {Cause::kNodeUnreachable, Cause::kServiceDown, Cause::kNoSpace}};
+inline constexpr Effects kLogTakesNothing = {trait::kLinkLag | trait::kCaptureLag,
+                                             {kCaptureFails, kNotCopied, kFirstCopy},
+                                             {Cause::kNodeUnreachable, Cause::kServiceDown}};
 inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kFirstCopy}};
 inline constexpr Effects kCaptureStands = {
     trait::kCaptureLag,

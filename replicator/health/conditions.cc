@@ -132,9 +132,10 @@ bool Explains(const Alarm& cause, const Alarm& symptom) {
   if (cause.condition == symptom.condition || (!one.empty() && !other.empty() && one != other))
     return false;
   const Effects& effects = InfoOf(cause.condition).effects;
-  if (symptom.cause != Cause::kNone && symptom.cause != cause.cause &&
-      std::ranges::count(effects.causes, symptom.cause) == 0)
-    return false;
+  if (symptom.cause != Cause::kNone) {
+    if (!other.empty() && std::ranges::count(effects.causes, symptom.cause) > 0) return true;
+    if (symptom.cause != cause.cause) return false;
+  }
   return symptom.Has(effects.traits) ||
          std::ranges::count(effects.conditions, symptom.condition) > 0;
 }
@@ -146,8 +147,8 @@ std::string IdentityOf(const Alarm& alarm) {
     if (!alarm.Get(field).empty()) identity += " " + alarm.Get(field);
   }
   for (const std::string& peer : alarm.peers) identity += " " + peer;
-  return alarm.cause == Cause::kNone ? identity
-                                     : identity + " " + std::string(CauseName(alarm.cause));
+  const bool names_cause = alarm.cause != Cause::kNone && alarm.Has(trait::kHasCauses);
+  return names_cause ? identity + " " + std::string(CauseName(alarm.cause)) : identity;
 }
 
 // Values are sent and stored as English writes them.

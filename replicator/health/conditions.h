@@ -235,11 +235,12 @@ inline constexpr Traits kLinkLag = 1 << 11;
 inline constexpr Traits kCaptureLag = 1 << 12;
 }  // namespace trait
 
-// The alarms that follow from a condition, so that one act ends all, and one mail tells of all.
+// The alarms that follow from a condition, so that one act ends all, and one mail tells of all. An
+// alarm that names another cause than this condition does, or than `causes` has, is none of them.
 struct Effects {
   Traits traits = 0;  // each condition with one of these
   FixedList<Condition, 10> conditions = {};
-  FixedList<Cause, 6> causes = {};  // an alarm that names any other cause is no effect
+  FixedList<Cause, 6> causes = {};  // each alarm of a capture that names one of these
 };
 
 struct ConditionInfo {

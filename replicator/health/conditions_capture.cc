@@ -93,7 +93,7 @@ constexpr Row kCaptureRows[] = {
     Row(kNotCopied, "not-copied", kCritical, Layer::kCapture)
         .Says(Words("the copy makes no progress: the log has no complete copy of the source"))
         .Means(kMeaningOfNoSource)
-        .Is(trait::kHasCauses)
+
         .Steps({kDoctorAtSpse}),
     Row(kCanaryOld, "canary-old", kCritical, Layer::kCapture)
         .Says(Words("no canary has come into the log for {} s"), {Field::kNumber})

@@ -7,10 +7,9 @@ namespace kembar::condition_table {
 namespace {
 
 // Rows are still stored, and that can last for weeks.
-constexpr Effects kUploadsWait = {0,
-                                  {kNotHeld, kSourceStale, kCanaryOld, kCaptureFails,
-                                   kCaptureBehind, kCaptureFarBehind, kNotCopied, kFirstCopy},
-                                  {Cause::kNoSpace}};
+constexpr Effects kUploadsWait = {0, {kNotHeld, kSourceStale, kCanaryOld}, {Cause::kNoSpace}};
+constexpr Effects kLogIsFull = {
+    kLogTakesNothing.traits, kLogTakesNothing.conditions, {Cause::kNoSpace}};
 constexpr FixedList<StepRow, 7> kEnlargeInTime = {
     Do(Words("see what takes the room"), At::kSite, kShowSpace),
     Do(Words("enlarge the disk or the quota in time"), At::kSite)};
@@ -92,14 +91,14 @@ constexpr Row kServerRows[] = {
                      "goes on by itself when there is room. The alarm comes when less than "
                      "disk_reserve is free, or fewer than 64 inodes."))
         .Is(trait::kUnhealthy)
-        .Explains(kLogTakesNothing)
+        .Explains(kLogIsFull)
         .Steps(kMakeRoom),
     Row(kNoRoom, "no-room", kCritical, Layer::kServer, kFullDisk)
         .Says(Words("{} has no room for new records: {}"), {Field::kSite, Field::kReason})
         .Means(
             Words("The site takes only what frees room, so new data of SPSE gets no second copy. "
                   "What is stored stays intact. The site goes on by itself when there is room."))
-        .Explains(kLogTakesNothing)
+        .Explains(kLogIsFull)
         .Steps(kMakeRoom),
     Row(kDocumentsRefused, "documents-refused", kCritical, Layer::kServer, kFullDisk)
         .Says(

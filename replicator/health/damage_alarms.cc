@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "replicator/base/cause.h"
+
 namespace kembar {
 namespace {
 
@@ -45,7 +47,9 @@ std::vector<Alarm> DamageAlarms(const NodeFacts& facts, const LogFacts& log) {
     alarms.push_back({Condition::kDataDamaged, DamageValues(here)});
   }
   for (const auto& [peer, there] : log.damage.peers) {
-    if (!there.files.empty()) alarms.push_back({Condition::kPeerTrouble, {peer, there.files}});
+    if (!there.files.empty())
+      alarms.emplace_back(Alarm{Condition::kPeerTrouble, {peer, there.files}}).cause =
+          Cause::kDiskError;
     if (there.records + there.documents == 0) continue;
     std::vector<std::string> values = DamageValues(there);
     values.insert(values.begin(), peer);

@@ -22,10 +22,11 @@ bool IsDoctorHere(const SituationFacts& facts, const NextStep& step) {
          (step.at.empty() || facts.here.empty() || step.at == facts.here);
 }
 
-// The steps of its cause, unless they begin by asking for what has just been done.
+// The steps of its cause, unless they begin by asking for what has just been done. A check of the
+// agent's access names `protect` itself where that can help.
 std::vector<NextStep> StepsOfCause(const SituationFacts& facts, const LocalFault& fault) {
   const Remedy* const remedy = RemedyOfCause(fault.found.cause());
-  if (remedy == nullptr) return {};
+  if (remedy == nullptr || fault.found.cause() == Cause::kAccessLacking) return {};
   std::vector<NextStep> steps;
   const StepContext context{facts, {.source = fault.source}, facts.here, {}, remedy->page};
   context.Add(remedy->steps, &steps);

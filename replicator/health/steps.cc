@@ -140,8 +140,12 @@ void StepContext::Add(const FixedList<StepRow, 7>& rows, std::vector<NextStep>* 
     const std::string& at = sites[static_cast<size_t>(row.at)];
     const Runbook before = steps->empty() ? page : steps->back().page;
     Msg text = WithSite(row.text, own.site, unknown_site);
-    if (row.at == At::kSpse && at.empty() && !row.command.empty())
+    if (const std::string host = row.for_psql ? RemoteHostOf(PlaceOfAlarm(own)) : "";
+        !host.empty()) {
+      text = Msg("{}. Type this on PostgreSQL's own server, {}", {text, host});
+    } else if (row.at == At::kSpse && at.empty() && !row.command.empty()) {
       text = Msg("{}. On SPSE's server", {text});
+    }
     steps->push_back({WithSite(row.when, own.other, unknown_other), std::move(text), at,
                       CommandOfRow(own, row, at),
                       row.page == Runbook::kNoSection ? before : row.page});

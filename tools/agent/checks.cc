@@ -134,10 +134,14 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
   if (log_answers && (config.postgres || config.documents)) {
     for (Check& check : CheckRoomAtSites(config, &nodes)) checks.push_back(std::move(check));
   }
-  if (config.sink) checks.push_back({Msg("warm database").English(), CheckSink(*config.sink)});
+  // A cause would lead to the steps for SPSE's own database or folder.
+  if (config.sink)
+    checks.push_back(
+        {Msg("warm database").English(), CheckSink(*config.sink).Because(Cause::kNone)});
   if (config.documents_sink) {
-    checks.push_back({Msg("warm directory").English(),
-                      CheckStandbyDirectory(config.documents_sink->options.dir)});
+    checks.push_back(
+        {Msg("warm directory").English(),
+         CheckStandbyDirectory(config.documents_sink->options.dir).Because(Cause::kNone)});
   }
   for (Check& check : checks) check.result = check.result.Because(client::CauseOf(check.result));
   return checks;

@@ -40,9 +40,22 @@ Notice DecodeNotice(const nlohmann::json& json) {
   return notice;
 }
 
+// The key that a new alarm had before an upgrade; empty: none. An upgraded agent may report a
+// lasting alarm in other words, and with its cause.
+std::string FormerKeyOf(const Notice& alarm, const Seen& seen, const Memory& memory) {
+  if (memory.alarms.contains(alarm.former_key) || alarm.source.empty() || alarm.cause.empty())
+    return alarm.former_key;
+  for (const auto& [key, old] : memory.alarms) {
+    if (old.log == alarm.log && old.id == alarm.id && old.source == alarm.source &&
+        old.cause.empty() && !seen.alarms.contains(key))
+      return key;
+  }
+  return "";
+}
+
 // An older release has kept no subjects. If its text still holds, they are no news.
-void RenameAlarm(const Notice& alarm, const std::string& to, Memory* memory) {
-  const std::string& from = alarm.former_key;
+void RenameAlarm(const Notice& alarm, const std::string& from, const std::string& to,
+                 Memory* memory) {
   auto entry = memory->alarms.extract(from);
   if (entry.empty()) return;
   const bool same = entry.mapped().text.english == alarm.text.english;
@@ -254,7 +267,7 @@ bool Memory::WantsAnotherLook(const Seen& seen) const {
 
 void Memory::Remember(const Seen& seen, int64_t now) {
   for (const auto& [key, alarm] : seen.alarms) {
-    if (!alarms.contains(key)) RenameAlarm(alarm, key, this);
+    if (!alarms.contains(key)) RenameAlarm(alarm, FormerKeyOf(alarm, seen, *this), key, this);
     const auto before = alarms.find(key);
     Notice kept = alarm;
     kept.first = kept.last = now;

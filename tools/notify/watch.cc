@@ -215,8 +215,8 @@ std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
   const std::string begin = log + " " + row.id + " ";
   if (IsAboutIncident(alarm)) return begin + alarm.source + " " + alarm.Get(Field::kIncident);
   if (!alarm.subjects.empty()) return begin + alarm.source;
-  const bool is_of_one_server = alarm.log.empty() && alarm.source.empty() &&
-                                !alarm.Get(Field::kReason).empty() && !row.nodes.empty();
+  const bool is_of_one_server =
+      alarm.source.empty() && !alarm.Get(Field::kReason).empty() && !row.nodes.empty();
   return log + " " + ReadableText(IdentityOf(alarm)) + (is_of_one_server ? " " + row.nodes[0] : "");
 }
 

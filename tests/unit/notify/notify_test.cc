@@ -268,6 +268,20 @@ TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
   EXPECT_EQ(LetterAt(20, now, &state), "");
 }
 
+TEST(NotifyMemoryTest, AnUpgradedAgentsCauseIsNoNewsButAnotherCauseIs) {
+  std::string state = QuietState();
+  Seen seen = SeenAlarm("critical", "capture-blocked", "old words");
+  Notice notice = seen.alarms.begin()->second;
+  notice.source = seen.alarms.begin()->second.source = "postgres/epns";
+  ASSERT_NE(LetterAt(1, seen, &state), "");
+  notice.cause = "login-refused";
+  seen.alarms = {{"refused", notice}};
+  EXPECT_EQ(LetterAt(2, seen, &state), "");
+  notice.cause = "no-database";
+  seen.alarms = {{"empty", notice}};
+  EXPECT_NE(LetterAt(3, seen, &state), "");
+}
+
 TEST(NotifyLetterTest, ManyAlarmsAreSummedUpAndNameEveryLog) {
   Seen seen;
   for (int n = 0; n < 600; ++n) {

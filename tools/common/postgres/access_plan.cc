@@ -136,7 +136,9 @@ Check JudgeAccess(const PostgresFacts& facts, const AccessRepair& repair) {
   statements.insert(statements.end(), plan.settings.begin(), plan.settings.end());
   Status found = Status(Code::kInvalid, Msg("{}: {}", {repair.place, Msg::Join(named, "; ")}))
                      .Because(facts.has_tables ? Cause::kAccessLacking : Cause::kNoDatabase);
-  if (repair.by_protect) {
+  if (repair.by_protect && !facts.has_tables) {
+    found = found.WithHint(Msg("find out which database SPSE uses"));  // `protect` would refuse
+  } else if (repair.by_protect) {
     found = found.Fix(kProtectCommand);
   } else if (plan.restart) {
     found = found.WithHint(Msg("type this, and then restart PostgreSQL: {}",

@@ -61,11 +61,14 @@ class Standstill(VanishedCase):
         self.await_standby()
         self.cluster["jambi"].kill9()
         bid = self.stuck_bid()
-        self.assertIn("psql: ALTER SYSTEM", self.told_first("commits-wait")["advice"])
+        self.assertIn("ALTER SYSTEM", self.told_first("commits-wait")["advice"])
         self.assertIn("- Call the server room in Jambi", self.cluster.try_ctl("status").out)
         self.assertIsNone(bid.poll(), "Kembar has released a commit")
-        options = shlex.split(self.cluster.status()["next"][0]["command"].removeprefix("sudo -u postgres psql"))
-        for statement in options[1::2]:
+        words = shlex.split(self.cluster.status()["next"][0]["command"])
+        self.assertEqual(words[:5], ["runuser", "-u", "postgres", "--", "psql"])
+        options = list(zip(words[5::2], words[6::2]))
+        self.assertIn(("-p", str(self.server.port)), options)
+        for statement in (value for option, value in options if option == "-c"):
             self.admin(statement)
         self.goes_on(bid, "commits-wait")
 

@@ -180,6 +180,16 @@ TEST_F(SituationTest, ACauseHidesNeitherAnIncidentNorAnAlarmWithAnotherCause) {
   Raise(Condition::kCommitsWait, "postgres/epns");
   facts_.places["postgres/epns"] = "host=/run/postgresql port=5433 dbname=epns";
   EXPECT_THAT(Text(), ContainsRegex("psql.* -p 5433 .*kembarctl space.*somebody has broken in"));
+  facts_.places["postgres/epns"] = "host=db.local port=5433 dbname=epns";
+  EXPECT_THAT(Text(), HasSubstr("own server, db.local"));
+}
+
+TEST_F(SituationTest, AFullQuotaExplainsOnlyWhatLacksSpace) {
+  Raise(Condition::kQuotaFull);
+  Raise(Condition::kCaptureFails, "documents/files").cause = Cause::kNoSpace;
+  EXPECT_EQ(SituationsOf(facts_).size(), 1U);
+  Raise(Condition::kCaptureFarBehind, "postgres/epns");
+  EXPECT_EQ(SituationsOf(facts_).size(), 2U);
 }
 
 TEST_F(SituationTest, ARefusedThirdSiteDoesNotHideALostPrimary) {
