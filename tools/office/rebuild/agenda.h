@@ -68,14 +68,14 @@ struct DirectoryFacts {
   std::string dir;              // empty: a person must name it with --dir
   std::string office_dir = {};  // where the office had its files; empty: not known
   OfficePath office_path = OfficePath::kUnusable;  // it says why `dir` is empty
-  Status trouble = {};                             // why the directory cannot be used
   bool warm = false;
+  Status trouble = {};  // why the directory cannot be used
   uint64_t files = 0, lacking_bytes = 0;
   std::vector<DiskFacts> disks = {};
   std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
   Occupant occupant = Occupant::kNone;
-  Status refusal = {};  // says who has it, if it is in use or shared
   bool shared = false;  // it is the very folder that the office's agent reads, or has read last
+  Status refusal = {};  // says who has it, if it is in use or shared
   uint64_t other_files = 0;
   std::string owner = {};         // who gets the files; empty: the user who types the command
   std::string missing_user = {};  // the usual owner, if this machine does not have him

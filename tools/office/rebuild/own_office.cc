@@ -81,9 +81,8 @@ Msg HowToMoveUploads(const std::string& now, const std::filesystem::path& wanted
     first = "mkdir -p -- " + ShellWord(wanted.parent_path().string()) + " && ";
   }
   const std::string both = ShellWord(now) + " " + to;
-  const Msg ways =
-      Msg("stop SPSE, and link the folder: {}; or move it: {}; and record the move: {}",
-          {first + "ln -sT -- " + both, first + "mv -T -- " + both, record});
+  Msg ways = Msg("stop SPSE, and link the folder: {}; or move it: {}; and record the move: {}",
+                 {first + "ln -sT -- " + both, first + "mv -T -- " + both, record});
   if (!exists || std::filesystem::is_empty(wanted, error)) return ways;
   return Msg(
       "{} is not empty, so first move SPSE's uploads from there into {}, and empty it. Then {}",
