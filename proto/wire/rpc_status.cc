@@ -88,7 +88,7 @@ struct Reason {
 constexpr Reason kReasons[] = {
     {"Connection refused", Words("nothing listens there"),
      Words("is kembard running? Its port is 7401, unless the configuration says otherwise"),
-     Cause::kServiceDown},
+     Cause::kNodeUnreachable},
     {"http1.x server", Words("that is the status page, for a browser"),
      Words("Kembar's own port is 7401")},
     {"DNS resolution failed", Words("no host has this name"), Words("try its address instead")},

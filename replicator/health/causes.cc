@@ -42,7 +42,7 @@ constexpr CauseRow kCauseRows[] = {
                Words("mount a new one in its place, with the same owner, and fill it"), At::kSpse,
                "kembarctl restore documents --to {place} --as-of newest{log}"}
            .If(Only::kForUploads),
-       Do(Words("check the disk, which fails"), At::kSite, "dmesg --level=err")
+       Do(Words("check the disk, which fails"), At::kSite, "journalctl -k -p err -n 20")
            .If(Only::kNotForUploads),
        StepRow{Words("that disk is dead"),
                Words("mount a new, empty one in its place, and test again"), At::kSite, kTypeDoctor}

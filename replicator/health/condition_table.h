@@ -111,7 +111,7 @@ inline constexpr StepRow kRestoreNewest = {
 // While the log takes no records, no agent can report.
 inline constexpr Effects kLogTakesNothing = {trait::kLinkLag | trait::kCaptureLag,
                                              {kCaptureFails, kNotCopied, kFirstCopy},
-                                             {Cause::kNodeUnreachable, Cause::kServiceDown}};
+                                             {Cause::kNodeUnreachable}};
 inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kFirstCopy}};
 inline constexpr Effects kCaptureStands = {
     trait::kCaptureLag,

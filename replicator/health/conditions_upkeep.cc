@@ -67,8 +67,10 @@ constexpr Row kUpkeepRows[] = {
     Row(kUndelivered, "undelivered", kWarning, Layer::kUpkeep)
         .Says(Words("an alarm did not reach everybody: {}"), {Field::kReason})
         .Means(kMeaningOfUndelivered)
-        .Step(Words("tell those people yourself, check /etc/kembar/notify.toml, and try it"),
-              At::kSite, "runuser -u kembar -- kembar-notify --test"),
+        .Steps({Do(Words("tell those people yourself"), At::kAny),
+                Do(Words("check that the mail server or the webhook works, and that "
+                         "/etc/kembar/notify.toml names it. Then try it"),
+                   At::kSite, "runuser -u kembar -- kembar-notify --test")}),
     Row(kNotifySilent, "notify-silent", kWarning, Layer::kUpkeep)
         .Says(Words("kembar-notify does not run, so nobody gets messages from this site"))
         .Means(kMeaningOfUndelivered)
@@ -106,7 +108,8 @@ constexpr Row kUpkeepRows[] = {
         .Says(Words("{} is not ready to take over: {}"), {Field::kSite, Field::kReason})
         .Means(Words("That site lacks something that it needs to run the office. On a bad day, the "
                      "takeover would stop there."))
-        .Steps({Do(Words("see what is wrong"), At::kSite, "kembarctl takeover --dry-run{log}")}),
+        .Steps({Do(Words("do what the hint of this command says, and then type it again"),
+                   At::kSite, "kembarctl takeover --dry-run{log}")}),
     Row(kArchiveDamaged, "archive-damaged", kCritical, Layer::kUpkeep, kArchive)
         .Says(Words("the archive {} cannot be trusted: {}"), {Field::kName, Field::kReason})
         .Means(

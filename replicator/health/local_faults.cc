@@ -96,7 +96,7 @@ std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
     const NextStep instead =
         fault != nullptr ? StepsOfFault(facts, *fault).front()
                          : NextStep{.text = Msg("ask for help, with the file that this writes"),
-                                    .command = "kembarctl support --to support.txt"};
+                                    .command = "kembarctl support --to support-$(date +%s).txt"};
     step.text = instead.text;
     step.command = instead.command;
   }

@@ -28,10 +28,9 @@ struct SituationFacts {
     std::string name;
     bool answers = true;
     bool left_out = false;
-    bool hub = false;        // it cannot run SPSE
-    bool diverged = false;   // its log contradicts that of the primary site, so it has stopped
-    bool refused = false;    // it runs, but its version does not fit
-    bool node_down = false;  // its server responds, and no node listens there
+    bool hub = false;       // it cannot run SPSE
+    bool diverged = false;  // its log contradicts that of the primary site, so it has stopped
+    bool refused = false;   // it runs, but its version does not fit
   };
   struct Raised {
     Alarm alarm;

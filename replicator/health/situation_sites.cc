@@ -39,26 +39,22 @@ bool RunsSpse(const StepContext& away) {
   return away.facts.captures && away.site == away.facts.Application();
 }
 
-void AddCall(const StepContext& away, const Site& site, Steps* steps) {
-  away.Add({{kAlways, Words("call the server room in {}"), kAny, "", kLineDown}}, steps);
-  if (site.node_down) return;
-  away.Add({{Words("only the line or the power is cut"), Words("wait. Nothing is lost")}}, steps);
+// A refused connection proves nothing about the server, because a router may have sent that.
+void AddCall(const StepContext& away, Steps* steps) {
+  away.Add({{kAlways, Words("call the server room in {}"), kAny, "", kLineDown},
+            {Words("only the line or the power is cut"), Words("wait. Nothing is lost")}},
+           steps);
 }
 
 // `doctor` has found this server in order. If it says the same there, the fault is between them.
-void AddSearch(const StepContext& away, const Site& site, Steps* steps) {
-  if (site.node_down && !site.left_out && !away.facts.probed) {
-    away.Add(
-        {Do(Words("its server responds, but Kembar does not. Find the fault"), kSite, kTypeDoctor)},
-        steps);
-  } else {
-    away.Add({{Words("the server and its line work"), kFindFault, kSite, kTypeDoctor}}, steps);
-  }
-  if (away.facts.probed) {
-    away.Add({{Words("Kembar runs there, too"),
-               Words("open Kembar's port, usually TCP 7401, in each firewall between the sites")}},
-             steps);
-  }
+void AddSearch(const StepContext& away, Steps* steps) {
+  constexpr Words kOrFirewall = Words(
+      "find the fault there. If it has none, open Kembar's port, usually TCP 7401, in each "
+      "firewall "
+      "between the sites");
+  away.Add({{Words("the server and its line work"), away.facts.probed ? kOrFirewall : kFindFault,
+             kSite, kTypeDoctor}},
+           steps);
   away.Add({{Words("the server has a new address"), Words("correct it at both sites"), kAny, "",
              kNewAddress}},
            steps);
@@ -102,8 +98,8 @@ Situation PrimaryAway(const SituationFacts& facts) {
   Situation found{Kind::kPrimaryAway, Layer::kLink, away.site};
   Steps* const steps = &found.steps;
   if (AddOwnNodeDown(away, *primary, steps)) return found;
-  AddCall(away, *primary, steps);
-  AddSearch(away, *primary, steps);
+  AddCall(away, steps);
+  AddSearch(away, steps);
   if (RunsSpse(away) || heir->hub) return AddWaysWithoutSpse(away, steps), found;
   away.Add({{kIsLost, Words("go on without it"), kOther, kFailover, kMirrorLost}}, steps);
   // The log does not tell of a move by hand.
@@ -130,18 +126,13 @@ void AddWaysWithoutMirror(const StepContext& away, const Site& mirror, Steps* st
   if (mirror.left_out && away.facts.captures && away.site == away.facts.office.home &&
       !RunsSpse(away))
     return AddFailback(away, steps);
-  AddCall(away, mirror, steps);
-  if (!mirror.left_out && !mirror.node_down) {
+  AddCall(away, steps);
+  if (!mirror.left_out) {
     away.Add({{Words("that takes days, and the Head of LPSE agrees"), Words("go on without it"),
                kOther, kFailover}},
              steps);
   }
-  AddSearch(away, mirror, steps);
-  if (!mirror.left_out && mirror.node_down) {
-    away.Add({{Words("that takes days, and the Head of LPSE agrees"), Words("go on without it"),
-               kOther, kFailover, kLineDown}},
-             steps);
-  }
+  AddSearch(away, steps);
   if (RunsSpse(away)) {
     away.Add({{Words("SPSE moves to a new server"), Words("install Kembar, and join it"), kOther,
                kInvite, kMove}},

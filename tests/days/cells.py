@@ -21,7 +21,8 @@ START_POSTGRES = r"\b(re)?start (the |this |that |SPSE's )?(PostgreSQL|database 
 
 
 def only_stopped(what):
-    return rf"^(the |its |this |that |SPSE's )?({what}) (is|was|has) (only |just |merely )?(stopped|down|not running)"
+    return (rf"^(SPSE uses this one, and )?(the |its |this |that |SPSE's )?({what}) (is|was|has) (only |just |merely )?"
+            "(stopped|down|not running)")
 
 
 def cells_in(table):

@@ -69,7 +69,7 @@ def node_disk_gone_in_jambi(day):
     enter_disk(jambi, SPARE, NODE_FOLDER)
     restart(day, jambi)
     sees(day, SPSE_WORKS, DISK_IS_NEW)
-    day.alarm()
+    alarm_or_safe(day)  # a mirror fills itself again
 
 
 @cell

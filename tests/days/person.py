@@ -100,6 +100,8 @@ class Person:
             assert not ELSEWHERE.search(flat(shown)), f"what `{line}` has asked for was not enough"
         if "has taken over." in shown:
             self._finish_takeover(server, shown)
+        if "--dry-run" in line and (found := re.search(r"(?m)^hint: ((?:sudo|runuser|systemctl|kembarctl) .*)", shown)):
+            self.type(server, found[1])
         if "package show" in line and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
             self.type(server, found[1])
         return shown

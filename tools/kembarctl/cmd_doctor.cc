@@ -172,6 +172,12 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
     checks.emplace_back(std::move(check)).blocks = departed;
   if (!departed)
     std::ranges::move(ProbePostgres(options.dir + "/agent.toml"), std::back_inserter(checks));
+  // If no site can be asked, other checks say so.
+  if (!context->globals.here.empty() && options.dir == kConfigDir) {
+    if (Status kept = CheckAgentFileKept(context->handle); !kept.command().empty())
+      checks.push_back(
+          {.what = "configuration", .result = std::move(kept), .program = "kembar-agent"});
+  }
   for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});

@@ -351,7 +351,7 @@ Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const De
     if (status.ok()) {
       if (const NodeView* primary = Primary(log)) return primary;
       status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),
-                      Msg("see kembarctl status; if its site is lost: kembarctl takeover"));
+                      Msg("this shows what to do: kembarctl status"));
     }
     // A node of another version may be the primary. A failover would be the wrong advice.
     if (const Status versions = CheckVersions(); !versions.ok()) status = versions;

@@ -146,7 +146,6 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
   row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
   row.version = node.status.version();
-  row.node_down = node.error.cause() == Cause::kServiceDown;
   if (node.error.cause() == Cause::kVersionsDiffer)
     row.versions_differ = VersionsNamedIn(node.error.message());
   row.counts = Contains(view.config.members(), row.name);

@@ -33,7 +33,6 @@ struct NodeRow {
   NodeRole role = NodeRole::kUnknown;
   bool reachable = false;                 // it answered this program
   bool misfit = false;                    // it is unreachable because we refuse its certificate
-  bool node_down = false;                 // its server responds, and no node listens there
   bool linked = false;                    // another node is in contact with it
   bool counts = false;                    // it is a member: its acknowledgements count
   std::optional<uint64_t> durable_index;  // if it does not answer: the last acknowledged index

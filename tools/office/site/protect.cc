@@ -188,6 +188,11 @@ Status StartProtection(const Protection& protection, Audience* audience) {
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartInstalledAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
+  // An agent that was shut out waits long before it tries again.
+  if (!protection.plan.empty() && !file.http.empty()) {
+    if (const Result<CopyState> state = AskAgent(file.http); state.ok() && !state->alarm.empty())
+      RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembar-agent"}));
+  }
   if (!file.documents.empty() && !file.config.log.empty()) {
     if (Status marked = MarkUploads(file.documents, file.config.log); !marked.ok())
       audience->Warn(marked);

@@ -119,6 +119,7 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
                                                                  : ""};
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
   const Seat self = SeatOfThisProcess();
+  const int own_agent = DaemonProcess("kembar-agent", path);
   for (const auto& [source, place] : places) {
     const auto status = std::ranges::find(view.sources, source, &v1::SourceStatus::source);
     const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
@@ -130,12 +131,12 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
                        .is_database = source.starts_with(kDatabaseSources),
                        .writer_lives = status != view.sources.end() &&
                                        status->silent_ms() < kWriterLivesMs && !gone,
-                       .writer_is_ours = IsSeatOfProcess(seat, DaemonProcess("kembar-agent", path)),
+                       .writer_is_ours = IsSeatOfProcess(seat, own_agent),
                        .writer_is_hidden = !near && seat.machine == self.machine};
-    // The source may have moved to a copy of this machine. An agent of an earlier boot cannot
-    // answer.
+    // The source may have moved to a copy of this machine, or this is a copy whose own agent is
+    // refused. An agent of an earlier boot cannot answer.
     if (own.writer_is_hidden && own.writer_lives && !own.writer_is_ours &&
-        IsOwnSeat(items.claim.value_or(Claim()).former, own)) {
+        (own_agent != 0 || IsOwnSeat(items.claim.value_or(Claim()).former, own))) {
       ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle, source));
       ASSIGN_OR_RETURN(const auto now, ReadWriters(handle));
       own.writer_is_hidden = !answers || !now.contains(source) ||
@@ -149,6 +150,29 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
     }
   }
   return departure;
+}
+
+Status CheckAgentFileKept(const client::LogHandle& handle) {
+  std::error_code error;
+  for (const std::string& file :
+       {AgentFilePath(), std::string(kConfigDir) + "/" + kRetiredAgentFile}) {
+    if (std::filesystem::exists(file, error) || error) return {};
+  }
+  ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
+  const std::string machine = SeatOfThisProcess().machine;
+  for (const v1::SourceStatus& source :
+       MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
+    const auto items = writers.find(source.source());
+    if (source.retired() || source.silent_ms() < kWriterLivesMs || items == writers.end() ||
+        items->second.claim.value_or(Claim()).seat.machine != machine)
+      continue;
+    return Status(Code::kNotFound,
+                  Msg("this server has recorded {}, but {} is gone",
+                      {source.source(), AgentFilePath()}),
+                  Msg("put it back from a backup, or write a new one"))
+        .Fix("sudo kembarctl protect");
+  }
+  return {};
 }
 
 Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,

@@ -45,6 +45,10 @@ struct Departure {
 // Without an agent.toml, nothing is elsewhere.
 Result<Departure> FindDeparture(const client::LogHandle& handle, const std::string& config_dir);
 
+// kNotFound: the installed agent of this machine is a source's writer, but agent.toml is gone,
+// although nobody has put it aside with `source leave` or `unprotect`.
+Status CheckAgentFileKept(const client::LogHandle& handle);
+
 struct Left {
   std::vector<SourceElsewhere> sources;  // empty: there was no agent
   std::string slot = {};                 // that was dropped; empty: there was none

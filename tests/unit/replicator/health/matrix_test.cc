@@ -14,7 +14,7 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/health/local_faults.h"
-#include "tests/unit/english.h"
+#include "tests/unit/replicator/failover/failover_facts.h"
 
 namespace kembar {
 namespace {
@@ -25,7 +25,6 @@ constexpr char kRows[] = "postgres/epns", kFiles[] = "documents/files";
 class HarmedOffice {
  public:
   using enum Condition;
-  using enum Cause;
   std::string act;  // a pattern of the step that ends the harm; empty: Kembar sees none
 
   Alarm& Raise(Condition condition, const std::string& by, const std::string& about = "") {
@@ -35,11 +34,12 @@ class HarmedOffice {
     alarms_.push_back({alarm, {by}});
     return alarms_.back().alarm;
   }
-  void Reports(Condition condition, const char* source, Cause cause = kNone) {
+  void Reports(Condition condition, const char* source, Cause cause = Cause::kNone) {
     Alarm& alarm = Raise(condition, "tebo");
     alarm.source = source;
     alarm.cause = cause;
-    Raise(kCanaryOld, "tebo").source = source;
+    if (Explains(alarm, {.condition = kCanaryOld, .source = source}))
+      Raise(kCanaryOld, "tebo").source = source;
   }
   // A check of `doctor` fails. It has a command, or else a hint.
   void Probe(const std::string& site, Layer layer, Cause cause, const std::string& command = "",
@@ -56,28 +56,28 @@ class HarmedOffice {
   void NodeDown(const std::string& site) {
     down_.insert(site);
     NodeSilent(site);
-    Probe(site, Layer::kNode, kServiceDown, "systemctl restart kembard");
+    Probe(site, Layer::kNode, Cause::kServiceDown, "systemctl restart kembard");
   }
   void LinkCut() {
     cut_ = true;
-    for (const char* site : {"tebo", "jambi"}) Probe(site, Layer::kNode, kNodeUnreachable);
+    for (const char* site : {"tebo", "jambi"}) Probe(site, Layer::kNode, Cause::kNodeUnreachable);
   }
   void AgentDown() {
     Raise(kSourceSilent, "tebo");
-    Probe("tebo", Layer::kCapture, kServiceDown, "kembarctl protect");
+    Probe("tebo", Layer::kCapture, Cause::kServiceDown, "kembarctl protect");
   }
   void PostgresRefuses(Cause as_superuser) {
-    Reports(kCaptureBlocked, kRows, kLoginRefused);
-    Probe("tebo", Layer::kAccess, kLoginRefused, "", kRows);
+    Reports(kCaptureBlocked, kRows, Cause::kLoginRefused);
+    Probe("tebo", Layer::kAccess, Cause::kLoginRefused, "", kRows);
     Probe("tebo", Layer::kAccess, as_superuser,
-          as_superuser == kAccessLacking ? "kembarctl protect" : "", kRows);
-    postgres_empty_ = as_superuser == kNoDatabase;
+          as_superuser == Cause::kAccessLacking ? "kembarctl protect" : "", kRows);
+    postgres_empty_ = as_superuser == Cause::kNoDatabase;
   }
   void NodeEmpty(const std::string& site) {
     if (site != "tebo") return (void)Raise(kBeingFilled, site, site);
     primary_empty_ = true;
     Raise(kNoPrimary, "jambi");
-    Probe("tebo", Layer::kAccess, kNodeUnreachable, "", kRows);
+    Probe("tebo", Layer::kAccess, Cause::kNodeUnreachable, "", kRows);
   }
 
   bool IsOn(const std::string& site) const { return !off_.contains(site); }
@@ -109,7 +109,7 @@ class HarmedOffice {
   void NodeSilent(const std::string& site) {
     Raise(site == "tebo" ? kNoPrimary : kStalled, site == "tebo" ? "jambi" : "tebo");
     Raise(kNeededNodeSilent, "", site);
-    Probe(site == "tebo" ? "jambi" : "tebo", Layer::kNode, kNodeUnreachable);
+    Probe(site == "tebo" ? "jambi" : "tebo", Layer::kNode, Cause::kNodeUnreachable);
   }
   bool Answers(const std::string& site, const std::string& desk) const {
     return IsOn(site) && !down_.contains(site) && (!cut_ || site == desk);
@@ -133,8 +133,7 @@ class HarmedOffice {
                          .alarms = alarms_,
                          .here = desk};
     for (const char* site : {"jambi", "tebo"}) {
-      facts.sites.push_back(
-          {.name = site, .answers = Answers(site, desk), .node_down = down_.contains(site)});
+      facts.sites.push_back({.name = site, .answers = Answers(site, desk)});
     }
     if (cut_) facts.alarms.push_back({{desk == "tebo" ? kStalled : kNoPrimary}, {desk}});
     if (!primary_empty_) return facts;
@@ -158,16 +157,15 @@ struct CellModel {
 
 std::vector<CellModel> CellModels() {
   using enum Condition;
-  using enum Cause;
   using enum Layer;
   using Site = const std::string&;
   const auto raises = [](Condition condition) {
     return [condition](HarmedOffice& o, Site site) { o.Raise(condition, site, site); };
   };
-  const auto reports = [](Condition condition, const char* source, Cause cause = kNone) {
+  const auto reports = [](Condition condition, const char* source, Cause cause = Cause::kNone) {
     return [=](HarmedOffice& o, Site) {
       o.Reports(condition, source, cause);
-      if (cause != kNone) o.Probe("tebo", kAccess, cause, "", source);
+      if (cause != Cause::kNone) o.Probe("tebo", kAccess, cause, "", source);
     };
   };
   const auto node_fails = [](Cause cause, const char* command = "") {
@@ -181,7 +179,7 @@ std::vector<CellModel> CellModels() {
   const auto empty = [](HarmedOffice& o, Site site) { o.NodeEmpty(site); };
   const auto agent_fails = [](HarmedOffice& o, Site) {
     o.AgentDown();
-    o.Probe("tebo", kAccess, kNone);
+    o.Probe("tebo", kAccess, Cause::kNone);
   };
   const char* const hint = "hint of the check";
   return {
@@ -204,8 +202,8 @@ std::vector<CellModel> CellModels() {
        "failover --to jambi$", empty},
       {"node-disk (stopped|moved)", "mount its disk", raises(kDiskNotMounted)},
       {"node-disk gone|(node-disk|system-disk) refused", "mount a new, empty",
-       node_fails(kDiskError)},
-      {"node-folder refused", "chown", node_fails(kNone, "chown -R kembar DIR")},
+       node_fails(Cause::kDiskError)},
+      {"node-folder refused", "chown", node_fails(Cause::kNone, "chown -R kembar DIR")},
       {"(system-disk|node-disk) full", "make room", raises(kDiskFull)},
       {"node stopped|memory full", "restart kembard", [](auto& o, Site site) { o.NodeDown(site); }},
       {"agent stopped", "kembarctl protect", [](auto& o, Site) { o.AgentDown(); }},
@@ -214,12 +212,13 @@ std::vector<CellModel> CellModels() {
       {"programs rolled-back", "have it upgraded", raises(kVersionsDiffer)},
       {"access-config (gone|emptied|rolled-back)|config-folder|node-config|node-certificate|"
        "trusted-cas|ca-certificate gone|programs|system-user",
-       hint, node_fails(kNone)},
+       hint, node_fails(Cause::kNone)},
       {"access-config", "correct the file", raises(kAccessUnreadable)},
       {"ca-key", "renew --new-authority", raises(kRenewSoon)},
       {"ca-certificate", "renew /DISK", raises(kAuthorityEnds)},
-      {"certificates", "renew /DISK", node_fails(kCertificateExpired)},
-      {"clock rolled-back", "timedatectl", node_fails(kClockWrong, "timedatectl set-ntp true")},
+      {"certificates", "renew /DISK", node_fails(Cause::kCertificateExpired)},
+      {"clock rolled-back", "timedatectl",
+       node_fails(Cause::kClockWrong, "timedatectl set-ntp true")},
       {"clock", "timedatectl",
        [](auto& o, Site site) {
          o.Raise(kClocksFarApart, site == "tebo" ? "jambi" : "tebo", site);
@@ -231,47 +230,48 @@ std::vector<CellModel> CellModels() {
       {"(postgresql|uploads-folder|takeover-config) .* jambi", "takeover --dry-run",
        raises(kNotReady)},
       {"(postgresql|database-disk) stopped|database-disk refused", "start it",
-       reports(kCaptureFails, kRows, kServerDown)},
-      {"(database-disk|uploads-disk) full", "make room", reports(kCaptureFails, kRows, kNoSpace)},
+       reports(kCaptureFails, kRows, Cause::kServerDown)},
+      {"(database-disk|uploads-disk) full", "make room",
+       reports(kCaptureFails, kRows, Cause::kNoSpace)},
       {"(postgresql|database-disk) gone", "start an empty PostgreSQL",
-       reports(kCaptureFails, kRows, kServerDown)},
+       reports(kCaptureFails, kRows, Cause::kServerDown)},
       {"postgresql emptied|database gone", "takeover --to tebo$",
-       [](auto& o, Site) { o.PostgresRefuses(kNoDatabase); }},
+       [](auto& o, Site) { o.PostgresRefuses(Cause::kNoDatabase); }},
       {"(postgresql-port|postgresql-socket|database) (moved|gone)", "--spse-is-here --dsn",
-       reports(kCaptureFails, kRows, kServerDown)},
+       reports(kCaptureFails, kRows, Cause::kServerDown)},
       {"(postgresql|database) cloned", "--spse-is-here --dsn", reports(kSourceInDoubt, kRows)},
       {"postgresql-port|postgresql-socket", "the network to it",
-       reports(kCaptureFails, kRows, kServerUnreachable)},
+       reports(kCaptureFails, kRows, Cause::kServerUnreachable)},
       {"postgresql-connections", hint, agent_fails},
       {"database emptied|tables gone", "takeover --to tebo --as-of last-good",
        reports(kRowsLost, kRows)},
       {"tables emptied", "change list", reports(kRowsLost, kRows)},
       {"(postgresql|database) (moved|refused)|pg-hba|role|replication-right|connect-right",
-       "kembarctl protect$", [](auto& o, Site) { o.PostgresRefuses(kAccessLacking); }},
+       "kembarctl protect$", [](auto& o, Site) { o.PostgresRefuses(Cause::kAccessLacking); }},
       {"wal-level|max-wal-senders|max-replication-slots|create-right|slot refused",
-       "kembarctl protect$", reports(kCaptureBlocked, kRows, kAccessLacking)},
+       "kembarctl protect$", reports(kCaptureBlocked, kRows, Cause::kAccessLacking)},
       {"tables|owner-membership", "kembarctl protect$",
-       reports(kTablesNotCaptured, kRows, kAccessLacking)},
+       reports(kTablesNotCaptured, kRows, Cause::kAccessLacking)},
       {"canary-table refused|read-s", "kembarctl protect$",
-       reports(kCanaryOff, kRows, kAccessLacking)},
+       reports(kCanaryOff, kRows, Cause::kAccessLacking)},
       {"slot|publication|canary-table|max-slot-wal-keep-size", "restart kembar-agent",
        [](auto& o, Site) { o.Raise(kHistoryGap, "tebo").source = kRows; }},
       {"replica-identity", hint,
        [](auto& o, Site) {
          o.Raise(kUpdatesFail, "tebo").source = kRows;
-         o.Probe("tebo", kAccess, kNone);
+         o.Probe("tebo", kAccess, Cause::kNone);
        }},
       {"synchronous-standby-names", "correct synchronous_standby_names",
        [](auto& o, Site) { o.Raise(kCommitsWaitForOther, "tebo").source = kRows; }},
       {"uploads-disk stopped", "mount it", reports(kDirectoryHidden, kFiles)},
       {"uploads-disk (gone|refused)", "restore documents --to /files --as-of newest",
-       reports(kFilesNotRecorded, kFiles, kDiskError)},
+       reports(kFilesNotRecorded, kFiles, Cause::kDiskError)},
       {"uploads-(disk|folder) moved", "--spse-is-here --documents",
-       reports(kCaptureBlocked, kFiles, kFolderGone)},
+       reports(kCaptureBlocked, kFiles, Cause::kFolderGone)},
       {"uploads-folder cloned|spse moved", "--spse-is-here --documents",
        reports(kSourceInDoubt, kFiles)},
       {"uploads-folder refused|canary-file", hint,
-       reports(kFilesNotRecorded, kFiles, kFilesUnreadable)},
+       reports(kFilesNotRecorded, kFiles, Cause::kFilesUnreadable)},
       {"uploads-", "restore documents --to /files --as-of last-good", reports(kFilesLost, kFiles)},
       {"drill-timer", "kembar-drill.timer", raises(kDrillLate)},
       {"drill-", "drill run", raises(kDrillImpossible)},
