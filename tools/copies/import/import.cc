@@ -33,7 +33,7 @@ void AddMapped(uint64_t number, Result<MappedRow> mapped, ImportFile* file) {
 }
 
 Status OtherFormat(Format own) {
-  constexpr Words kHolds[] = {Words("holds procurement plans of SiRUP"),
+  constexpr Words kHolds[] = {Words("holds procurement plans of SiRUP, or rows that refer to them"),
                               Words("holds releases of OCDS"), Words("holds an ISB export of SPSE"),
                               Words("holds contracts made by hand")};
   return {Code::kInvalid, kHolds[static_cast<size_t>(own)], Msg("use {}", {ImportCommand(own)})};
@@ -47,7 +47,6 @@ Status ReadJson(Format format, std::string_view text, ImportFile* file) {
     AddMapped(i + 1, MapRow(format, rows[i].bytes, source), file);
   }
   if (!file->drafts.empty()) return {};
-  if (!rows.empty()) RETURN_IF_ERROR(CheckKindOfRow(rows[0].bytes));
   const std::optional<Format> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
   if (own && own != format && own != Format::kManual) return OtherFormat(*own);
   if (format == Format::kManual || own == Format::kManual) {
@@ -126,7 +125,6 @@ Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
   const std::optional<Format> own = FormatOfColumns(has);
   Status header = CheckManualHeader(*table);
   if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
-  RETURN_IF_ERROR(CheckKindOfColumns(has));
   if (own == Format::kOcds || (!own && format == Format::kOcds)) {
     return {Code::kInvalid, Msg("is a table (CSV or a workbook), but OCDS is read only from JSON"),
             Msg("download the JSON form, and use {}", {ImportCommand(Format::kOcds)})};

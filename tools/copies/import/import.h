@@ -49,6 +49,8 @@ struct RowDraft {
   uint64_t row = 0;                      // the row's number in the file; rejected rows count, too
   // The value is not the number that stands in the row's usual field, but was read from it.
   bool interpreted = false;
+  // SiRUP only: it has a title and a budget column, and records no purchase.
+  bool is_plan = false;
   // OCDS only: the release's date, and whether its tender gives the title, the value and the unit.
   int64_t date_us = INT64_MIN;
   std::array<bool, 3> of_tender = {};

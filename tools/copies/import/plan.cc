@@ -72,17 +72,15 @@ Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
   if (format != Format::kRup) return {};
   std::set<std::string_view> earlier;
   for (const ImportFile& file : files) {
-    const bool untitled =
-        std::ranges::all_of(file.drafts, [](const RowDraft& one) { return one.title.empty(); });
+    const bool lists_plans = std::ranges::any_of(file.drafts, &RowDraft::is_plan);
     for (const RowDraft& draft : file.drafts) {
       const bool repeats = !earlier.insert(draft.package).second;
-      if (!untitled || !plan.contains(&draft)) continue;
+      if (lists_plans || !plan.contains(&draft)) continue;
       if (!repeats && !known.contains({draft.package, draft.item})) continue;
       return {Code::kInvalid,
-              Msg("{} has no titles, so it may hold budget lines, and its row {} would replace the "
-                  "plan {}",
+              Msg("{} is no list of plans, and its row {} would replace the plan {}",
                   {file.path, draft.row, draft.package}),
-              Msg("import a file of plans that has the column nama_paket")};
+              Msg("a list of plans has the columns nama_paket and pagu, and none about purchases")};
     }
   }
   return {};

@@ -30,7 +30,7 @@ Digest VersionDigest(Format format, std::string_view payload);
 // The drafts to append. They point into the files.
 using Plan = std::set<const RowDraft*>;
 Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVersions& known);
-// kInvalid: a file without any title would replace a plan of SiRUP.
+// kInvalid: a file that is no list of plans would replace a plan of SiRUP.
 Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
                           const KnownVersions& known, const Plan& plan);
 

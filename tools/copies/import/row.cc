@@ -70,6 +70,10 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
   std::string Text(std::string_view path) const {
     return At(path).type == Type::kString ? Tidy(PlainSpaces(At(path).text), 1000) : "";
   }
+  bool HasKeyWith(std::string_view part) const {
+    return std::ranges::any_of(
+        fields_, [part](const auto& field) { return field.first.find(part) != std::string::npos; });
+  }
   // The first of `paths` that the row has; empty: it has none.
   std::string_view FirstOf(std::span<const std::string_view> paths) const {
     const auto found = std::ranges::find_if(paths, [this](auto path) { return Has(path); });
@@ -258,6 +262,9 @@ Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   draft->item = "rup";
   draft->title = row.Text(title);
   draft->unit = row.Text(row.FirstOf(kRupUnits));
+  // LKPP marks what was bought by "realisasi", and its records (pencatatan) by "_pct".
+  draft->is_plan = !draft->title.empty() && !value.empty() && !row.HasKeyWith("realisasi") &&
+                   !row.HasKeyWith("_pct");
   draft->interpreted = title != kRupTitles[0] || value != kRupValues[0];
   return ReadValue(row, value, source, draft);
 }
@@ -429,10 +436,6 @@ std::optional<Format> FormatOfFields(const Row& row) {
   return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
 }
 
-Status CheckKindOfFields(const Row& row) {
-  return CheckKindOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
-}
-
 Status CheckLength(const Msg& what, std::string_view text, size_t bytes_max) {
   if (text.size() <= bytes_max) return {};
   return {Code::kInvalid, Msg("{} is longer than {} bytes", {what, bytes_max})};
@@ -446,7 +449,6 @@ Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& 
     return Status(Code::kInvalid, Msg("is empty, because there is a comma too many"));
   Row row;
   RETURN_IF_ERROR(row.Parse(json, source.offset));
-  RETURN_IF_ERROR(CheckKindOfFields(row));
   if (format == Format::kRup && !row.Has(kRupValues[0])) {
     // An ISB row also names its RUP package, but no RUP row has the code of a tender.
     const std::optional<Format> own = FormatOfFields(row);
@@ -481,33 +483,6 @@ std::optional<Format> FormatOfRow(std::string_view json) {
   Row row;
   if (json.size() > kPayloadBytesMax || !row.Parse(json, 0).ok()) return std::nullopt;
   return FormatOfFields(row);
-}
-
-Status CheckKindOfColumns(const std::function<bool(const std::string&)>& has) {
-  const std::optional<Format> format = FormatOfColumns(has);
-  if (format == Format::kOcds || format == Format::kIsb) return {};
-  const bool has_title = std::ranges::any_of(
-      kRupTitles, [&has](auto path) { return has(std::string(path.substr(1))); });
-  Msg kind;
-  if (has("kd_nontender_pct")) {
-    kind = Msg("recorded purchases (Pencatatan Non Tender)");
-  } else if (has("kd_swakelola_pct")) {
-    kind = Msg("recorded work of the office itself (Pencatatan Swakelola)");
-  } else if (format == Format::kRup && (has("order_id") || has("kd_produk"))) {
-    kind = Msg("orders from the catalogue (E-Purchasing)");
-  } else if (has("id_paket_anggaran_penyedia") || has("id_paket_anggaran_swakelola") ||
-             (format == Format::kRup && !has_title && has("mak"))) {
-    kind = Msg("budget lines of SiRUP (Paket Anggaran)");
-  }
-  if (kind.empty()) return {};
-  return {Code::kInvalid, Msg("holds {}, which Kembar does not import", {kind}),
-          Msg("see kembarctl import --help")};
-}
-
-Status CheckKindOfRow(std::string_view json) {
-  Row row;
-  if (json.size() > kPayloadBytesMax || !row.Parse(json, 0).ok()) return {};
-  return CheckKindOfFields(row);
 }
 
 bool IsAmountColumn(const std::string& key) {

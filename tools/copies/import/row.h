@@ -37,11 +37,6 @@ Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& 
 std::optional<Format> FormatOfColumns(const std::function<bool(const std::string&)>& has);
 std::optional<Format> FormatOfRow(std::string_view json);
 
-// kInvalid: it is an export that only refers to plans, and has no format here. The message names
-// it.
-Status CheckKindOfColumns(const std::function<bool(const std::string&)>& has);
-Status CheckKindOfRow(std::string_view json);
-
 // These two take a ColumnKey (table.h). An export column is one by which a header is recognised.
 bool IsAmountColumn(const std::string& key);
 bool IsExportColumn(const std::string& key);

@@ -10,6 +10,7 @@
 
 #include "replicator/log/record.h"
 #include "tests/unit/copies/import/parsed.h"
+#include "tools/copies/import/plan.h"
 
 namespace kembar::import {
 namespace {
@@ -500,19 +501,24 @@ TEST(ImportFileForm, HasLimits) {
             "file.json: has more than 1048576 rows");
 }
 
-TEST(ImportFileForm, AnExportThatOnlyRefersToPlansIsRefusedByName) {
-  const std::pair<const char*, const char*> files[] = {
-      {"budget lines", "kd_rup,id_paket_anggaran_penyedia,pagu\n7,1,5\n"},
-      {"budget lines", R"([{"kd_rup":7,"MAK":"5.2","pagu":5}])"},
-      {"Pencatatan Non Tender", "kd_rup;Kd Nontender Pct;nama_paket;pagu\n7;1;Meja;5\n"},
-      {"Pencatatan Swakelola", R"([{"kd_rup":7,"kd_swakelola_pct":1,"nama_paket":"a"}])"},
-      {"E-Purchasing", "kd_rup,order_id,nama_paket\n7,1,Meja\n"}};
-  for (const auto& [kind, bytes] : files) {
-    for (const Format format : {Format::kRup, Format::kIsb, Format::kManual})
-      EXPECT_NE(ErrorOf(format, bytes).find(kind), std::string::npos) << bytes;
+TEST(ImportFileForm, OnlyAListOfPlansReplacesAPlan) {
+  const auto import = [](const char* bytes, bool is_known) {
+    const std::vector<ImportFile> files = {Parse(Format::kRup, bytes)};
+    KnownVersions known;
+    if (is_known) known[{"rup/7", "rup"}] = {VersionDigest(Format::kRup, "{}")};
+    return CheckReplacedPlans(Format::kRup, files, known, PlanImport(Format::kRup, files, known));
+  };
+  for (const char* other :
+       {"kd_rup,id_paket_anggaran_penyedia,pagu\n7,1,5\n", R"([{"kd_rup":7,"MAK":"5.2","pagu":5}])",
+        "kd_rup;Kd Nontender Pct;nama_paket;pagu\n7;1;Meja;5\n",
+        R"([{"kd_rup":7,"nama_paket":"a","pagu":5,"total_realisasi":4}])",
+        "kd_rup,order_id,nama_paket\n7,1,Meja\n",
+        "kode_paket,kode_rup,nama_paket,total_nilai\n1,7,Semen,5\n"}) {
+    EXPECT_TRUE(import(other, /*is_known=*/true).message().ends_with("replace the plan rup/7"))
+        << other;
+    EXPECT_EQ(import(other, /*is_known=*/false).message(), "") << other;
   }
-  EXPECT_EQ(Parse(Format::kRup, "kd_rup,nama_paket,mak,pagu\n7,Meja,5.2,5\n").drafts.size(), 1U);
-  ExpectCostsOneRow(R"({"kd_rup":7,"kd_nontender_pct":1,"nama_paket":"a","pagu":5})");
+  EXPECT_EQ(import("kd_rup,nama_paket,mak,pagu\n7,Meja,5.2,5\n", /*is_known=*/true).message(), "");
 }
 
 }  // namespace
