@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "tools/common/settings/application.h"
@@ -70,10 +71,12 @@ Json ListedChangeJson(const changes::ListedChange& change) {
           {"packages", change.packages}};
 }
 
-// Two lines. The second has the tables, those with the most overwritten rows first.
-std::string ListedChangeText(const changes::ListedChange& change) {
+// Two lines. The second has the tables: those that were asked for, and then those with the most
+// overwritten rows.
+std::string ListedChangeText(const changes::ListedChange& change,
+                             const std::set<TableName>& asked) {
   constexpr size_t kLineCharacters = 76;
-  std::multimap<uint64_t, std::string, std::greater<>> by_rows;
+  std::multimap<std::pair<bool, uint64_t>, std::string, std::greater<>> by_rows;
   for (const auto& [name, table] : change.tables) {
     std::vector<std::string> parts;
     const std::string columns = Join({table.columns.begin(), table.columns.end()}, ", ");
@@ -86,7 +89,7 @@ std::string ListedChangeText(const changes::ListedChange& change) {
                           {CountMsg(table.updated),
                            columns.empty() ? Msg("the same values") : Msg::Plain(columns)}));
     }
-    by_rows.emplace(table.updated + table.deleted,
+    by_rows.emplace(std::pair(asked.contains(name), table.updated + table.deleted),
                     Printable(name.Display()) + ": " + Join(parts, ", "));
   }
   std::string tables;
@@ -100,7 +103,7 @@ std::string ListedChangeText(const changes::ListedChange& change) {
 }
 
 Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
-  changes::ChangeQuery query{.top = options.top};
+  changes::ChangeQuery query{.top = options.top, .by_harm = context->globals.output != "json"};
   if (!options.table.empty()) {
     ASSIGN_OR_RETURN(query.table, ParseTableName(options.table));
   }
@@ -109,23 +112,36 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   query.packages = {packages.begin(), packages.end()};
   ASSIGN_OR_RETURN(const changes::ChangeList list, changes::ListChanges(log.get(), query));
-  std::vector<Layout> parts;
-  parts.reserve(list.largest.size() + 2);
-  for (const changes::ListedChange& one : list.largest)
-    parts.push_back(Fixed(ListedChangeText(one)));
-  if (list.found > list.largest.size())
-    parts.push_back(
-        Line("There are {found} changes. Choose with --table, --package, --since or --top."));
-  if (list.largest.empty()) {
-    parts.push_back(Line("The log has no such change in that time. --since looks further back."));
-  } else {
-    const std::string first = std::to_string(list.largest.front().end.index);
-    parts.push_back(
-        NextLine(Msg("undo the wrong change by its number. Only if that is {}: {}",
-                     {first, "sudo " + CommandForLog(*context, "change undo " + first)})));
+  std::string text;
+  for (const changes::ListedChange& one : list.largest) text += ListedChangeText(one, list.tables);
+  if (list.found > list.largest.size()) {
+    text +=
+        Say("{} changes have overwritten or deleted rows. Choose with --table, --package, --since "
+            "or --top.",
+            {CountMsg(list.found)}) +
+        "\n";
   }
-  return Answer{{{"changes", ListOf(list.largest, ListedChangeJson)}, {"found", list.found}},
-                Stack(std::move(parts))};
+  if (list.largest.empty())
+    text += Say("No change in that time has overwritten or deleted such rows. --since looks "
+                "further back.") +
+            "\n";
+  text += Say("The log knows the database up to {}. If that is too early, see kembarctl status.",
+              {MomentMsg(list.known_until_us)}) +
+          "\n";
+  // Kembar cannot know which change was a mistake. An undo looks the same, and is newer.
+  const std::string table = options.table.empty() ? "TABLE" : ShellWord(options.table);
+  const Msg next =
+      list.largest.empty()
+          ? Msg("if rows are missing all the same, such as after a TRUNCATE on PostgreSQL 10, "
+                "restore them as of a time before that: {}",
+                {"sudo " + CommandForLog(*context, "restore postgres --dsn DSN --table " + table +
+                                                       " --as-of TIME")})
+          : Msg("undo the wrong change, with its number for N: {}",
+                {"sudo " + CommandForLog(*context, "change undo N")});
+  return Answer{{{"changes", ListOf(list.largest, ListedChangeJson)},
+                 {"found", list.found},
+                 {"known_until", JsonTime(list.known_until_us)}},
+                Stack({Fixed(text), NextLine(next)})};
 }
 
 // ---- change undo -------------------------------------------------------------------------------
@@ -266,7 +282,9 @@ void AddChangeCommands(CommandLine* line) {
   const auto o = std::make_shared<ChangeOptions>();
   line->Add("change", Msg("Find a wrong UPDATE or DELETE, and undo it"))
       .Is({.group = Group::kBadDay, .brief = Words("Find a wrong UPDATE or DELETE, and undo it")});
-  line->Add("change list", Msg("List the largest transactions of the last week"), RunChangeList, o)
+  line->Add("change list",
+            Msg("List the transactions that have overwritten or deleted the most rows"),
+            RunChangeList, o)
       .Option("--table", &o->table, Msg("Only those that wrote into this SCHEMA.TABLE"))
       .Option("--since", &o->since, Msg("From this time, day or record on, or for so long"))
       .Option("--top", &o->top, Msg("How many to list"), {.min = 1, .max = 100'000})

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// change_list.h — finds the largest changes of a span of the log, and those that wrote given rows.
+// change_list.h — finds the largest or the most destructive changes of a span of the log, and those
+// that wrote given rows.
 //
 // Thread-safety: the functions use the reader that they are given.
 #pragma once
@@ -21,6 +22,9 @@ struct ChangeQuery {
   std::optional<TableName> table = {};
   std::set<std::string> packages = {};
   size_t top = 1;  // at least 1
+  // Ranks by the overwritten and deleted rows of that table and those packages, and leaves out the
+  // changes that have none. Otherwise all rows count.
+  bool by_harm = false;
 };
 
 struct TableChange {
@@ -36,6 +40,8 @@ struct ListedChange {
 struct ChangeList {
   std::vector<ListedChange> largest;  // the largest first; of equal ones, the newest
   uint64_t found = 0;                 // how many fit the query
+  std::set<TableName> tables = {};    // the names of the query's table
+  int64_t known_until_us = 0;         // the time of the newest transaction in the log
 };
 // kNotFound: the log never had the table.
 Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query);

@@ -36,7 +36,7 @@ class Scanner {
           log_->Read(from, scan_.until, [this](const Version& one) { return Take(one); }));
       if (const uint64_t part = std::exchange(part_of_copy_, 0); part != 0) {
         ASSIGN_OR_RETURN(const Boundary end, FirstBoundaryAfter(log_, part, scan_.until));
-        RETURN_IF_ERROR(End(end));
+        RETURN_IF_ERROR(End(end, /*has_skipped_rows=*/true));
       } else if (last_.index < scan_.until) {
         return {Code::kUnavailable,
                 Msg("the site has not sent all records up to {}", {scan_.until})};
@@ -67,11 +67,11 @@ class Scanner {
 
   // A batch between two transactions repeats the last marker. A copy may end a transaction whose
   // last parts never came.
-  Status End(const Boundary& end) {
+  Status End(const Boundary& end, bool has_skipped_rows = false) {
     const capture::Marker first = *std::exchange(first_, std::nullopt);
     const bool is_change = first.xid != 0 && first.xid == end.marker.xid && first.part == 1 &&
                            end.marker != last_.marker;
-    const Transaction ended{std::exchange(last_, end), end, is_change};
+    const Transaction ended{std::exchange(last_, end), end, is_change, has_skipped_rows};
     return scan_.on_end ? scan_.on_end(ended) : Status();
   }
 
@@ -89,6 +89,10 @@ struct WrittenKey {
   Version last = {};
 };
 using WrittenKeys = std::unordered_map<std::string, WrittenKey>;  // by item
+
+std::string TablePrefixOf(const std::string& item) {
+  return item.substr(0, item.find('/', sizeof kRowPrefix) + 1);
+}
 
 // To read a whole table is much faster for each row than to ask for it. The size of the table is
 // not known, so the reading is given up when it has cost as much as the questions would.
@@ -172,13 +176,31 @@ Status ForEachChangedKey(LogReader* log, const Transaction& change,
     std::map<std::string, WrittenKeys> tables;  // by the prefix of their rows
     const auto take = [&](const Version& row) {
       if (std::hash<std::string>()(row.item) % shares != share) return;
-      WrittenKeys& keys = tables[row.item.substr(0, row.item.find('/', sizeof kRowPrefix) + 1)];
+      WrittenKeys& keys = tables[TablePrefixOf(row.item)];
       keys.try_emplace(row.item, WrittenKey{row.package, row.deleted}).first->second.last = row;
     };
     RETURN_IF_ERROR(
         ScanTransactions(log, {.after = change.before, .until = change.end.index, .on_row = take}));
     for (auto& [prefix, keys] : tables)
       RETURN_IF_ERROR(LookUpEarlier(log, change.before.index, prefix, std::move(keys), each));
+  }
+  return {};
+}
+
+Status ForEachRowThatWas(LogReader* log, uint64_t index,
+                         const std::map<std::string, std::string>& rows,
+                         const std::function<void(const std::string& item)>& each) {
+  if (index == 0) return {};
+  std::map<std::string, WrittenKeys> tables;
+  // A row that ends as deleted is left out unless it was there before.
+  for (const auto& [item, package] : rows)
+    tables[TablePrefixOf(item)][item] = {package, false, {.item = item, .deleted = true}};
+  for (auto& [prefix, keys] : tables) {
+    RETURN_IF_ERROR(
+        LookUpEarlier(log, index, prefix, std::move(keys), [&each](const ChangedKey& key) {
+          each(key.last->item);
+          return Status();
+        }));
   }
   return {};
 }

@@ -9,6 +9,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <string>
 
 #include "tools/common/past/captured.h"
 
@@ -20,6 +22,7 @@ using restore::Boundary, restore::LogReader, restore::Version;
 struct Transaction {
   Boundary before, end;
   bool is_change = false;
+  bool has_skipped_rows = false;  // see TransactionScan::skips_copies
 };
 
 struct TransactionScan {
@@ -46,6 +49,11 @@ struct ChangedKey {
 // only moved to another package. So if both states are null, the log has lacked a deleted row.
 Status ForEachChangedKey(LogReader* log, const Transaction& change,
                          const std::function<Status(const ChangedKey&)>& each);
+
+// Calls `each` for those rows that the log had at this record. `rows` leads from item to package.
+Status ForEachRowThatWas(LogReader* log, uint64_t index,
+                         const std::map<std::string, std::string>& rows,
+                         const std::function<void(const std::string& item)>& each);
 
 // Whether the capture itself has appended this version. A person may have resubmitted it.
 Result<bool> IsCaptured(LogReader* log, const Version& version);

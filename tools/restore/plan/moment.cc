@@ -13,6 +13,7 @@
 #include "tools/restore/plan/asked_past.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/late_commits.h"
 
 namespace kembar::admin {
 namespace {
@@ -47,6 +48,9 @@ std::string StandardTime(std::string text, int64_t now_us) {
 Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   ASSIGN_OR_RETURN(const uint64_t index, AskedPast(handle, node).IndexAt(time_us, UINT64_MAX));
+  restore::LogReader log(node, handle.log());
+  if (const Status late = CheckNoLateCommits(&log, time_us, index); !late.ok())
+    handle.audience()->Warn(late);
   return restore::AtIndex(index);
 }
 

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/late_commits.h"
+
+#include <optional>
+#include <utility>
+
+#include "node/service/clock.h"
+#include "replicator/text/texts.h"
+#include "tools/common/past/captured.h"
+
+namespace kembar::admin {
+namespace {
+
+using restore::Boundary;
+
+// The newest boundary after `known` whose transaction was committed by `time_us`, or else `known`.
+// Commits reach the log in the order of their times.
+Result<Boundary> LastCommitUpTo(restore::LogReader* log, int64_t time_us, Boundary known) {
+  ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log, {}, known.source));
+  for (uint64_t low = known.index, high = newest.index + 1; low + 1 < high;) {
+    const uint64_t middle = low + (high - low) / 2;
+    ASSIGN_OR_RETURN(Boundary found,
+                     restore::FindBoundary(log, restore::AtIndex(middle), known.source));
+    if (found.time_us > time_us) {
+      high = found.index;
+      continue;
+    }
+    low = middle;
+    if (found.marker.lsn > known.marker.lsn) known = std::move(found);
+  }
+  return known;
+}
+
+}  // namespace
+
+Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t index) {
+  if (index == 0) return {};
+  const Result<Boundary> arrived = restore::FindBoundary(log, restore::AtIndex(index), "");
+  // The log has no database, or this reader may see only some packages.
+  const Code code = arrived.status().code();
+  if (code == Code::kNotFound || code == Code::kDenied) return {};
+  const Result<Boundary> last = arrived.ok() ? LastCommitUpTo(log, time_us, *arrived) : arrived;
+  if (!last.ok()) return last.status().Prepend(Msg("it is not known whether commits arrived late"));
+  if (last->index == arrived->index) return {};
+  return {Code::kPrecondition,
+          Msg("commits from before that time reached the log only after it, and are left out. The "
+              "last of them is from {}",
+              {MomentMsg(last->time_us, WallUs())}),
+          Msg("to include them: --as-of {}", {last->index})};
+}
+
+}  // namespace kembar::admin
