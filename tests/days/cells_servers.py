@@ -6,6 +6,7 @@ import tempfile
 from application import UPLOADS, USER
 from cells import SERVER_WORKS, SPSE_STAYS, SPSE_WORKS, alarm_or_safe, can, cells_in, only_stopped, restart, sees
 from chaos_faults import FAKETIME
+from cluster import wait_for
 from office import ADDRESSES
 from person import UNPLUG
 from roots import POSTGRES
@@ -192,6 +193,7 @@ def mail_server_stopped(day):
     def start_mail():
         for server in (day.tebo, day.jambi):
             day.province.start_mail(server)
+            wait_for("the mail server", lambda server=server: server.try_shell(": </dev/tcp/127.0.0.1/25").code == 0)
 
     day.morning()
     for server in (day.tebo, day.jambi):
