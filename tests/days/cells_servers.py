@@ -193,7 +193,8 @@ def mail_server_stopped(day):
     def start_mail():
         for server in (day.tebo, day.jambi):
             day.province.start_mail(server)
-            wait_for("the mail server", lambda server=server: server.try_shell(": </dev/tcp/127.0.0.1/25").code == 0)
+            wait_for("the mail server", lambda server=server: server.try_shell(
+                "read -r greeting </dev/tcp/127.0.0.1/25").code == 0)
 
     day.morning()
     for server in (day.tebo, day.jambi):

@@ -50,7 +50,7 @@ Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) 
   ASSIGN_OR_RETURN(const uint64_t index, AskedPast(handle, node).IndexAt(time_us, UINT64_MAX));
   restore::LogReader log(node, handle.log());
   if (const Status late = CheckNoLateCommits(&log, time_us, index); !late.ok())
-    handle.audience()->Warn(late);
+    handle.audience()->Note(Msg("warning: {}", {late.Told()}));
   return restore::AtIndex(index);
 }
 

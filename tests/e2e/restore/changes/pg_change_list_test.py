@@ -25,7 +25,8 @@ class ChangeList(UndoCase):
         for _ in range(11):
             self.sql("INSERT INTO tawar (paket, harga) SELECT 2, n FROM generate_series(1, 5) n")
         again = self.slip("UPDATE tawar SET harga = 1 WHERE id = 1; UPDATE tawar SET harga = 2 WHERE id = 1")
-        wide = self.slip("UPDATE paket SET nama = 'x'; DELETE FROM tawar WHERE id IN (3, 4);"
+        wide = self.slip("UPDATE paket SET nama = 'x' || id;"
+                         "DELETE FROM tawar WHERE id IN (3, 4);"
                          "INSERT INTO tawar VALUES (9000, 1); DELETE FROM tawar WHERE id = 9000")
         self.assertEqual(self.numbers(), [wide, small, again])
         self.assertEqual(self.numbers("--table", "public.tawar"), [small, wide, again])
@@ -57,7 +58,7 @@ class ChangeList(UndoCase):
         self.assertNotIn("reached the log only after", said(quiet)[0])
         warning, price = said(then)
         self.assertEqual(price, "5")
-        record = re.search(r"reached the log only after.* --as-of (\d+)", warning)[1]
+        record = re.search(r"warning: .*reached the log only after.* --as-of (\d+)", warning)[1]
         self.assertEqual(said(record)[1], "6")
 
     @staticmethod
