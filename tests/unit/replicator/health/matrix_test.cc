@@ -155,33 +155,36 @@ struct CellModel {
   std::function<void(HarmedOffice&, const std::string& site)> harm = [](auto&, auto&) {};
 };
 
-std::vector<CellModel> CellModels() {
-  using enum Condition;
-  using enum Layer;
-  using Site = const std::string&;
-  const auto raises = [](Condition condition) {
-    return [condition](HarmedOffice& o, Site site) { o.Raise(condition, site, site); };
+namespace cells {
+
+using enum Condition;
+using enum Layer;
+using Site = const std::string&;
+constexpr auto raises = [](Condition condition) {
+  return [condition](HarmedOffice& o, Site site) { o.Raise(condition, site, site); };
+};
+constexpr auto reports = [](Condition condition, const char* source, Cause cause = Cause::kNone) {
+  return [=](HarmedOffice& o, Site) {
+    o.Reports(condition, source, cause);
+    if (cause != Cause::kNone) o.Probe("tebo", kAccess, cause, "", source);
   };
-  const auto reports = [](Condition condition, const char* source, Cause cause = Cause::kNone) {
-    return [=](HarmedOffice& o, Site) {
-      o.Reports(condition, source, cause);
-      if (cause != Cause::kNone) o.Probe("tebo", kAccess, cause, "", source);
-    };
+};
+constexpr auto node_fails = [](Cause cause, const char* command = "") {
+  return [=](HarmedOffice& o, Site site) {
+    o.NodeDown(site);
+    o.Probe(site, kNode, cause, command);
   };
-  const auto node_fails = [](Cause cause, const char* command = "") {
-    return [=](HarmedOffice& o, Site site) {
-      o.NodeDown(site);
-      o.Probe(site, kNode, cause, command);
-    };
-  };
-  const auto off = [](HarmedOffice& o, Site site) { o.ServerOff(site); };
-  const auto cut = [](HarmedOffice& o, Site) { o.LinkCut(); };
-  const auto empty = [](HarmedOffice& o, Site site) { o.NodeEmpty(site); };
-  const auto agent_fails = [](HarmedOffice& o, Site) {
-    o.AgentDown();
-    o.Probe("tebo", kAccess, Cause::kNone);
-  };
-  const char* const hint = "hint of the check";
+};
+constexpr auto off = [](HarmedOffice& o, Site site) { o.ServerOff(site); };
+constexpr auto cut = [](HarmedOffice& o, Site) { o.LinkCut(); };
+constexpr auto empty = [](HarmedOffice& o, Site site) { o.NodeEmpty(site); };
+constexpr auto agent_fails = [](HarmedOffice& o, Site) {
+  o.AgentDown();
+  o.Probe("tebo", kAccess, Cause::kNone);
+};
+constexpr const char* hint = "hint of the check";
+
+std::vector<CellModel> OfServers() {
   return {
       // Nothing runs that could give advice, or the data is as safe as before.
       {"server .* both|spse stopped|(join-port|metrics-port|guard-timer|readiness-timer|"
@@ -227,6 +230,11 @@ std::vector<CellModel> CellModels() {
       {"link full", "wait", raises(kBehind)},
       {"link-port", "open Kembar's port", cut},
       {"address", "correct it at both sites", cut},
+  };
+}
+
+std::vector<CellModel> OfPostgres() {
+  return {
       {"(postgresql|uploads-folder|takeover-config) .* jambi", "takeover --dry-run",
        raises(kNotReady)},
       {"(postgresql|database-disk) stopped|database-disk refused", "start it",
@@ -263,6 +271,11 @@ std::vector<CellModel> CellModels() {
        }},
       {"synchronous-standby-names", "correct synchronous_standby_names",
        [](auto& o, Site) { o.Raise(kCommitsWaitForOther, "tebo").source = kRows; }},
+  };
+}
+
+std::vector<CellModel> OfTheRest() {
+  return {
       {"uploads-disk stopped", "mount it", reports(kDirectoryHidden, kFiles)},
       {"uploads-disk (gone|refused)", "restore documents --to /files --as-of newest",
        reports(kFilesNotRecorded, kFiles, Cause::kDiskError)},
@@ -286,6 +299,15 @@ std::vector<CellModel> CellModels() {
       {"warm-", "restart kembar-agent",
        [](auto& o, Site) { o.Raise(kSinkStopped, "jambi").source = "standby/a/b"; }},
   };
+}
+
+}  // namespace cells
+
+std::vector<CellModel> CellModels() {
+  std::vector<CellModel> all;
+  for (const auto& some : {cells::OfServers(), cells::OfPostgres(), cells::OfTheRest()})
+    all.insert(all.end(), some.begin(), some.end());
+  return all;
 }
 
 // Follows the steps from screen to screen. `way` has the screens that led here without a question.
