@@ -101,7 +101,7 @@ kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json 
 kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/past common/sql
   common/incidents common/settings restore/rows restore/plan)
 kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/past common/sql
-  common/target restore/rows restore/repair)
+  common/files common/target restore/files restore/rows restore/plan restore/repair)
 
 kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
 kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/past common/status

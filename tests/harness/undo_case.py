@@ -62,12 +62,16 @@ class UndoCase(OldRowsCase):
     def undo(self, *words):
         return self.cluster.ctl_json("--yes", "change", "undo", *words, "--dsn", self.dsn)
 
+    def undo_text(self, *words):
+        return " ".join(self.cluster.ctl("--yes", "change", "undo", *words, "--dsn", self.dsn).out.split())
+
     def assert_refused(self, cause, *words, dsn=None):
         before = self.rows()
         done = self.cluster.try_ctl("--yes", "change", "undo", *words, "--dsn", dsn or self.dsn)
         self.assertEqual(done.code, 1, str(done))
         self.assertRegex(done.err, f"error: .*{cause}.*nothing was written")
         self.assertEqual(self.rows(), before)
+        return done.err
 
     def begin_undo(self, *words):
         """Returns the command when it has asked its question."""

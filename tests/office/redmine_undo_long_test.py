@@ -84,6 +84,39 @@ class RedmineUndoTest(RedmineRunbookTest):
         self.step("both have the same rows")
         self.wait_safe(self.tebo)
 
+    def test_a_deleted_issue_comes_back_with_its_files(self):
+        self.open_redmine()
+        office = self.application
+        office.stop()
+        issue = office.add_issue([5000, 70_000, 300_000])
+        self.follow_the_guide()
+        self.wait_safe(self.tebo)
+        path = office.path_of(issue)
+        stop = threading.Event()
+
+        def others_work():
+            while not stop.is_set():
+                office.add_issue([5000])
+
+        with concurrent.futures.ThreadPoolExecutor() as people:
+            working = people.submit(others_work)
+            try:
+                office.api("DELETE", f"/issues/{issue}.json")
+                self.tebo.shell(f"test ! -e {path}")
+                listing = printed(RUNBOOK, "kembarctl change list")
+                wait_for("the deletion in the list", lambda: "rows deleted" in self.tebo.shell(listing), poll_s=1)
+                number = re.search(r"Change (\d+) ", self.type("tebo", listing))[1]
+                terminal = self.type_in("en", "tebo", printed(RUNBOOK, "kembarctl change undo N", N=number))
+                terminal.answer("Type undo .*: ", "undo\n")
+                shown = terminal.finish()
+            finally:
+                stop.set()
+            working.result()
+        self.assertIn("3 deleted files are back", shown)
+        self.assertIn(b"Pembangunan jalan desa", office.api("GET", f"/issues/{issue}.json"))
+        self.assertEqual(office.downloads(), office.bids)
+        self.wait_safe(self.tebo)
+
 
 if __name__ == "__main__":
     main()

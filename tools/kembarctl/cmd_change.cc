@@ -4,8 +4,10 @@
 #include <algorithm>
 
 #include "replicator/base/decimal.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
+#include "replicator/schema/percent.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
@@ -22,6 +24,7 @@ struct ChangeOptions {
   uint64_t top = 10;
   std::vector<std::string> numbers;
   bool dry_run = false;
+  std::string dir;
 };
 
 std::string FirstCharactersOf(std::string_view text, size_t count) {
@@ -136,6 +139,35 @@ Json NamedRowJson(const changes::NamedRow& row) {
   return json;
 }
 
+// Its name in JSON, and its words.
+std::pair<const char*, Msg> DescribeObstacle(const changes::Obstacle& obstacle) {
+  using Kind = changes::Obstacle::Kind;
+  const std::string& what = obstacle.what;
+  switch (obstacle.kind) {
+    case Kind::kKeyTaken: return {"key-taken", Msg("a newer row has its key")};
+    case Kind::kFileTaken: return {"file-taken", Msg("another file is at {}", {JsonPath(what)})};
+    case Kind::kParentTaken: return {"parent-taken", Msg("its parent in {} was replaced", {what})};
+    case Kind::kParentMissing:
+      return {"parent-missing", Msg("its parent in {} was deleted", {what})};
+    case Kind::kParentHeld: break;
+  }
+  return {"parent-held", Msg("its parent in {} is held back", {what})};
+}
+
+Json HeldRowJson(const changes::HeldRow& row) {
+  Json json = NamedRowJson(row);
+  const auto [cause, why] = DescribeObstacle(row.obstacle);
+  json["cause"] = cause;
+  json["why"] = why;
+  return json;
+}
+
+// The later change that wrote most of the staying values.
+Json OvertakenJson(const std::map<uint64_t, uint64_t>& rows) {
+  const auto most = std::ranges::max_element(rows, {}, [](const auto& one) { return one.second; });
+  return most == rows.end() ? Json() : Json{{"change", most->first}, {"rows", most->second}};
+}
+
 Json UndoJson(const changes::UndoReport& report) {
   changes::TableUndo all;
   const Json tables = ListOf(report.tables, [&all](const auto& one) -> Json {
@@ -147,17 +179,27 @@ Json UndoJson(const changes::UndoReport& report) {
             {"values", one.second.values},
             {"returned", one.second.returned}};
   });
-  return {{"updated", all.updated},
-          {"values", all.values},
-          {"returned", all.returned},
-          {"tables", tables},
-          {"staying", ListOf(report.staying, NamedRowJson)},
-          {"deleted_later", ListOf(report.deleted_later, NamedRowJson)},
-          {"inserted", ListOf(report.inserted, NamedRowJson)},
-          {"dropped_columns", report.dropped},
-          {"lacking_objects", report.lacking_objects},
-          {"raised_sequences", RaisedSequencesJson(report.sequences)},
-          {"locked_seconds", report.locked_s}};
+  return {
+      {"updated", all.updated},
+      {"values", all.values},
+      {"returned", all.returned},
+      {"tables", tables},
+      {"staying", ListOf(report.staying, NamedRowJson)},
+      {"overtaken_by", OvertakenJson(report.overtaken)},
+      {"held_back", ListOf(report.held_back, HeldRowJson)},
+      {"files", ListOf(report.files.brought, JsonPath)},
+      {"missing_files",
+       ListOf(report.files.missing,
+              [](const documents::Trouble& one) -> Json {
+                return {{"package", one.package}, {"path", JsonPath(one.path)}, {"why", one.why}};
+              })},
+      {"unchecked_files", report.files.unchecked},
+      {"deleted_later", ListOf(report.deleted_later, NamedRowJson)},
+      {"inserted", ListOf(report.inserted, NamedRowJson)},
+      {"dropped_columns", report.dropped},
+      {"lacking_objects", report.lacking_objects},
+      {"raised_sequences", RaisedSequencesJson(report.sequences)},
+      {"locked_seconds", report.locked_s}};
 }
 
 Layout ShowUndoPlan(const changes::UndoReport& report) {
@@ -175,11 +217,10 @@ Layout ShowUndoPlan(const changes::UndoReport& report) {
                            {row, one.columns.front(), shown(one.now), shown(one.earlier)})) +
                 "\n";
   }
-  return If(
-      "tables",
-      Stack({Rows("tables",
-                  "TABLE {name} | VALUES TO SET BACK {values} | ROWS TO BRING BACK {returned}"),
-             Line("For example:"), Fixed(examples)}));
+  return Stack(
+      {Rows("tables", "TABLE {name} | VALUES TO SET BACK {values} | ROWS TO BRING BACK {returned}"),
+       examples.empty() ? Stack({}) : Stack({Line("For example:"), Fixed(examples)}),
+       If("files", Line("{files:size} deleted {file comes|files come} back."))});
 }
 
 Layout ShowWhatStays() {
@@ -195,31 +236,103 @@ Layout ShowWhatStays() {
        If("deleted_later", Line("These rows were deleted later, so they stay away:")),
        rows("deleted_later"),
        If("inserted", Line("These rows were inserted. The undo does not delete them:")),
-       rows("inserted")});
+       rows("inserted"), If("held_back", Line("These rows are held back. Check them in SPSE:")),
+       FirstRows("held_back", kValuesShown,
+                 Rows("held_back", "PACKAGE {package} | TABLE {table} | KEY {key} | WHY {why}")),
+       If("missing_files", Line("Warning: these files of the deleted rows are still missing:")),
+       FirstRows("missing_files", kRowsShown, Rows("missing_files", "FILE {path} | WHY {why}"))});
 }
 
 Layout ShowUndoWarnings() {
   return Stack({If("dropped_columns", Line("Warning: these columns were dropped, so their values "
                                            "stay away: {dropped_columns}")),
-                If("tables", Line("Warning: what was computed from a wrong value stays wrong. No "
-                                  "file is touched."))});
+                If("tables", Line("Warning: what was computed from a wrong value stays wrong."))});
+}
+
+// One line for each kind of thing that the undo leaves.
+Layout CountWhatStays() {
+  return Stack(
+      {If("staying", Line("Later values stay in {staying:size} {row|rows}.")),
+       If("deleted_later",
+          Line("{deleted_later:size} {row was|rows were} deleted later, and will stay away.")),
+       If("held_back", Line("{held_back:size} {row is|rows are} held back.")),
+       If("missing_files", Line("{missing_files:size} {file is|files are} still missing."))});
 }
 
 Status ConfirmUndo(Context* context, const changes::UndoReport& report) {
-  const Layout preview = Stack(
-      {ShowUndoPlan(report), If("staying", Line("Later values stay in {staying:size} {row|rows}.")),
-       If("deleted_later",
-          Line("{deleted_later:size} {row was|rows were} deleted later, and will stay away.")),
-       If("inserted", Line("{inserted:size} inserted {row is|rows are} not deleted.")),
-       ShowUndoWarnings(), Line("SPSE waits for these tables while the undo writes.")});
+  const Layout preview =
+      Stack({ShowUndoPlan(report), CountWhatStays(),
+             If("inserted", Line("{inserted:size} inserted {row is|rows are} not deleted.")),
+             ShowUndoWarnings(),
+             If("tables", Line("SPSE waits for these tables while the undo writes."))});
   NoteText(preview(UndoJson(report)));
   return context->terminal.Confirm(Msg("Type {} to go on:", {"undo"}), "undo");
 }
 
-Layout ShowUndo(const changes::UndoReport& report, bool dry_run) {
-  if (report.tables.empty()) {
+std::string UndoCommand(const Context& context, const std::set<uint64_t>& numbers) {
+  std::string words = "change undo";
+  for (const uint64_t number : numbers) words += " " + std::to_string(number);
+  const std::string& log = context.handle.options().log;
+  return ApplicationCommand(words) + (log.empty() ? "" : " --log " + ShellWord(log));
+}
+
+// The one command for all files that the log has and that are still missing; empty: there are none.
+// A restore of their paths needs neither the database nor its agent, but a second run fits any
+// files.
+std::string CommandForFiles(const Context& context, const changes::UndoOptions& undo,
+                            const changes::FilesReport& files) {
+  constexpr size_t kPathsMax = 10;
+  if (files.restorable.empty() && files.unchecked == 0) return "";
+  if (files.as_of == 0 || files.restorable.size() > kPathsMax)
+    return UndoCommand(context, undo.changes);
+  std::string words = "restore documents --as-of " + std::to_string(files.as_of);
+  for (const std::string& path : files.restorable)
+    words += " --path " + ShellWord(EncodePath(path));
+  return "sudo " + CommandForLog(context, words + " --to " +
+                                              (files.dir.empty() ? "DIR" : ShellWord(files.dir)));
+}
+
+// What a person can do about the things that stay.
+Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
+                     const changes::UndoReport& report) {
+  Msg hints;
+  if (const Json most = OvertakenJson(report.overtaken); !most.is_null()) {
+    const auto change = most.at("change").get<uint64_t>();
+    std::set<uint64_t> all = undo.changes;
+    all.insert(change);
+    hints += Msg("Change {} wrote the later values in {} {row|rows}. Only if it is a mistake too, "
+                 "or an undo of one: {}",
+                 {change, CountMsg(report.overtaken.at(change)), UndoCommand(context, all)}) +
+             "\n";
+  }
+  const auto first = [&report](changes::Obstacle::Kind kind) {
+    return std::ranges::find(report.held_back, kind,
+                             [](const changes::HeldRow& one) { return one.obstacle.kind; });
+  };
+  if (const auto row = first(changes::Obstacle::Kind::kParentMissing);
+      row != report.held_back.end()) {
+    hints += Msg("If a parent was deleted by mistake, name that change too. To find it: {}",
+                 {CommandForLog(context, "change list --table " + ShellWord(row->obstacle.what))}) +
+             "\n";
+  }
+  if (first(changes::Obstacle::Kind::kFileTaken) != report.held_back.end())
+    hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
+  return Stack(
+      {Fixed(hints),
+       If("unchecked_files", Line("The uploads folder was not available, so {unchecked_files} "
+                                  "{file was|files were} only checked in the log.")),
+       If("files_command",
+          Line("On SPSE's server, this brings back the missing files: {files_command}"))});
+}
+
+Layout ShowUndo(const changes::UndoReport& report, bool dry_run, const Layout& hints) {
+  if (report.tables.empty() && report.files.brought.empty()) {
+    const bool whole = report.staying.empty() && report.deleted_later.empty() &&
+                       report.held_back.empty() && report.files.missing.empty();
     return Stack({ShowWhatStays(), ShowUndoWarnings(),
-                  Line("Nothing was changed, because nothing is left to undo.")});
+                  whole ? Line("Nothing was changed, because nothing is left to undo.")
+                        : Line("Nothing was changed."),
+                  CountWhatStays(), hints});
   }
   if (dry_run) {
     return Stack({ShowUndoPlan(report), ShowWhatStays(), ShowUndoWarnings(), DryRunLine()});
@@ -229,8 +342,10 @@ Layout ShowUndo(const changes::UndoReport& report, bool dry_run) {
        If("lacking_objects",
           Line("Warning: the rows name {lacking_objects:size} large {object|objects} that "
                "neither the database nor the log has.")),
-       Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
-            "SPSE waited up to {locked_seconds} s."),
+       If("tables",
+          Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
+               "SPSE waited up to {locked_seconds} s.")),
+       If("files", Line("{files:size} deleted {file is|files are} back.")), CountWhatStays(), hints,
        NextLine(Msg("tell the committees, so that they check what was computed meanwhile."))});
 }
 
@@ -246,10 +361,13 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
     }
     undo.changes.insert(index);
   }
-  if (undo.dsn.empty()) {
-    ASSIGN_OR_RETURN(const Application found, CompleteApplication({}));
-    undo.dsn = found.dsn;
-  }
+  // With --dsn, the undo needs no right to read the agent's configuration.
+  const Result<Application> found = CompleteApplication({options.dsn, options.dir});
+  if (options.dsn.empty()) RETURN_IF_ERROR(found.status());
+  if (found.ok()) undo.dsn = found->dsn;
+  undo.uploads = {.dir = found.ok() ? found->dir : options.dir,
+                  .named = !options.dir.empty(),
+                  .unknown = found.ok() ? Msg("--dir is missing") : found.status().what()};
   if (undo.dsn.empty()) return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
   undo.confirm = [context](const changes::UndoReport& plan) { return ConfirmUndo(context, plan); };
   ASSIGN_OR_RETURN(const changes::UndoReport report, changes::Undo(context->handle, undo));
@@ -257,7 +375,10 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
   json["changes"] = undo.changes;
   json["dry_run"] = options.dry_run;
   json["seconds"] = SecondsSince(start_ns);
-  return Answer{std::move(json), ShowUndo(report, options.dry_run)};
+  const std::string for_files = CommandForFiles(*context, undo, report.files);
+  json["files_command"] = OrNull(!for_files.empty(), for_files);
+  return Answer{std::move(json),
+                ShowUndo(report, options.dry_run, ShowUndoHints(*context, undo, report))};
 }
 
 }  // namespace
@@ -275,8 +396,10 @@ void AddChangeCommands(CommandLine* line) {
             RunChangeUndo, o)
       .Option("index", &o->numbers, Msg("Their numbers, from change list"), kRequired)
       .Option("--dsn", &o->dsn, Msg("SPSE's database (default: that of this server's agent)"))
+      .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))
       .Option("--dry-run", &o->dry_run, Msg("Show what would be restored, and change nothing"))
-      .Footer(Msg("It shows what it will do, and asks. It deletes no row, and touches no file."));
+      .Footer(Msg("It shows what it will do, and asks. Deleted rows come back with their "
+                  "files.\nIt deletes no row, and overwrites no file."));
 }
 
 }  // namespace kembar::admin

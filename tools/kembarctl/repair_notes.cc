@@ -161,12 +161,21 @@ Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
   const Layout others = Line(
       "Change {later_work.largest:plain} wrote {later_work.rows_of_largest} of these rows. Other "
       "work wrote {later_work.rows_of_others}.");
-  const Layout advice =
-      refused || dry_run ? Line(
-                               "If change {later_work.largest:plain} is the mistake, undo only "
-                               "that: kembarctl change undo {later_work.largest:plain}")
-                         : Fixed(Msg("The log keeps that work, with --as-of {}.", {newest}) + "\n");
-  return If("later_work.rows", Stack({count, If("later_work.rows_of_others", others), advice}));
+  const Layout undo = Line(
+      "If change {later_work.largest:plain} is the mistake, undo only that: kembarctl change undo "
+      "{later_work.largest:plain}");
+  const Layout many = Line(
+      "No single change wrote most of these rows. To undo only a mistake, find its changes: "
+      "kembarctl change list");
+  const Layout named = [=](const Json& json) {
+    const Json& work = json.at("later_work");
+    const bool most =
+        2 * work.at("rows_of_largest").get<uint64_t>() > work.at("rows").get<uint64_t>();
+    const std::string text = most ? If("later_work.rows_of_others", others)(json) : "";
+    if (refused || dry_run) return text + (most ? undo : many)(json);
+    return text + Say("The log keeps that work, with --as-of {}.", {newest}) + "\n";
+  };
+  return If("later_work.rows", Stack({count, named}));
 }
 
 }  // namespace kembar::admin

@@ -73,8 +73,13 @@ std::string Tidy(std::string dump) {
   return schema + "\n";
 }
 
-// pg_dump limits its wait for a lock with statement_timeout.
-constexpr char kGaveUpWaiting[] = "canceling statement";
+// pg_dump limits its wait for a lock with statement_timeout. The server may say so in any
+// language, but pg_dump adds the statement in English.
+bool GaveUpWaiting(const std::string& errors) {
+  return errors.find("canceling statement") != std::string::npos ||
+         (errors.find("uery was: LOCK TABLE") != std::string::npos &&
+          errors.find("permission denied") == std::string::npos);
+}
 
 Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
@@ -82,7 +87,7 @@ Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
   Msg hint;
   if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
-  const bool away = says("connection to server") || says(kGaveUpWaiting) ||
+  const bool away = says("connection to server") || GaveUpWaiting(why) ||
                     says("terminating connection") || says("server closed the connection") ||
                     says("snapshot") || says("cache lookup failed") ||
                     says("could not open relation");
@@ -235,8 +240,7 @@ Status CheckNamesStayed(Connection* connection, const Rows& before, const Relati
 }  // namespace
 
 bool HasMetLock(const Status& failure) {
-  return failure.code() == Code::kUnavailable &&
-         failure.message().find(kGaveUpWaiting) != std::string::npos;
+  return failure.code() == Code::kUnavailable && GaveUpWaiting(failure.message());
 }
 
 // Debian's pg_dump in PATH is a wrapper, which takes the version of the machine's default server.

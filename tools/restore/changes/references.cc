@@ -17,8 +17,8 @@ bool UpdatesAnyOf(const PlannedRow& row, const std::vector<std::string>& columns
 }  // namespace
 
 Result<References> References::Read(postgres::Connection* connection,
-                                    const restore::Captured& present) {
-  References read(connection, &present.tables);
+                                    const restore::Captured& present, UndoHistory* history) {
+  References read(connection, &present.tables, history);
   ASSIGN_OR_RETURN(read.mapping_, capture::Mapping::Parse(present.mapping, "mapping"));
   for (const auto& [name, table] : present.tables) read.keys_[table.root] = table.key;
   ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection));
@@ -44,69 +44,141 @@ std::set<std::string> References::ColumnsOf(const capture::TableShape& table) co
   return columns;
 }
 
-std::set<std::pair<References::Parent, RowKey>> References::ParentsOf(
+std::map<std::pair<References::Parent, RowKey>, References::Bond> References::ParentsOf(
     const PlannedRow& planned, const capture::Row& row) const {
-  std::set<std::pair<Parent, RowKey>> parents;
-  // A row outside the packages may never have had the parent that a rule names.
-  const auto* const rule = planned.package == kNoPackage
-                               ? nullptr
-                               : mapping_.MemberFor(mapping_.RuleTable(*planned.table), row);
-  if (rule != nullptr && keys_.contains(rule->parent) && keys_.at(rule->parent).size() == 1)
-    parents.emplace(Parent(rule->parent, keys_.at(rule->parent)), RowKey{*rule->KeyIn(row)});
+  std::map<std::pair<Parent, RowKey>, Bond> parents;
+  const auto* const rule = mapping_.MemberFor(mapping_.RuleTable(*planned.table), row);
+  if (rule != nullptr && keys_.contains(rule->parent) && keys_.at(rule->parent).size() == 1) {
+    parents[{Parent(rule->parent, keys_.at(rule->parent)), RowKey{*rule->KeyIn(row)}}] =
+        planned.package == kNoPackage ? Bond::kRuleOutsidePackages : Bond::kRule;
+  }
   if (!foreign_keys_.contains(planned.table->name)) return parents;
   for (const postgres::ForeignKey& key : foreign_keys_.at(planned.table->name)) {
     // The catalog repeats a foreign key for each partition of its parent. NULL refers to nothing.
     if (!keys_.contains(key.parent)) continue;
     const Result<RowKey> values = restore::KeyOf(row, key.child_columns);
-    if (values.ok()) parents.emplace(Parent(key.parent, key.parent_columns), *values);
+    if (values.ok()) parents[{Parent(key.parent, key.parent_columns), *values}] = Bond::kForeignKey;
   }
   return parents;
 }
 
-void References::Add(const PlannedRow& row, const capture::Row* now) {
-  capture::Row then = now != nullptr ? *now : row.row;
-  for (size_t i = 0; now != nullptr && i < then.columns.size(); ++i) {
-    if (const capture::Value* const value = row.row.Find(then.columns[i])) then.values[i] = *value;
-  }
-  auto parents = ParentsOf(row, then);
+void References::Add(const std::vector<PlannedRow>& rows, const capture::Row* now,
+                     const RowOrigin& origin) {
+  const PlannedRow& row = rows.back();
+  auto parents = ParentsOf(row, now != nullptr ? WithValues(*now, row.row) : row.row);
   if (now != nullptr) {
-    for (const auto& had : ParentsOf(row, *now)) parents.erase(had);
+    for (const auto& had : ParentsOf(row, *now)) parents.erase(had.first);
   }
-  for (const auto& [parent, key] : parents) wanted_[parent].try_emplace(key, row.item);
+  for (const auto& [parent, bond] : parents)
+    wanted_[parent.first][parent.second].push_back({rows.size() - 1, bond, &origin});
 }
 
-Status References::CheckParents(const Parent& parent, Children children,
-                                const std::vector<PlannedRow>& rows) const {
+void References::AddDisplaced(const capture::TableShape& table, capture::Row row) {
+  displaced_.emplace_back(&table, std::move(row));
+}
+
+bool References::IsPartOf(const capture::TableShape& table, const TableName& parent) const {
+  return table.name == parent || table.root == parent || mapping_.RuleTable(table) == parent;
+}
+
+Result<std::set<RowKey>> References::FindMissing(const Parent& parent,
+                                                 const Children& children) const {
   const TableName& table = parent.first;
   const std::vector<std::string>& columns = parent.second;
-  const auto is_there = [&](const capture::Row& row) {
-    if (const Result<RowKey> key = restore::KeyOf(row, columns); key.ok()) children.erase(*key);
-  };
-  for (const PlannedRow& row : rows) {
-    if (row.table->root == table || mapping_.RuleTable(*row.table) == table) is_there(row.row);
-  }
+  std::vector<RowKey> keys;
+  keys.reserve(children.size());
+  for (const auto& child : children) keys.push_back(child.first);
+  std::set<RowKey> unseen(keys.begin(), keys.end()), missing;
   size_t found = 0;
   const auto find = [&](const std::string& condition) -> Status {
     ASSIGN_OR_RETURN(const postgres::Rows there,
                      connection_->Query("SELECT " + restore::QuoteColumns(columns) + " FROM " +
                                         postgres::QuoteTable(table) + " WHERE " + condition));
-    for (const auto& values : there) is_there({columns, values});
+    for (const auto& values : there) {
+      if (const auto key = restore::KeyOf({columns, values}, columns); key.ok()) unseen.erase(*key);
+    }
     found = there.size();
     return {};
   };
-  std::vector<RowKey> keys;
-  keys.reserve(children.size());
-  for (const auto& child : children) keys.push_back(child.first);
   RETURN_IF_ERROR(restore::ForKeys(table, columns, keys, find));
   // Equal values may have different texts, as 7 and 7.0 do.
-  for (const auto& [key, child] : std::exchange(children, {})) {
+  for (const RowKey& key : std::exchange(unseen, {})) {
     RETURN_IF_ERROR(restore::ForKeys(table, columns, {&key, 1}, find));
-    if (found != 0) continue;
-    return {Code::kPrecondition,
-            Msg("the parent of {} is missing: {} has no row {}",
-                {child, table.Display(), restore::NamesText(key)}),
-            Msg("also name the change that has deleted it: kembarctl change list --table {}",
-                {table.Display()})};
+    if (found == 0) missing.insert(key);
+  }
+  return missing;
+}
+
+// `parts` are the tables in which the parent may be a row with this primary key.
+Result<std::optional<Obstacle::Kind>> References::Judge(const std::vector<TableName>& parts,
+                                                        const RowKey& key, const Child& child,
+                                                        bool missing) const {
+  using Found = std::optional<Obstacle::Kind>;
+  if (missing && child.bond == Bond::kForeignKey) return Found(Obstacle::Kind::kParentMissing);
+  for (const TableName& table : parts) {
+    // A row that was an orphan before the change comes back as one.
+    ASSIGN_OR_RETURN(const bool lost, missing
+                                          ? history_->Existed(table, key, *child.origin)
+                                          : history_->IsReplaced(table, key, child.origin->before));
+    if (lost) return Found(missing ? Obstacle::Kind::kParentMissing : Obstacle::Kind::kParentTaken);
+  }
+  return Found();
+}
+
+Status References::CheckParents(const Parent& parent, Children children,
+                                const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
+  const TableName& table = parent.first;
+  const std::vector<std::string>& columns = parent.second;
+  const auto take_children = [&](const capture::Row& row) {
+    const Result<RowKey> key = restore::KeyOf(row, columns);
+    auto found = key.ok() ? children.extract(*key) : Children::node_type();
+    return found ? std::move(found.mapped()) : std::vector<Child>();
+  };
+  for (const auto& [shape, row] : displaced_) {
+    if (!IsPartOf(*shape, table)) continue;
+    for (const Child& child : take_children(row))
+      obstacles->try_emplace(child.row, Obstacle{Obstacle::Kind::kParentTaken, table.Display()});
+  }
+  for (size_t at = 0; at < rows.size(); ++at) {
+    const PlannedRow& row = rows[at];
+    if (!IsPartOf(*row.table, table) || (!row.columns.empty() && !UpdatesAnyOf(row, columns)))
+      continue;
+    for (const Child& child : take_children(row.row)) planned_children_.emplace(at, child.row);
+  }
+  for (auto& [key, some] : children)
+    std::erase_if(some, [](const Child& one) { return one.bond == Bond::kRuleOutsidePackages; });
+  std::erase_if(children, [](const auto& one) { return one.second.empty(); });
+  ASSIGN_OR_RETURN(const std::set<RowKey> missing, FindMissing(parent, children));
+  std::set<TableName> partitioned;  // these have no rows of their own
+  for (const auto& [name, shape] : *tables_) {
+    if (shape.root != name) partitioned.insert(shape.root);
+  }
+  std::vector<TableName> parts;
+  for (const auto& [name, shape] : *tables_) {
+    if (IsPartOf(shape, table) && shape.key == columns && !partitioned.contains(name))
+      parts.push_back(name);
+  }
+  for (const auto& [key, some] : children) {
+    for (const Child& child : some) {
+      ASSIGN_OR_RETURN(const auto kind, Judge(parts, key, child, missing.contains(key)));
+      if (kind) obstacles->try_emplace(child.row, Obstacle{*kind, table.Display()});
+    }
+  }
+  return {};
+}
+
+Status References::FindObstacles(const std::vector<PlannedRow>& rows, Obstacles* obstacles) {
+  for (auto& [parent, children] : std::exchange(wanted_, {}))
+    RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows, obstacles));
+  std::vector<size_t> next;
+  for (const auto& one : *obstacles) next.push_back(one.first);
+  while (!next.empty()) {
+    const size_t parent = next.back();
+    next.pop_back();
+    const Obstacle held{Obstacle::Kind::kParentHeld, rows[parent].table->name.Display()};
+    for (auto [at, end] = planned_children_.equal_range(parent); at != end; ++at) {
+      if (obstacles->try_emplace(at->second, held).second) next.push_back(at->second);
+    }
   }
   return {};
 }
@@ -146,9 +218,7 @@ Status References::CheckChildren(const postgres::ForeignKey& key,
           Msg("change or delete that row in SPSE first")};
 }
 
-Status References::Check(const std::vector<PlannedRow>& rows) {
-  for (auto& [parent, children] : std::exchange(wanted_, {}))
-    RETURN_IF_ERROR(CheckParents(parent, std::move(children), rows));
+Status References::Check(const std::vector<PlannedRow>& rows) const {
   std::set<std::string> updated;
   for (const PlannedRow& row : rows) updated.insert(row.columns.begin(), row.columns.end());
   for (const auto& [child, keys] : foreign_keys_) {

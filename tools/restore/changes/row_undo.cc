@@ -23,21 +23,33 @@ std::string PayloadOf(const capture::Row& row) {
                             std::vector<capture::ValueView>(row.values.begin(), row.values.end()));
 }
 
+capture::Row WithValues(capture::Row row, const capture::Row& values) {
+  for (size_t i = 0; i < values.columns.size(); ++i)
+    SetValue(&row, values.columns[i], values.values[i]);
+  return row;
+}
+
 void RowUndo::TakeChosen(const capture::Row* before, const capture::Row* after) {
   TakeOther(before);
-  if (before == nullptr) return TakeOther(after);
-  if (after == nullptr) {
+  if (before != nullptr && after != nullptr) {
+    TakeUpdate(*before, *after);
+  } else if (before != nullptr) {
     deleted_ = PayloadOf(*before);
     was_deleted_ = true;
-    return;
+  } else if (after != nullptr && is_waiting()) {
+    TakeUpdate(DeletedRow(), *after);
+    deleted_ = std::string();
   }
-  for (size_t i = 0; i < before->columns.size(); ++i) {
-    const capture::Value& was = before->values[i];
-    const capture::Value* const wrong = after->Find(before->columns[i]);
+}
+
+void RowUndo::TakeUpdate(const capture::Row& before, const capture::Row& after) {
+  for (size_t i = 0; i < before.columns.size(); ++i) {
+    const capture::Value& was = before.values[i];
+    const capture::Value* const wrong = after.Find(before.columns[i]);
     if (wrong == nullptr || *wrong == was) continue;
-    const auto known = std::ranges::find(values_, before->columns[i], &ChangedValue::column);
+    const auto known = std::ranges::find(values_, before.columns[i], &ChangedValue::column);
     if (known == values_.end()) {
-      values_.push_back({before->columns[i], was, was, *wrong});
+      values_.push_back({before.columns[i], was, was, *wrong});
       continue;
     }
     if (known->overtaken) known->earlier = was;
@@ -46,19 +58,22 @@ void RowUndo::TakeChosen(const capture::Row* before, const capture::Row* after) 
   }
 }
 
-void RowUndo::TakeOther(const capture::Row* after) {
-  const bool waits = !deleted_.empty();
+void RowUndo::TakeOther(const capture::Row* after, uint64_t change) {
+  const bool waits = is_waiting();
   if (waits && after == nullptr) return;
-  if (waits) {
-    taken_ = taken_ || !IsDeletedRow(*after);
-    deleted_ = std::string();
+  if (waits && !IsDeletedRow(*after)) {
+    if (displaced_.empty()) displaced_ = deleted_;
+    values_.clear();
+    unknown_.clear();
   }
+  deleted_ = std::string();
   for (ChangedValue& value : values_) {
-    if (waits || after == nullptr) value.overtaken = true;
     if (value.overtaken) continue;
-    const capture::Value* const now = after->Find(value.column);
-    if (now == nullptr) unknown_ = value.column;
+    const bool ends = waits || after == nullptr;
+    const capture::Value* const now = ends ? nullptr : after->Find(value.column);
+    if (!ends && now == nullptr) unknown_ = value.column;
     value.overtaken = now == nullptr || *now != value.wrong;
+    if (value.overtaken && value.overtaken_by == 0) value.overtaken_by = change;
   }
 }
 
@@ -84,20 +99,44 @@ RowChoice RowUndo::Choose(const capture::Row* now) const {
 
 RowChoice RowUndo::ChooseAfterAll(const capture::Row* now) const {
   using Kind = RowChoice::Kind;
-  if (now == nullptr && deleted_.empty())
-    return {was_deleted_ || !values_.empty() ? Kind::kDeletedLater : Kind::kNothing};
-  if (taken_) return {Kind::kKeyTaken};
-  RowChoice choice{.unknown = unknown_};
+  RowChoice choice;
+  if (!displaced_.empty()) choice.displaced = *capture::DecodeRow(displaced_);
+  if (now == nullptr && deleted_.empty()) {
+    if (was_deleted_ || !values_.empty()) choice.kind = Kind::kDeletedLater;
+    return choice;
+  }
+  choice.unknown = unknown_;
   if (now == nullptr) choice.write = DeletedRow();
   for (const ChangedValue& value : values_) {
     if (!value.overtaken && value.earlier != value.wrong)
       SetValue(&choice.write, value.column, value.earlier);
     const capture::Value* end = choice.write.Find(value.column);
     if (end == nullptr && now != nullptr) end = now->Find(value.column);
-    if (end == nullptr || *end != value.first) choice.staying.push_back(value.column);
+    if (end != nullptr && *end == value.first) continue;
+    choice.staying.push_back(value.column);
+    if (value.overtaken_by != 0) choice.overtaken_by.insert(value.overtaken_by);
   }
   if (!choice.write.columns.empty()) choice.kind = now == nullptr ? Kind::kInsert : Kind::kUpdate;
   return choice;
+}
+
+void EqualRowsUndo::TakeChosenDeletion(uint64_t number) {
+  ++waiting_;
+  TakeOtherDeletion(number);
+}
+
+void EqualRowsUndo::TakeOtherDeletion(uint64_t number) { count_ = std::min(count_, number - 1); }
+
+uint64_t EqualRowsUndo::TakePresent(uint64_t count) {
+  if (count <= count_) return 0;
+  const uint64_t back = std::min(waiting_, count - count_);
+  waiting_ -= back;
+  count_ = count;
+  return back;
+}
+
+uint64_t EqualRowsUndo::Missing(uint64_t now) const {
+  return waiting_ - EqualRowsUndo(*this).TakePresent(now);
 }
 
 }  // namespace kembar::changes

@@ -10,6 +10,7 @@
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/restore/changes/capture_wait.h"
+#include "tools/restore/changes/lock_holders.h"
 #include "tools/restore/repair/repair_writer.h"
 #include "tools/restore/rows/objects.h"
 
@@ -32,10 +33,8 @@ class Undoer {
     }
     RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
     RETURN_IF_ERROR(AwaitHistory());
-    RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
-    ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, *history_));
-    RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+    RETURN_IF_ERROR(files_.emplace(handle_, log_.get(), options.uploads).CheckFolder());
+    ASSIGN_OR_RETURN(UndoPlan plan, PlanWithoutLocks());
     ASSIGN_OR_RETURN(locks_, restore::LocksToWrite(connection_.get(), plan.rows));
     for (const auto& [name, table] : plan.report.tables) locked_tables_.insert(name);
     return std::move(plan.report);
@@ -44,6 +43,7 @@ class Undoer {
   // Leaves the transaction open.
   Result<UndoReport> Write() {
     ASSIGN_OR_RETURN(standbys_, connection_->CommitLikeApplication());
+    RETURN_IF_ERROR(FetchFiles());
     const client::Deadline deadline = handle_.deadline();
     client::Backoff pause(client::Millis(250), client::Millis(2'000));
     for (bool first = true;; first = false) {
@@ -51,6 +51,8 @@ class Undoer {
       RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
       RETURN_IF_ERROR(CheckTablesUnchanged());
       RETURN_IF_ERROR(FollowLog());
+      ASSIGN_OR_RETURN(const LockHolders before, FindLockHolders(connection_.get(), locks_));
+      RETURN_IF_ERROR(EndAutovacuums(connection_.get(), before, deadline));
       Result<UndoReport> report = TryWrite();
       if (report.ok()) return report;
       const std::string sqlstate = connection_->sqlstate();
@@ -59,14 +61,18 @@ class Undoer {
       RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
       if (first) handle_.audience()->Note(Msg("The tables are in use. The undo tries again."));
       if (pause.Wait(deadline)) continue;
-      return Status(Code::kTimeout, Msg("another session keeps a lock on these tables"),
-                    Msg("that may be an open transaction, a dump or a vacuum; try again later, or "
-                        "wait longer with --timeout"));
+      // Those who have come and gone since the attempt are not in the way.
+      ASSIGN_OR_RETURN(LockHolders staying, FindLockHolders(connection_.get(), locks_));
+      std::erase_if(staying, [&](const LockHolder& one) {
+        return std::ranges::count(before, one.transaction, &LockHolder::transaction) == 0;
+      });
+      return KeptOutBy(staying, connection_->where());
     }
   }
 
   // Returns for how many seconds the tables were locked.
   Result<double> Commit() {
+    files_->Keep();  // the rows may be written, whatever the answer is
     if (!standbys_.empty()) handle_.audience()->Note(postgres::WaitsFor(standbys_));
     RETURN_IF_ERROR(connection_->Execute("COMMIT")
                         .Prepend(Msg("it is not known whether the undo was written"))
@@ -79,6 +85,29 @@ class Undoer {
   Status SetMillis(const std::string& setting, int64_t ms) {
     return connection_->Execute("SET " + setting + " = " +
                                 std::to_string(std::clamp<int64_t>(ms, 1, INT32_MAX)));
+  }
+
+  Result<UndoPlan> PlanWithoutLocks() {
+    RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
+    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
+    Result<UndoPlan> plan = PlanUndo(connection_.get(), present_, &*history_, &*files_);
+    if (!plan.ok() && connection_->sqlstate() != "55P03") return plan;
+    RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
+    if (plan.ok()) return plan;
+    ASSIGN_OR_RETURN(const LockHolders holders, FindHoldersAgainstReaders(connection_.get()));
+    return KeptOutBy(holders, connection_->where());
+  }
+
+  // Paths may have been taken while the person thought. To read files takes too long for the locks.
+  Status FetchFiles() {
+    if (files_->empty()) return {};
+    RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
+    RETURN_IF_ERROR(CheckTablesUnchanged());
+    RETURN_IF_ERROR(FollowLog());
+    files_->ForgetLog();
+    RETURN_IF_ERROR(PlanWithoutLocks().status());
+    files_->Fetch();
+    return {};
   }
 
   // After a TRUNCATE, the agent copies the table within some seconds.
@@ -125,7 +154,7 @@ class Undoer {
     locked_ns_ = MonoNs();
     for (auto lock = locks_.begin(); lock != locks_.end(); ++lock) {
       RETURN_IF_ERROR(SetMillis("lock_timeout", end.remaining().count()));
-      Status locked = connection_->Execute(*lock);
+      Status locked = connection_->Execute(lock->statement);
       if (locked.ok()) continue;
       std::rotate(locks_.begin(), lock, lock + 1);  // SPSE may take this lock before the others
       return locked;
@@ -159,7 +188,7 @@ class Undoer {
     RETURN_IF_ERROR(Lock());
     RETURN_IF_ERROR(CheckTablesUnchanged());
     RETURN_IF_ERROR(restore::FindNames(connection_.get()));
-    ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, *history_));
+    ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, &*history_, &*files_));
     for (const auto& [name, table] : plan.report.tables) {
       if (!locked_tables_.contains(name)) return ChangedMeanwhile(name);
     }
@@ -170,6 +199,7 @@ class Undoer {
     ASSIGN_OR_RETURN(plan.report.lacking_objects,
                      restore::AddLargeObjects(connection_.get(), log_.get(), plan.rows, moments));
     RETURN_IF_ERROR(RaiseSequences(&plan));
+    ASSIGN_OR_RETURN(plan.report.files, files_->Place());
     return std::move(plan.report);
   }
 
@@ -195,7 +225,8 @@ class Undoer {
   restore::Captured present_;                         // with the database's tables
   std::optional<restore::FloatText> floats_;
   std::optional<UndoHistory> history_;
-  std::vector<std::string> locks_;
+  std::optional<UndoFiles> files_;
+  std::vector<restore::TableLock> locks_;
   std::set<TableName> locked_tables_;  // those that the first plan writes
   std::string standbys_;
   int64_t locked_ns_ = 0;
@@ -207,7 +238,7 @@ Result<UndoReport> Undo(const client::LogHandle& handle, const UndoOptions& opti
   Undoer undoer(handle);
   Result<UndoReport> report = undoer.Preview(options);
   if (!report.ok()) return NothingWritten(report.status());
-  if (options.dry_run || report->tables.empty()) return report;
+  if (options.dry_run || (report->tables.empty() && report->files.brought.empty())) return report;
   RETURN_IF_ERROR(options.confirm(*report));
   report = undoer.Write();
   if (!report.ok()) return NothingWritten(report.status());

@@ -2,7 +2,8 @@
 // undo.h — undoes changes in the database in use, and keeps all later work (docs/more/undo.md).
 //
 // It plans twice. The first plan locks nothing, and is for the person. The second is made under the
-// locks, and is written in the same transaction.
+// locks, and is written in the same transaction. Files are fetched between the two, and get their
+// names just before the commit.
 //
 // Thread-safety: none.
 #pragma once
@@ -19,6 +20,7 @@ namespace kembar::changes {
 
 struct UndoOptions {
   std::string dsn;
+  UploadsFolder uploads = {};
   std::set<uint64_t> changes;  // at least one
   bool dry_run = false;
   // Gets the first plan, if there is something to write. Its error ends the undo.

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tools/common/sql/row_item.h"
+#include "tools/restore/plan/item_versions.h"
 #include "tools/restore/repair/old_rows.h"
 
 namespace kembar::changes {
@@ -36,6 +37,18 @@ Status CheckRecorded(const capture::SchemaHistory& history, const Transaction& c
       return CannotKnow(Msg("the agent could not record what it did to {}", {name.Display()}));
   }
   return {};
+}
+
+void NoteOrigin(const Version& version, const Transaction& change, RowOrigin* origin) {
+  origin->earlier_index = version.index;
+  if (origin->before != 0) return;
+  origin->package = version.package;
+  origin->before = change.before.index;
+  origin->changed_us = change.end.time_us;
+}
+
+std::string ItemOfKey(const TableName& table, const restore::RowKey& key) {
+  return RowItem(table, std::vector<std::string_view>(key.begin(), key.end()));
 }
 
 }  // namespace
@@ -94,14 +107,14 @@ Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
   if (fitted.fit == nullptr)
     return CannotKnow(Msg("the database has no table {} any more", {name.table.Display()}));
   const TableShape& today = fitted.fit->today();
-  if (fitted.fit->first().key.empty() || today.key.empty())
-    return CannotKnow(Msg("the table {} has no primary key", {name.table.Display()}));
   for (const std::string& column : today.key) {
     if (fitted.fit->keeps_key() && !fitted.row.Text(column))
       return UnknownValue(today.name, column);
   }
   if (!fitted.fit->keeps_key() ||
-      ParseItem(restore::ItemByKey(today, fitted.row).value_or("")).key != name.key)
+      (today.key.empty()
+           ? !ParseKeylessKey(name.key)
+           : ParseItem(restore::ItemByKey(today, fitted.row).value_or("")).key != name.key))
     return CannotKnow(Msg("the table {} has got another key since", {name.table.Display()}));
   if (before.index < lineage_.history().LastCopy(name.table, read_.index)->index) return {};
   ASSIGN_OR_RETURN(const bool captured, IsCaptured(log_, before));
@@ -133,26 +146,39 @@ Status UndoHistory::CheckUpdate(const Fitted& before, const Fitted& after) {
   return {};
 }
 
+Status UndoHistory::TrackTable(const ExactFit* fit) {
+  if (!checked_.insert(fit).second) return {};
+  const TableShape& today = fit->today();
+  const TableShape* const logged = lineage_.history().ShapeAt(today.name);
+  if (!lineage_.IsWhole(today.name) || !logged->HasFormOf(today)) {
+    return {Code::kUnavailable,
+            Msg("the agent has not finished its copy of {}", {today.name.Display()}),
+            Msg("try again when kembarctl status says Safe")};
+  }
+  for (const restore::TableStage& stage : fit->way()) {
+    for (const TableName& name : lineage_.history().NamesOf(IdOf(stage.shape)))
+      names_[name].insert(today.name);
+  }
+  tables_.try_emplace(today.name);
+  return {};
+}
+
 Result<KeyHistory*> UndoHistory::Track(const Fitted& fitted, const Version& version) {
   const TableShape& today = fitted.fit->today();
-  if (checked_.insert(fitted.fit).second) {
-    const TableShape* const logged = lineage_.history().ShapeAt(today.name);
-    if (!lineage_.IsWhole(today.name) || !logged->HasFormOf(today)) {
-      return Status(Code::kUnavailable,
-                    Msg("the agent has not finished its copy of {}", {today.name.Display()}),
-                    Msg("try again when kembarctl status says Safe"));
-    }
-    for (const restore::TableStage& stage : fitted.fit->way()) {
-      for (const TableName& name : lineage_.history().NamesOf(IdOf(stage.shape)))
-        names_[name].insert(today.name);
-    }
-  }
-  KeyHistory& history = tables_[today.name].keys[ParseItem(version.item).key];
+  KeyHistory& history = tables_.at(today.name).keys[ParseItem(version.item).key];
   if (history.key.empty()) {
     ASSIGN_OR_RETURN(history.key, restore::KeyOf(fitted.row, today.key));
-    history.package = version.package;
   }
   return &history;
+}
+
+// A deletion has no payload, so this also notes the name under which the log has these rows.
+EqualRowsHistory* UndoHistory::TrackedEqual(const Fitted& fitted, const KeylessKey& key) {
+  const auto table = fitted.fit == nullptr ? tables_.end() : tables_.find(fitted.fit->today().name);
+  if (table == tables_.end()) return nullptr;
+  const auto found = table->second.equal_rows.find(capture::StoredDigest(PayloadOf(fitted.row)));
+  if (found == table->second.equal_rows.end()) return nullptr;
+  return equal_rows_[{fitted.fit->first().name, key.digest}] = &found->second;
 }
 
 KeyHistory* UndoHistory::Tracked(const ExactFit* fit, const std::string& key) {
@@ -166,10 +192,38 @@ Status UndoHistory::TakeInserted(const Version& after) {
   ItemName name = ParseItem(after.item);
   if (names_.contains(name.table)) {
     ASSIGN_OR_RETURN(const Fitted fitted, Fit(after, after.index));
-    if (KeyHistory* const history = Tracked(fitted.fit, name.key))
+    if (KeyHistory* const history = Tracked(fitted.fit, name.key)) {
+      const bool refills = history->undo.is_waiting();
+      if (refills && !fitted.notes.unknown.empty())
+        return UnknownValue(fitted.fit->today().name, *fitted.notes.unknown.begin());
       history->undo.TakeChosen(nullptr, &fitted.row);
+      history->last_package = after.package;
+      if (refills) return {};
+    } else if (const auto key = ParseKeylessKey(name.key)) {
+      EqualRowsHistory* const equal = TrackedEqual(fitted, *key);
+      if (equal != nullptr && equal->undo.TakePresent(key->n) != 0) return {};
+    }
   }
   inserted_.push_back({after.package, std::move(name.table), std::move(name.key)});
+  return {};
+}
+
+Status UndoHistory::TakeDeleted(const Version& version, const Fitted& before,
+                                const Transaction& change) {
+  const TableShape& table = before.fit->today();
+  if (!before.notes.unknown.empty()) return UnknownValue(table.name, *before.notes.unknown.begin());
+  for (const std::string& column : before.notes.dropped)
+    dropped_.insert(table.name.Display() + "." + column);
+  TableHistory& rows = tables_.at(table.name);
+  rows.columns.insert(before.row.columns.begin(), before.row.columns.end());
+  const std::optional<KeylessKey> key = ParseKeylessKey(ParseItem(version.item).key);
+  if (!table.key.empty() || !key) return {};
+  const std::string payload = PayloadOf(before.row);
+  EqualRowsHistory& equal = rows.equal_rows[capture::StoredDigest(payload)];
+  equal_rows_[{before.fit->first().name, key->digest}] = &equal;
+  equal.payload = payload;
+  equal.undo.TakeChosenDeletion(key->n);
+  NoteOrigin(version, change, &equal);
   return {};
 }
 
@@ -179,17 +233,15 @@ Status UndoHistory::TakeChanged(const ChangedKey& key, const Transaction& change
   if (key.before == nullptr) return TakeInserted(*key.after);
   ASSIGN_OR_RETURN(const Fitted before, Fit(*key.before, change.before.index));
   RETURN_IF_ERROR(CheckEarlier(*key.before, before));
+  RETURN_IF_ERROR(TrackTable(before.fit));
+  if (key.after == nullptr) RETURN_IF_ERROR(TakeDeleted(*key.before, before, change));
+  if (before.fit->today().key.empty()) return {};
   ASSIGN_OR_RETURN(KeyHistory* const history, Track(before, *key.before));
+  NoteOrigin(*key.before, change, history);
   history->last_package = key.last->package;
-  history->earlier_index = key.before->index;
   history->index = key.last->index;
-  const TableName& table = before.fit->today().name;
-  std::set<std::string>& columns = tables_.at(table).columns;
+  std::set<std::string>& columns = tables_.at(before.fit->today().name).columns;
   if (key.after == nullptr) {
-    if (!before.notes.unknown.empty()) return UnknownValue(table, *before.notes.unknown.begin());
-    for (const std::string& column : before.notes.dropped)
-      dropped_.insert(table.Display() + "." + column);
-    columns.insert(before.row.columns.begin(), before.row.columns.end());
     history->undo.TakeChosen(&before.row, nullptr);
     return {};
   }
@@ -219,6 +271,10 @@ Status UndoHistory::Add(const Transaction& change) {
     if (key.before == nullptr) adds.insert(head);
     if (key.after == nullptr) removes.insert(head);
     if (!adds.contains(head) || !removes.contains(head)) return {};
+    if (ParseKeylessKey(ParseItem(key.last->item).key)) {
+      return CannotKnow(
+          Msg("it may have updated rows of {}, which has no primary key", {table.Display()}));
+    }
     return CannotKnow(Msg("it both removes and adds keys of {}, and a changed key looks the same",
                           {head.Display()}));
   };
@@ -235,11 +291,14 @@ Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
                                const Transaction& other) {
   for (const auto& [item, row] : rows) {
     const ItemName name = ParseItem(item);
+    const std::optional<KeylessKey> keyless = ParseKeylessKey(name.key);
     if (!row.deleted) {
       ASSIGN_OR_RETURN(const Fitted fitted, Fit(row, other.end.index));
+      if (EqualRowsHistory* const equal = keyless ? TrackedEqual(fitted, *keyless) : nullptr)
+        equal->undo.TakePresent(keyless->n);
       KeyHistory* const history = Tracked(fitted.fit, name.key);
       if (history == nullptr) continue;
-      history->undo.TakeOther(&fitted.row);
+      history->undo.TakeOther(&fitted.row, other.is_change ? other.end.index : 0);
       if (std::exchange(history->last_package, row.package) != row.package)
         history->package = row.package;
       continue;
@@ -248,6 +307,8 @@ Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
       ASSIGN_OR_RETURN(const restore::Lineage::Cause cause, lineage_.CauseOf(log_, row));
       if (cause == restore::Lineage::Cause::kMigration) continue;
     }
+    if (keyless && equal_rows_.contains({name.table, keyless->digest}))
+      equal_rows_.at({name.table, keyless->digest})->undo.TakeOtherDeletion(keyless->n);
     const auto records = lineage_.history().Current(name.table, row.index);
     KeyHistory* const history =
         records.empty() ? nullptr : Tracked(FitFrom(records.back()), name.key);
@@ -260,11 +321,15 @@ Status UndoHistory::Follow(uint64_t until) {
   if (tables_.empty()) return {};
   std::map<std::string, Version> rows;
   TransactionScan scan{.after = read_, .until = until};
+  std::unordered_set<size_t> ended;
   scan.on_row = [&](const Version& row) {
+    const size_t hash = std::hash<std::string>()(row.item);
+    if (row.deleted) ended.insert(hash);
+    if (!row.deleted) ended.erase(hash);
     const ItemName name = ParseItem(row.item);
     const auto tables = names_.find(name.table);
     const auto has_key = [&](const TableName& one) {
-      return tables_.at(one).keys.contains(name.key);
+      return tables_.at(one).keys.contains(name.key) || !tables_.at(one).equal_rows.empty();
     };
     if (tables == names_.end() || std::ranges::none_of(tables->second, has_key)) return;
     // A copy may put a row into its new package before it deletes it from the old one.
@@ -273,9 +338,45 @@ Status UndoHistory::Follow(uint64_t until) {
   };
   scan.on_end = [&](const Transaction& other) {
     read_ = other.end;
+    if (other.is_change) ended_.merge(ended);
+    ended = std::unordered_set<size_t>();
     return TakeOthers(std::exchange(rows, {}), other);
   };
   return ScanTransactions(log_, scan);
+}
+
+Result<bool> UndoHistory::Existed(const TableName& table, const restore::RowKey& key,
+                                  const RowOrigin& child) {
+  if (!ways_.contains(child.before))
+    ways_[child.before] = lineage_.FollowAll(child.before, present_);
+  const std::vector<restore::TableWay>& ways = ways_.at(child.before);
+  const auto way = std::ranges::find(
+      ways, table, [](const restore::TableWay& one) { return one.back().shape.name; });
+  if (way == ways.end() || !ExactFit(*way).keeps_key()) return true;
+  const std::string item = ItemOfKey(way->front().shape.name, key);
+  if (existed_.contains({item, child.before})) return existed_.at({item, child.before});
+  const v1::AsOf then = restore::AtIndex(child.before);
+  ASSIGN_OR_RETURN(const auto beside, log_->Get(child.package, item, then));
+  bool found = beside.has_value();
+  const auto take = [&](const Version& one) {
+    found = found || one.item == item;
+    return Status();
+  };
+  if (!found) RETURN_IF_ERROR(log_->List({.item_prefix = item, .as_of = then}, take));
+  return existed_[{item, child.before}] = found;
+}
+
+Result<bool> UndoHistory::IsReplaced(const TableName& table, const restore::RowKey& key,
+                                     uint64_t boundary) {
+  const std::string item = ItemOfKey(table, key);
+  if (!ended_.contains(std::hash<std::string>()(item))) return false;
+  if (const auto rows = tables_.find(table); rows != tables_.end()) {
+    const auto own = rows->second.keys.find(ParseItem(item).key);
+    if (own != rows->second.keys.end() && own->second.undo.was_deleted()) return false;
+  }
+  ASSIGN_OR_RETURN(auto items, admin::ListVersions(log_, "", item, {}, false));
+  const admin::ItemVersions& versions = items[item];
+  return !versions.empty() && admin::LastOwnVersion(versions, boundary) != versions.front().index;
 }
 
 }  // namespace kembar::changes

@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -22,17 +23,27 @@
 
 namespace kembar::changes {
 
-struct KeyHistory {
+// What is known of a row that the changes have updated or deleted.
+struct RowOrigin {
+  std::string package = {};    // where it would be without the changes
+  uint64_t earlier_index = 0;  // of its version before the last change
+  uint64_t before = 0;         // the boundary before the first change that wrote it
+  int64_t changed_us = 0;      // when that change was committed
+};
+struct KeyHistory : RowOrigin {
   restore::RowKey key;
   RowUndo undo = {};
-  std::string package = {};       // where it would be without the changes
   std::string last_package = {};  // where the log has it
-  uint64_t earlier_index = 0;     // of its version before the last change
-  uint64_t index = 0;             // of its last record in that change
+  uint64_t index = 0;             // of its last record in the last change
+};
+struct EqualRowsHistory : RowOrigin {
+  std::string payload;
+  EqualRowsUndo undo = {};
 };
 struct TableHistory {
-  std::map<std::string, KeyHistory> keys;  // as their items end
-  std::set<std::string> columns;           // those that RowUndo::Choose needs
+  std::map<std::string, KeyHistory> keys;         // as their items end
+  std::set<std::string> columns;                  // those that RowUndo::Choose needs
+  std::map<Digest, EqualRowsHistory> equal_rows;  // of a table without a key, by today's payload
 };
 
 // A row or some of its values, for a person.
@@ -60,6 +71,12 @@ class UndoHistory {
   // Columns whose earlier values have no place any more, as SCHEMA.TABLE.COLUMN.
   const std::set<std::string>& dropped() const { return dropped_; }
 
+  // These two are about any row with a key, such as a parent. `table` is today's.
+  // Whether it was there at that boundary. True also if the log cannot tell.
+  Result<bool> Existed(const TableName& table, const restore::RowKey& key, const RowOrigin& child);
+  // Whether other changes have deleted it since that boundary, and given its key to another row.
+  Result<bool> IsReplaced(const TableName& table, const restore::RowKey& key, uint64_t boundary);
+
  private:
   struct Fitted : ExactRow {
     const ExactFit* fit = nullptr;  // null: the table is gone
@@ -72,10 +89,13 @@ class UndoHistory {
   Status CheckCopied(const TableName& table, const Transaction& change) const;
   Status CheckEarlier(const Version& before, const Fitted& fitted);
   Status CheckUpdate(const Fitted& before, const Fitted& after);
+  Status TrackTable(const ExactFit* fit);
   Result<KeyHistory*> Track(const Fitted& fitted, const Version& version);
+  EqualRowsHistory* TrackedEqual(const Fitted& fitted, const KeylessKey& key);
   KeyHistory* Tracked(const ExactFit* fit, const std::string& key);
   Status TakeInserted(const Version& after);
   Status TakeChanged(const ChangedKey& key, const Transaction& change);
+  Status TakeDeleted(const Version& version, const Fitted& before, const Transaction& change);
   Status TakeOthers(const std::map<std::string, Version>& rows, const Transaction& other);
 
   LogReader* const log_;
@@ -88,7 +108,11 @@ class UndoHistory {
   std::map<TableName, TableHistory> tables_;
   std::vector<NamedRow> inserted_;
   std::set<std::string> dropped_;
-  Boundary read_;  // it has taken the log up to here
+  std::map<std::pair<TableName, Digest>, EqualRowsHistory*> equal_rows_;  // as the log names them
+  std::unordered_set<size_t> ended_;  // the hashes of all items that other changes have deleted
+  std::map<uint64_t, std::vector<restore::TableWay>> ways_;   // from each boundary to today
+  std::map<std::pair<std::string, uint64_t>, bool> existed_;  // by item and boundary
+  Boundary read_;                                             // it has taken the log up to here
 };
 
 // The refusal for a value that a migration has made unknown.

@@ -5,22 +5,30 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/restore/changes/references.h"
-
 namespace kembar::changes {
 namespace {
 
 using KeyEntry = std::pair<const std::string, KeyHistory>;
 
+constexpr size_t kExamplesMax = 3, kExampleCandidates = 100;
+
+// The plan before any row is held back.
+struct DraftPlan : UndoPlan {
+  std::map<size_t, capture::Value> first_values;  // for the examples: what an update replaces
+  std::vector<RowWithFiles> with_files;
+  std::set<NameId> taken_numbers;
+};
+
 class TablePlanner {
  public:
-  TablePlanner(const capture::TableShape& table, References* references, UndoPlan* plan)
+  TablePlanner(const capture::TableShape& table, References* references, DraftPlan* plan)
       : table_(table), references_(references), plan_(plan) {}
 
   // The rows are planned from the last written to the first. In that order, each finds its earlier
   // unique value free.
   Status Run(postgres::Connection* connection, const TableHistory& history) {
     constexpr size_t kKeysAtOnce = 500;
+    if (table_.key.empty()) return PlanEqualRows(connection, history);
     std::vector<std::string> columns = restore::PayloadColumns(table_);
     std::erase_if(columns, [&](const std::string& one) {
       return !history.columns.contains(one) && !links_.contains(one) &&
@@ -60,43 +68,74 @@ class TablePlanner {
     return {};
   }
 
-  Status PlanOne(const KeyEntry& entry, const capture::Row* now) {
-    using Kind = RowChoice::Kind;
-    constexpr size_t kExamplesMax = 3;
-    RowChoice choice = entry.second.undo.Choose(now);
-    const auto named = [&](std::vector<std::string> columns) {
-      return NamedRow{entry.second.package, table_.name, entry.first, std::move(columns)};
+  Status PlanEqualRows(postgres::Connection* connection, const TableHistory& history) {
+    if (history.equal_rows.empty()) return {};
+    std::map<Digest, uint64_t> counts;
+    const auto count = [&](const restore::FoundRow& row) {
+      if (history.equal_rows.contains(row.Sha256())) ++counts[row.Sha256()];
+      return Status();
     };
-    if (!choice.unknown.empty()) return UnknownValue(table_.name, choice.unknown);
-    if (choice.kind == Kind::kKeyTaken) {
-      return {Code::kPrecondition,
-              Msg("another row has taken the key {} of {}", {entry.first, table_.name.Display()}),
-              Msg("restore package --keep-newer brings the other rows of a package back")};
+    RETURN_IF_ERROR(
+        restore::ReadRows(connection, table_, restore::PayloadColumns(table_), "", count));
+    for (const auto& [digest, equal] : history.equal_rows) {
+      ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(equal.payload));
+      const uint64_t now = counts[digest];
+      if (now != 0) AddFiles(row, equal, std::nullopt);
+      for (uint64_t n = now + 1; n <= now + equal.undo.Missing(now); ++n) {
+        AddFiles(row, equal, plan_->rows.size());
+        AddRow(KeylessRowItem(table_.name, digest, n), {}, equal, row, nullptr);
+      }
     }
-    UndoReport& report = plan_->report;
-    if (choice.kind == Kind::kDeletedLater) report.deleted_later.push_back(named({}));
-    if (!choice.staying.empty()) report.staying.push_back(named(std::move(choice.staying)));
-    if (choice.write.columns.empty()) return {};
-    TableUndo& count = report.tables[table_.name];
-    ++(now == nullptr ? count.returned : count.updated);
-    if (now != nullptr) count.values += choice.write.columns.size();
-    if (report.examples.size() < kExamplesMax) {
-      const std::string& column = choice.write.columns.front();
-      report.examples.push_back(now == nullptr ? UndoExample{named({})}
-                                               : UndoExample{named({column}), *now->Find(column),
-                                                             choice.write.values.front()});
-    }
-    AddRow(entry, std::move(choice.write), now);
     return {};
   }
 
-  void AddRow(const KeyEntry& entry, capture::Row write, const capture::Row* now) {
+  Status PlanOne(const KeyEntry& entry, const capture::Row* now) {
+    const KeyHistory& history = entry.second;
+    RowChoice choice = history.undo.Choose(now);
+    const auto named = [&](std::vector<std::string> columns) {
+      return NamedRow{history.package, table_.name, entry.first, std::move(columns)};
+    };
+    if (!choice.unknown.empty()) return UnknownValue(table_.name, choice.unknown);
+    UndoReport& report = plan_->report;
+    const bool displaced = !choice.displaced.columns.empty();
+    if (displaced) {
+      report.held_back.push_back({named({}), {Obstacle::Kind::kKeyTaken}});
+      const capture::Mapping& mapping = references_->mapping();
+      const auto files = mapping.attachments().Of(mapping.RuleTable(table_), choice.displaced);
+      if (files.holder) plan_->taken_numbers.insert(*files.holder);
+      references_->AddDisplaced(table_, std::move(choice.displaced));
+    } else if (choice.kind == RowChoice::Kind::kDeletedLater) {
+      report.deleted_later.push_back(named({}));
+    }
+    if (!choice.staying.empty()) report.staying.push_back(named(std::move(choice.staying)));
+    for (const uint64_t change : choice.overtaken_by) ++report.overtaken[change];
+    if (choice.kind == RowChoice::Kind::kInsert) {
+      AddFiles(choice.write, history, plan_->rows.size());
+    } else if (now != nullptr && history.undo.was_deleted() && !displaced) {
+      AddFiles(WithValues(*now, choice.write), history, std::nullopt);
+    }
+    if (choice.write.columns.empty()) return {};
+    if (now != nullptr && plan_->first_values.size() < kExampleCandidates)
+      plan_->first_values[plan_->rows.size()] = *now->Find(choice.write.columns.front());
+    AddRow(prefix_ + entry.first, history.key, history, std::move(choice.write), now);
+    return {};
+  }
+
+  void AddFiles(const capture::Row& row, const RowOrigin& origin, std::optional<size_t> planned) {
+    if (auto files = FilesNamedBy(references_->mapping(), table_, row, origin)) {
+      files->planned = planned;
+      plan_->with_files.push_back(*std::move(files));
+    }
+  }
+
+  void AddRow(const std::string& item, const restore::RowKey& key, const RowOrigin& origin,
+              capture::Row write, const capture::Row* now) {
     restore::PlannedRow& row = plan_->rows.emplace_back();
     row.table = &table_;
-    row.package = entry.second.package;
-    row.item = row.found_as = prefix_ + entry.first;
-    row.index = entry.second.earlier_index;
-    row.key = entry.second.key;
+    row.package = origin.package;
+    row.item = row.found_as = item;
+    row.index = origin.earlier_index;
+    row.key = key;
     if (now != nullptr) {
       row.columns = write.columns;
       write.columns.insert(write.columns.end(), table_.key.begin(), table_.key.end());
@@ -107,36 +146,80 @@ class TablePlanner {
     row.row = std::move(write);
     row.sha256 = capture::StoredDigest(PayloadOf(row.row));
     if (now == nullptr || std::ranges::find_first_of(row.columns, links_) != row.columns.end())
-      references_->Add(row, now);
+      references_->Add(plan_->rows, now, origin);
   }
 
   const capture::TableShape& table_;
   References* const references_;
-  UndoPlan* const plan_;
+  DraftPlan* const plan_;
   const std::string prefix_ = RowPrefix(table_.name);
   const std::set<std::string> links_ = references_->ColumnsOf(table_);
 };
 
+// Takes the rows with an obstacle out of the plan and names them. It counts the others.
+void HoldBack(const Obstacles& obstacles, DraftPlan* plan) {
+  UndoReport& report = plan->report;
+  size_t kept = 0;
+  for (size_t at = 0; at < plan->rows.size(); ++at) {
+    restore::PlannedRow& row = plan->rows[at];
+    const auto named = [&row](std::vector<std::string> columns) {
+      return NamedRow{row.package, row.table->name, ParseItem(row.item).key, std::move(columns)};
+    };
+    if (obstacles.contains(at)) {
+      report.held_back.push_back({named(row.columns), obstacles.at(at)});
+      continue;
+    }
+    TableUndo& count = report.tables[row.table->name];
+    ++(row.columns.empty() ? count.returned : count.updated);
+    count.values += row.columns.size();
+    if (report.examples.size() < kExamplesMax && row.columns.empty()) {
+      report.examples.push_back({named({})});
+    } else if (report.examples.size() < kExamplesMax && plan->first_values.contains(at)) {
+      report.examples.push_back(
+          {named({row.columns.front()}), plan->first_values.at(at), row.row.values.front()});
+    }
+    if (kept != at) plan->rows[kept] = std::move(row);
+    ++kept;
+  }
+  plan->rows.resize(kept);
+  std::erase_if(plan->with_files, [&obstacles](const RowWithFiles& row) {
+    return row.planned && obstacles.contains(*row.planned);
+  });
+}
+
 }  // namespace
 
 Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captured& present,
-                          const UndoHistory& history) {
-  ASSIGN_OR_RETURN(References references, References::Read(connection, present));
-  UndoPlan plan;
+                          UndoHistory* history, UndoFiles* files) {
+  ASSIGN_OR_RETURN(References references, References::Read(connection, present, history));
+  DraftPlan plan;
   size_t keys = 0;
-  for (const auto& [name, table] : history.tables()) keys += table.keys.size();
+  for (const auto& [name, table] : history->tables()) keys += table.keys.size();
   plan.rows.reserve(keys);
-  for (const auto& [name, table] : history.tables())
+  for (const auto& [name, table] : history->tables())
     RETURN_IF_ERROR(
         TablePlanner(present.tables.at(name), &references, &plan).Run(connection, table));
+  RETURN_IF_ERROR(files->Find(references.mapping(), plan.taken_numbers, &plan.with_files));
+  Obstacles obstacles;
+  for (const RowWithFiles& row : plan.with_files) {
+    if (row.planned && !row.stranger.empty())
+      obstacles[*row.planned] = {Obstacle::Kind::kFileTaken, row.stranger};
+  }
+  RETURN_IF_ERROR(references.FindObstacles(plan.rows, &obstacles));
+  HoldBack(obstacles, &plan);
   RETURN_IF_ERROR(references.Check(plan.rows));
-  plan.report.inserted = history.inserted();
-  plan.report.dropped = history.dropped();
-  for (auto* rows : {&plan.report.staying, &plan.report.deleted_later, &plan.report.inserted}) {
+  UndoReport& report = plan.report;
+  report.files = files->Choose(plan.with_files);
+  report.inserted = history->inserted();
+  report.dropped = history->dropped();
+  for (auto* rows : {&report.staying, &report.deleted_later, &report.inserted}) {
     std::ranges::sort(
         *rows, {}, [](const NamedRow& one) { return std::tie(one.package, one.table, one.key); });
   }
-  return plan;
+  std::ranges::sort(report.held_back, {}, [](const HeldRow& one) {
+    return std::tie(one.obstacle.kind, one.package, one.table, one.key);
+  });
+  return UndoPlan{std::move(plan.rows), std::move(report)};
 }
 
 }  // namespace kembar::changes

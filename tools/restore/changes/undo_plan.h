@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // undo_plan.h — compares the history of an undo with the database, and says what to write.
 //
+// One rule holds for values and for rows: what is certain is written, and the rest is named.
+//
 // Thread-safety: it only reads, inside the caller's transaction.
 #pragma once
 
@@ -10,6 +12,8 @@
 #include <string>
 #include <vector>
 
+#include "tools/restore/changes/references.h"
+#include "tools/restore/changes/undo_files.h"
 #include "tools/restore/changes/undo_history.h"
 #include "tools/restore/repair/repair_plan.h"
 #include "tools/restore/rows/sequences.h"
@@ -23,13 +27,19 @@ struct TableUndo {
 struct UndoExample : NamedRow {  // without a column, the whole row comes back
   capture::Value now = {}, earlier = {};
 };
+struct HeldRow : NamedRow {  // without a column, the whole row stays away
+  Obstacle obstacle = {};
+};
 struct UndoReport {
   std::map<TableName, TableUndo> tables;
   std::vector<UndoExample> examples;
-  std::vector<NamedRow> staying;  // values that were changed later
+  std::vector<NamedRow> staying;           // values that were changed later
+  std::map<uint64_t, uint64_t> overtaken;  // of how many of these rows, by each later change
+  std::vector<HeldRow> held_back;
   std::vector<NamedRow> deleted_later;
   std::vector<NamedRow> inserted;
   std::set<std::string> dropped;  // see UndoHistory
+  FilesReport files;
   // These are known only after the write.
   std::vector<restore::LowSequence> sequences;  // those that were raised
   std::vector<std::string> lacking_objects;     // see AddLargeObjects
@@ -41,6 +51,6 @@ struct UndoPlan {
   UndoReport report;
 };
 Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captured& present,
-                          const UndoHistory& history);
+                          UndoHistory* history, UndoFiles* files);
 
 }  // namespace kembar::changes

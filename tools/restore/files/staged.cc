@@ -69,8 +69,8 @@ Result<Owner> Ownership::Of(const Tree& tree, const std::string& path, bool fold
 
 StagedFiles::~StagedFiles() {
   for (const Entry& entry : entries_) CleanUp(entry);
-  for (auto folder = made_.rbegin(); !kept_ && folder != made_.rend(); ++folder) {
-    // It stays if the application has put something into it meanwhile.
+  for (auto folder = made_.rbegin(); folder != made_.rend(); ++folder) {
+    // It stays if it has got a file, from this restore or from the application.
     const Result<Fd> parent = tree_.OpenParent(*folder);
     if (parent.ok()) unlinkat(parent->get(), FileName(*folder).c_str(), AT_REMOVEDIR);
   }
@@ -113,7 +113,7 @@ Status StagedFiles::MakeFolders(const std::string& path) {
 }
 
 Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
-                          const OnBytes& progress) {
+                          const OnBytes& progress, std::vector<Trouble>* missing) {
   std::vector<PlacedDocument> renamed;
   std::vector<Owner> owners;
   uint64_t done = 0, total = 0;
@@ -131,6 +131,11 @@ Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& d
   size_t next = 0;
   const auto each = [&](const PlacedDocument& placed, const Result<bool>& written) -> Status {
     const size_t at = next++;
+    if (!written.ok() && missing != nullptr) {
+      missing->push_back({placed.package, entries_[at].path, written.status().what()});
+      entries_[at].left_out = true;
+      return {};
+    }
     RETURN_IF_ERROR(written.status().Prepend(Msg::Plain(documents[at].document.path)));
     ASSIGN_OR_RETURN(const Fd file, tree_.OpenFile(placed.document.path));
     RETURN_IF_ERROR(owners[at].Take(file.get()));
@@ -141,9 +146,14 @@ Status StagedFiles::Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& d
   return RestoreEach(fetcher, renamed, tree_, {.sync = false}, each);
 }
 
+void StagedFiles::PlaceOnly(const std::set<std::string>& paths) {
+  for (Entry& entry : entries_) entry.left_out = entry.left_out || !paths.contains(entry.path);
+}
+
 Status StagedFiles::Place(bool overwrite) {
   std::map<std::string, std::string> folders;  // each with one of its files
   for (Entry& entry : entries_) {
+    if (entry.left_out) continue;
     ASSIGN_OR_RETURN(const Fd parent, tree_.OpenParent(entry.path));
     const int at = parent.get();
     const std::string name = FileName(entry.path);

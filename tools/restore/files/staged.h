@@ -9,6 +9,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -44,9 +45,11 @@ class StagedFiles {
   StagedFiles& operator=(const StagedFiles&) = delete;
 
   // kNotFound: no node has the content of one of them. A new folder gets the mode that the log
-  // knows, or else that of its parent.
+  // knows, or else that of its parent. With `missing`, such a document is added there and left out.
   Status Fetch(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
-               const OnBytes& progress);
+               const OnBytes& progress, std::vector<Trouble>* missing = nullptr);
+  // Leaves out all documents but those with these paths.
+  void PlaceOnly(const std::set<std::string>& paths);
   // Returns when the names are on disk. kExists: a file is there, and `overwrite` is false.
   Status Place(bool overwrite);
   // Ends the work, and deletes the files that were replaced.
@@ -56,7 +59,7 @@ class StagedFiles {
   struct Entry {
     std::string path;
     std::string staged, replaced;  // names in the same folder
-    bool placed = false, has_replaced = false;
+    bool placed = false, has_replaced = false, left_out = false;
   };
   Status MakeFolders(const std::string& path);
   void CleanUp(const Entry& entry) const;

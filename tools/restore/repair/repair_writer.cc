@@ -15,16 +15,19 @@ namespace {
 // ---- Triggers, foreign keys and locks ----
 
 // Lists the triggers of the tables $1, and their foreign keys if $2 is true. For each, it returns
-// the SQL that suspends it until all rows are written, the SQL that restores it, and their lock.
+// the SQL that suspends it until all rows are written, the SQL that restores it, and their
+// TableLock.
 constexpr char kSuspendRules[] =
     "SELECT format('ALTER TABLE %s DISABLE TRIGGER %I', tgrelid::regclass, tgname),"
     " format('ALTER TABLE %s ENABLE %s TRIGGER %I', tgrelid::regclass,"
     " CASE tgenabled WHEN 'A' THEN 'ALWAYS' END, tgname),"
-    " format('LOCK TABLE %s IN EXCLUSIVE MODE', tgrelid::regclass) FROM pg_trigger"
+    " format('LOCK TABLE %s IN EXCLUSIVE MODE', tgrelid::regclass), tgrelid::regclass, false"
+    " FROM pg_trigger"
     " WHERE NOT tgisinternal AND tgenabled IN ('O', 'A') AND tgrelid = ANY ($1::oid[])"
     " UNION ALL SELECT format('ALTER TABLE %s ALTER CONSTRAINT %I DEFERRABLE',"
     " conrelid::regclass, conname), format('ALTER TABLE %s ALTER CONSTRAINT %I NOT DEFERRABLE',"
-    " conrelid::regclass, conname), format('LOCK TABLE %s', conrelid::regclass)"
+    " conrelid::regclass, conname), format('LOCK TABLE %s', conrelid::regclass), "
+    "conrelid::regclass, true"
     " FROM pg_constraint WHERE $2::boolean AND contype = 'f' AND coninhcount = 0"
     " AND NOT condeferrable AND (conrelid = ANY ($1::oid[]) OR confrelid = ANY ($1::oid[]))";
 
@@ -36,7 +39,8 @@ constexpr char kUniqueColumns[] =
 
 // The columns of the table $1 that refer to another table, each with the lock of that table.
 constexpr char kLocksOfParents[] =
-    "SELECT attname, format('LOCK TABLE %s IN EXCLUSIVE MODE', confrelid::regclass)"
+    "SELECT attname, format('LOCK TABLE %s IN EXCLUSIVE MODE', confrelid::regclass), "
+    "confrelid::regclass"
     " FROM pg_constraint JOIN pg_attribute ON attrelid = conrelid AND attnum = ANY (conkey)"
     " WHERE contype = 'f' AND conrelid = $1::regclass AND has_table_privilege(confrelid, 'UPDATE')";
 
@@ -287,18 +291,19 @@ Status CheckBatch(postgres::Connection* connection, const RowBatch& batch) {
 
 }  // namespace
 
-Result<std::vector<std::string>> LocksToWrite(postgres::Connection* connection,
-                                              const std::vector<PlannedRow>& rows) {
+Result<std::vector<TableLock>> LocksToWrite(postgres::Connection* connection,
+                                            const std::vector<PlannedRow>& rows) {
   const WritesByTable written = WritesOf(rows);
-  std::set<std::string> locks;
+  std::set<TableLock> locks;
   ASSIGN_OR_RETURN(const postgres::Rows rules, RulesToSuspend(connection, written));
-  for (const auto& rule : rules) locks.insert(Text(rule[2]));
+  for (const auto& rule : rules) locks.insert({Text(rule[2]), Text(rule[3]), Text(rule[4]) == "t"});
   for (const auto& [table, writes] : written) {
     const std::string name = QuoteTable(table->name);
-    locks.insert("LOCK TABLE ONLY " + name + " IN EXCLUSIVE MODE");
+    locks.insert({"LOCK TABLE ONLY " + name + " IN EXCLUSIVE MODE", name});
     ASSIGN_OR_RETURN(const postgres::Rows parents, connection->Query(kLocksOfParents, {name}));
     for (const auto& one : parents) {
-      if (writes.whole_rows || writes.columns.contains(Text(one[0]))) locks.insert(Text(one[1]));
+      if (writes.whole_rows || writes.columns.contains(Text(one[0])))
+        locks.insert({Text(one[1]), Text(one[2])});
     }
   }
   return std::vector(locks.begin(), locks.end());

@@ -15,10 +15,16 @@
 
 namespace kembar::restore {
 
-// The statements that take every lock for which WritePlanned could wait. They also keep out those
+struct TableLock {
+  std::string statement;
+  std::string table;           // as SQL names it
+  bool stops_readers = false;  // or else only writers, and those who lock rows
+  auto operator<=>(const TableLock&) const = default;
+};
+// Every lock for which WritePlanned could wait. They also keep out those
 // who only lock rows, in these tables and in the tables to which the written values refer.
-Result<std::vector<std::string>> LocksToWrite(postgres::Connection* connection,
-                                              const std::vector<PlannedRow>& rows);
+Result<std::vector<TableLock>> LocksToWrite(postgres::Connection* connection,
+                                            const std::vector<PlannedRow>& rows);
 
 // The caller has locked the tables against other writers.
 Status WritePlanned(postgres::Connection* connection, const std::vector<PlannedRow>& rows);

@@ -91,6 +91,15 @@ class UndoAtLength(UndoCase):
         self.migrate("DROP TABLE penawaran")
         self.assert_refused("no table public.penawaran", slip)
 
+    def test_rows_without_a_key_come_back_once_after_a_migration(self):
+        self.open_twins("CREATE TABLE jejak (isi text); INSERT INTO jejak VALUES ('a'), ('a'), ('a'), ('b')")
+        slip = self.slip("DELETE FROM jejak WHERE ctid > '(0,1)'")
+        self.migrate("ALTER TABLE jejak ADD sah int DEFAULT 1; ALTER TABLE jejak RENAME TO riwayat")
+        self.assertEqual(self.undo(slip)["returned"], 3)
+        self.work("DELETE FROM riwayat WHERE isi = 'a'")
+        self.assertEqual(self.undo(slip)["returned"], 0)
+        self.assert_as_twin()
+
     def test_a_table_made_anew_and_commits_that_wait(self):
         self.open_twins("ALTER TABLE tawar ADD nilai float8 DEFAULT 80.1", application_name='"cermin"')
         slip = self.slip("UPDATE tawar SET nilai = 0.1; DELETE FROM paket WHERE id = 7")
@@ -105,12 +114,19 @@ class UndoAtLength(UndoCase):
 
     def test_refusals(self):
         self.open_twins(TIED, NOTES)
-        self.assert_refused("has no primary key", self.slip("UPDATE jejak SET isi = 'b'"))
+        self.assert_refused("public.jejak, which has no primary key", self.slip("UPDATE jejak SET isi = 'b'"))
+        for slip, later, cause, returned in (
+                ("DELETE FROM tawar WHERE id IN (3, 4)", "INSERT INTO tawar VALUES (3, 9)", "key-taken", 1),
+                ("DELETE FROM tawar WHERE id = 5", "DELETE FROM paket WHERE id = 5", "parent-missing", 0),
+                ("UPDATE tawar SET paket = 1 WHERE id = 6", "DELETE FROM paket WHERE id = 6", "parent-missing", 0),
+                ("DELETE FROM catatan WHERE id = 1", "DELETE FROM tawar WHERE id = 1", "parent-missing", 0)):
+            with self.subTest(slip):
+                number = self.slip(slip)
+                self.sql(later)
+                before = self.rows()
+                self.assertEqual([row["cause"] for row in self.undo(number)["held_back"]], [cause])
+                self.assertEqual(len(set(self.rows()) ^ set(before)), returned)
         for slip, later, cause in (
-                ("DELETE FROM tawar WHERE id IN (3, 4)", "INSERT INTO tawar VALUES (3, 9)", "has taken the key 3"),
-                ("DELETE FROM tawar WHERE id = 5", "DELETE FROM paket WHERE id = 5", "public.paket has no row 5"),
-                ("UPDATE tawar SET paket = 1 WHERE id = 6", "DELETE FROM paket WHERE id = 6", "has no row 6"),
-                ("DELETE FROM catatan WHERE id = 1", "DELETE FROM tawar WHERE id = 1", "public.tawar has no row 1"),
                 ("UPDATE paket SET nama = id WHERE id < 9", "INSERT INTO paket VALUES (50, 'Jalan 7')", "Jalan 7"),
                 ("UPDATE paket SET nama = 'x' WHERE id = 9", "INSERT INTO label VALUES (2, 'x')", "public.label/2"),
                 ("UPDATE tawar SET harga = 0", "ALTER TABLE tawar ADD CHECK (harga < 150)", "tawar_harga_check")):

@@ -2,14 +2,28 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 """A wrong UPDATE and a wrong DELETE are found and undone, and all later work stays."""
-from cluster import main
+import re
+
+from cluster import main, wait_for
 from interfaces import assert_keys_kept
-from undo_case import UndoCase
+from old_rows_case import MAPPING
+from pg_session import ask, open_session
+from undo_case import TWIN, UndoCase
 
 NO_RAISE = """CREATE FUNCTION tolak() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'a trigger has fired'; END $$;
 CREATE TRIGGER tolak BEFORE UPDATE ON tawar FOR EACH ROW WHEN (NEW.harga > 99 AND OLD.harga = 0)
   EXECUTE PROCEDURE tolak();
 INSERT INTO tawar (paket, harga) SELECT 1 + n % 10, n FROM generate_series(21, 100) n;"""
+
+TIED = """CREATE TABLE label (paket int REFERENCES paket ON DELETE CASCADE, nama text);
+INSERT INTO label VALUES (1, 'a'), (2, 'a'), (2, 'a'), (2, 'b');
+CREATE TABLE nilai (id int PRIMARY KEY, tawar int); INSERT INTO nilai SELECT n, n FROM generate_series(1, 6) n;
+CREATE TABLE atur (kunci text PRIMARY KEY, isi int); INSERT INTO atur VALUES ('a', 1), ('b', 2);"""
+SCORES = MAPPING.replace('"public.paket"}]', '"public.paket"}, '
+                         '{table = "public.nilai", column = "tawar", parent = "public.tawar"}]')
+SLOW_VACUUM = """ALTER TABLE tawar SET (autovacuum_enabled = off, autovacuum_vacuum_cost_delay = 100,
+  autovacuum_vacuum_cost_limit = 1);
+INSERT INTO tawar (paket, harga, berkas) SELECT 1, n, repeat('x', 1500) FROM generate_series(1, 600) n;"""
 
 
 class Undo(UndoCase):
@@ -48,6 +62,54 @@ class Undo(UndoCase):
         self.assertEqual([one["rows"] for one in self.listed("--package", "paket/20")], [101, 99, 6])
         self.assert_refused("is not the number of a change", update - 1)
         self.assert_refused("both removes and adds keys", self.slip("UPDATE tawar SET id = 500 WHERE id = 9"))
+
+    def test_what_is_certain_comes_back(self):
+        self.open_twins(TIED, SCORES)
+        self.work("DELETE FROM tawar WHERE id = 3")  # its score is an orphan from now on
+        slips = [self.slip("DELETE FROM nilai; DELETE FROM paket WHERE id < 3; DELETE FROM atur"),
+                 self.slip("INSERT INTO atur VALUES ('a', 0)")]
+        self.server.sql(TWIN, "DELETE FROM paket WHERE id = 1; DELETE FROM nilai WHERE id IN (1, 4, 5)")
+        self.work("INSERT INTO paket VALUES (1, 'baru'); DELETE FROM tawar WHERE id IN (4, 5);"
+                  "INSERT INTO tawar VALUES (5, 9)")
+        held = [("public.label", "parent-taken"), ("public.nilai", "parent-held"), ("public.nilai", "parent-missing"),
+                ("public.nilai", "parent-taken"), ("public.paket", "key-taken"), ("public.tawar", "parent-taken")]
+        for returned in (9, 0):
+            answer = self.undo(*slips)
+            self.assertCountEqual([(row["table"], row["cause"]) for row in answer["held_back"]], held)
+            self.assertEqual((answer["returned"], answer["inserted"]), (returned, []))
+            self.assert_as_twin()
+        assert_keys_kept("change undo with held rows", "change undo", {"held_back": answer["held_back"]})
+        self.work("DELETE FROM label WHERE nama = 'b'")
+        said = self.undo_text(*slips)
+        self.assertIn("Nothing was changed. 6 rows are held back.", said)
+        self.assert_as_twin()
+        table = re.search(r"kembarctl change list --table (\S+)", said)[1]
+        parent = next(one["index"] for one in self.listed("--table", table) if one["deleted"] == 2 and
+                      one["tables"] == [table] and "paket/4" in one["packages"])
+        self.assertEqual(self.undo(*slips, parent)["returned"], 2)
+
+    def test_it_says_what_is_in_its_way(self):
+        self.open_twins(SLOW_VACUUM)
+        slip = self.slip("UPDATE paket SET nama = id")
+        self.undo(self.slip("UPDATE paket SET nama = -id"))
+        numbers = [slip]
+        for _ in ("the wrong correction", "its undo"):
+            numbers = re.search(r"in 20 rows. .* kembarctl change undo ([\d ]+) ", self.undo_text(*numbers))[1].split()
+        self.assertEqual(self.undo(*numbers)["values"], 20)
+
+        slip = self.slip("DELETE FROM tawar")
+        reader = open_session(self, self.server)
+        ask(reader, "SET application_name = 'lupa'; BEGIN; LOCK tawar IN ACCESS SHARE MODE")
+        pid = self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'lupa'")
+        refusal = self.assert_refused(rf"session {pid} \(.*lupa\) keeps a lock on .*tawar", slip, "--timeout", 6)
+        self.sql(re.search(r"SELECT pg_terminate_backend\(\d+\)", refusal)[0])
+        self.server.set(autovacuum="on", autovacuum_naptime=1)
+        self.server.reload()
+        self.sql("ALTER TABLE tawar RESET (autovacuum_enabled)")
+        vacuums = "SELECT 1 FROM pg_stat_activity WHERE query ~ '^autovacuum.*tawar'"
+        wait_for("autovacuum", lambda: self.sql(vacuums), 60)
+        self.undo(slip)
+        self.assert_as_twin()
 
     def check_list(self, update, delete):
         answer = self.cluster.ctl_json("change", "list")

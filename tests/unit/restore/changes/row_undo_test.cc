@@ -30,7 +30,7 @@ RowChoice ChooseFor(const Steps& steps, const State& now) {
   RowUndo undo;
   for (size_t i = 1; i < steps.size(); ++i) {
     if (steps[i].chosen) undo.TakeChosen(Pointer(steps[i - 1].after), Pointer(steps[i].after));
-    if (!steps[i].chosen) undo.TakeOther(Pointer(steps[i].after));
+    if (!steps[i].chosen) undo.TakeOther(Pointer(steps[i].after), i);
   }
   return undo.Choose(Pointer(now));
 }
@@ -49,8 +49,14 @@ State UndoneBackwards(const Steps& steps) {
   State row = steps.back().after;
   std::set<size_t> changed_later;
   for (size_t i = steps.size() - 1; i > 0; --i) {
-    const State &before = steps[i - 1].after, &after = steps[i].after;
-    if (!before && !after) continue;
+    const size_t step = i;
+    const State& after = steps[step].after;
+    if (!steps[i - 1].after && !after) continue;
+    // A chosen deletion and the chosen step that fills its key again are one update.
+    size_t deletion = i;
+    while (deletion > 0 && !steps[deletion - 1].after) --deletion;
+    if (deletion > 0 && steps[deletion].chosen && steps[step].chosen) i = deletion;
+    const State& before = steps[i - 1].after;
     if (!before || (!after && !steps[i].chosen)) break;  // all before concerns a row that is gone
     if (!after) row = before;
     for (size_t column = 0; after && column < before->values.size(); ++column) {
@@ -88,21 +94,19 @@ TEST(RowUndo, SeededHistoriesEndAsIfUndoneFromTheNewest) {
     Steps steps = RandomSteps(seed);
     const RowChoice choice = ChooseFor(steps);
     kinds.insert(choice.kind);
-    if (choice.kind == Kind::kKeyTaken) {
-      ASSERT_TRUE(UsesDeletedKey(steps) && choice.write.columns.empty()) << "seed " << seed;
-      continue;
-    }
+    ASSERT_TRUE(choice.displaced.columns.empty() || UsesDeletedKey(steps)) << "seed " << seed;
     const State undone = Applied(choice, steps.back().after);
     ASSERT_TRUE(undone == UndoneBackwards(steps)) << "seed " << seed;
     // A second run writes nothing, whether the log has the first one or not.
     const RowChoice early = ChooseFor(steps, undone);
     steps.push_back({false, undone});
     for (const RowChoice& again : {early, ChooseFor(steps)}) {
-      ASSERT_TRUE(again.write.columns.empty() && again.kind != Kind::kKeyTaken) << "seed " << seed;
+      ASSERT_TRUE(again.write.columns.empty() && again.displaced == choice.displaced)
+          << "seed " << seed;
       ASSERT_EQ(again.staying, choice.staying) << "seed " << seed;
     }
   }
-  EXPECT_EQ(kinds.size(), 5U);
+  EXPECT_EQ(kinds.size(), 4U);
 }
 
 TEST(RowUndo, AValueThatWasSetToTheWrongOneAgainStaysAndIsNamed) {
@@ -110,6 +114,7 @@ TEST(RowUndo, AValueThatWasSetToTheWrongOneAgainStaysAndIsNamed) {
       {{false, Bid("5")}, {true, Bid("0", "x")}, {false, Bid("7", "x")}, {false, Bid("0", "x")}});
   EXPECT_EQ(PayloadOf(choice.write), R"({"berkas":"a"})");
   EXPECT_EQ(choice.staying, std::vector<std::string>{"harga"});
+  EXPECT_EQ(choice.overtaken_by, std::set<uint64_t>{2});
 }
 
 TEST(RowUndo, TheDatabaseCountsWhereItIsAheadOfTheLog) {
@@ -119,9 +124,32 @@ TEST(RowUndo, TheDatabaseCountsWhereItIsAheadOfTheLog) {
 }
 
 TEST(RowUndo, AnotherRowWithTheKeyIsNotTheDeletedOne) {
-  EXPECT_EQ(ChooseFor({{false, Bid("5")}, {true, {}}, {false, Bid("6")}}).kind, Kind::kKeyTaken);
-  EXPECT_EQ(ChooseFor({{false, Bid("5")}, {true, {}}, {false, Bid("5")}, {false, Bid("6")}}).kind,
-            Kind::kNothing);
+  const RowChoice taken = ChooseFor({{false, Bid("5")}, {true, {}}, {false, Bid("6")}});
+  EXPECT_EQ(taken.kind, Kind::kNothing);
+  EXPECT_TRUE(taken.displaced == Bid("5"));
+  const RowChoice back =
+      ChooseFor({{false, Bid("5")}, {true, {}}, {false, Bid("5")}, {false, Bid("6")}});
+  EXPECT_EQ(back.kind, Kind::kNothing);
+  EXPECT_TRUE(back.displaced.columns.empty());
+}
+
+TEST(RowUndo, AKeyThatAChosenChangeHasFilledIsAnUpdate) {
+  const RowChoice choice = ChooseFor({{false, Bid("5")}, {true, {}}, {true, Bid("4")}});
+  EXPECT_EQ(PayloadOf(choice.write), R"({"harga":"5"})");
+  EXPECT_TRUE(choice.displaced.columns.empty());
+}
+
+TEST(EqualRowsUndo, AddsEachDeletedRowOnce) {
+  EqualRowsUndo undo;  // two of three are deleted by mistake, and the last one on purpose
+  undo.TakeChosenDeletion(2);
+  undo.TakeChosenDeletion(3);
+  EXPECT_EQ(undo.Missing(1), 2U);
+  undo.TakeOtherDeletion(1);
+  EXPECT_EQ(undo.Missing(0), 2U);
+  EXPECT_EQ(undo.Missing(2), 0U);  // the log lacks the first run
+  EXPECT_EQ(undo.TakePresent(2), 2U);
+  undo.TakeOtherDeletion(2);
+  EXPECT_EQ(undo.Missing(1), 0U);
 }
 
 TEST(RowUndo, ALaterValueThatIsUnknownIsNotGuessed) {
