@@ -11,6 +11,8 @@ from documents_case import read
 from interfaces import assert_keys_kept
 from pg_case import DATABASE
 
+FIRST_TWO = ["1/bid%201.pdf", "2/bid%202.pdf"]  # as JSON has them
+
 
 class UndoFiles(AttachmentsCase):
     def open_bids(self, count):
@@ -18,6 +20,7 @@ class UndoFiles(AttachmentsCase):
         for number in range(1, count + 1):
             self.upload(number, f"{number}/bid {number}.pdf")
             self.attach(number, number)
+        self.upload(99, "other.pdf")  # the agent takes an empty folder for a missing disk
         self.use_mapping(self.shipped + FILES)
         self.wait_captured(self.agent)
         self.identical(self.cluster)
@@ -54,7 +57,7 @@ class UndoFiles(AttachmentsCase):
         self.assertEqual(self.files(), before)
         answer = self.undo(slip, "--dir", self.uploads)
         for one in (planned, answer):
-            self.assertEqual((one["returned"], one["files"]), (3, ["1/bid 1.pdf", "2/bid 2.pdf"]))
+            self.assertEqual((one["returned"], one["files"]), (3, FIRST_TWO))
             self.assertEqual([row["cause"] for row in one["held_back"]], ["file-taken"] * 4)
         self.assertEqual(self.files(), self.sent)
         self.assertEqual(self.sql("SELECT psr_id FROM dok_penawaran ORDER BY 1").split(), ["1", "2", "5"])
@@ -67,9 +70,9 @@ class UndoFiles(AttachmentsCase):
 
     def test_without_the_folder_it_names_one_command(self):
         self.open_bids(2)
-        slip = self.delete("DELETE FROM dok_penawaran; DELETE FROM content", 1, 2)
+        slip = self.delete("DELETE FROM dok_penawaran; DELETE FROM content WHERE ctn_id_content < 3", 1, 2)
         answer = self.undo(slip)
-        self.assertEqual((answer["returned"], [one["path"] for one in answer["missing_files"]]), (4, list(self.sent)))
+        self.assertEqual((answer["returned"], [one["path"] for one in answer["missing_files"]]), (4, FIRST_TWO))
         assert_keys_kept("change undo with files", "change undo",
                          {key: answer[key] for key in ("files", "missing_files", "files_command", "unchecked_files")})
         words = shlex.split(answer["files_command"].partition("kembarctl ")[2])
@@ -78,7 +81,7 @@ class UndoFiles(AttachmentsCase):
 
         os.remove(self.uploads + "/2/bid 2.pdf")
         again = self.undo(slip, "--dir", self.uploads)
-        self.assertEqual((again["returned"], again["files"], again["files_command"]), (0, ["2/bid 2.pdf"], None))
+        self.assertEqual((again["returned"], again["files"], again["files_command"]), (0, FIRST_TWO[1:], None))
         self.assertEqual(self.files(), self.sent)
 
 
