@@ -106,9 +106,9 @@ class Undo(UndoCase):
         self.server.set(autovacuum="on", autovacuum_naptime=1)
         self.server.reload()
         self.sql("ALTER TABLE tawar RESET (autovacuum_enabled)")
-        vacuums = "SELECT 1 FROM pg_stat_activity WHERE query ~ '^autovacuum.*tawar'"
+        vacuums = "SELECT 1 FROM pg_locks WHERE relation = 'tawar'::regclass AND mode = 'ShareUpdateExclusiveLock'"
         wait_for("autovacuum", lambda: self.sql(vacuums), 60)
-        self.undo(slip)
+        self.undo(slip, "--timeout", 20)  # the vacuum would take twice as long
         self.assert_as_twin()
 
     def check_list(self, update, delete):
