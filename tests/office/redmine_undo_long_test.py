@@ -90,6 +90,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         office.stop()
         issue = office.add_issue([5000, 70_000, 300_000])
         self.follow_the_guide()
+        self.get_ready("jambi")
         self.wait_safe(self.tebo)
         path = office.path_of(issue)
         stop = threading.Event()

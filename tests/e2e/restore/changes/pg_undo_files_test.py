@@ -7,11 +7,12 @@ import shlex
 
 from attachments_case import FILES, AttachmentsCase
 from cluster import main
-from documents_case import read
+from documents_case import MAPPING, read
 from interfaces import assert_keys_kept
 from pg_case import DATABASE
 
 FIRST_TWO = ["1/bid%201.pdf", "2/bid%202.pdf"]  # as JSON has them
+PHOTOS = '[[document_column]]\ntable = "public.foto"\ncolumn = "berkas"\n'
 
 
 class UndoFiles(AttachmentsCase):
@@ -82,6 +83,23 @@ class UndoFiles(AttachmentsCase):
         os.remove(self.uploads + "/2/bid 2.pdf")
         again = self.undo(slip, "--dir", self.uploads)
         self.assertEqual((again["returned"], again["files"], again["files_command"]), (0, FIRST_TWO[1:], None))
+        self.assertEqual(self.files(), self.sent)
+
+    def test_many_files_by_column_and_by_path(self):
+        self.open_office(2)
+        self.sql("CREATE TABLE foto AS SELECT 'foto/' || n AS berkas FROM generate_series(1, 120) n")
+        for path in [*(f"foto/{n}" for n in range(1, 121)), "paket/1/a", "paket/2/a"]:
+            self.sent[path] = self.content(50)
+            self.write(path, self.sent[path])
+        self.use_mapping(self.shipped + MAPPING + PHOTOS)
+        self.wait_captured(self.agent)
+        self.identical(self.cluster)
+        slip = self.delete("DELETE FROM foto; DELETE FROM peserta WHERE psr_id = 1;"
+                           "DELETE FROM lelang_seleksi WHERE lls_id = 1; DELETE FROM paket WHERE pkt_id = 1")
+        for path in ("foto/1", "foto/10", "paket/1/a", "paket/2/a"):
+            os.remove(f"{self.uploads}/{path}")
+        del self.sent["paket/2/a"]
+        self.assertEqual(self.undo(slip, "--dir", self.uploads)["files"], ["foto/1", "foto/10", "paket/1/a"])
         self.assertEqual(self.files(), self.sent)
 
 

@@ -63,6 +63,16 @@ class UndoAtLength(UndoCase):
         self.slip("INSERT INTO paket SELECT generate_series(100, 200); DELETE FROM paket WHERE id >= 100")
         self.assertEqual([one["index"] for one in self.listed("--top", 1)], [slip])
 
+    def test_a_repair_names_no_change_among_many_small_ones(self):
+        self.open_twins()
+        slips = [self.slip(f"UPDATE tawar SET harga = 0 WHERE id = {number}") for number in (1, 2, 3)]
+        then = slips[0] - 1
+        said = self.repair("postgres", "--table", "public.tawar", "--as-of", then, code=1).out
+        self.assertIn("kembarctl change list", said)
+        self.assertNotIn("change undo", said)
+        self.undo(*(one["index"] for one in self.listed()))
+        self.assert_as_twin()
+
     def test_migrations(self):
         self.open_twins("ALTER TABLE tawar ADD lama text DEFAULT 'x'")
         slip = self.slip("UPDATE tawar SET harga = 0, lama = 'y'; DELETE FROM tawar WHERE id = 7")
