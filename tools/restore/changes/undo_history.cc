@@ -201,7 +201,8 @@ Status UndoHistory::TakeInserted(const Version& after) {
       if (refills) return {};
     } else if (const auto key = ParseKeylessKey(name.key)) {
       EqualRowsHistory* const equal = TrackedEqual(fitted, *key);
-      if (equal != nullptr && equal->undo.TakePresent(key->n) != 0) return {};
+      if (equal != nullptr) equal->undo.TakePresent(key->n);
+      if (equal != nullptr && key->n <= equal->highest) return {};
     }
   }
   inserted_.push_back({after.package, std::move(name.table), std::move(name.key)});
@@ -223,6 +224,7 @@ Status UndoHistory::TakeDeleted(const Version& version, const Fitted& before,
   equal_rows_[{before.fit->first().name, key->digest}] = &equal;
   equal.payload = payload;
   equal.undo.TakeChosenDeletion(key->n);
+  equal.highest = std::max(equal.highest, key->n);
   NoteOrigin(version, change, &equal);
   return {};
 }

@@ -39,6 +39,7 @@ struct KeyHistory : RowOrigin {
 struct EqualRowsHistory : RowOrigin {
   std::string payload;
   EqualRowsUndo undo = {};
+  uint64_t highest = 0;  // of the numbers that the changes have deleted
 };
 struct TableHistory {
   std::map<std::string, KeyHistory> keys;         // as their items end
