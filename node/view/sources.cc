@@ -164,8 +164,10 @@ void Sources::TakeTakeover(const Record& record, Log* state) {
       state->late[item] = {Shortened(find.site), find.Amount()};
   }
   for (const auto& [number, takeover] : book.takeovers) {
-    if (number >= state->last_takeover.stopped_at)
+    if (number >= state->last_takeover.stopped_at) {
       state->last_takeover = {number, Shortened(takeover.site), "", takeover.as_of};
+      state->last_takeover.good_files = takeover.good_files;
+    }
   }
 }
 

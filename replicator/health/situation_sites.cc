@@ -60,6 +60,23 @@ void AddSearch(const StepContext& away, Steps* steps) {
            steps);
 }
 
+// The earliest open incident, whose number is the first record after its last good moment. Null:
+// an incident has damaged rows.
+const Alarm* FirstIncidentOfFiles(const SituationFacts& facts) {
+  const auto number = [](const Alarm& alarm) {
+    return std::pair(alarm.Get(Field::kIncident).size(), alarm.Get(Field::kIncident));
+  };
+  const Alarm* first = nullptr;
+  for (const SituationFacts::Raised& one : facts.alarms) {
+    const Alarm& alarm = one.alarm;
+    if (!alarm.Has(trait::kSpoilsNewest)) continue;
+    if (alarm.condition != Condition::kFilesLost && alarm.condition != Condition::kDirectoryHidden)
+      return nullptr;
+    if (first == nullptr || number(alarm) < number(*first)) first = &alarm;
+  }
+  return first;
+}
+
 // The best mirror that can run SPSE takes over. A hub can only fill a new server.
 void AddWaysWithoutSpse(StepContext away, Steps* steps) {
   const std::vector<Site>& sites = away.facts.sites;
@@ -72,9 +89,21 @@ void AddWaysWithoutSpse(StepContext away, Steps* steps) {
   constexpr Words kTakeOver = Words("have it unplugged, and take over");
   if (!NewestIsSpoiled(away.facts))
     return away.Add({{kIsLost, kTakeOver, kOther, kTakeover, kServerLost}}, steps);
+  Words goes_back =
+      Words("the server is lost or broken into, and the incident has spoiled its data");
+  if (const Alarm* const of_files = FirstIncidentOfFiles(away.facts)) {
+    away.alarm = *of_files;
+    away.Add({{Words("somebody has broken in"), Words("the rows are unchecked, so read them"),
+               kOther, "kembarctl change list --since {name}{log}", kServerLost},
+              {Words("it is lost or broken into, the incident has spoiled its data, and you trust "
+                     "the rows"),
+               Words("have it unplugged, and take back only the damaged files"), kOther,
+               "kembarctl takeover --to {other} --without {site} --as-of last-good-files{log}"}},
+             steps);
+    goes_back = Words("that is so, but you distrust the rows");
+  }
   away.Add(
-      {{Words("the server is lost or broken into, and the incident has spoiled its data"),
-        Words("have it unplugged, and take over without all later work"), kOther,
+      {{goes_back, Words("have it unplugged, and take over without all later work"), kOther,
         "kembarctl takeover --to {other} --without {site} --as-of last-good{log}", kServerLost},
        {Words("the server is lost, and the incident was harmless"), kTakeOver, kOther,
         "kembarctl takeover --to {other} --without {site} --as-of newest{log}"}},

@@ -43,6 +43,7 @@ TakeoverRecord TakeoverRecordIn(const BookJson& json) {
                         json.value("from", ""), CountInBook(json, "as_of")};
   const Result<int64_t> until_us = ParseTime(json.value("until", ""));
   if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
+  if (json.contains("good_files")) record.good_files = CountInBook(json, "good_files");
   for (const BookJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
   return record;
 }
@@ -90,6 +91,7 @@ std::string TakeoverRecord::Encode() const {
                    {"as_of", as_of},
                    {"losses", BookJson::array()}};
   if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
+  if (good_files != 0) json["good_files"] = good_files;
   for (const RecordedLoss& loss : losses) {
     json["losses"].push_back({{"kind", loss.kind},
                               {"what", loss.what},
@@ -208,7 +210,7 @@ std::set<std::string> TakeoverBook::UnfinishedSites() const {
 }
 
 bool MayFollowBreakIn(const TakeoverRecord& takeover, const std::vector<Incident>& incidents) {
-  return takeover.as_of < takeover.stopped_at ||
+  return takeover.as_of < takeover.stopped_at || takeover.good_files != 0 ||
          std::ranges::any_of(incidents, [&takeover](const Incident& one) {
            return SpoilsNewest(one) && one.last_good_index < takeover.stopped_at &&
                   (!one.end || one.end->index > takeover.stopped_at);

@@ -42,6 +42,8 @@ struct TakeoverRecord {
   // These two are those of its record.
   std::string by = {};
   int64_t time_us = 0;
+  // Damaged files have gone back to this record, by the rule of good_version.h. 0: none has.
+  uint64_t good_files = 0;
 
   std::string Item() const;
   std::string Encode() const;

@@ -14,7 +14,7 @@ from chaos_faults import FAKETIME
 from cluster import say, wait_for
 from hardware import SECOND_DISK
 from office import DebianPostgres
-from person import FILLER, Person, flat
+from person import FILLER, SCREEN_LINES, Person, flat
 from pg_releases import fetch
 from printed import INSTALL, MOVE, RUNBOOK, printed
 from sites import OFFLINE
@@ -220,10 +220,29 @@ def ransomware(day):
     day.disk_loses_data()
     day.tebo.shell(f"for file in {UPLOADS}/*/*/*; do head -c 9000 /dev/urandom >$file; mv $file $file.locked; done",
                    USER)
-    day.alarm("somebody has broken in", "the server is new",
-              "the server is lost or broken into, and the incident has spoiled its data")
+    day.alarm("somebody has broken in", "the server is new", "that is so, but you distrust the rows")
     day.go_home()
     assert not day.tebo.shell(f"find {UPLOADS} -name '*.locked'"), "the encrypted files are back"
+
+
+@bad_day
+def ransomware_over_a_weekend(day):
+    """All packages are hit, and SPSE takes further bids before anybody reads the alarm."""
+    day.morning()
+    day.disk_loses_data()
+    day.tebo.shell(f"cd {UPLOADS}; for file in */*/*; do head -c 9000 /dev/urandom >$file; done;"
+                   "for file in */*/*1.pdf; do mv $file $file.locked; done; echo pay >README.locked", USER)
+    day.wait_for_alarm("files-lost")
+    day.bids(10)
+    bid = day.spse.accepted[-1]
+    wait_for("the last bid in Jambi", lambda: bid.path in day.jambi.shell(
+        f"kembarctl package show paket/{bid.package} --at jambi || true"), 120, poll_s=3)
+    day.person.truths.append("and you trust the rows")
+    day.alarm("somebody has broken in", "the server is new", until="takeover")
+    assert set(day.spse.accepted) <= day.spse.bids(), "the takeover has dropped a bid"
+    assert not day.jambi.shell(f"find {UPLOADS} -name '*.locked'"), "the encrypted files are back"
+    shown = next(one.shown for one in day.person.typed if "takeover" in one.line)
+    assert len(shown.splitlines()) <= 2 * SCREEN_LINES, "the takeover fills more than two screens"
 
 
 @bad_day

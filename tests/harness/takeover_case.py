@@ -85,6 +85,7 @@ class TakeoverCase(PgTest):
     OFFICE = DATABASE
     CERTIFICATES = True
     TEBO_PROGRAMS = None  # the installed PostgreSQL
+    MORE_SCHEMA = MORE_RULES = ""
 
     def setUp(self):
         super().setUp()
@@ -102,7 +103,7 @@ class TakeoverCase(PgTest):
 
     def open_office(self, site):
         site.server.create_database(DATABASE)
-        site.server.sql(DATABASE, SCHEMA)
+        site.server.sql(DATABASE, SCHEMA + self.MORE_SCHEMA)
         site.server.admin.sql(DATABASE, OF_THE_ADMINISTRATOR)
         os.makedirs(f"{site.dir}/kosong/dalam")
         for path, mode in (("", 0o750), ("kosong", 0o2770), ("kosong/dalam", 0o2770)):
@@ -110,7 +111,8 @@ class TakeoverCase(PgTest):
             os.chmod(os.path.join(site.dir, path), mode)
         site.upload("paket/1/penawaran.pdf", self.random.randbytes(1_200_000))
         site.upload("paket/2/laporan.pdf", b"of another user", OTHER_USER, 0o644)
-        mapping = self.path("mapping.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n' + MAPPING)
+        mapping = self.path("mapping.toml", '[[package]]\ntable = "public.paket"\nprefix = "paket/"\n' + MAPPING
+                            + self.MORE_RULES)
         often = "".join(f"{key} = {value}\n" for key, value in OFTEN.items())
         agent = site.agent.write_sections(
             self.cluster, f'[postgres]\nname = "spse"\nmapping = "{mapping}"\n{often}exclude = ["public.temp_*"]\n'

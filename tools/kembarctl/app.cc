@@ -355,7 +355,8 @@ CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
        {&selected_->as_of,
         Msg("Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the "
             "newest\nmoment at which no document was missing. last-good: the moment before an "
-            "incident.\nnewest: the newest state, also while an incident is open")}},
+            "incident.\nlast-good-files: the newest state, but damaged files as they were before "
+            "it.\nnewest: the newest state, also while an incident is open")}},
       {"--at", {&selected_->at, Msg("The site to read from (default: the primary)")}},
       {"--package",
        {&selected_->packages, Msg("Only these packages; - means what has no package")}},

@@ -65,8 +65,9 @@ void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
     index = boundary.index;
   }
   std::string words = "restore documents --to DIR";
-  if (*index != 0 || context->selected.as_of == kNewest)
-    words += " --as-of " + (*index != 0 ? std::to_string(*index) : kNewest);
+  const std::string& typed = context->selected.as_of;
+  if (*index != 0 || typed == kNewest || typed == kLastGoodFiles)
+    words += " --as-of " + (*index != 0 ? std::to_string(*index) : typed);
   if (!context->selected.at.empty()) words += " --at " + ShellWord(context->selected.at);
   answer->json["documents_as_of"] = OrNull(*index != 0, *index);
   answer->layout =

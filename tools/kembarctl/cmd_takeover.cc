@@ -8,6 +8,7 @@
 #include "tools/office/drills/rehearsal.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/takeover.h"
+#include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {
@@ -19,6 +20,10 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
   options.here = context->globals.here;
   options.tls = context->globals.tls;
   if (options.rehearse) {
+    if (options.as_of == kLastGoodFiles) {
+      return WrongUsage(Msg("a rehearsal cannot use --as-of last-good-files"),
+                        Msg("--dry-run shows what such a takeover would bring"));
+    }
     CatchRehearsalSignals();
     ASSIGN_OR_RETURN(Rehearsed done, Rehearse(context->handle, options, AskWhetherSpseWorked));
     return Answer{std::move(done.json), Fixed(done.text), done.passed ? kExitOk : kExitFailed,

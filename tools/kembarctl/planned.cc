@@ -22,7 +22,8 @@ Result<PlanRequest> RequestOfRestore(Context* context, RestoreScope scope) {
   if (as_of.empty() || (scope.files && as_of != kLastGood && as_of != kNewest)) {
     ASSIGN_OR_RETURN(open, OpenIncidents(context->handle));
   }
-  RETURN_IF_ERROR(RequireChoice(context->handle, as_of, open));
+  RETURN_IF_ERROR(
+      RequireChoice(context->handle, as_of, open, /*of_files=*/!scope.rows || !scope.IsPart()));
   return RequestOf(context->handle, as_of, open, std::move(scope));
 }
 

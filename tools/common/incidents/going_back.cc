@@ -12,6 +12,7 @@
 #include "replicator/health/takeovers.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/file_version.h"
+#include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/takeover_note.h"
 #include "replicator/schema/writer.h"
@@ -57,6 +58,10 @@ Result<std::optional<TakeoverRecord>> TakeoverBefore(restore::LogReader* log, ui
   return std::optional(book.takeovers.rbegin()->second);
 }
 
+uint64_t OldestRestored(const TakeoverRecord& takeover) {
+  return takeover.good_files != 0 ? takeover.good_files : takeover.as_of;
+}
+
 // The files whose last change up to `at` is one that the takeover has gone back over.
 Result<FileHistories> ReadUndoneFiles(restore::LogReader* log, const TakeoverRecord& takeover,
                                       uint64_t at) {
@@ -66,7 +71,7 @@ Result<FileHistories> ReadUndoneFiles(restore::LogReader* log, const TakeoverRec
       .item_prefix = kDocumentPrefix, .as_of = restore::AtIndex(at), .deleted = true};
   RETURN_IF_ERROR(log->List(query, [&](const restore::Version& one) {
     if (one.index > takeover.stopped_at) renewed.insert(one.item);
-    if (one.index > takeover.as_of && IsOfficeFile(one.item)) files.try_emplace(one.item);
+    if (one.index > OldestRestored(takeover) && IsOfficeFile(one.item)) files.try_emplace(one.item);
     return Status::Ok();
   }));
   for (const std::string& item : renewed) files.erase(item);
@@ -90,8 +95,8 @@ Result<client::Needs> NeedsOfTakeover(restore::LogReader* log, uint64_t as_of) {
   if (boundary.status().code() == Code::kNotFound) return needs;
   RETURN_IF_ERROR(boundary.status());
   ASSIGN_OR_RETURN(client::Needs before, log->NeedsOf(restore::AtIndex(boundary->index), {}));
-  needs.documents.merge(before.documents);
-  return needs;
+  before.documents.merge(needs.documents);
+  return before;
 }
 
 // The takeover gives its agent the configuration of the restored record.
@@ -104,16 +109,35 @@ Result<capture::Exclusion> ExclusionAt(const GoingBackReader& reader, uint64_t a
   return capture::Exclusion::Parse(patterns.get<std::vector<std::string>>());
 }
 
+// One of the `versions` must be a content. A row may have chosen another one that was in transit.
+// That is an ordinary change.
+std::optional<PastContent> RestoredContent(const TakeoverRecord& takeover,
+                                           const client::Needs& needs, const std::string& item,
+                                           const std::vector<PastVersion>& versions) {
+  const auto need = needs.documents.find(item);
+  const bool is_needed = need != needs.documents.end();
+  if (takeover.good_files != 0) {
+    const auto good =
+        ChooseGoodVersion(versions, is_needed ? need->second.stated : std::vector<StatedFile>(),
+                          {takeover.good_files, takeover.as_of, !needs.documents.empty()});
+    if (good) return good->content;
+  }
+  const PastContents contents = ContentsOf(versions);
+  const PastContent& chosen = *ChooseVersion(contents, {}, {.as_of = takeover.as_of});
+  if (is_needed || LivesAt(chosen, versions, takeover.as_of)) return chosen;
+  return std::nullopt;
+}
+
 Result<GoingBack> ReadGoingBack(const GoingBackReader& reader, const restore::Version& order,
                                 uint64_t at) {
   GoingBack back{.order = {order.index, order.time_us}};
   if (!IsOrderOfTakeover(order)) return back;
   ASSIGN_OR_RETURN(const auto takeover, TakeoverBefore(reader.log, order.index));
-  if (!takeover || takeover->as_of >= takeover->stopped_at) return back;
+  if (!takeover || OldestRestored(*takeover) >= takeover->stopped_at) return back;
   ASSIGN_OR_RETURN(const FileHistories undone, ReadUndoneFiles(reader.log, *takeover, at));
   if (undone.empty()) return back;
   const uint64_t as_of = takeover->as_of;
-  ASSIGN_OR_RETURN(back.as_of, reader.moment_of(as_of));
+  ASSIGN_OR_RETURN(back.as_of, reader.moment_of(OldestRestored(*takeover)));
   back.stopped_at = takeover->stopped_at;
   ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of));
   ASSIGN_OR_RETURN(const ReleasedPuts released, reader.released());
@@ -125,17 +149,15 @@ Result<GoingBack> ReadGoingBack(const GoingBackReader& reader, const restore::Ve
     };
     if (contents.empty() || is_foreign(contents.front())) continue;
     const PastContent& newest = contents.front();
-    // A row may have chosen another version that was in transit. That is an ordinary change.
-    const PastContent& chosen = *ChooseVersion(contents, {}, {.as_of = as_of});
+    const std::optional<PastContent> chosen = RestoredContent(*takeover, needs, item, versions);
     const bool logged = LivesAt(newest, versions, at);
-    const bool restored = (LivesAt(chosen, versions, as_of) || needs.documents.contains(item)) &&
-                          !released.contains(chosen.index);
-    if (logged == restored && (!logged || newest.document.sha256 == chosen.document.sha256))
+    const bool restored = chosen && !released.contains(chosen->index);
+    if (logged == restored && (!logged || newest.document.sha256 == chosen->document.sha256))
       continue;
-    if (restored && excluded.Covers(chosen.document.path)) continue;  // it will get no record
+    if (restored && excluded.Covers(chosen->document.path)) continue;  // it will get no record
     GoingBack::Difference& difference = back.files[item];
     if (logged) difference.logged = {newest.package, newest.document.sha256};
-    if (restored) difference.restored = {newest.package, chosen.document.sha256};
+    if (restored) difference.restored = {newest.package, chosen->document.sha256};
   }
   return back;
 }

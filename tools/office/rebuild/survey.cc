@@ -167,6 +167,9 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
   bool is_usable = standby && (newest || standby->index <= copy.captured.boundary.index);
+  // The incident holds it back until the move, so that it protects the files until then.
+  if (is_usable && setting.options.as_of == kLastGoodFiles)
+    is_usable = standby->index == copy.captured.boundary.index;
   if (is_usable) {
     // A superuser must not add an extension where objects of the log are.
     ASSIGN_OR_RETURN(const auto inside, server.Connect(standby->database));

@@ -197,16 +197,21 @@ Status TakeoverAttempt::PlanAgain(Acted* acted) {
   }
   Losses unseen = survey_.AllLosses();
   std::erase_if(unseen, [this](const Loss& one) { return IsCovered(one, journal_.losses); });
+  const auto is_unplanned = [this](const Incident& one) {
+    return !IsOfFiles(one) || one.last_good_index < journal_.good_files;
+  };
   acted->outdated = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
                     FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
                     plan.database.has_value() != facts.database.has_value() ||
                     plan.files.sources.empty() == facts.directory.has_value() ||
-                    (options().as_of.empty() && !open_.empty());
+                    (options().as_of.empty() && !open_.empty()) ||
+                    (journal_.good_files != 0 && std::ranges::any_of(open_, is_unplanned));
   if (acted->outdated) return {};
   if (!journal_.newest) journal_.safe_until_us = plan.safe_until_us;
   journal_.losses = switch_.losses;
-  journal_.repairs = {};
+  const Repairs before = std::exchange(journal_.repairs, {});
   TakeLosses();
+  journal_.repairs.shown = before.shown && before.commands == journal_.repairs.commands;
   return {};
 }
 

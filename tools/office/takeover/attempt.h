@@ -98,7 +98,7 @@ class TakeoverAttempt {
   Survey survey_;
   Agenda agenda_;
   std::string announced_;  // the step
-  Msg choices_;            // what the two choices of an open incident leave out
+  Msg choices_;            // what the choices of an open incident leave out
   PlannedSwitch switch_;
   std::set<std::string> lost_;  // the sources that an earlier failover has left behind
   std::vector<BlockedSource> blocked_;

@@ -70,6 +70,7 @@ Status TakeoverAttempt::RecallMoment() {
   ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, {.scope = {.to_run = true}}));
   if (phase() == Phase::kFinished) return {};
   request_.later_is_suspect = journal_.later_is_suspect || journal_.progress.at_gate;
+  request_.good_files = journal_.good_files;
   request_.seeks_repairs = journal_.repairs.shortfall.is_null();
   request_.safe_until_us = journal_.safe_until_us;
   if (journal_.newest && !journal_.progress.at_gate) {
@@ -82,12 +83,14 @@ Status TakeoverAttempt::RecallMoment() {
 
 Status TakeoverAttempt::ChooseMoment() {
   RETURN_IF_ERROR(RequireChoice(handle_, options().as_of, open_));
-  if (!open_.empty()) {
+  // The plan of the files names its own cost.
+  if (!open_.empty() && options().as_of != kLastGoodFiles) {
     ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open_));
   }
   ASSIGN_OR_RETURN(request_, RequestOfTakeover(setting_, open_));
   journal_.newest = !request_.as_of.has_index();
   journal_.later_is_suspect = request_.later_is_suspect;
+  journal_.good_files = request_.good_files;
   const LogView view = View();
   journal_.log = handle_.log();
   journal_.site = options().to;
@@ -111,6 +114,12 @@ Status TakeoverAttempt::ChooseMoment() {
 
 // The same command may be typed again after its journal was lost.
 bool TakeoverAttempt::GoesBack() const {
+  if (journal_.good_files != 0) {
+    const GoodFiles& good = survey_.plan.files.found.good;
+    const std::optional<DirectoryFacts>& folder = survey_.facts.directory;
+    return !open_.empty() || (folder && folder->look.standing != PlaceStanding::kOwnResult &&
+                              !(good.set_back.empty() && good.left_out.empty()));
+  }
   const auto has_moment = [this](const auto& place) {
     return place && place->look.standing == PlaceStanding::kOwnResult &&
            place->look.restored == survey_.plan.index;
@@ -126,7 +135,7 @@ Status TakeoverAttempt::RefuseStaleMoment() const {
     return place && (place->look.standing == PlaceStanding::kContinues ||
                      place->look.standing == PlaceStanding::kUntold);
   };
-  if (journal_.newest || found_.progress.phase < Phase::kMoved || !IsAbout(found_) ||
+  if (journal_.IsAsLogged() || found_.progress.phase < Phase::kMoved || !IsAbout(found_) ||
       !open_.empty() || !(may_go_on(survey_.facts.database) || may_go_on(survey_.facts.directory)))
     return {};
   return {
@@ -299,7 +308,8 @@ Status TakeoverAttempt::Agree() {
   handle_.audience()->Note(
       PlanText(survey_.plan.notes, {}) +
       LossesText(journal_.losses, /*more_may_come=*/!resumed && journal_.newest) +
-      RepairsText(journal_.repairs));
+      RepairsText(journal_.repairs, /*config_dir=*/""));
+  journal_.repairs.shown = true;
   if (WasAgreed()) return {};
   const Msg refusal = !command_->of_rehearsal.empty()
                           ? Msg("not confirmed; only the rehearsal was ended")

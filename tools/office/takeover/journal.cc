@@ -69,6 +69,7 @@ void ForEachOptionalField(Journal* j, const Each& each) {
   // That of version 0.6.0 lacks these.
   each("logins_with_password", j->logins_with_password);
   each("place", j->place);
+  each("good_files", j->good_files);
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.

@@ -31,6 +31,7 @@ inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
 struct Repairs {
   Json shortfall = nullptr;  // null: an earlier release has begun this takeover
   std::vector<std::pair<Msg, std::string>> commands = {};  // each after what is spoiled
+  bool shown = false;  // this run has printed them with its plan; the file does not keep that
 };
 
 struct TakeoverJournal {
@@ -43,6 +44,7 @@ struct TakeoverJournal {
   bool site_lost = false;  // a source is not waited for
   bool newest = false;
   bool later_is_suspect = true;  // as in PlanRequest
+  uint64_t good_files = 0;       // as in PlanRequest
   int64_t safe_until_us = 0;
   std::string database, dir;
   bool warm_dir = false;
@@ -72,6 +74,8 @@ struct TakeoverJournal {
   std::string owner_dsn;  // how the owner of the database enters it
   Repairs repairs;
 
+  // Whether the result is the newest state of the log, with any damage that it has.
+  bool IsAsLogged() const { return newest && good_files == 0; }
   // Whether the result may lack what SPSE accepted after `safe_until_us`.
   bool MayLackWork() const {
     return site_lost || !newest || FindLoss(losses, LossKind::kSourceInDoubt) != nullptr;

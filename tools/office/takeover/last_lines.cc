@@ -67,7 +67,10 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
                     "\n  kembarctl source leave\n" +
                     Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
   }
-  if (!journal.repairs.commands.empty()) {
+  if (AreManyRepairs(journal.repairs)) {
+    tasks.push_back(Msg("Read this file, delete the commands that are not wanted, and run it:") +
+                    "\n  " + RunRepairsCommand(config_dir) + "\n");
+  } else if (!journal.repairs.commands.empty()) {
     tasks.push_back(Msg("Type the commands above, which bring back what was spoiled.") + "\n");
   }
   tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
@@ -136,7 +139,8 @@ TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns) {
   const Losses losses = Settled(journal, command);
   // The lists may be long. They come first, so that the last screen has the result and the tasks.
-  Msg text = PlanText(journal.remarks, losses) + LateText(late) + RepairsText(journal.repairs);
+  Msg text = PlanText(journal.remarks, losses) + LateText(late) +
+             RepairsText(journal.repairs, ConfigDirOf(command));
   if (!text.empty()) text += "\n";
   text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
   if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
@@ -153,14 +157,21 @@ TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
   return answer;
 }
 
-Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command) {
+Msg WhileAgentCompares(const TakeoverJournal& journal, const std::vector<Msg>& told,
+                       const TakeoverOptions& command) {
   Losses of_server = Settled(journal, command);
   std::erase_if(of_server, [](const Loss& one) {
     return one.hint.empty() && OriginOf(one.kind) != LossOrigin::kResult;
   });
-  Msg text = PlanText(journal.remarks, of_server);
+  std::vector<Msg> remarks = journal.remarks;
+  std::erase_if(remarks, [&told](const Msg& one) { return std::ranges::count(told, one) > 0; });
+  Msg text = PlanText(remarks, of_server);
   for (const Msg& task : PasswordTasksOf(journal)) text += task + "\n";
-  text += RepairsText(journal.repairs);
+  if (AreManyRepairs(journal.repairs) || !journal.repairs.shown) {
+    text += RepairsText(journal.repairs, ConfigDirOf(command));
+  } else if (!journal.repairs.commands.empty()) {
+    text += Msg("Type the commands above, which bring back what was spoiled.") + "\n";
+  }
   if (text.empty())
     return Msg("The agent compares the log with this server. SPSE may be started meanwhile.");
   return Msg("The agent compares the log with this server. Meanwhile, go on in a second "

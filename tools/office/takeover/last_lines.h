@@ -19,7 +19,9 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 // `command` is the takeover as a hint prints it.
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns);
-// What people must do before SPSE starts, and then that it may.
-Msg WhileAgentCompares(const TakeoverJournal& journal, const TakeoverOptions& command);
+// What people must do before SPSE starts, and then that it may. It does not repeat what the plan
+// has `told`.
+Msg WhileAgentCompares(const TakeoverJournal& journal, const std::vector<Msg>& told,
+                       const TakeoverOptions& command);
 
 }  // namespace kembar::admin

@@ -190,7 +190,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const Repairs repairs = RepairsOf(setting, survey);
   const Msg of_plan = PlanText(survey.plan.notes, {}) +
                       LossesText(noted, /*more_may_come=*/options.as_of.empty()) +
-                      RepairsText(repairs);
+                      RepairsText(repairs, /*config_dir=*/"");
   json["shortfall"] = repairs.shortfall;
   json["expected_seconds"] = OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);

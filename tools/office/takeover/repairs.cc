@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "node/service/files.h"
+#include "node/service/language.h"
 #include "replicator/base/escape.h"
 #include "tools/common/settings/saved_sites.h"
 
@@ -32,6 +34,10 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Survey& s
   return command;
 }
 
+std::string RepairsPath(const std::string& config_dir) {
+  return config_dir + "/takeover-repairs.sh";
+}
+
 }  // namespace
 
 // Quotes within quotes are hard to type, and plain values need none.
@@ -53,22 +59,48 @@ Repairs RepairsOf(const TakeoverSetting& setting, const Survey& survey) {
   return repairs;
 }
 
-Msg RepairsText(const Repairs& found) {
+bool AreManyRepairs(const Repairs& found) {
+  constexpr size_t kPrintedMax = 5;
+  return found.commands.size() > kPrintedMax;
+}
+
+Msg RepairsText(const Repairs& found, const std::string& config_dir) {
   if (found.commands.empty()) return {};
-  const Msg text = Msg("Bring back what later changes have spoiled. Type these commands after the "
-                       "takeover, and before SPSE starts. Each undoes the later changes of what it "
-                       "names.") +
-                   "\n";
-  constexpr size_t kPrinted = 100;
-  std::vector<Msg> lines;
+  const Msg count = CountMsg(found.commands.size());
+  if (AreManyRepairs(found) && !config_dir.empty()) {
+    return Msg("Before SPSE starts, bring back what later changes have spoiled. The {} commands "
+               "are in {}.",
+               {count, RepairsPath(config_dir)}) +
+           "\n";
+  }
+  Msg text = Msg("Bring back what later changes have spoiled. Type these commands after the "
+                 "takeover, and before SPSE starts. Each undoes the later changes of what it "
+                 "names.") +
+             "\n";
   for (const auto& [what, command] : found.commands) {
-    if (lines.size() < kPrinted) lines.push_back(what + "\n  " + Msg::Plain(command));
+    text += what + "\n  " + Msg::Plain(command) + "\n";
+    if (AreManyRepairs(found)) {
+      return text +
+             Msg("These are {} of {} commands. --output json lists all.", {CountMsg(1), count}) +
+             "\n";
+    }
   }
-  if (found.commands.size() > kPrinted) {
-    lines.push_back(Msg("These are {} of {} commands. --output json lists all.",
-                        {CountMsg(kPrinted), CountMsg(found.commands.size())}));
+  return text;
+}
+
+Status WriteRepairs(const Repairs& found, const std::string& config_dir) {
+  if (!AreManyRepairs(found)) return {};
+  std::string script;
+  for (const auto& [what, command] : found.commands) {
+    std::string comment = TextIn(ReaderLanguage(), what);
+    std::ranges::replace(comment, '\n', ' ');  // it has names from the log
+    script += "# " + comment + "\n" + command + "\n";
   }
-  return text + Msg::Join(lines, "\n") + "\n";
+  return WriteFile(RepairsPath(config_dir), script, kPrivateFile);
+}
+
+std::string RunRepairsCommand(const std::string& config_dir) {
+  return (config_dir == kConfigDir ? "sudo sh " : "sh ") + ShellWord(RepairsPath(config_dir));
 }
 
 }  // namespace kembar::admin

@@ -2,7 +2,7 @@
 // repairs.h — the commands that make up for what the plan calls spoiled, as they are typed on this
 // server (docs/more/takeover.md).
 //
-// Pure.
+// Pure, except for WriteRepairs.
 #pragma once
 
 #include "tools/office/rebuild/survey.h"
@@ -11,8 +11,13 @@
 namespace kembar::admin {
 
 Repairs RepairsOf(const TakeoverSetting& setting, const Survey& survey);
-// Each line ends with a line break. It is empty if there is nothing to type.
-Msg RepairsText(const Repairs& found);
+// Whether they would fill the screen. Then a takeover writes them into a file.
+bool AreManyRepairs(const Repairs& found);
+Status WriteRepairs(const Repairs& found, const std::string& config_dir);
+std::string RunRepairsCommand(const std::string& config_dir);
+// Each line ends with a line break. It is empty if there is nothing to type. `config_dir` is empty
+// while that file is not written yet.
+Msg RepairsText(const Repairs& found, const std::string& config_dir);
 // A DSN as one word of a printed command.
 std::string DsnToType(std::string dsn);
 

@@ -19,6 +19,7 @@
 #include "tools/office/takeover/last_lines.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/old_places.h"
+#include "tools/office/takeover/repairs.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/outcome.h"
@@ -164,7 +165,7 @@ Status TakeoverSteps::ChooseDatabase() {
   if (survey_->server->local())
     RETURN_IF_ERROR(survey_->server->PrepareSettings(handle_.audience()));
   // During an incident the warm copies stand still.
-  if (journal_->newest) {
+  if (journal_->IsAsLogged()) {
     RETURN_IF_ERROR(EndIncidents());
   }
   RETURN_IF_ERROR(Builder().status());  // it ends what the server still does for a killed run
@@ -386,6 +387,7 @@ Status TakeoverSteps::WriteAgent() {
 }
 
 Status TakeoverSteps::MoveSources() {
+  RETURN_IF_ERROR(WriteRepairs(journal_->repairs, setting_.options.config_dir));
   const RestorePlan& plan = survey_->plan;
   const std::string mark = MarkOfResult(
       journal_->index, Dump(Json{journal_->log, journal_->stopped_index, journal_->writers}));
@@ -435,7 +437,7 @@ Status TakeoverSteps::StartAgent() {
   // A restart would interrupt a copy that is running.
   RETURN_IF_ERROR(
       RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
-  handle_.audience()->Note(WhileAgentCompares(*journal_, survey_->facts.real));
+  handle_.audience()->Note(WhileAgentCompares(*journal_, survey_->plan.notes, survey_->facts.real));
   CopyAmount amount{.in_log = true};
   if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
   ASSIGN_OR_RETURN(const AgentFile file,

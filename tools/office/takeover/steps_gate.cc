@@ -193,12 +193,13 @@ Status TakeoverSteps::AcceptWork(Acted* acted) {
 // ---- The record ---------------------------------------------------------------------------------
 
 Status TakeoverSteps::RecordTakeover(const std::optional<int64_t>& until_us) const {
-  const TakeoverRecord record{std::max(journal_->stopped_index, journal_->index),
-                              journal_->site,
-                              journal_->from,
-                              journal_->index,
-                              until_us,
-                              LossesToRecord(journal_->losses, client::Actor())};
+  TakeoverRecord record{std::max(journal_->stopped_index, journal_->index),
+                        journal_->site,
+                        journal_->from,
+                        journal_->index,
+                        until_us,
+                        LossesToRecord(journal_->losses, client::Actor())};
+  record.good_files = journal_->good_files;
   return handle_.Put(kNoPackage, record.Item(), record.Encode()).status();
 }
 

@@ -63,7 +63,7 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
     ASSIGN_OR_RETURN(const documents::Tree tree,
                      documents::Tree::Open(journal.dir, /*create=*/true));
     notes = CheckedFiles::Load(tree, CheckedFiles::From::kAnybody);
-    ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.newest));
+    ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.IsAsLogged()));
   }
   return std::make_unique<documents::FileTrust>(journal.dir, std::move(notes), std::move(excepted),
                                                 WallNs() / kSecondNs);

@@ -8,6 +8,7 @@
 #include "replicator/text/package_texts.h"
 #include "tools/common/status/log_view.h"
 #include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/moment.h"
 
@@ -75,6 +76,11 @@ Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest r
 
 Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,
                               const std::vector<Incident>& open, RestoreScope scope) {
+  if (as_of == kLastGoodFiles) {
+    ASSIGN_OR_RETURN(const uint64_t last_good, FindLastGoodFiles(handle));
+    return RequestAtSite(
+        handle, {.scope = std::move(scope), .later_is_suspect = true, .good_files = last_good});
+  }
   ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(as_of, WallUs()));
   handle.audience()->Note(zone);
   ASSIGN_OR_RETURN(const v1::AsOf moment, ChooseMoment(handle, as_of, scope.source));
@@ -101,13 +107,14 @@ Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest&
 
 Result<DocumentsOfMoment> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
                                           const std::vector<std::string>& packages,
-                                          bool later_is_suspect) {
+                                          bool later_is_suspect, uint64_t good_files) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   AskedPast past(handle, node);
   ASSIGN_OR_RETURN(
       const Transit transit,
       FindTransit(&past, as_of.has_index() ? as_of.index() : kNewestRecord, later_is_suspect));
   ASSIGN_OR_RETURN(DocumentsOfMoment found, ListDocumentsOfMoment(&past, packages, as_of, transit));
+  if (good_files != 0) RETURN_IF_ERROR(TakeGoodFiles(&past, packages, good_files, &found));
   RETURN_IF_ERROR(WarnOfUnassigned(node.get(), handle.log(), as_of, packages, handle.audience()));
   return found;
 }

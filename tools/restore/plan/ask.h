@@ -23,6 +23,6 @@ Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest&
 // Only the versions of the files that such a plan has, for a comparison.
 Result<DocumentsOfMoment> ListFilesOfPlan(const client::LogHandle& handle, const v1::AsOf& as_of,
                                           const std::vector<std::string>& packages,
-                                          bool later_is_suspect);
+                                          bool later_is_suspect, uint64_t good_files = 0);
 
 }  // namespace kembar::admin

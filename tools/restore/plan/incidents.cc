@@ -58,17 +58,38 @@ Msg LeftOutMsg(const Cost& cost) {
       {CountMsg(*cost.rows), CountMsg(*cost.files), CountMsg(cost.packages.size())});
 }
 
+Msg AgeOfEnded(const Incident& ended) {
+  const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
+  return Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
+             {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)});
+}
+
 // The office may have worked for months since.
 Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) {
   Audience* const audience = handle.audience();
-  const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
-  audience->Note(Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
-                     {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)}));
+  audience->Note(AgeOfEnded(ended));
   const Result<Cost> left_out = CostAfter(handle, ended.last_good_index);
   audience->Note(left_out.ok() ? LeftOutMsg(*left_out)
                                : Msg("warning: {}", {left_out.status().what()}));
   if (!audience->CanAsk()) return {};
   return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
+}
+
+// Incidents that were open at the same time are one accident, also after they have ended. One of
+// `all` must be no expiry.
+Incident FirstOfLastAccident(std::vector<Incident> all) {
+  std::erase_if(all, [](const Incident& one) { return one.expiry; });
+  // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
+  const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
+  if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));
+  const auto ended = [](const Incident& incident) {
+    return incident.end ? incident.end->index : UINT64_MAX;
+  };
+  const Incident last = std::ranges::max(all, {}, ended);
+  std::erase_if(all, [&](const Incident& incident) {
+    return ended(incident) < std::min(last.index, ended(last)) || (!last.end && incident.end);
+  });
+  return *EarliestIncident(all);
 }
 
 }  // namespace
@@ -103,7 +124,6 @@ Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle) {
   return all;
 }
 
-// Incidents that were open at the same time are one accident, also after they have ended.
 Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
   if (all.empty()) {
@@ -115,31 +135,53 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
     RETURN_IF_ERROR(ConfirmOldMoment(handle, all.back()));
     return all.back().last_good_index;
   }
-  std::erase_if(all, [](const Incident& one) { return one.expiry; });
-  // An incident whose rows the log keeps may be open for weeks. It must not set another one back.
-  const auto harms = [](const Incident& one) { return !one.end && SpoilsNewest(one); };
-  if (std::ranges::any_of(all, harms)) std::erase_if(all, std::not_fn(harms));
-  const auto ended = [](const Incident& incident) {
-    return incident.end ? incident.end->index : UINT64_MAX;
-  };
-  const Incident last = std::ranges::max(all, {}, ended);
-  std::erase_if(all, [&](const Incident& incident) {
-    return ended(incident) < std::min(last.index, ended(last));
-  });
-  if (last.end) {
-    RETURN_IF_ERROR(ConfirmOldMoment(handle, *EarliestIncident(all)));
-  } else {
-    std::erase_if(all, [](const Incident& incident) { return incident.end.has_value(); });
-  }
-  return EarliestIncident(all)->last_good_index;
+  const Incident first = FirstOfLastAccident(std::move(all));
+  if (first.end) RETURN_IF_ERROR(ConfirmOldMoment(handle, first));
+  return first.last_good_index;
 }
 
-Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open) {
+bool IsOfFiles(const Incident& incident) {
+  return incident.kind == IncidentKind::kFilesLost || incident.kind == IncidentKind::kHidden;
+}
+
+Result<uint64_t> FindLastGoodFiles(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
+  for (const Incident& one : all) {
+    if (one.end || !SpoilsNewest(one) || IsOfFiles(one)) continue;
+    return Status(Code::kPrecondition,
+                  Msg("incident {} has damaged rows, and --as-of last-good-files would keep that "
+                      "damage",
+                      {one.id}),
+                  Msg("use --as-of last-good, which takes the rows back too"));
+  }
+  std::erase_if(all, [](const Incident& one) { return one.expiry || !IsOfFiles(one); });
+  if (all.empty()) {
+    return Status(Code::kNotFound, Msg("this log has had no incident of files"),
+                  Msg("for the newest state, leave --as-of out"));
+  }
+  const Incident first = FirstOfLastAccident(std::move(all));
+  if (!first.end) return first.last_good_index;
+  Audience* const audience = handle.audience();
+  audience->Note(AgeOfEnded(first));
+  audience->Note(Msg("All files that were changed since then count as damaged."));
+  if (audience->CanAsk()) {
+    RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to use that old moment:", {kLastGoodFiles}),
+                                      kLastGoodFiles));
+  }
+  return first.last_good_index;
+}
+
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open,
+                            bool of_files) {
   const Incident& first = *EarliestIncident(open);
   ASSIGN_OR_RETURN(const Cost left_out, CostAfter(handle, first.last_good_index));
   Msg text;
   for (const Incident& incident : open) {
     text += AlarmMsg(IncidentAlarm(incident)) + "\n";
+  }
+  if (of_files && std::ranges::all_of(open, IsOfFiles)) {
+    text += Msg("--as-of last-good-files takes back only the damaged files.") + "\n  " +
+            Msg("It keeps the later rows and uploads, but does not check them.") + "\n";
   }
   text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
   text += "\n  " + LeftOutMsg(left_out);
@@ -150,18 +192,20 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
 }
 
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
-                     const std::vector<Incident>& open) {
+                     const std::vector<Incident>& open, bool of_files) {
   if (!as_of.empty() || open.empty()) return {};
-  const Result<Msg> choices = DescribeChoices(handle, open);
+  const Result<Msg> choices = DescribeChoices(handle, open, of_files);
   handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
   return {Code::kPrecondition,
           Msg("incident {} is open, so the newest state may be damaged", {open.front().id}),
-          Msg("choose with --as-of last-good or --as-of newest")};
+          of_files && std::ranges::all_of(open, IsOfFiles)
+              ? Msg("choose with --as-of last-good-files, --as-of last-good or --as-of newest")
+              : Msg("choose with --as-of last-good or --as-of newest")};
 }
 
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  if (as_of.empty()) return RequireChoice(handle, as_of, open);
+  if (as_of.empty()) return RequireChoice(handle, as_of, open, /*of_files=*/false);
   const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
   if (held == (as_of == kLastGood)) return {};
   if (held) {

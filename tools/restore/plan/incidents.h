@@ -16,6 +16,7 @@
 namespace kembar::admin {
 
 inline constexpr char kLastGood[] = "last-good";
+inline constexpr char kLastGoodFiles[] = "last-good-files";
 inline constexpr char kNewest[] = "newest";
 
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
@@ -28,13 +29,17 @@ Result<std::vector<Incident>> OpenIncidents(const client::LogHandle& handle);
 // incident that ended last: then it says how old that is and what it leaves out, and asks at a
 // terminal. kNotFound: the log never had an incident.
 Result<uint64_t> FindLastGood(const client::LogHandle& handle);
+// The same for the incidents of files alone. kPrecondition: an incident of rows is open.
+Result<uint64_t> FindLastGoodFiles(const client::LogHandle& handle);
+bool IsOfFiles(const Incident& incident);
 
-// Says in some lines what was lost, and what each of the two choices leaves out.
-// `open` must not be empty.
-Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open);
+// Says in some lines what was lost, and what each choice leaves out. `open` must not be empty.
+// `of_files`: the command can take back the files alone.
+Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open,
+                            bool of_files = true);
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
-                     const std::vector<Incident>& open);
+                     const std::vector<Incident>& open, bool of_files = true);
 // The same for warm copies. They can only be promoted at the moment at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
 

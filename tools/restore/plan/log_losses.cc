@@ -12,6 +12,7 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/other_data.h"
 #include "tools/common/sql/sql.h"
+#include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/unrecorded.h"
 #include "tools/restore/plan/whole_moment.h"
 
@@ -106,6 +107,7 @@ class LossFinder {
       if (!found.ok() && unknown_.empty()) unknown_ = found.what();
     }
     AddFiles();
+    for (Loss& loss : LossesOfGoodFiles(found_.good, scope_.rows)) Add(std::move(loss));
     AddDoubtedSources();
     // A capture that has not begun has left no trace.
     if (scope_.to_run && !plan_->database && !plan_->files.sources.empty())
@@ -405,6 +407,7 @@ class LossFinder {
                                                        *lacking, request_.later_is_suspect},
                                                       captures_)
                                       : Shortfall{.unknown = lacking.status().what()};
+    ForgetJudgedFiles(found_.good, &searched);
     Shortfall& own = plan_->shortfall;
     own.spoiled = std::move(searched.spoiled);
     own.incomplete = std::move(searched.incomplete);

@@ -37,6 +37,10 @@ constexpr auto PolicyTable() {
     {kAwaitsCopy,     "awaits-copy",     kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
     {kUnknownValues,  "unknown-values",  kLog,     {kAsk,  kAsk,    kAsk,    kRefuse, kNote}},
     {kLaterWork,      "later-work",      kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kFilesLeftOut,   "files-left-out",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kFilesSetBack,   "files-set-back",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kUnprovenFiles,  "unproven-files",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kUncheckedRows,  "unchecked-rows",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
     {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -93,7 +97,8 @@ enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
 LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
   using enum LossKind;
   if (CanBeMendedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
-      kind == kLowSequence || kind == kUnusable)
+      kind == kLowSequence || kind == kUnusable || kind == kFilesSetBack ||
+      kind == kUnprovenFiles || kind == kUncheckedRows)
     return LossHeading::kToCheck;
   const bool is_half =
       kind == kMissingFiles || kind == kMismatch || kind == kPassedOver || kind == kSpoiled;

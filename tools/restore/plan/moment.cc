@@ -98,6 +98,11 @@ Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string
     handle.audience()->Note(Msg("as of the last good moment, record {}", {index}));
     return ParseAsOf(std::to_string(index), WallUs());
   }
+  if (text == kLastGoodFiles) {
+    return WrongUsage(
+        Msg("--as-of last-good-files is no single point in time, so this command cannot use it"),
+        Msg("use --as-of newest for its rows, or --as-of last-good for its damaged files"));
+  }
   if (text != "cut") {
     ASSIGN_OR_RETURN(v1::AsOf typed, ParseAsOf(text, WallUs()));
     if (typed.has_time_us()) return MomentAtTime(handle, typed.time_us());

@@ -38,18 +38,6 @@ Result<VersionsByItem> VersionsOfNeeded(PlanPast* past, const client::Needs& nee
   return versions;
 }
 
-// If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
-Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
-                                          const DocumentsOfMoment& found) {
-  ASSIGN_OR_RETURN(client::Needs needs, past->items()->NeedsOf(found.as_of, packages));
-  if (!found.end_before_cut) return needs;
-  ASSIGN_OR_RETURN(client::Needs restored,
-                   past->items()->NeedsOf(restore::AtIndex(*found.end_before_cut), packages));
-  restored.documents.merge(needs.documents);
-  restored.packages.merge(needs.packages);
-  return restored;
-}
-
 Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
                   DocumentsOfMoment* found) {
   Referenced& referenced = found->referenced;
@@ -99,6 +87,17 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
 }
 
 }  // namespace
+
+Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
+                                          const DocumentsOfMoment& found) {
+  ASSIGN_OR_RETURN(client::Needs needs, past->items()->NeedsOf(found.as_of, packages));
+  if (!found.end_before_cut) return needs;
+  ASSIGN_OR_RETURN(client::Needs restored,
+                   past->items()->NeedsOf(restore::AtIndex(*found.end_before_cut), packages));
+  restored.documents.merge(needs.documents);
+  restored.packages.merge(needs.packages);
+  return restored;
+}
 
 void Referenced::NoteIfDiffers(const std::string& package, const std::string& path, Flaw flaw) {
   if (flaw == Flaw::kNone) return;

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,13 @@ struct Referenced {
   void NoteIfDiffers(const std::string& package, const std::string& path, Flaw flaw);
 };
 
+// What `--as-of last-good-files` has made of the newest files (good_files.h). Paths are encoded.
+struct GoodFiles {
+  uint64_t last_good = 0;             // 0: it was not asked for
+  std::set<std::string> judged = {};  // all that have changed after that record
+  std::set<std::string> set_back = {}, left_out = {}, unproven = {};
+};
+
 struct DocumentsOfMoment {
   v1::AsOf as_of = {};
   std::shared_ptr<client::NodeStubs> node = {};           // the node that was asked
@@ -57,8 +65,12 @@ struct DocumentsOfMoment {
   std::vector<documents::Trouble> unreadable = {};
   std::vector<ReleasedDocument> released = {};  // no other version takes their place
   std::optional<uint64_t> end_before_cut = {};  // see EndBeforeCut
+  GoodFiles good = {};
 };
 
+// If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
+Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
+                                          const DocumentsOfMoment& found);
 // `packages` are whole names; none means all.
 Result<DocumentsOfMoment> ListDocumentsOfMoment(PlanPast* past,
                                                 const std::vector<std::string>& packages,

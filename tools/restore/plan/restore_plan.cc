@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/log/record.h"
+#include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/log_losses.h"
 
 namespace kembar::admin {
@@ -107,6 +108,8 @@ Status PlanFiles(PlanPast* past, const PlanRequest& request,
   }
   DocumentsOfMoment& found = plan->files.found = *std::move(listed);
   if (!scope.pick) found.as_of = as_of;
+  if (request.good_files != 0)
+    RETURN_IF_ERROR(TakeGoodFiles(past, scope.packages, request.good_files, &found));
   for (ReleasedDocument& one : std::exchange(found.released, {}))
     found.documents.push_back(std::move(one.placed));
   const auto orders =
@@ -142,9 +145,15 @@ Result<std::optional<DocumentsOfMoment>> KeepWhatHolds(PlanPast* past, uint64_t 
 }  // namespace
 
 Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, RestorePlan earlier) {
+  if (request.good_files != 0 && request.scope.pick) {
+    return Status(Code::kInvalid,
+                  Msg("--as-of last-good-files cannot choose single files or repair a package"),
+                  Msg("use --as-of last-good, or kembarctl restore documents without --path"));
+  }
   RestorePlan plan{.index = request.as_of.has_index() ? request.as_of.index() : request.last};
   ASSIGN_OR_RETURN(auto listed, KeepWhatHolds(past, plan.index, &earlier));
   if (plan.index != request.last) listed.reset();  // its rows may need a file that has come since
+  if (request.good_files != 0) listed.reset();     // any later row may speak for another version
   if (request.scope.rows) {
     ASSIGN_OR_RETURN(plan.database,
                      PlanTables(past, request, plan.index, std::move(earlier.database)));

@@ -78,6 +78,7 @@ struct PlanRequest {
   RestoreScope scope = {};
   bool later_is_suspect = false;  // an incident may have spoiled the files after that record
   bool seeks_repairs = false;     // no further row or file will come, so `shortfall` is judged
+  uint64_t good_files = 0;  // damaged files go back to this record (good_files.h); 0: none does
   // What the site says of itself.
   uint64_t last = 0;
   int64_t safe_until_us = 0;

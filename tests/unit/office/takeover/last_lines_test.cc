@@ -12,6 +12,7 @@
 namespace kembar::admin {
 namespace {
 
+using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 using ::testing::StartsWith;
@@ -33,7 +34,8 @@ TEST(LastLines, LongListsStayWholeAndComeBeforeTheResult) {
   for (int i = 1; i <= 30; ++i) {
     const std::string package = "paket/" + std::to_string(i);
     book.finds["old"].Add(package, /*is_file=*/true, "bid.pdf");
-    journal.repairs.commands.emplace_back(Msg::Plain(package), "kembarctl restore " + package);
+    if (i > 25)
+      journal.repairs.commands.emplace_back(Msg::Plain(package), "kembarctl restore " + package);
   }
   const std::string text = LastLines(journal, book, {}, 0).text.English();
   EXPECT_THAT(text, HasSubstr("paket/30: 1 file"));
@@ -45,6 +47,19 @@ TEST(LastLines, LongListsStayWholeAndComeBeforeTheResult) {
     EXPECT_THAT(screen, HasSubstr(words));
 }
 
+TEST(LastLines, ManyCommandsAreInAFileAndNothingIsToldThreeTimes) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.remarks = {Msg::Plain("of the plan"), Msg::Plain("of a step")};
+  journal.repairs = {.commands = {{Msg::Plain("paket/1"), "kembarctl restore"}}, .shown = true};
+  EXPECT_THAT(WhileAgentCompares(journal, {journal.remarks[0]}, {}).English(),
+              AllOf(HasSubstr("of a step"), HasSubstr("commands above"),
+                    Not(HasSubstr("of the plan")), Not(HasSubstr("kembarctl restore"))));
+  journal.repairs.commands.assign(60, {Msg::Plain("paket/1"), "kembarctl restore"});
+  EXPECT_THAT(LastLines(journal, {}, {}, 0).text.English(),
+              AllOf(HasSubstr("sudo sh /etc/kembar/takeover-repairs.sh"),
+                    Not(HasSubstr("kembarctl restore"))));
+}
+
 TEST(LastLines, ARebuiltServerKeepsItsAddress) {
   TakeoverJournal journal = JournalAtItsEnd();
   journal.rebuilds = true;
@@ -52,7 +67,7 @@ TEST(LastLines, ARebuiltServerKeepsItsAddress) {
 }
 
 TEST(LastLines, ThePasswordComesBeforeTheStart) {
-  EXPECT_THAT(WhileAgentCompares(JournalAtItsEnd(), {}).English(),
+  EXPECT_THAT(WhileAgentCompares(JournalAtItsEnd(), {}, {}).English(),
               ::testing::EndsWith("password epns'\nAfter that, SPSE may be started."));
 }
 

@@ -56,7 +56,14 @@ TEST_F(SituationTest, ALostServerIsTakenOverOrFilledByItsHub) {
   Raise(Condition::kSourceSilent);
   Raise(Condition::kNoPrimary);
   EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
-  Raise(Condition::kFilesLost, "documents/files");
+  Raise(Condition::kFilesLost, "documents/files").values.front() = "1200";
+  Raise(Condition::kFilesLost, "documents/more").values.front() = "980";
+  EXPECT_THAT(Text(),
+              ContainsRegex("rows are unchecked.*change list --since 980\n.*you trust the "
+                            "rows.*--as-of last-good-files\n.*you distrust the rows.*without "
+                            "all later work.*--as-of last-good\n.*harmless.*--as-of newest"));
+  Raise(Condition::kRowsLost, "postgres/epns");
+  EXPECT_THAT(Text(), Not(HasSubstr("last-good-files")));
   EXPECT_THAT(Text(),
               ContainsRegex("spoiled.*tebo --as-of last-good.*harmless.*tebo --as-of newest"));
   jambi().hub = true;

@@ -1,0 +1,35 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: common/incidents restore/plan
+"""After ransomware, `--as-of last-good-files` brings the good files and all later work."""
+from cluster import main
+from good_files_case import GoodFilesCase
+from going_back_case import FILES
+
+
+class GoodFilesTest(GoodFilesCase):
+    def test_the_later_bids_stay_and_the_recovery_is_no_attack(self):
+        good = self.attack()
+        refused = self.cluster.try_ctl("restore", "documents", "--to", self.path("pulih"))
+        self.assertIn("choose with --as-of last-good-files", refused.err)
+        self.cluster.ctl("restore", "documents", "--to", self.path("pulih"), "--as-of", "last-good-files")
+        self.assertEqual(self.contents(self.path("pulih")), self.contents_in(good[2]))
+        self.cluster.ctl("compare", "documents", "--dir", self.path("pulih"), "--as-of", "last-good-files")
+
+        self.lose(self.tebo)
+        done = self.take_over(self.jambi, "--without", "tebo", "--as-of", "last-good-files").json()
+        self.assertEqual([(one["kind"], len(one["subjects"])) for one in done["losses"]],
+                         [("files-left-out", FILES), ("files-set-back", 2 * FILES + 1), ("unproven-files", 2),
+                          ("unchecked-rows", 0)])
+        self.assertEqual(done["shortfall"]["spoiled"], [])
+        self.cluster.ctl(*done["losses"][-1]["what"].split("kembarctl ")[1].split())
+        self.cluster["tebo"].start()
+        before = len(self.incidents())
+        self.jambi.agent.start(wait=False)
+        self.assert_becomes_safe(self.jambi, good, before)
+        self.assertNotIn("are held", self.jambi.agent.log_tail(2000))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/good_files.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "node/service/language.h"
+#include "replicator/plan/good_version.h"
+#include "replicator/schema/items.h"
+
+namespace kembar::admin {
+namespace {
+
+using ChangedFiles = std::map<std::string, std::vector<PastVersion>>;  // by item
+
+Result<ChangedFiles> FilesChangedAfter(PlanPast* past, const GoodFilesRule& rule) {
+  ChangedFiles files;
+  RETURN_IF_ERROR(past->Versions({"", kDocumentPrefix, rule.as_of}, [&](const PastVersion& one) {
+    if (one.index > rule.last_good && !documents::IsOwnFile(documents::PathOfItem(one.item)))
+      files.try_emplace(one.item);
+    return true;
+  }));
+  if (files.empty()) return files;
+  RETURN_IF_ERROR(past->FileVersions(kDocumentPrefix, [&files](const PastVersion& one) {
+    if (const auto file = files.find(one.item); file != files.end()) file->second.push_back(one);
+    return true;
+  }));
+  return files;
+}
+
+// Drops all that the list says of these paths.
+void DropFromList(const std::set<std::string>& encoded, DocumentsOfMoment* found) {
+  Referenced& referenced = found->referenced;
+  for (auto* list : {&found->documents, &referenced.documents, &referenced.passed_over}) {
+    std::erase_if(*list,
+                  [&](const auto& one) { return encoded.contains(JsonPath(one.document.path)); });
+  }
+  for (auto* list : {&referenced.set_back, &referenced.dangling, &referenced.differing})
+    std::erase_if(*list, [&](const auto& one) { return encoded.contains(JsonPath(one.path)); });
+}
+
+}  // namespace
+
+Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, uint64_t last_good,
+                     DocumentsOfMoment* found) {
+  GoodFiles& good = found->good = {.last_good = last_good};
+  GoodFilesRule rule{last_good, found->as_of.has_index() ? found->as_of.index() : kNewestRecord};
+  ASSIGN_OR_RETURN(ChangedFiles changed, FilesChangedAfter(past, rule));
+  if (changed.empty()) return {};
+  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfRestoredRows(past, {}, *found));
+  rule.rows_name_files = !needs.documents.empty();
+  const auto is_asked = [&packages](const std::string& package) {
+    return packages.empty() || std::ranges::count(packages, package) > 0;
+  };
+  std::vector<documents::PlacedDocument> taken;
+  Referenced amiss;
+  for (auto& [item, versions] : changed) {
+    if (std::ranges::none_of(versions, is_asked, &PastVersion::package) &&
+        std::ranges::none_of(needs.PackagesOf(item), is_asked))
+      continue;
+    const auto found_need = needs.documents.find(item);
+    const client::DocumentNeed need =
+        found_need == needs.documents.end() ? client::DocumentNeed() : found_need->second;
+    const auto version = ChooseGoodVersion(std::move(versions), need.stated, rule);
+    if (!version) continue;
+    const std::string path = documents::PathOfItem(item), name = JsonPath(path);
+    good.judged.insert(name);
+    if (version->IsSetBack()) good.set_back.insert(name);
+    if (version->unproven) good.unproven.insert(name);
+    if (version->content) {
+      taken.push_back(PlacedOf(*version->content));
+      amiss.NoteIfDiffers(need.package, path, MismatchOf(*version->content, need.stated));
+      continue;
+    }
+    if (version->logged) good.left_out.insert(name);
+    if (need.stated.empty()) continue;
+    amiss.dangling.push_back({need.package, path, Msg("no version of it fits its row")});
+    found->referenced.stated_of_dangling[path] = need.stated;
+  }
+  DropFromList(good.judged, found);
+  std::ranges::move(taken, std::back_inserter(found->documents));
+  std::ranges::move(amiss.differing, std::back_inserter(found->referenced.differing));
+  std::ranges::move(amiss.dangling, std::back_inserter(found->referenced.dangling));
+  return {};
+}
+
+void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {
+  const auto forget = [&good](auto* list) {
+    for (auto& one : std::exchange(*list, {})) {
+      const auto is_judged = [&good](const std::string& path) {
+        return good.judged.contains(path);
+      };
+      if (std::erase_if(one.files, is_judged) == 0 || !one.files.empty())
+        list->push_back(std::move(one));
+    }
+  };
+  forget(&shortfall->spoiled);
+  forget(&shortfall->incomplete);
+}
+
+Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows) {
+  Losses losses;
+  if (!good.left_out.empty()) {
+    losses.push_back(
+        {LossKind::kFilesLeftOut,
+         Msg("new files that fit no row are left out: {}", {FirstNames(good.left_out)}),
+         good.left_out,
+         {.files = good.left_out.size()}});
+  }
+  if (!good.set_back.empty()) {
+    losses.push_back({LossKind::kFilesSetBack,
+                      Msg("{} overwritten or deleted {file gets its|files get their} last good "
+                          "version, such as {}",
+                          {CountMsg(good.set_back.size()), *good.set_back.begin()}),
+                      good.set_back});
+  }
+  if (!good.unproven.empty()) {
+    losses.push_back({LossKind::kUnprovenFiles,
+                      Msg("{} later {upload comes as it|uploads come as they} first reached the "
+                          "log, such as {}. No hash proves that this was before the damage",
+                          {CountMsg(good.unproven.size()), *good.unproven.begin()}),
+                      good.unproven});
+  }
+  if (with_rows && good.last_good != 0) {
+    losses.push_back({LossKind::kUncheckedRows,
+                      Msg("the rows are unchecked. See kembarctl change list --since {}",
+                          {std::to_string(good.last_good + 1)})});
+  }
+  return losses;
+}
+
+}  // namespace kembar::admin

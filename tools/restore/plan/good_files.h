@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// good_files.h — takes an incident's damage out of the newest files of a plan, and names what that
+// costs (docs/more/incidents.md, "Only the files go back").
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "tools/restore/plan/restore_plan.h"
+
+namespace kembar::admin {
+
+// `found` lists the files of `packages` (none: of all) at its record. Each file that has changed
+// after the record `last_good` gets the version that good_version.h chooses.
+Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, uint64_t last_good,
+                     DocumentsOfMoment* found);
+// No command after the restore is needed for these files, and none may bring their damage back.
+void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall);
+// `with_rows`: the rows are restored too.
+Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows);
+
+}  // namespace kembar::admin
