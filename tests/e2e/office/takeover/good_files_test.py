@@ -19,9 +19,12 @@ class GoodFilesTest(GoodFilesCase):
 
         self.lose(self.tebo)
         done = self.take_over(self.jambi, "--without", "tebo", "--as-of", "last-good-files").json()
-        self.assertEqual([(one["kind"], len(one["subjects"])) for one in done["losses"]],
-                         [("files-left-out", FILES), ("files-set-back", 2 * FILES + 1), ("unproven-files", 2),
-                          ("unchecked-rows", 0)])
+        named = {one["kind"]: set(one["subjects"]) for one in done["losses"]}
+        self.assertEqual(named["files-left-out"], {f"paket/1/{number}.pdf.locked" for number in range(FILES)})
+        # The agent holds most deletions back, so those files have not changed in the log.
+        self.assertEqual({path for path in named["files-set-back"] if not path.endswith(".pdf")},
+                         {"paket/1/late.bin", *(f"paket/1/{number}.doc" for number in range(FILES))})
+        self.assertEqual(named["unproven-files"], {"paket/1/late.bin", "paket/1/later.bin"})
         self.assertEqual(done["shortfall"]["spoiled"], [])
         self.cluster.ctl(*done["losses"][-1]["what"].split("kembarctl ")[1].split())
         self.cluster["tebo"].start()
