@@ -93,14 +93,16 @@ void AddWaysWithoutSpse(StepContext away, Steps* steps) {
       Words("the server is lost or broken into, and the incident has spoiled its data");
   if (const Alarm* const of_files = FirstIncidentOfFiles(away.facts)) {
     away.alarm = *of_files;
-    away.Add({{Words("somebody has broken in"), Words("the rows are unchecked, so read them"),
-               kOther, "kembarctl change list --since {name}{log}", kServerLost},
-              {Words("it is lost or broken into, the incident has spoiled its data, and you trust "
-                     "the rows"),
-               Words("have it unplugged, and take back only the damaged files"), kOther,
-               "kembarctl takeover --to {other} --without {site} --as-of last-good-files{log}"}},
-             steps);
-    goes_back = Words("that is so, but you distrust the rows");
+    away.Add(
+        {{Words("somebody has broken in"), Words("the rows are unchecked, so read them"), kOther,
+          "kembarctl change list --since {name}{log}", kServerLost},
+         {Words("the server is lost or broken into, the incident has spoiled its data, and you "
+                "trust the rows"),
+          Words("have it unplugged, and take over with the later bids. Overwritten and deleted "
+                "files go back"),
+          kOther, "kembarctl takeover --to {other} --without {site} --as-of last-good-files{log}"}},
+        steps);
+    goes_back = Words("the server is lost or broken into, and you distrust the rows");
   }
   away.Add(
       {{goes_back, Words("have it unplugged, and take over without all later work"), kOther,

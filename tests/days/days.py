@@ -220,7 +220,8 @@ def ransomware(day):
     day.disk_loses_data()
     day.tebo.shell(f"for file in {UPLOADS}/*/*/*; do head -c 9000 /dev/urandom >$file; mv $file $file.locked; done",
                    USER)
-    day.alarm("somebody has broken in", "the server is new", "that is so, but you distrust the rows")
+    day.alarm("somebody has broken in", "the server is new",
+              "the server is lost or broken into, and you distrust the rows")
     day.go_home()
     assert not day.tebo.shell(f"find {UPLOADS} -name '*.locked'"), "the encrypted files are back"
 

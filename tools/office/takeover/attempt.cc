@@ -58,9 +58,12 @@ void TakeoverAttempt::Announce(Act act) {
   std::vector<PlannedStep> steps = agenda_.steps;
   std::erase_if(steps, [](const PlannedStep& one) { return one.text.empty(); });
   const auto step = std::ranges::find(steps, announced_, &PlannedStep::name);
-  if (step != steps.end())
-    handle_.audience()->Note(
-        Msg("[{}/{}] {}", {step - steps.begin() + 1, steps.size(), step->text}));
+  if (step == steps.end()) return;
+  // The plan has told the details of these two.
+  const Msg text = step->name == kDatabaseStep ? Msg("Restore the database.")
+                   : step->name == kFilesStep  ? Msg("Restore the files.")
+                                               : step->text;
+  handle_.audience()->Note(Msg("[{}/{}] {}", {step - steps.begin() + 1, steps.size(), text}));
 }
 
 Status TakeoverAttempt::Do(Act act, Acted* acted) {

@@ -310,6 +310,7 @@ Status TakeoverAttempt::Agree() {
       LossesText(journal_.losses, /*more_may_come=*/!resumed && journal_.newest) +
       RepairsText(journal_.repairs, /*config_dir=*/""));
   journal_.repairs.shown = true;
+  journal_.shown = journal_.losses;
   if (WasAgreed()) return {};
   const Msg refusal = !command_->of_rehearsal.empty()
                           ? Msg("not confirmed; only the rehearsal was ended")

@@ -139,7 +139,13 @@ TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns) {
   const Losses losses = Settled(journal, command);
   // The lists may be long. They come first, so that the last screen has the result and the tasks.
-  Msg text = PlanText(journal.remarks, losses) + LateText(late) +
+  // What the choice of last-good-files means is told once, unless it has grown since the plan.
+  Losses listed = losses;
+  std::erase_if(listed, [&journal](const Loss& one) {
+    return one.kind >= LossKind::kFilesLeftOut && one.kind <= LossKind::kUncheckedRows &&
+           IsCovered(one, journal.shown);
+  });
+  Msg text = PlanText(journal.remarks, listed) + LateText(late) +
              RepairsText(journal.repairs, ConfigDirOf(command));
   if (!text.empty()) text += "\n";
   text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";

@@ -35,6 +35,13 @@ bool IsAskedLoss(const Loss& loss) {
   return PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
 }
 
+// A smaller office is compared in seconds, and then the last lines have the same tasks.
+bool TakesLongToCompare(const TakeoverFacts& facts) {
+  constexpr uint64_t kFewFiles = 1'000;
+  return (facts.directory && facts.directory->files > kFewFiles) ||
+         (facts.database && facts.database->bytes != 0);  // the agent states no size below 64 MB
+}
+
 void RenewLossesOfRefused(TakeoverJournal* journal) {
   std::erase_if(journal->losses, [](const Loss& one) {
     return one.kind == LossKind::kRefusedParts || one.kind == LossKind::kNotValid;
@@ -437,7 +444,10 @@ Status TakeoverSteps::StartAgent() {
   // A restart would interrupt a copy that is running.
   RETURN_IF_ERROR(
       RunToEnd({"systemctl", "start", "kembar-agent"}).WithHint(Msg("kembarctl doctor")));
-  handle_.audience()->Note(WhileAgentCompares(*journal_, survey_->plan.notes, survey_->facts.real));
+  if (TakesLongToCompare(survey_->facts)) {
+    handle_.audience()->Note(
+        WhileAgentCompares(*journal_, survey_->plan.notes, survey_->facts.real));
+  }
   CopyAmount amount{.in_log = true};
   if (survey_->facts.directory) amount.files = survey_->facts.directory->files;
   ASSIGN_OR_RETURN(const AgentFile file,

@@ -102,25 +102,24 @@ void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {
 Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows) {
   Losses losses;
   if (!good.left_out.empty()) {
-    losses.push_back(
-        {LossKind::kFilesLeftOut,
-         Msg("new files that fit no row are left out: {}", {FirstNames(good.left_out)}),
-         good.left_out,
-         {.files = good.left_out.size()}});
+    losses.push_back({LossKind::kFilesLeftOut,
+                      Msg("{} new {file fits|files fit} no row, and {is|are} left out: {}",
+                          {CountMsg(good.left_out.size()), FirstNames(good.left_out)}),
+                      good.left_out});
   }
   if (!good.set_back.empty()) {
-    losses.push_back({LossKind::kFilesSetBack,
-                      Msg("{} overwritten or deleted {file gets its|files get their} last good "
-                          "version, such as {}",
-                          {CountMsg(good.set_back.size()), *good.set_back.begin()}),
-                      good.set_back});
+    losses.push_back(
+        {LossKind::kFilesSetBack,
+         Msg("{} overwritten or deleted {file gets its|files get their} last good version",
+             {CountMsg(good.set_back.size())}),
+         good.set_back});
   }
   if (!good.unproven.empty()) {
-    losses.push_back({LossKind::kUnprovenFiles,
-                      Msg("{} later {upload comes as it|uploads come as they} first reached the "
-                          "log, such as {}. No hash proves that this was before the damage",
-                          {CountMsg(good.unproven.size()), *good.unproven.begin()}),
-                      good.unproven});
+    losses.push_back(
+        {LossKind::kUnprovenFiles,
+         Msg("{} later {upload|uploads} may have arrived damaged: no hash proves {it|them}",
+             {CountMsg(good.unproven.size())}),
+         good.unproven});
   }
   if (with_rows && good.last_good != 0) {
     losses.push_back({LossKind::kUncheckedRows,

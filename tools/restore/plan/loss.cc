@@ -97,7 +97,7 @@ enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
 LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
   using enum LossKind;
   if (CanBeMendedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
-      kind == kLowSequence || kind == kUnusable || kind == kFilesSetBack ||
+      kind == kLowSequence || kind == kUnusable || kind == kFilesLeftOut || kind == kFilesSetBack ||
       kind == kUnprovenFiles || kind == kUncheckedRows)
     return LossHeading::kToCheck;
   const bool is_half =

@@ -60,6 +60,15 @@ TEST(LastLines, ManyCommandsAreInAFileAndNothingIsToldThreeTimes) {
                     Not(HasSubstr("kembarctl restore"))));
 }
 
+TEST(LastLines, FilesThatWereLeftOutAreNamedAgainIfThePlanHadFewer) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.shown = journal.losses = {{LossKind::kFilesLeftOut, Msg::Plain("a.locked"), {"a"}}};
+  EXPECT_THAT(LastLines(journal, {}, {}, 0).text.English(),
+              AllOf(HasSubstr("Read above"), Not(HasSubstr(".locked"))));
+  journal.losses[0].subjects.insert("b");
+  EXPECT_THAT(LastLines(journal, {}, {}, 0).text.English(), HasSubstr(".locked"));
+}
+
 TEST(LastLines, ARebuiltServerKeepsItsAddress) {
   TakeoverJournal journal = JournalAtItsEnd();
   journal.rebuilds = true;
