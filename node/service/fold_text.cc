@@ -9,9 +9,10 @@ namespace {
 
 constexpr size_t kHelpTextColumn = 30;
 constexpr std::string_view kCommandWords[] = {
-    "kembarctl", "kembard",   "kembar-agent", "kembar-certificates", "kembar-notify", "sudo",
-    "psql",      "systemctl", "journalctl",   "timedatectl",         "createdb",      "chown",
-    "touch",     "runuser"};
+    "kembarctl",     "kembard",     "kembar-agent", "kembar-certificates",
+    "kembar-notify", "sudo",        "psql",         "systemctl",
+    "journalctl",    "timedatectl", "createdb",     "chown",
+    "touch",         "runuser",     "install",      "sysctl"};
 
 size_t CharactersIn(std::string_view text) {
   return static_cast<size_t>(std::ranges::count_if(
@@ -46,9 +47,10 @@ std::vector<FoldPiece> PiecesOf(std::string_view text) {
     const bool after_colon = at > 0 && text[at - 1] == ':';
     const std::string_view rest = text.substr(end);
     // "kembard is stopping" is a sentence, and "kembard --check" is a command.
-    const bool is_daemon = word.starts_with("kembar") && word != "kembarctl" &&
-                           word != "kembar-certificates" && !rest.starts_with(" -");
-    if (std::ranges::count(kCommandWords, word) != 0 && !is_daemon) {
+    const bool needs_option =
+        word == "install" ||
+        (word.starts_with("kembar") && word != "kembarctl" && word != "kembar-certificates");
+    if (std::ranges::count(kCommandWords, word) != 0 && (!needs_option || rest.starts_with(" -"))) {
       in_command = in_command || at == 0 || after_colon || word == "kembarctl";
     }
     if (std::string_view(";,.:").find(word.back()) != text.npos) in_command = false;

@@ -17,7 +17,10 @@ struct CauseRow {
 constexpr StepRow kFillDatabase = {
     Words("the database is lost"),
     Words("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
-    At::kSpse, "kembarctl takeover --to {spse}{log}", kDataLost};
+    At::kSpse,
+    "kembarctl takeover --to {spse}{log}",
+    kDataLost,
+    Only::kNoIncident};
 constexpr StepRow kOtherFault = {Words("none of this is so"),
                                  Words("do what the message says, or find the fault"), At::kSpse,
                                  kTypeDoctor, kAgentAlarm};
@@ -76,7 +79,7 @@ constexpr CauseRow kCauseRows[] = {
           At::kAny),
        kDatabaseMoved,
        {kFillDatabase.when, Words("stop SPSE, and fill it from the log"), At::kSpse,
-        kFillDatabase.command}}}},
+        kFillDatabase.command, kDataLost, Only::kNoIncident}}}},
     {Cause::kFolderGone, kFindUploads},
     {Cause::kDeletionsHeld, kFindUploads},
     {Cause::kAccessLacking,

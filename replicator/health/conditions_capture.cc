@@ -12,7 +12,7 @@ constexpr FixedList<StepRow, 7> kFindSilentAgent = {
     {Words("this source has ended for good"), Words("retire it"), At::kSpse,
      "kembarctl source retire {source}{log}"},
     {Words("SPSE's server is new"), Words("fill it from the log"), At::kSpse,
-     "kembarctl takeover --to {spse}{log}", kDataLost}};
+     "kembarctl takeover --to {spse}{log}", kDataLost, Only::kNoIncident}};
 constexpr FixedList<StepRow, 7> kWaitForAgent = {kWait,
                                                  {kLasts, kFindFault, At::kSpse, kTypeDoctor}};
 constexpr Words kMeaningOfSourceSilent = Words(

@@ -227,7 +227,7 @@ constexpr Row kDataRows[] = {
                         kRecordThere, At::kAny, kSpseIsHere}
                     .If(Only::kNoBreakIn),
                 {Words("that is SPSE's server, and an old state was put back"), kRebuildServer,
-                 At::kSpse, "kembarctl takeover --to {spse}{log}", kDataLost}}),
+                 At::kSpse, "kembarctl takeover --to {spse}{log}", kDataLost, Only::kNoIncident}}),
     // The old server may still take bids. `source leave` lists them, so it comes first.
     Row(kWriterReplaced, "writer-replaced", kWarning, Layer::kData)
         .Says(Words("the old agent on {} still runs, and {} is not recorded any more"),

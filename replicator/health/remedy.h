@@ -65,6 +65,7 @@ enum class Only : uint16_t {
   kMayBeLost = 1 << 6,   // nothing shows that the primary site responds
   kLackedHere = 1 << 7,  // other sites have the files that this one lacks
   kLackedEverywhere = 1 << 8,
+  kNoIncident = 1 << 9,  // otherwise a takeover needs --as-of, which the incident's steps choose
 };
 constexpr Only operator|(Only one, Only other) {
   return static_cast<Only>(static_cast<uint16_t>(one) | static_cast<uint16_t>(other));

@@ -91,6 +91,7 @@ bool FactsShow(const StepContext& context, Only needed) {
       {Only::kNotForUploads, !of_uploads},
       // An incident may be a break-in, and a takeover was then the way out of it.
       {Only::kNoBreakIn, !NewestIsSpoiled(facts) && !facts.office.after_incident},
+      {Only::kNoIncident, !NewestIsSpoiled(facts)},
       {Only::kSiteKnown, !context.site.empty()},
       {Only::kSiteUnknown, context.site.empty()},
       {Only::kMayBeLost, primary == nullptr || !primary->answers},

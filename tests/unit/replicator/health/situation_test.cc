@@ -6,8 +6,10 @@
 #include <gtest/gtest.h>
 
 #include <random>
+#include <regex>
 
 #include "node/http/pages.h"
+#include "node/service/fold_text.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
@@ -264,6 +266,26 @@ TEST_F(SituationTest, EachAdviceNamesACommandOrWhomToCall) {
         AdviceOf(Alarm{info.condition}).English(),
         ContainsRegex("(ctl|kembar-certificates|kembar-notify|psql:?|touch|: du|: ss|call) "))
         << info.id;
+  }
+}
+
+TEST_F(SituationTest, EachCommandCanBePastedFromANarrowTerminal) {
+  for (const ConditionInfo& info : Conditions()) {
+    facts_.alarms.clear();
+    Raise(info.condition, "documents/files");
+    const std::string shown = FoldText(Text(), 60);
+    const std::string pasted = std::regex_replace(shown, std::regex(R"( \\\n +)"), " ");
+    for (const NextStep& step : NextSteps(SituationsOf(facts_)))
+      EXPECT_THAT(pasted, HasSubstr(step.command)) << info.id;
+  }
+}
+
+TEST_F(SituationTest, NoTakeoverLacksItsRecoveryPointWhileAnIncidentIsOpen) {
+  Raise(Condition::kWriterRefused, "documents/files");
+  Raise(Condition::kCaptureFails, "postgres/epns").cause = Cause::kServerDown;
+  Raise(Condition::kDatabaseSetBack, "postgres/epns");
+  for (const Situation& one : SituationsOf(facts_)) {
+    for (const NextStep& step : one.steps) EXPECT_NE(step.command, "kembarctl takeover --to tebo");
   }
 }
 
