@@ -2,8 +2,15 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 # Subjects: common/incidents restore/plan
-"""`--as-of last-good-files` on SPSE's own server, with warm copies, after an interruption, and where it is refused."""
-from cluster import main, wait_for
+"""`--as-of last-good-files` on SPSE's own server, with warm copies, after an interruption, and where it is refused.
+
+A takeover that brings many damaged files as they are writes their repairs into a file.
+"""
+import os
+import re
+import subprocess
+
+from cluster import main, program, wait_for
 from good_files_case import GoodFilesCase
 from pg_case import DATABASE
 
@@ -34,6 +41,24 @@ class GoodFilesLongTest(GoodFilesCase):
         self.jambi.agent.stop()
         self.jambi.agent.start(wait=False)
         self.assert_becomes_safe(self.jambi, good, before)
+
+    def test_many_repairs_are_in_a_file_that_brings_the_bids_back(self):
+        tebo, paths = self.tebo, {number: f"paket/{number}/bid.bin" for number in range(3, 11)}
+        for number, path in paths.items():
+            self.upload_recorded(path)
+            tebo.server.sql(DATABASE, f"UPDATE paket SET berkas = '{path}' WHERE id = {number}")
+        good = self.contents(tebo.dir)
+        for path in paths.values():
+            os.truncate(f"{tebo.dir}/{path}", 0)
+        self.wait_recorded(tebo)
+        self.lose(tebo)
+        done = self.cluster.ctl("--yes", *self.words(self.jambi, "--without", "tebo"), seconds=120)
+        self.assertEqual((done.err + done.out).count("kembarctl restore"), 1)
+        self.assertNotEqual(self.contents(self.jambi.dir), good)
+        script, = re.findall(r"(?m)^  sh (\S+)$", done.out)
+        subprocess.run(["sh", "-ec", 'kembarctl() { "$0" --node "$NODES" "$@"; }; . "$1"', program("kembarctl"),
+                        script], env={**os.environ, "NODES": self.cluster.addresses}, check=True)
+        self.assertEqual(self.contents(self.jambi.dir), good)
 
     def test_refusals_name_what_works(self):
         def refusal(*words):
