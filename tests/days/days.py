@@ -235,9 +235,9 @@ def ransomware_over_a_weekend(day):
                    "for file in */*/*1.pdf; do mv $file $file.locked; done; echo pay >README.locked", USER)
     day.wait_for_alarm("files-lost")
     day.bids(10)
-    bid = day.spse.accepted[-1]
-    wait_for("the last bid in Jambi", lambda: bid.path in day.jambi.shell(
-        f"kembarctl package show paket/{bid.package} --at jambi || true"), 120, poll_s=3)
+    paths = " ".join(f"--path {bid.path}" for bid in day.spse.accepted[-10:])
+    wait_for("the later bids in Jambi", lambda: day.jambi.try_shell(
+        f"kembarctl restore documents --to /srv/arrived --at jambi --as-of newest {paths}").code == 0, poll_s=3)
     day.person.truths.append("and you trust the rows")
     day.alarm("somebody has broken in", "the server is new", until="takeover")
     assert set(day.spse.accepted) <= day.spse.bids(), "the takeover has dropped a bid"
