@@ -188,6 +188,11 @@ Status TakeoverSteps::BuildDatabase() {
   journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
   ASSIGN_OR_RETURN(journal_->logins_with_password,
                    RolesWithPassword(survey_->server->admin(), builder->roles().logins));
+  if (journal_
+          ->rebuilds) {  // a role that has outlived its database has the password that SPSE knows
+    for (const std::string& role : journal_->logins_with_password)
+      std::erase(journal_->logins, role);
+  }
   journal_->place = survey_->server->admin()->where();
   journal_->owner_dsn = survey_->server->PasswordDsn(builder->roles().owner, journal_->database);
   if (const auto standby = std::exchange(standby_, std::nullopt))
