@@ -18,7 +18,7 @@ class FakePast : public PlanPast, public restore::FakeLog {
   // The file has the time of its record, unless it was written at an earlier second.
   uint64_t Write(const std::string& path, uint64_t size, int64_t second = 0) {
     Document file{.path = path, .size = size, .sha256 = Sha256({std::to_string(size)})};
-    file.chunks = {file.sha256};
+    if (size > 0) file.chunks = {file.sha256};
     file.ctime_ns = (second != 0 ? second : static_cast<int64_t>(last() + 1)) * 1'000'000'000;
     return Put("paket/1", DocumentItem(path), EncodeDocument(file));
   }
