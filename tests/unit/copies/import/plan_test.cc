@@ -79,7 +79,7 @@ TEST(MergeReleases, ATenderCountsBeforeALaterPlan) {
   EXPECT_EQ(budget.value, "5");
 }
 
-TEST(PlanImport, AFileWithoutTitlesReplacesNoPlan) {
+TEST(PlanImport, OnlyAListOfPlansReplacesAPlan) {
   std::vector<ImportFile> files = {{.drafts = {{.package = "p", .item = "i", .payload = "b"}}}};
   const auto passes = [&files](const KnownVersions& known) {
     return CheckReplacedPlans(Format::kRup, files, known, PlanImport(Format::kRup, files, known))
@@ -92,6 +92,8 @@ TEST(PlanImport, AFileWithoutTitlesReplacesNoPlan) {
   EXPECT_TRUE(passes(same));
   EXPECT_FALSE(passes(other));
   files[0].drafts[0].title = "Meja";
+  EXPECT_FALSE(passes(other));
+  files[0].drafts[0].is_plan = true;
   EXPECT_TRUE(passes(other));
   files.push_back({.drafts = {{.package = "p", .item = "i", .payload = "c"}}});
   EXPECT_FALSE(passes({}));
