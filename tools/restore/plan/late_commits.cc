@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/schema/items.h"
 #include "replicator/text/texts.h"
 #include "tools/common/past/captured.h"
+#include "tools/common/settings/agent_config.h"
 
 namespace kembar::admin {
 namespace {
@@ -31,6 +33,18 @@ Result<Boundary> LastCommitUpTo(restore::LogReader* log, int64_t time_us, Bounda
   return known;
 }
 
+// Whether the records `from` to `to` change more in the database than the agent's canary.
+Result<bool> HasApplicationData(restore::LogReader* log, uint64_t from, uint64_t to) {
+  bool found = false;
+  RETURN_IF_ERROR(log->Read(from, to, [&found](const restore::Version& record) -> Result<bool> {
+    const ItemName name = ParseItem(record.item);
+    const bool of_table = name.kind == ItemKind::kRow || name.kind == ItemKind::kTable;
+    found = of_table ? name.table != agent::kCanaryTable : name.kind == ItemKind::kLargeObject;
+    return !found;
+  }));
+  return found;
+}
+
 }  // namespace
 
 Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t index) {
@@ -40,8 +54,11 @@ Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t ind
   const Code code = arrived.status().code();
   if (code == Code::kNotFound || code == Code::kDenied) return {};
   const Result<Boundary> last = arrived.ok() ? LastCommitUpTo(log, time_us, *arrived) : arrived;
-  if (!last.ok()) return last.status().Prepend(Msg("it is not known whether commits arrived late"));
-  if (last->index == arrived->index) return {};
+  if (last.ok() && last->index == arrived->index) return {};
+  const Result<bool> late =
+      last.ok() ? HasApplicationData(log, arrived->index + 1, last->index) : last.status();
+  if (!late.ok()) return late.status().Prepend(Msg("it is not known whether commits arrived late"));
+  if (!*late) return {};
   return {Code::kPrecondition,
           Msg("commits from before that time reached the log only after it, and are left out. The "
               "last of them is from {}",

@@ -12,7 +12,7 @@
 namespace kembar::admin {
 
 // `index` is the last record that had arrived at `time_us`. kPrecondition: a later record has a
-// commit from before that time. The hint names the record that has them all.
+// commit of the application from before that time. The hint names the record that has them all.
 Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t index);
 
 }  // namespace kembar::admin
