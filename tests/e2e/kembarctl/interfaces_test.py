@@ -438,6 +438,8 @@ class Capture(Finder, PgTest):
         self.note_routes(agent)
         wait_for("both sites to have a moment",
                  lambda: all(node["data_until"] for node in self.cluster.status()["nodes"]), 90)
+        wait_for("a recovery point with the last write",
+                 lambda: any(source["last_write"] for source in self.cluster.status()["sources"]), 90)
         self.cluster.wait_level()
         for command in ("status", "report", "drill list", "recovery", "source list", "cut list", "log read"):
             self.ask(command)
