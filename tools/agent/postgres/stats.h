@@ -51,8 +51,9 @@ struct SourceStats {
   int64_t captured_us = 0;       // the same, with what is not streamed (moment.h)
   // When a table was last copied. Until then, a content may have left its rows unrecorded.
   int64_t copied_us = 0;
-  bool has_large_objects = false;
   uint64_t rows_estimate = 0;
+  bool has_large_objects = false;
+  bool history_gap = false;  // as the log has it (history_gap.h)
   bool canary_on = false;
   std::string canary_why_off;
   Cause canary_cause = {};
@@ -69,7 +70,6 @@ struct SourceStats {
   CaptureCounts counts;
   uint64_t reconnects = 0;
   uint64_t slots_lost = 0;
-  bool history_gap = false;  // as the log has it (history_gap.h)
   uint64_t reconciliations = 0;
   uint64_t reconciled_rows = 0;  // rows that reconciliations have written or deleted
   uint64_t batches = 0;          // batches that the log has acknowledged

@@ -19,7 +19,7 @@
 namespace kembar {
 namespace {
 
-constexpr char kRows[] = "postgres/epns", kFiles[] = "documents/files";
+constexpr char kRowSource[] = "postgres/epns", kFileSource[] = "documents/files";
 
 // Tebo is the primary site, and runs SPSE.
 class HarmedOffice {
@@ -30,7 +30,9 @@ class HarmedOffice {
   Alarm& Raise(Condition condition, const std::string& by, const std::string& about = "") {
     Alarm alarm{condition};
     for (const Field field : InfoOf(condition).fields)
-      alarm.values.push_back(field == Field::kSite ? about : field == Field::kSource ? kRows : "7");
+      alarm.values.push_back(field == Field::kSite     ? about
+                             : field == Field::kSource ? kRowSource
+                                                       : "7");
     alarms_.push_back({alarm, {by}});
     return alarms_.back().alarm;
   }
@@ -67,17 +69,17 @@ class HarmedOffice {
     Probe("tebo", Layer::kCapture, Cause::kServiceDown, "kembarctl protect");
   }
   void PostgresRefuses(Cause as_superuser) {
-    Reports(kCaptureBlocked, kRows, Cause::kLoginRefused);
-    Probe("tebo", Layer::kAccess, Cause::kLoginRefused, "", kRows);
+    Reports(kCaptureBlocked, kRowSource, Cause::kLoginRefused);
+    Probe("tebo", Layer::kAccess, Cause::kLoginRefused, "", kRowSource);
     Probe("tebo", Layer::kAccess, as_superuser,
-          as_superuser == Cause::kAccessLacking ? "kembarctl protect" : "", kRows);
+          as_superuser == Cause::kAccessLacking ? "kembarctl protect" : "", kRowSource);
     postgres_empty_ = as_superuser == Cause::kNoDatabase;
   }
   void NodeEmpty(const std::string& site) {
     if (site != "tebo") return (void)Raise(kBeingFilled, site, site);
     primary_empty_ = true;
     Raise(kNoPrimary, "jambi");
-    Probe("tebo", Layer::kAccess, Cause::kNodeUnreachable, "", kRows);
+    Probe("tebo", Layer::kAccess, Cause::kNodeUnreachable, "", kRowSource);
   }
 
   bool IsOn(const std::string& site) const { return !off_.contains(site); }
@@ -126,12 +128,13 @@ class HarmedOffice {
   }
   SituationFacts FactsAt(const std::string& desk) const {
     if (!AnyNodeAnswers()) return {.primary = desk, .here = desk};
-    SituationFacts facts{.log = "lpse",
-                         .primary = "tebo",
-                         .office = {"tebo", "tebo"},
-                         .places = {{kRows, "host=/run port=5432 dbname=epns"}, {kFiles, "/files"}},
-                         .alarms = alarms_,
-                         .here = desk};
+    SituationFacts facts{
+        .log = "lpse",
+        .primary = "tebo",
+        .office = {"tebo", "tebo"},
+        .places = {{kRowSource, "host=/run port=5432 dbname=epns"}, {kFileSource, "/files"}},
+        .alarms = alarms_,
+        .here = desk};
     for (const char* site : {"jambi", "tebo"}) {
       facts.sites.push_back({.name = site, .answers = Answers(site, desk)});
     }
@@ -195,9 +198,9 @@ std::vector<CellModel> OfServers() {
        off},
       {"(server|system-disk) (gone|moved) jambi", "invite jambi", off},
       {"server rolled-back tebo|(postgresql|database|database-disk) rolled-back",
-       "takeover --to tebo --as-of last-good", reports(kDatabaseSetBack, kRows)},
+       "takeover --to tebo --as-of last-good", reports(kDatabaseSetBack, kRowSource)},
       {"(server|agent|agent-certificate) cloned tebo|spse cloned", "source leave",
-       reports(kWriterRefused, kRows)},
+       reports(kWriterRefused, kRowSource)},
       {"(server|node-folder|node-certificate) cloned", "rebuild that one", raises(kLinkRefused)},
       {"(server|node-disk|node-folder) (rolled-back|emptied) jambi|node-folder (gone|moved) jambi",
        "wait", empty},
@@ -211,7 +214,7 @@ std::vector<CellModel> OfServers() {
       {"node stopped|memory full", "restart kembard", [](auto& o, Site site) { o.NodeDown(site); }},
       {"agent stopped", "kembarctl protect", [](auto& o, Site) { o.AgentDown(); }},
       {"agent-config|agent-certificate|mapping (gone|emptied|refused)", hint, agent_fails},
-      {"mapping", "correct the mapping", reports(kMappingMistaken, kRows)},
+      {"mapping", "correct the mapping", reports(kMappingMistaken, kRowSource)},
       {"programs rolled-back", "have it upgraded", raises(kVersionsDiffer)},
       {"access-config (gone|emptied|rolled-back)|config-folder|node-config|node-certificate|"
        "trusted-cas|ca-certificate gone|programs|system-user",
@@ -238,54 +241,55 @@ std::vector<CellModel> OfPostgres() {
       {"(postgresql|uploads-folder|takeover-config) .* jambi", "takeover --dry-run",
        raises(kNotReady)},
       {"(postgresql|database-disk) stopped|database-disk refused", "start it",
-       reports(kCaptureFails, kRows, Cause::kServerDown)},
+       reports(kCaptureFails, kRowSource, Cause::kServerDown)},
       {"(database-disk|uploads-disk) full", "make room",
-       reports(kCaptureFails, kRows, Cause::kNoSpace)},
+       reports(kCaptureFails, kRowSource, Cause::kNoSpace)},
       {"(postgresql|database-disk) gone", "start an empty PostgreSQL",
-       reports(kCaptureFails, kRows, Cause::kServerDown)},
+       reports(kCaptureFails, kRowSource, Cause::kServerDown)},
       {"postgresql emptied|database gone", "takeover --to tebo$",
        [](auto& o, Site) { o.PostgresRefuses(Cause::kNoDatabase); }},
       {"(postgresql-port|postgresql-socket|database) (moved|gone)", "--spse-is-here --dsn",
-       reports(kCaptureFails, kRows, Cause::kServerDown)},
-      {"(postgresql|database) cloned", "--spse-is-here --dsn", reports(kSourceInDoubt, kRows)},
+       reports(kCaptureFails, kRowSource, Cause::kServerDown)},
+      {"(postgresql|database) cloned", "--spse-is-here --dsn", reports(kSourceInDoubt, kRowSource)},
       {"postgresql-port|postgresql-socket", "the network to it",
-       reports(kCaptureFails, kRows, Cause::kServerUnreachable)},
+       reports(kCaptureFails, kRowSource, Cause::kServerUnreachable)},
       {"postgresql-connections", hint, agent_fails},
       {"database emptied|tables gone", "takeover --to tebo --as-of last-good",
-       reports(kRowsLost, kRows)},
-      {"tables emptied", "change list", reports(kRowsLost, kRows)},
+       reports(kRowsLost, kRowSource)},
+      {"tables emptied", "change list", reports(kRowsLost, kRowSource)},
       {"(postgresql|database) (moved|refused)|pg-hba|role|replication-right|connect-right",
        "kembarctl protect$", [](auto& o, Site) { o.PostgresRefuses(Cause::kAccessLacking); }},
       {"wal-level|max-wal-senders|max-replication-slots|create-right|slot refused",
-       "kembarctl protect$", reports(kCaptureBlocked, kRows, Cause::kAccessLacking)},
+       "kembarctl protect$", reports(kCaptureBlocked, kRowSource, Cause::kAccessLacking)},
       {"tables|owner-membership", "kembarctl protect$",
-       reports(kTablesNotCaptured, kRows, Cause::kAccessLacking)},
+       reports(kTablesNotCaptured, kRowSource, Cause::kAccessLacking)},
       {"canary-table refused|read-s", "kembarctl protect$",
-       reports(kCanaryOff, kRows, Cause::kAccessLacking)},
+       reports(kCanaryOff, kRowSource, Cause::kAccessLacking)},
       {"slot|publication|canary-table|max-slot-wal-keep-size", "restart kembar-agent",
-       [](auto& o, Site) { o.Raise(kHistoryGap, "tebo").source = kRows; }},
+       [](auto& o, Site) { o.Raise(kHistoryGap, "tebo").source = kRowSource; }},
       {"replica-identity", hint,
        [](auto& o, Site) {
-         o.Raise(kUpdatesFail, "tebo").source = kRows;
+         o.Raise(kUpdatesFail, "tebo").source = kRowSource;
          o.Probe("tebo", kAccess, Cause::kNone);
        }},
       {"synchronous-standby-names", "correct synchronous_standby_names",
-       [](auto& o, Site) { o.Raise(kCommitsWaitForOther, "tebo").source = kRows; }},
+       [](auto& o, Site) { o.Raise(kCommitsWaitForOther, "tebo").source = kRowSource; }},
   };
 }
 
 std::vector<CellModel> OfTheRest() {
   return {
-      {"uploads-disk stopped", "mount it", reports(kDirectoryHidden, kFiles)},
+      {"uploads-disk stopped", "mount it", reports(kDirectoryHidden, kFileSource)},
       {"uploads-disk (gone|refused)", "restore documents --to /files --as-of newest",
-       reports(kFilesNotRecorded, kFiles, Cause::kDiskError)},
+       reports(kFilesNotRecorded, kFileSource, Cause::kDiskError)},
       {"uploads-(disk|folder) moved", "--spse-is-here --documents",
-       reports(kCaptureBlocked, kFiles, Cause::kFolderGone)},
+       reports(kCaptureBlocked, kFileSource, Cause::kFolderGone)},
       {"uploads-folder cloned|spse moved", "--spse-is-here --documents",
-       reports(kSourceInDoubt, kFiles)},
+       reports(kSourceInDoubt, kFileSource)},
       {"uploads-folder refused|canary-file", hint,
-       reports(kFilesNotRecorded, kFiles, Cause::kFilesUnreadable)},
-      {"uploads-", "restore documents --to /files --as-of last-good", reports(kFilesLost, kFiles)},
+       reports(kFilesNotRecorded, kFileSource, Cause::kFilesUnreadable)},
+      {"uploads-", "restore documents --to /files --as-of last-good",
+       reports(kFilesLost, kFileSource)},
       {"drill-timer", "kembar-drill.timer", raises(kDrillLate)},
       {"drill-", "drill run", raises(kDrillImpossible)},
       {"page-certificate", "its certificate", raises(kPageFault)},
