@@ -39,7 +39,7 @@ Status CheckProgram(const std::string& text) {
 
 std::vector<ConfigKey> NodeKeys(NodeConfig* c) {
   return {
-      {"name", &c->name, kName, "the node's own name; it cannot be changed later", "tebo"},
+      {"name", &c->name, kValidName, "the node's own name; it cannot be changed later", "tebo"},
       {"listen", &c->listen, kListen, "where the gRPC server listens"},
       {"address", &c->address, kDial,
        "where other nodes and clients reach this node; empty: the value of `listen`"},
@@ -89,7 +89,7 @@ Status ReadPage(const ConfigSection& section, const std::string& file, PageConfi
 
 std::vector<ConfigKey> PeerKeys(PeerConfig* peer) {
   return {
-      {"name", &peer->name, kName, "the other node's `node.name`", "jambi"},
+      {"name", &peer->name, kValidName, "the other node's `node.name`", "jambi"},
       {"address", &peer->address, kDial, "where this node dials it; empty: the other node dials"},
       {"institution", &peer->institution, kAnyText,
        "whose authority vouches for it; empty: the first that does, from then on"},

@@ -25,7 +25,7 @@ constexpr size_t kPlainNameBytesMax = 63;  // PostgreSQL's limit for an applicat
 
 Status CheckName(const std::string& text) {
   if (IsPlainName(text, kPlainNameBytesMax)) return {};
-  return {Code::kInvalid, Msg("{} is not a name: {}", {Quoted(text), kName.text})};
+  return {Code::kInvalid, Msg("{} is not a name: {}", {Quoted(text), kValidName.text})};
 }
 
 Status CheckListen(const std::string& text) {
@@ -235,8 +235,8 @@ constinit const ConfigRange kNotEmpty{
     .text = "text", .check = [](const std::string& text) {
       return text.empty() ? Status(Code::kInvalid, Msg("is empty")) : Status();
     }};
-constinit const ConfigRange kName{.text = "1 to 63 letters, digits, '-', '_', '.'",
-                                  .check = CheckName};
+constinit const ConfigRange kValidName{.text = "1 to 63 letters, digits, '-', '_', '.'",
+                                       .check = CheckName};
 constinit const ConfigRange kListen{.text = "HOST:PORT", .check = CheckListen};
 constinit const ConfigRange kDial{.text = "HOST:PORT", .check = CheckDial};
 constinit const ConfigRange kLogLevel{.text = "debug, info, warn, error, off",

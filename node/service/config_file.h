@@ -42,10 +42,10 @@ constexpr ConfigRange BytesBetween(int64_t min, int64_t max) {
 }
 extern const ConfigRange kAnyText;
 extern const ConfigRange kNotEmpty;
-extern const ConfigRange kName;      // the name of a node, an agent or a source
-extern const ConfigRange kListen;    // HOST:PORT of a server; port 0: any free port
-extern const ConfigRange kDial;      // HOST:PORT that others connect to
-extern const ConfigRange kLogLevel;  // debug, info, warn, error, off
+extern const ConfigRange kValidName;  // the name of a node, an agent or a source
+extern const ConfigRange kListen;     // HOST:PORT of a server; port 0: any free port
+extern const ConfigRange kDial;       // HOST:PORT that others connect to
+extern const ConfigRange kLogLevel;   // debug, info, warn, error, off
 
 struct ConfigKey {
   std::string_view name;

@@ -116,7 +116,7 @@ void TellOfNewcomer(const client::LogHandle& own, const v1::StatusResponse& here
 }
 
 Status CheckInviteOptions(const InviteOptions& options) {
-  for (const Status& checked : {kName.check(options.name), CheckMailReceivers(options.mail)}) {
+  for (const Status& checked : {kValidName.check(options.name), CheckMailReceivers(options.mail)}) {
     if (!checked.ok()) return WrongUsage(checked.what(), checked.advice());
   }
   return {};

@@ -89,7 +89,7 @@ constexpr char kMassDeletePercentMeaning[] =
 
 std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
   return {
-      {"name", &c->name, kName, "the agent's name in logs and metrics", "spse"},
+      {"name", &c->name, kValidName, "the agent's name in logs and metrics", "spse"},
       {"nodes", &c->nodes, kDial, "addresses of nodes; one reachable node is enough",
        "10.1.0.5:7401"},
       {"log", &c->log, kAnyText, "name of the log; empty: the only one"},
@@ -100,7 +100,8 @@ std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
 
 std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
   return {
-      {"name", &c->name, kName, "the source is `postgres/NAME`; keep it for ever", "epns_prod"},
+      {"name", &c->name, kValidName, "the source is `postgres/NAME`; keep it for ever",
+       "epns_prod"},
       {"dsn", &c->dsn, kDsn, "the database; a password belongs in `~/.pgpass`",
        "host=/var/run/postgresql dbname=epns_prod"},
       {"slot", &c->slot, kSlot, "replication slot; empty: `kembar_NAME`"},
@@ -154,7 +155,7 @@ std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
 std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
   documents::SourceOptions* o = &c->options;
   return {
-      {"name", &o->name, kName, "the source is `documents/NAME`", "file_prod"},
+      {"name", &o->name, kValidName, "the source is `documents/NAME`", "file_prod"},
       {"dir", &o->dir, kDirectory, "the uploads directory; one for each agent",
        "/home/file/file_prod"},
       {"settle_ms", &o->settle_ms, Between(0, 3'600'000),

@@ -29,7 +29,7 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file) {
        {"key_file", &config.key_file, kNotEmpty, "the file of `archive key`", "archive.key"},
        {"lock_days", &config.lock_days, Between(1, 36'500), "for how long objects are locked"},
        {"overdue_s", &config.overdue_s, Between(0, 366 * kDayS), "when the archive is overdue"},
-       {"name", &config.name, kName, "its name in alarms"},
+       {"name", &config.name, kValidName, "its name in alarms"},
        {"logs", &config.logs, kNotEmpty, "the logs that are archived"}});
   RETURN_IF_ERROR(section.Read(keys));
   RETURN_IF_ERROR(FinishBucketConfig(section, file, &config.bucket));

@@ -119,7 +119,7 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
                                 const SiteOrder& order) {
   const std::string& name = other.name();
   ASSIGN_OR_RETURN(const std::string its, InstitutionOf(other.authority()));
-  RETURN_IF_ERROR(kName.check(name));
+  RETURN_IF_ERROR(kValidName.check(name));
   RETURN_IF_ERROR(kDial.check(other.address()));
   const bool is_peer = own.peers.contains(name);
   const bool other_case = !is_peer && std::ranges::any_of(own.peers, [&name](const auto& peer) {

@@ -22,7 +22,7 @@ struct SampleConfig {
     const Result<ConfigFile> file = ConfigFile::Parse(text, "f", {"[[part]]"});
     if (!file.ok()) return file.status().message();
     for (const ConfigSection& part : file->All("part")) {
-      const Status read = part.Read({{"name", &name, kName, "", "tebo"},
+      const Status read = part.Read({{"name", &name, kValidName, "", "tebo"},
                                      {"day", &day, kAnyText, ""},
                                      {"list", &list, kAnyText, ""},
                                      {"flag", &flag, {}, ""},
