@@ -188,8 +188,8 @@ Status TakeoverSteps::BuildDatabase() {
   journal_->logins.assign(builder->roles().logins.begin(), builder->roles().logins.end());
   ASSIGN_OR_RETURN(journal_->logins_with_password,
                    RolesWithPassword(survey_->server->admin(), builder->roles().logins));
-  if (journal_
-          ->rebuilds) {  // a role that has outlived its database has the password that SPSE knows
+  // A role that has outlived its database has the password that SPSE knows.
+  if (journal_->rebuilds) {
     for (const std::string& role : journal_->logins_with_password)
       std::erase(journal_->logins, role);
   }
