@@ -155,7 +155,7 @@ std::optional<std::pair<PackageCounts, bool>> PackageCounter::Review(const std::
   if (!counts_.contains(name)) return std::nullopt;
   LastCount last = counts_.at(name);
   const Changes& pending = changes_.at(name);
-  const Changes place{.applied = pending.applied, .marks = pending.marks, .base = pending.base};
+  const Changes place{.applied = pending.applied, .marks = pending.marks};
   const bool all = pending.base != Changes::Base::kMemory || pending.touched.touches_all();
   lock.Unlock();
   const CountInputs now = SightOf(name, status, place);

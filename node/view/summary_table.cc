@@ -12,6 +12,7 @@ namespace {
 
 constexpr uint8_t kSummariesFormat = 1;
 // In this order. The last two are followed by the name of a package.
+constexpr char kSummariesDiscardedKey[] = "d";
 constexpr char kSummaryHeaderKey[] = "h";
 constexpr char kSummaryKeyPrefix[] = "p";
 constexpr char kRowKeysKeyPrefix[] = "r";
@@ -148,6 +149,8 @@ Result<bool> SummaryHeader::Matches(const LogStore& store, const std::string& lo
 uint64_t ChecksumOf(const TenderSummary& summary) { return IdOfName(EncodeSummary(summary)); }
 
 Result<std::optional<SummaryHeader>> SummaryTable::Header() const {
+  ASSIGN_OR_RETURN(const auto discarded, store_->GetSummary(log_, kSummariesDiscardedKey));
+  if (discarded) return std::optional<SummaryHeader>();
   ASSIGN_OR_RETURN(const auto bytes, store_->GetSummary(log_, kSummaryHeaderKey));
   return DecodeSummaryHeader(bytes.value_or(""));
 }
@@ -175,7 +178,7 @@ Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each) {
     if (Status taken = each(std::move(summary), checksum); !taken.ok()) going = std::move(taken);
     return going.ok();
   };
-  RETURN_IF_ERROR(store_->VisitSummaries(log_, kSummaryHeaderKey, visit));
+  RETURN_IF_ERROR(store_->VisitSummaries(log_, kSummariesDiscardedKey, visit));
   if (!going.ok() || !*going || !header) return going;
   if (decoded && packages == header->packages && sum == header->checksum) return true;
   LogWarning("summaries_discarded log={} reason=checksum", log_);
@@ -208,20 +211,22 @@ Status SummaryTable::Put(const TenderSummary& summary) {
   waiting_.emplace_back(kRowKeysKeyPrefix + summary.package, EncodeRowKeys(summary));
   waiting_bytes_ += waiting_.back().second.size();
   if (waiting_bytes_ < kSummaryWriteBytes) return {};
-  return Discard();
+  return WriteWithHeader("");  // so that no reader sees them too early
 }
 
 Status SummaryTable::Commit(const SummaryHeader& header) {
-  waiting_.emplace_back(kSummaryHeaderKey, EncodeSummaryHeader(header));
+  return WriteWithHeader(EncodeSummaryHeader(header));
+}
+
+Status SummaryTable::WriteWithHeader(std::string header) {
+  waiting_.emplace_back(kSummaryHeaderKey, std::move(header));
   waiting_bytes_ = 0;
   return store_->PutSummaries(log_, std::exchange(waiting_, {}));
 }
 
-// The waiting summaries go with the empty header, so that no reader sees them too early.
+// The mark has its own key, because a count that has already begun will overwrite the header.
 Status SummaryTable::Discard() {
-  waiting_.emplace_back(kSummaryHeaderKey, "");
-  waiting_bytes_ = 0;
-  return store_->PutSummaries(log_, std::exchange(waiting_, {}));
+  return store_->PutSummaries(log_, {{kSummariesDiscardedKey, ""}});
 }
 
 }  // namespace kembar

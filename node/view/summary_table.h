@@ -52,7 +52,7 @@ class SummaryTable {
   // `store` must outlive the object.
   SummaryTable(SummaryStore* store, std::string log) : store_(store), log_(std::move(log)) {}
 
-  // Nothing: there is none, or it has another format.
+  // Nothing: there is none, it has another format, or the table is discarded.
   Result<std::optional<SummaryHeader>> Header() const;
 
   // Visits the summaries of one snapshot in the order of their names, without their row keys.
@@ -72,10 +72,12 @@ class SummaryTable {
   Status Put(const TenderSummary& summary);
   Status Commit(const SummaryHeader& header);
 
-  // Makes the table unusable until the next Commit.
+  // Makes the table unusable until SummaryStore::DropSummaries. A reader may call this too.
   Status Discard();
 
  private:
+  Status WriteWithHeader(std::string header);
+
   SummaryStore* const store_;
   const std::string log_;
   SummaryStore::Entries waiting_;

@@ -176,7 +176,7 @@ Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_
             "WAL that the server keeps for the slot; as of the last answer of the server.",
             s.server.RetainedBytes());
   if (s.server.disk) {
-    out.Gauge("wal_disk_free_bytes", "Free room on the disk of the server's WAL.",
+    out.Gauge("wal_disk_free_bytes", "Free space on the disk of the server's WAL.",
               s.server.disk->free_bytes);
   }
   out.Gauge("lag_bytes", "WAL that is not covered by the log yet.", s.lag_bytes);

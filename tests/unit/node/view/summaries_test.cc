@@ -330,6 +330,21 @@ TEST_F(SummariesTest, VerifyFindsAWrongSummaryAndTheCounterRebuildsIt) {
   EXPECT_TRUE(ExpectSameList(Sight(last_)));
 }
 
+TEST_F(SummariesTest, ACountThatOverlapsVerifyDoesNotBringTheWrongSummaryBack) {
+  AppendRow("paket/1", "document/a");
+  Count();
+  Stop();
+  Falsify([](TenderSummary* one) { one->flawed.clear(); });
+  SummaryTable of_count(&summaries_, "tebo");
+  const SummaryHeader seen_by_count = **of_count.Header();
+  EXPECT_EQ(VerifySummaries(Sight(0), Always).code(), Code::kCorrupt);
+  ASSERT_OK(of_count.Commit(seen_by_count));
+  EXPECT_FALSE(Stored(Sight(last_)));
+  Restart();
+  EXPECT_EQ(Count().incomplete, 1U);
+  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+}
+
 TEST_F(SummariesTest, ADamagedTableIsNeverUsed) {
   AppendRow("paket/1", "document/a");
   AppendRow("paket/2");
