@@ -54,8 +54,8 @@ def line_options(command):
     command.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
                          help=f"measure only these of {', '.join(parts)}; the first four need root")
     command.add_argument("--clients", type=int, nargs="+", default=[1, 16], help="pgbench -c (1 16)")
-    command.add_argument("--mbit", type=float, nargs="+", help="the line's megabits a second (5; documents: 10 100)")
-    command.add_argument("--round-trip", type=float, help="the line's round trip in ms (30; documents: 40)")
+    command.add_argument("--mbit", type=float, nargs="+", help="the link's megabits a second (5; documents: 10 100)")
+    command.add_argument("--round-trip", type=float, help="the link's round trip in ms (30; documents: 40)")
     command.add_argument("--jitter", type=float, help="by how many ms the round trip varies (0; documents: 20)")
     command.add_argument("--loss", type=float, help="the percentage of packets that each direction loses (0)")
     command.add_argument("--queue", type=float, help="how many ms of packets a router holds (250)")
@@ -98,7 +98,7 @@ def parse():
 
     comparing = functools.partial(local, compares=True)
 
-    comparing("capture", "the processor time of a captured transaction, while pgbench works at a steady rate",
+    comparing("capture", "the CPU time of a captured transaction, while pgbench works at a steady rate",
               seconds=(5, "how long each rate is measured in each round"),
               rounds=(3, "how often each is measured; medians are shown")
               ).add_argument("--rates", type=int, nargs="+", default=[50, 500], help="transactions a second (50 500)")
@@ -110,15 +110,15 @@ def parse():
     postgres.add_argument("--pg-bin", help="the directory of initdb (default: that of the newest server)")
     postgres.add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
     postgres.add_argument("--keep", action="store_true", help="keep the directories of the server and the nodes")
-    comparing("restore", "how long a first copy and a restore take, beside pg_dump | pg_restore",
+    comparing("restore", "how long an initial sync and a restore take, beside pg_dump | pg_restore",
               rows=(1_000_000, "rows of the table"), rounds=(1, "how often each is measured; medians are shown"),
               updates=(0, "how often each row is updated while it is captured"))
     comparing("compare", "records that are durable at two sites, beside PostgreSQL, etcd and Redis",
               seconds=(3.0, "how long each system is measured in each round"),
               rounds=(3, "how often each is measured; medians are shown"), size=(1000, "bytes of a record")
               ).add_argument("--clients", type=int, nargs="+", default=[1, 16, 64, 256], help="(1 16 64 256)")
-    local("certificates", "what mutual TLS and rights cost, without a line between the sites and with one",
-          seconds=(2.0, "how long each load is measured in each round"), line=(10, "the line's round trip in ms"),
+    local("certificates", "what mutual TLS and rights cost, with and without a network delay",
+          seconds=(2.0, "how long each load is measured in each round"), line=(10, "the link's round trip in ms"),
           rounds=(7, "how often each is measured; medians are shown"), size=(1000, "bytes of a record"))
     local("attack", "how long honest appends take while somebody misuses a node that this command starts",
           seconds=(3.0, "how long each attack lasts in each round"), rounds=(3, "how often; medians are shown"))
@@ -126,17 +126,17 @@ def parse():
           size=(1000, "bytes of a record"), seconds=(3.0, "how long each number of logs is measured in each round"),
           rounds=(3, "how often each is measured; medians are shown")
           ).add_argument("--logs", type=int, nargs="+", default=[1, 10, 100, 1000], help="(1 10 100 1000)")
-    local("bucket", "memory, local room, index and requests of a hub that keeps its documents in SeaweedFS",
+    local("bucket", "memory, local storage, index and requests of a hub that keeps its documents in SeaweedFS",
           logs=(600, "logs of the hub; each gets one document"), files=(2_000, "more documents, in one log"),
-          bytes=(200_000_000, "bytes in these"), room=(64, "the hub's local room in MiB"))
+          bytes=(200_000_000, "bytes in these"), room=(64, "the hub's local storage in MiB"))
     local("offices", "how soon a hub serves filled offices after a restart, with a new index, and after its loss",
           records=(100_000, "records of each office"), size=(300, "bytes of a record"),
           files=(1_000, "documents of each office"), bytes=(20_000_000, "bytes in these"),
           cache=(64, "the hub's cache in MiB")
           ).add_argument("--offices", type=int, nargs="+", default=[5, 50], help="each has a node and a link (5 50)")
-    local("province", "how long small offices wait at a hub with certificates, while a large one makes its first copy",
+    local("province", "how long small offices wait at a hub with certificates, during a large one's initial sync",
           offices=(11, "small offices, each with a database, files and an agent"), small=(2_000, "rows of each"),
-          rows=(2_000_000, "rows of the large office"), seconds=(20, "how long it is measured before that copy"))
+          rows=(2_000_000, "rows of the large office"), seconds=(20, "how long it is measured before that sync"))
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),
@@ -166,7 +166,7 @@ def parse():
     large.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
                        help=f"measure only these of {', '.join(parts)}")
     comparing("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",
-              bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow line's megabits a second"),
+              bytes=(200_000_000, "bytes of the log's records"), mbit=(5, "the slow link's megabits a second"),
               seconds=(5, "how long live records are measured"), rounds=(3, "how often it catches up; medians are shown"))
     local("documents", "how long files take to the other site and back, beside cp, rsync and restic",
           small=(1_000, "how many small files"), large=(4, "how many large files"),
@@ -176,11 +176,11 @@ def parse():
           files=(500, "how many files"), bytes=(1_000_000_000, "bytes in all files"),
           rounds=(2, "how often each is measured; medians are shown"))
     line_options(local(
-        "line", "commits, delays and documents on a thin line, beside PostgreSQL's standby, rsync and restic",
-        seconds=(12, "how long pgbench runs, and how long the documents fill the line; delays take half of it"),
-        scale=(16, "pgbench -s"), files=(20, "how many documents cross the line"),
-        bytes=(0, "bytes of the first copy and of the catch-up; 0 means 1 GB and 500 MB"),
-        rounds=(3, "how often the first copy and the catch-up are measured; medians are shown")))
+        "line", "commits, delays and documents on a slow link, beside PostgreSQL's standby, rsync and restic",
+        seconds=(12, "how long pgbench runs, and how long the documents fill the link; delays take half of it"),
+        scale=(16, "pgbench -s"), files=(20, "how many documents cross the link"),
+        bytes=(0, "bytes of the initial sync and of the catch-up; 0 means 1 GB and 500 MB"),
+        rounds=(3, "how often the initial sync and the catch-up are measured; medians are shown")))
     years = local("years", "how each operation grows with ten times the size, and with thirty times the history",
                   files=(200_000, "files of the large office; the small one has a tenth"),
                   rows=(30_000, "living rows of the offices with a history"),
@@ -191,11 +191,11 @@ def parse():
     local("undo", "how long a wrong UPDATE takes to be listed and undone, and how long the application waits",
           rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
           changed=(100_000, "rows that the UPDATE changes"))
-    local("arrival", "how soon commits and uploads reach the mirror on 5 Mbit/s, and the moment's age; it needs root",
+    local("arrival", "the replication lag and the age of the recovery point on 5 Mbit/s; it needs root",
           seconds=(60, "how long the office works"), bytes=(1_000_000, "bytes of an upload")
           ).add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
-    local("idle", "the records, bytes, packets and processor time of a day on which nobody works; it needs root",
-          seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the first copy and the measurement")
+    local("idle", "the records, bytes, packets and CPU time of a day on which nobody works; it needs root",
+          seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the initial sync and the measurement")
           ).add_argument("--beside", metavar="DIR", help="the directory of other programs, which run at the same time")
     args, rest = parser.parse_known_args()
     if rest and args.command != "append":
