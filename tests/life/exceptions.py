@@ -44,7 +44,8 @@ def is_named(diary, names, fault):
                for one in shape.columns if one.identity == fault.column[0])
 
 
-@exception("An unfinished initial sync has no commit: the takeover brings only what has arrived.",
+@exception("Until the initial sync has finished, the log has no consistent state, so the takeover restores only what "
+           "has arrived.",
            OF_ROWS + "database-missing file-missing document-lost loss-not-named no-takeover")
 def first_copy(diary, seen, fault):
     if seen.moment or not seen.refused("first copy"):
@@ -79,7 +80,8 @@ def late_schema(diary, seen, fault):
     return [fault.value] == last or fault.value is None and (not last or len(later) > 1)
 
 
-@exception("A table created, recreated or dropped since the recovery point has each row as it was then or later.",
+@exception("In a table that was created, recreated or dropped after the recovery point, each row is restored as it was "
+           "at the recovery point or at some later time.",
            OF_ROWS + "needlessly-unknown")
 def uncopied_table(diary, seen, fault):
     """PostgreSQL 10 shows a TRUNCATE only as a new file. The catalog hides the name of what a waiting commit makes."""
@@ -93,7 +95,8 @@ def uncopied_table(diary, seen, fault):
     return fault.kind == "needlessly-unknown" or had_since(diary, seen.moment, fault)
 
 
-@exception("After a table is rewritten, PostgreSQL does not tell a renamed or altered column from a converted one.",
+@exception("After a table is rewritten, PostgreSQL's catalog does not show whether a column was only renamed or "
+           "altered, or had its values converted.",
            "needlessly-unknown repair-asks")
 def altered_and_rewritten(diary, seen, fault):
     """A repair may ask for such a column. With the old value that it offers, each row must come back as it was."""
@@ -130,7 +133,7 @@ def renamed_column(diary, seen, fault):
     return any(itertools.starmap(is_doubted, fault.value))
 
 
-@exception("With `--accept-loss`, the columns and tables that the takeover has named may have old or empty values.",
+@exception("With `--accept-loss`, the columns and tables that the takeover has listed may have old or empty values.",
            OF_ROWS + "lost-in-a-move")
 def accepted_values(diary, seen, fault):
     """The old values of a named table include the rows of the table that had its name before. Moved data may be
@@ -191,7 +194,8 @@ def damage_before_the_copy(diary, seen, fault):
     return fault.kind == "moment-passes-row" or had_since(diary, since, fault)
 
 
-@exception("Rows vanish while the key of their table changes, or PostgreSQL 10 gives it a new file without an old row.",
+@exception("Rows vanish while the key of their table changes, or while PostgreSQL 10 moves the table to a new data "
+           "file that has none of the old rows.",
            "row-missing alarm-missing")
 def damage_like_work(diary, seen, fault):
     def is_hidden(table, time):
@@ -224,7 +228,8 @@ def deleted_unseen(diary, seen):
     return rows
 
 
-@exception("A row that SPSE deletes around `pg_resetwal` or a reloaded dump cannot be told from one that was lost.",
+@exception("If SPSE deletes a row shortly before or after `pg_resetwal` or the reload of a dump, Kembar cannot tell "
+           "that from a lost row.",
            "row-extra alarm-without-cause needless-refusal complete-not-said")
 def deleted_around_a_reset(diary, seen, fault):
     rows = deleted_unseen(diary, seen)
@@ -241,7 +246,8 @@ def deleted_around_a_reset(diary, seen, fault):
     return fault.package in with_files or rows and fault.value == "incident"
 
 
-@exception("A file that is deleted, or a large value that is cut, may have moved into something that has not arrived.",
+@exception("If SPSE deleted a file or shortened a large value, it may have moved that data into another file or row "
+           "that has not reached the mirror.",
            "needless-doubt")
 def late_deletion(diary, seen, fault):
     since = seen.moment_by(seen.named_moment)
@@ -256,14 +262,15 @@ def late_deletion(diary, seen, fault):
     return any(first > later + 900 for row in sizes for first, later in itertools.combinations(row, 2))
 
 
-@exception("A deleted file that a restored row still names comes back with its last content.", "file-wrong")
+@exception("If a restored row still refers to a deleted file, the takeover restores that file with its last contents.",
+           "file-wrong")
 def file_of_a_row(diary, seen, fault):
     """The application moves a file just before it commits the row."""
     named = seen.database and any(row[PATH] == fault.value for row in seen.database.tables[DOCUMENTS].rows)
     return named and [seen.files[fault.value]] == list(filter(None, diary.files[fault.value].since(0)))[-1:]
 
 
-@exception("A person who accepts an older database also ends the alarm about an earlier gap in the history.",
+@exception("Accepting an older database also clears an earlier `history-gap` alarm.",
            "alarm-missing")
 def settled_gap(diary, seen, fault):
     """Only the log shows whether `incident close` has worked. A life that waits for its rest has not read that yet."""
@@ -272,7 +279,7 @@ def settled_gap(diary, seen, fault):
         and (one.about in seen.log.closed or not seen.log.first) for one in diary.causes)
 
 
-@exception("An erasure of contents waits while an incident is open, and its alarm names that incident.",
+@exception("The erasure waits while an incident is open, and its alarm names that incident.",
            "alarm-without-cause")
 def waiting_release(diary, seen, fault):
     """That incident's own alarm needs a cause, too."""
@@ -296,14 +303,16 @@ def written_unseen(diary, seen):
     return {path for names in paths if names & unseen for path in names}
 
 
-@exception("A write that keeps the size and the time of a file looks like damage, unless the agent has seen it.",
+@exception("A write that leaves a file's size and modification time unchanged looks like disk corruption, unless the "
+           "agent has seen it happen.",
            "alarm-without-cause")
 def unseen_write(diary, seen, fault):
     unseen = written_unseen(diary, seen)
     return fault.value["id"] == "upload-damaged" and unseen and set(fault.value["subjects"]) <= unseen
 
 
-@exception("A mirror that has no record of a primary since that one's restart cannot prove that it is complete.",
+@exception("If the mirror has received no record from the primary since the primary restarted, it cannot prove that it "
+           "has all records.",
            "needless-refusal")
 def restarted_primary(diary, seen, fault):
     return fault.value == "failover" and any(
@@ -311,14 +320,15 @@ def restarted_primary(diary, seen, fault):
         for cause in diary.causes)
 
 
-@exception("A wrong clock makes the recovery point too early by its error, or unknown.", "moment-too-early")
+@exception("If a clock is wrong, the reported recovery point is too early by the clock's error, or is unknown.",
+           "moment-too-early")
 def wrong_clock(diary, seen, fault):
     """It ends with the first moment after the clock was corrected."""
     error = sum(seconds for act, seconds in diary.clocks if act.accepted > seen.moment)
     return error and (not seen.named_moment or fault.value <= error)
 
 
-@exception("A repair cannot know the value of a column that a later migration has made or converted.",
+@exception("A repair cannot know the value of a column that a later migration has added or converted.",
            "repair-asks repair-value-differs repair-lacks-row")
 def migrated_since(diary, seen, fault):
     """It asks, or gives the default. In a table that was made anew, it says that it goes by the columns' names."""
@@ -336,7 +346,8 @@ def migrated_since(diary, seen, fault):
     return column_came_or_went(diary, since, fault) and not stale
 
 
-@exception("With `--overwrite`, a repair replaces another package's row that has an old row's key, and names it.",
+@exception("With `--overwrite`, a repair replaces another package's row that has the key of a restored row, and lists "
+           "the replaced row.",
            "repair-replaces-row")
 def taken_key(diary, seen, fault):
     name, row = fault.value
