@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/postgres/local_login.h"
 
+#include <pwd.h>
+
+#include <array>
+#include <cstdlib>
 #include <utility>
 
 #include "node/service/users.h"
@@ -8,6 +12,18 @@
 
 namespace kembar::postgres {
 namespace {
+
+// libpq would look for the password in root's home, which the service cannot read.
+ConnectOptions WithPasswordFileOfService(ConnectOptions options) {
+  const std::optional<std::string> home = HomeOfService();
+  const auto keywords = KeywordsOf(options.dsn);
+  const bool named = keywords.contains("passfile") || std::getenv("PGPASSFILE") != nullptr;
+  if (!home || named || keywords.empty()) return options;
+  options.dsn.clear();
+  for (const auto& [keyword, value] : keywords) AppendOption(keyword, value, &options.dsn);
+  AppendOption("passfile", *home + "/.pgpass", &options.dsn);
+  return options;
+}
 
 template <class Kind>
 Result<std::unique_ptr<Kind>> OpenAsSelfOrAgent(const ConnectOptions& options) {
@@ -17,9 +33,10 @@ Result<std::unique_ptr<Kind>> OpenAsSelfOrAgent(const ConnectOptions& options) {
   if (!refused) return connection;
   const std::optional<SystemUser> user = ServiceUser();
   if (!user) return connection;
+  const ConnectOptions of_agent = WithPasswordFileOfService(options);
   // If this fails too, the first error is the one that a person can understand.
   AsUser(*user, [&] {
-    auto as_agent = Kind::Open(options);
+    auto as_agent = Kind::Open(of_agent);
     if (as_agent.ok()) connection = std::move(as_agent);
     return Status();
   }).IgnoreError();
@@ -27,6 +44,15 @@ Result<std::unique_ptr<Kind>> OpenAsSelfOrAgent(const ConnectOptions& options) {
 }
 
 }  // namespace
+
+std::optional<std::string> HomeOfService() {
+  passwd entry{};
+  passwd* found = nullptr;
+  std::array<char, 4096> buffer{};
+  ::getpwnam_r(kServiceUserName, &entry, buffer.data(), buffer.size(), &found);
+  if (found == nullptr) return std::nullopt;
+  return entry.pw_dir;
+}
 
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn) {
   return OpenAsSelfOrAgent<Connection>({.dsn = dsn});

@@ -5,14 +5,20 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "tools/common/postgres/replication.h"
 
 namespace kembar::postgres {
 
+// Where libpq finds the password file and the certificates of the user kembar. Unset: this machine
+// has no such user.
+std::optional<std::string> HomeOfService();
+
 // PostgreSQL knows local users by their names, and has no role for root. So if the server refuses
 // root, this connects as the user kembar, whose role may read and write the application's tables.
+// It then also uses that user's password file.
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn);
 Result<std::unique_ptr<ReplicationStream>> OpenStreamForOperator(const ConnectOptions& options);
 

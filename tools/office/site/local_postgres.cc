@@ -3,12 +3,10 @@
 
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
-#include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <filesystem>
 #include <functional>
 #include <iterator>
@@ -24,6 +22,7 @@
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/local_login.h"
 #include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
@@ -257,11 +256,8 @@ std::optional<std::string> LocalPortOf(const std::string& dsn) {
 
 Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn) {
   const std::optional<SystemUser> user = ServiceUser();
-  passwd entry{};
-  passwd* found = nullptr;
-  std::array<char, 4096> buffer{};
-  if (user) ::getpwuid_r(user->user, &entry, buffer.data(), buffer.size(), &found);
-  if (!user || found == nullptr)
+  const std::optional<std::string> home = postgres::HomeOfService();
+  if (!user || !home)
     return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
   std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
   keywords.emplace("user", kServiceUserName);
@@ -271,7 +267,7 @@ Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& 
                                       {"sslkey", "/.postgresql/postgresql.key"},
                                       {"sslrootcert", "/.postgresql/root.crt"},
                                       {"sslcrl", "/.postgresql/root.crl"}})
-    keywords.emplace(keyword, std::string(entry.pw_dir) + file);
+    keywords.emplace(keyword, *home + file);
   std::string own = "password=''";
   for (const auto& [keyword, value] : keywords) {
     if (!value.empty()) postgres::AppendOption(keyword, value, &own);

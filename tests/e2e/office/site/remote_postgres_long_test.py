@@ -40,6 +40,7 @@ class RemotePostgresTest(unittest.TestCase):
                            f"sed -i '/^wal_level/d' /srv/pg/postgresql.conf; sed -i /^host/d /srv/pg/pg_hba.conf;"
                            f"{PG_CTL} restart")
         self.tebo.login = "cd /mnt/disk; "
+        self.tebo.type("usermod --home /var/lib/kembar kembar")  # as the installers create it
 
     def type(self, line):
         said = self.tebo.type(line)
@@ -74,7 +75,14 @@ class RemotePostgresTest(unittest.TestCase):
         wait_for("Safe", lambda: self.tebo.ask("status")["safe"], 120, poll_s=0.5)
         self.type("kembarctl status; kembarctl package list")
 
+        # Root has no password of its own for that server.
         bids = self.database.sql(BIDS)
+        self.database.sql("DELETE FROM tawaran WHERE paket_id = 2; DELETE FROM paket WHERE id = 2")
+        wait_for("the deletion", lambda: "deleted" in self.tebo.begin("kembarctl package show paket/2").end()[1])
+        self.type("kembarctl --yes restore package paket/2")
+        self.assertEqual(self.database.sql(BIDS), bids)
+        wait_for("the log to equal the database", lambda: self.tebo.works("kembarctl compare postgres --as-of newest"))
+
         self.offices.remove_server("tebo")
         self.offices.remove_server("spare")
         say(self.jambi.type(f"kembarctl --yes takeover --to jambi --without tebo --dir {UPLOADS}"))
