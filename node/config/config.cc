@@ -92,7 +92,7 @@ std::vector<ConfigKey> PeerKeys(PeerConfig* peer) {
       {"name", &peer->name, kValidName, "the other node's `node.name`", "jambi"},
       {"address", &peer->address, kDial, "where this node dials it; empty: the other node dials"},
       {"institution", &peer->institution, kAnyText,
-       "whose authority vouches for it; empty: the first that does, from then on"},
+       "the domain in its certificate; empty: the first one seen is remembered"},
   };
 }
 
@@ -135,8 +135,8 @@ std::vector<ConfigKey> HookKeys(HookConfig* hook) {
 std::vector<ConfigKey> LimitKeys(NodeConfig* c) {
   return {
       {"heartbeat_ms", &c->heartbeat_ms, kHeartbeatMs,
-       "how often a primary speaks to its mirrors when there is nothing to send; of an idle log, "
-       "only two or three times in `silence_ms`"},
+       "how often a primary sends a heartbeat to its mirrors; an idle log sends only two or three "
+       "within `silence_ms`"},
       {"silence_ms", &c->silence_ms, kSilenceMs,
        "after this silence, a site counts as unreachable; at least 3 heartbeats"},
       {"append_wait_ms", &c->append_wait_ms, Between(100, 3'600'000),

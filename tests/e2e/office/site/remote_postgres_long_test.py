@@ -63,7 +63,7 @@ class RemotePostgresTest(unittest.TestCase):
         self.tebo.type("install -o kembar -m 600 /dev/null /var/lib/kembar/.pgpass")
         append(self.tebo, "/var/lib/kembar/.pgpass", block_with(":5432:"))
         append(self.tebo, "/etc/kembar/agent.toml", block_with("[postgres]"))
-        self.type(printed(INSTALL, "kembarctl mapping propose > *"))
+        self.type(printed(INSTALL, "kembarctl mapping propose --example *", TITLE="road 2 of spare"))
         self.type(printed(INSTALL, "systemctl restart kembar-agent"))
         self.type(printed(INSTALL, "kembarctl protect") + " --yes")
 
@@ -71,7 +71,7 @@ class RemotePostgresTest(unittest.TestCase):
         self.join()
         self.follow_the_page()
         self.database.sql("INSERT INTO tawaran VALUES (4, 1, 'after the initial sync')")
-        wait_for("the bid", lambda: "public.tawaran/4" in self.jambi.type("kembarctl package show paket/1 --at jambi"))
+        wait_for("the bid", lambda: "public.tawaran/4" in str(self.jambi.ask("package show paket/1 --at jambi")))
         wait_for("Safe", lambda: self.tebo.ask("status")["safe"], 120, poll_s=0.5)
         self.type("kembarctl status; kembarctl package list")
 
