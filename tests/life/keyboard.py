@@ -42,8 +42,9 @@ class Keyboard:
         while (done := await self.type("--timeout", "3", *words)).code != 0:
             if re.search(r"incident \d+ is open", done.err):  # the judge asks whether that incident is right
                 raise NothingToDo
-            if printed := server and re.search(r"ALTER SYSTEM .*?pg_reload_conf\(\)", done.err, re.S):
-                server.sql("postgres", printed[0])
+            if printed := server and re.search(r"""-c "ALTER SYSTEM .*?pg_reload_conf\(\)'""", done.err, re.S):
+                for statement in shlex.split(printed[0])[1::2]:  # each follows a -c of psql
+                    server.sql("postgres", statement)
             assert time.monotonic() < deadline, str(done)
             await asyncio.sleep(2)
         return done.json()
