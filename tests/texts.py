@@ -31,7 +31,7 @@ RETIRED = {r"packages?\}? (is|are) (not )?whole": "complete", r"^at.risk$": "per
            r"\b(a|the|this|no|another) sinks?\b": "agent or warm standby", r"agent's log\b": "journal",
            r"warm cop(y|ies)": "warm standby", r"(?<!, )first cop(y|ies)": "initial sync",
            r"(?<!\bin a )\bmoments?\b": "recovery point", r"(?<!server )(?<![\w{-])room\b": "disk space",
-           r"(cross(es)?|spares?|check|and|only) the lines?\b|\bthe line (works|may|between)|\ba line of \d": "network",
+           r"(cross(es)?|spares?|check|and|only) the lines?\b|\bthe line (works|may)|\bline between|\ba line of \d": "network",
            r"(?<!certificate )\bauthority (of|here)|\b(its|second|another|no) authority(?!\.)": "CA",
            r"certificate (has ended|ends)|ends in \{\} \{day": "expires", r"\bends with \d": "exits with",
            r"does not answer|has not answered|^no answer": "is not responding", r"st(and|ood)s? still": "is stalled",

@@ -195,7 +195,7 @@ void MonthSection(const NodeSnapshot& node, const std::string& log, const LogAcc
                     page->Say(Words("An outline means missing data.")));
   const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLineLateMs,
-                Words("Line between the sites"), page);
+                Words("Network between the sites"), page);
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kSourceDelay), late_ms,
                 Words("Recording of SPSE"), page);
   if (access != nullptr && access->reader.SeesAll()) {

@@ -259,7 +259,7 @@ TEST(StatusPage, DrawsTheDelaysOfTheLastDayAndMonth) {
                     "last 24 hours</h2>\n<small>No data for 1 h (shaded). The longest "
                     "measured delay was 41 s, 2 h ago"))
       << page;
-  EXPECT_TRUE(Shows(page, "Line between the sites<small class=warn>no data for 1 h in total"));
+  EXPECT_TRUE(Shows(page, "Network between the sites<small class=warn>no data for 1 h in total"));
   EXPECT_TRUE(Shows(page, "Recording of SPSE<small class=warn>last trouble on 17 Aug 2019<"));
   EXPECT_TRUE(Shows(page, "<path class=warn d=\"M290 20V0"));
 }
@@ -308,7 +308,7 @@ int64_t BarsOf(const std::string& page, const std::string& look) {
 TEST(StatusPage, DoesNotCallDaysWithoutDataFine) {
   const std::string page = PageAfterDowntime(31 * kDayUs, 14 * kDayUs, 11 * kDayUs, 99 * kDayUs);
   EXPECT_FALSE(Shows(page, "no trouble")) << page;
-  for (const std::string name : {"Line between the sites", "Recording of SPSE"}) {
+  for (const std::string name : {"Network between the sites", "Recording of SPSE"}) {
     EXPECT_TRUE(
         Shows(page, name + "<small class=warn>no data for 11 days in total, last on 14 Aug 2019<"));
   }
@@ -332,9 +332,9 @@ TEST(StatusPage, ShowsDowntimeWithinOneSlot) {
 
 TEST(StatusPage, DoesNotCountARestartOrTheTimeBeforeTheLogAsDowntime) {
   std::string page = PageAfterDowntime(31 * kDayUs, kPageHourUs, 10 * kPageMinuteUs, 99 * kDayUs);
-  EXPECT_TRUE(Shows(page, "Line between the sites<small>no trouble<")) << page;
+  EXPECT_TRUE(Shows(page, "Network between the sites<small>no trouble<")) << page;
   page = PageAfterDowntime(2 * kDayUs, 0, 0, 2 * kDayUs);
-  EXPECT_TRUE(Shows(page, "Line between the sites<small>no trouble since 15 Aug 2019<")) << page;
+  EXPECT_TRUE(Shows(page, "Network between the sites<small>no trouble since 15 Aug 2019<")) << page;
   EXPECT_EQ(BarsOf(page, "gap"), 0);
 }
 
