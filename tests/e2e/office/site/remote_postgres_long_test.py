@@ -81,7 +81,8 @@ class RemotePostgresTest(unittest.TestCase):
         wait_for("the deletion", lambda: "deleted" in self.tebo.begin("kembarctl package show paket/2").end()[1])
         self.type("kembarctl --yes restore package paket/2")
         self.assertEqual(self.database.sql(BIDS), bids)
-        wait_for("the log to equal the database", lambda: self.tebo.works("kembarctl compare postgres --as-of newest"))
+        compare = f"kembarctl compare postgres --as-of newest --dsn 'host={ADDRESS['spare']} dbname=epns_prod'"
+        wait_for("the log to equal the database", lambda: self.tebo.works(compare), poll_s=0.5)
 
         self.offices.remove_server("tebo")
         self.offices.remove_server("spare")
