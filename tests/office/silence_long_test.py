@@ -89,6 +89,7 @@ class SilenceTest(RedmineTest):
     def test_silent_on_an_ordinary_day_and_loud_for_each_loss(self):
         self.open_redmine()
         self.enter_the_past()
+        self.jambi.shell(f"install -d -o {USER} -g {USER} {UPLOADS}")  # the guide's page 5, or Jambi is not ready
         self.network.make_thin(self.jambi, "1mbit")
         self.follow_the_guide()
         self.give_mapping(MAPPING + REPORT_RULE)
