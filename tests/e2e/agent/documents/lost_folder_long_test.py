@@ -101,7 +101,8 @@ class LostFolderTest(ForeignFilesCase):
         if run("mount", "--bind", self.path("disk"), self.uploads).code != 0:
             self.skipTest("this user may not mount")
         self.addCleanup(run, "umount", "-l", self.uploads)
-        hint = wait_for("the hint", lambda: re.search(r"back: kembarctl ([^;]*);", self.agent.get("/healthz")[1]))
+        hint = wait_for("the hint", lambda: re.search(
+            r"a mount hides files .*?; to bring them back: kembarctl ([^;]*);", self.agent.get("/healthz")[1]))
         self.cluster.ctl(*shlex.split(hint[1]))
         self.assert_goes_on()
 
