@@ -3,6 +3,7 @@
 # Tier: long
 """What only some versions of PostgreSQL do. SPSE runs on version 10."""
 import os
+import shlex
 import shutil
 import subprocess
 import unittest
@@ -135,7 +136,10 @@ class OldServers(CaptureTest):
         self.assertEqual(alarm["severity"], "critical")
         self.assertIn("lock on public.jadwal_pkey, which session", alarm["text"])
         self.assertEqual(server.sql("postgres", OPEN), "1", "Kembar has released a commit by itself")
-        server.sql("postgres", alarm["advice"].split("psql: ")[1])
+        words = shlex.split(alarm["advice"].split("runuser -u postgres -- psql ")[1])
+        options = list(zip(words[::2], words[1::2], strict=True))
+        self.assertIn(("-p", str(server.port)), options)
+        server.sql("postgres", ";".join(value for option, value in options if option == "-c"))
         client.communicate("")
         self.assert_restored(cluster, server, agent)
         say("TRUNCATE stops all commits: a critical alarm names the session, and its advice works")

@@ -53,6 +53,14 @@ class Standstill(VanishedCase):
         self.assertRegex(parts[-1], r"^Next: [^-]*(end the waiting|end that session|start that standby)")
         return alarm
 
+    def type_psql(self, command):
+        words = shlex.split(command)
+        self.assertEqual(words[:5], ["runuser", "-u", "postgres", "--", "psql"])
+        options = list(zip(words[5::2], words[6::2]))
+        self.assertIn(("-p", str(self.server.port)), options)
+        for statement in (value for option, value in options if option == "-c"):
+            self.admin(statement)
+
     def goes_on(self, client, name):
         self.assertEqual(client.wait(60), 0)
         wait_for(f"the end of {name}", lambda: name not in self.alarms(), 60)
@@ -64,12 +72,7 @@ class Standstill(VanishedCase):
         self.assertIn("ALTER SYSTEM", self.told_first("commits-wait")["advice"])
         self.assertIn("- Call the server room in Jambi", self.cluster.try_ctl("status").out)
         self.assertIsNone(bid.poll(), "Kembar has released a commit")
-        words = shlex.split(self.cluster.status()["next"][0]["command"])
-        self.assertEqual(words[:5], ["runuser", "-u", "postgres", "--", "psql"])
-        options = list(zip(words[5::2], words[6::2]))
-        self.assertIn(("-p", str(self.server.port)), options)
-        for statement in (value for option, value in options if option == "-c"):
-            self.admin(statement)
+        self.type_psql(self.cluster.status()["next"][0]["command"])
         self.goes_on(bid, "commits-wait")
 
     def test_the_agent_is_frozen(self):
@@ -99,7 +102,7 @@ class Standstill(VanishedCase):
         alarm = self.told_first("commits-wait")
         self.assertIn("cannot look", alarm["text"])
         self.assertNotIn("first-copy", self.alarms())
-        self.admin(alarm["advice"].split("psql: ")[1])
+        self.type_psql(alarm["advice"][alarm["advice"].index("runuser "):])
         self.goes_on(bids[0], "commits-wait")
 
     def test_another_standby(self):
