@@ -83,7 +83,11 @@ class Upgrade(VanishedCase):
         self.reload_dump("UPDATE tawaran SET paket_id = 9 WHERE id = 1")
         self.sql(WORK)
         self.agent.start()
-        self.assertIn("lacks what SPSE has written since", self.alarm("database-set-back")["advice"])
+        advice = self.alarm("database-set-back")["advice"]
+        self.assertIn("if SPSE needs the lost rows: stop SPSE, and rebuild its server. "
+                      "In Tebo: kembarctl takeover --to tebo --as-of last-good", advice)
+        self.assertIn("if the Head of LPSE gives them up: keep this database. "
+                      "In Tebo: kembarctl incident close ", advice)
 
     def reset_wal(self):
         self.stop_capture()
