@@ -17,7 +17,9 @@ constexpr StepRow kBrokenInto = {
     Words("somebody has broken in"),
     Words("take SPSE's server off the network. Then read the status at the other site"), At::kSpse};
 constexpr FixedList<StepRow, 7> kRebuildOrKeep = {
-    {Words("SPSE needs the lost rows"), kRebuildServer, At::kSpse, kRebuildLastGood, kDataLost},
+    {Words("SPSE needs the lost rows"),
+     Words("stop SPSE, and rebuild its server. That leaves out what SPSE has written since"),
+     At::kSpse, kRebuildLastGood, kDataLost},
     {Words("the Head of LPSE gives them up"), Words("keep this database"), At::kSpse,
      kCloseIncident}};
 // The agent records nothing until a person has decided.
@@ -37,6 +39,9 @@ constexpr StepRow kConfirmPlace = {Words("SPSE's configuration still names the r
 constexpr Words kMeaningOfFilesLost = Words(
     "SPSE has lost much at once, by a mistake, a broken disk or an attack. The log still has "
     "everything as it was before.");
+constexpr Words kMeaningOfDatabaseWaits = Words(
+    "SPSE's database has lost rows that the log still has. Until you restore them or keep this "
+    "database, none of its changes are replicated.");
 constexpr Words kMeaningOfWriterRefused = Words(
     "Two servers claim to be the same office, and Kembar records only one of them. What SPSE "
     "accepts on the other one has no second copy.");
@@ -130,7 +135,7 @@ constexpr Row kDataRows[] = {
                     "is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
-        .Means(kMeaningOfFilesLost)
+        .Means(kMeaningOfDatabaseWaits)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),
@@ -139,7 +144,7 @@ constexpr Row kDataRows[] = {
                     "{} {package|packages} worth {}. The last good moment is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
-        .Means(kMeaningOfFilesLost)
+        .Means(kMeaningOfDatabaseWaits)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),

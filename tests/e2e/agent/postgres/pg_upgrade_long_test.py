@@ -84,8 +84,8 @@ class Upgrade(VanishedCase):
         self.sql(WORK)
         self.agent.start()
         advice = self.alarm("database-set-back")["advice"]
-        self.assertIn("if SPSE needs the lost rows: stop SPSE, and rebuild its server. "
-                      "In Tebo: kembarctl takeover --to tebo --as-of last-good", advice)
+        self.assertIn("if SPSE needs the lost rows: stop SPSE, and rebuild its server. That leaves out what SPSE has "
+                      "written since. In Tebo: kembarctl takeover --to tebo --as-of last-good", advice)
         self.assertIn("if the Head of LPSE gives them up: keep this database. "
                       "In Tebo: kembarctl incident close ", advice)
 
