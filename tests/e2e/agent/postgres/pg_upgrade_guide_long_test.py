@@ -91,8 +91,8 @@ class UpgradeByTheGuide(PgTest):
 
     def control(self, which, verb):
         programs, data = self.words[which + "BIN"], self.words[which + "DATA"]
-        self.machine.shell(
-            f"sudo -iu postgres {programs}/pg_ctl -D {data} -l {data}/log -o '-k /run/postgresql' {verb}")
+        self.machine.shell(  # the psql of conda-forge looks for the socket in /tmp
+            f"sudo -iu postgres {programs}/pg_ctl -D {data} -l {data}/log -o '-k /run/postgresql,/tmp' {verb}")
 
     def start_and_protect(self, which):
         self.control(which, "start")

@@ -24,6 +24,8 @@ class UnfitTest(ShortfallCase):
         for path, size in (("2.doc", 0), (OWN, 0), ("4.doc", 2), (BY_PATH, 0)):
             os.truncate(f"{tebo.dir}/{path}", size)
         self.wait_equal("documents")
+        # SPSE works on. Files without any later row would put the database in doubt, and hold the recovery point back.
+        tebo.server.sql(DATABASE, "UPDATE paket SET nama = 'Jalan' WHERE id = 1")
         self.wait_safe()
         incomplete = [one["package"] for one in cluster.ctl_json("package", "list") if one["state"] == "incomplete"]
         self.assertEqual(incomplete, ["paket/2", "paket/3", "paket/4"])
