@@ -17,11 +17,12 @@ import pathlib
 import shutil
 import subprocess
 import tempfile
+import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from cluster import BIN, PATIENCE, RUN_S, die_with_parent, run, tail_of, wait_for
 from machine import CODE, Machine
-from pg_server import bin_dir
+from pg_server import absent, bin_dir
 
 OFFICES = ("tebo", "bungo")
 ADDRESS = {"tebo": "10.1.0.5", "jambi": "10.2.0.5", "bungo": "10.3.0.5", "spare": "10.4.0.5"}
@@ -279,3 +280,14 @@ class Offices:
             print(f"kept: {self.folder}", flush=True)
         else:
             shutil.rmtree(self.folder, ignore_errors=True)
+
+
+def offices_of_test(add_cleanup):
+    """Offices that are destroyed when the test ends. It skips the test on a machine that cannot have them."""
+    if os.geteuid() != 0:
+        raise unittest.SkipTest("only root can make a machine")
+    if absent():
+        raise unittest.SkipTest(absent())
+    offices = Offices()
+    add_cleanup(offices.destroy)
+    return offices

@@ -6,16 +6,14 @@
 the log in Jambi must equal what the application has. The refusals are in the table of slips."""
 import datetime
 import json
-import os
 import re
 import unittest
 
-import pg_server
 import slips_steps as steps
 from cluster import main, say, wait_for
 from pg_server import bin_dir
 from slips_judge import assert_safe
-from slips_offices import ADDRESS, PG_CTL, UPLOADS, Offices
+from slips_offices import ADDRESS, PG_CTL, UPLOADS, offices_of_test
 
 COMMAND = "kembarctl --yes protect --spse-is-here"
 NAS, AGENT = "/home/file/nas", "/etc/kembar/agent.toml"
@@ -27,12 +25,7 @@ FILES = f"cd {UPLOADS}; find paket -type f | sort | xargs sha256sum"
 class SpseIsHere(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        if os.geteuid() != 0:
-            raise unittest.SkipTest("only root can make a machine")
-        if pg_server.absent():
-            raise unittest.SkipTest(pg_server.absent())
-        cls.offices = Offices()
-        cls.addClassCleanup(cls.offices.destroy)
+        cls.offices = offices_of_test(cls.addClassCleanup)
 
     def setUp(self):
         self.addCleanup(self.offices.close)

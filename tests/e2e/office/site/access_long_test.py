@@ -3,12 +3,11 @@
 # Tier: long
 # Subjects: common/postgres
 """`doctor` finds what the agent lacks at a local PostgreSQL, and one `protect` repairs it, unless it is empty."""
-import os
 import unittest
 
 import pg_server
 from cluster import main, say
-from slips_offices import PG_CTL, Offices
+from slips_offices import PG_CTL, offices_of_test
 
 PROTECT = "kembarctl --yes protect"
 END_SESSIONS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'kembar'"
@@ -16,12 +15,7 @@ END_SESSIONS = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE use
 
 class AccessTest(unittest.TestCase):
     def setUp(self):
-        if os.geteuid() != 0:
-            self.skipTest("only root can make a machine")
-        if pg_server.absent():
-            self.skipTest(pg_server.absent())
-        self.offices = Offices()
-        self.addCleanup(self.offices.destroy)
+        self.offices = offices_of_test(self.addCleanup)
         self.offices.open()
         self.tebo, self.bids = self.offices["tebo"], 3
 

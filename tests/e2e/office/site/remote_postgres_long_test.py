@@ -2,14 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 """An office whose PostgreSQL runs on another server follows "Install by hand", is Safe, and can be taken over."""
-import os
 import unittest
 
-import pg_server
 from cluster import main, say, wait_for
 from machine import CODE
 from printed import BLOCK, INSTALL, printed, text_of
-from slips_offices import ADDRESS, APPLICATION, PG_CTL, POSTGRES, UPLOADS, Offices
+from slips_offices import ADDRESS, APPLICATION, PG_CTL, POSTGRES, UPLOADS, offices_of_test
 
 PASSWORD = "sandi-agen"
 BIDS = "SELECT * FROM tawaran ORDER BY id"
@@ -27,12 +25,7 @@ def append(server, path, text):
 
 class RemotePostgresTest(unittest.TestCase):
     def setUp(self):
-        if os.geteuid() != 0:
-            self.skipTest("only root can make a machine")
-        if pg_server.absent():
-            self.skipTest(pg_server.absent())
-        self.offices = Offices()
-        self.addCleanup(self.offices.destroy)
+        self.offices = offices_of_test(self.addCleanup)
         self.offices.empty_disk()
         self.jambi, self.tebo, self.database = map(self.offices.add_server, ("jambi", "tebo", "spare"))
         self.jambi.type(POSTGRES)

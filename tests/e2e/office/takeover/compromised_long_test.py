@@ -2,15 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 """After a break-in, the guide has Jambi delete Tebo's CA. That shuts the old keys out, and a new server still joins."""
-import os
 import re
 import unittest
 
-import pg_server
 import slips_steps as steps
 from cluster import main, wait_for
 from machine import CODE
-from slips_offices import ADDRESS, Offices
+from slips_offices import ADDRESS, offices_of_test
 
 CERTIFICATE = re.compile(r"(?s)-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----\n")
 READ_AT_JAMBI = f"kembarctl --node {ADDRESS['jambi']}:7401 package list --at jambi"
@@ -18,12 +16,7 @@ READ_AT_JAMBI = f"kembarctl --node {ADDRESS['jambi']}:7401 package list --at jam
 
 class CompromisedTest(unittest.TestCase):
     def setUp(self):
-        if os.geteuid() != 0:
-            self.skipTest("only root can make a machine")
-        if pg_server.absent():
-            self.skipTest(pg_server.absent())
-        self.offices = Offices()
-        self.addCleanup(self.offices.destroy)
+        self.offices = offices_of_test(self.addCleanup)
         self.offices.open()
         self.offices.wait_recorded("tebo")
         self.tebo, self.jambi = self.offices["tebo"], self.offices["jambi"]
