@@ -92,8 +92,9 @@ class ApplicationsTest(ProposalCase):
 
     def test_the_trial_on_redmine(self):
         files = len(self.fill_redmine("redmine.rb"))
+        # Some files belong to a project and to no issue, so the example assigns fewer files than the guess does.
         done = run(QUICKSTART, "--dir", self.path("trial"), "--dsn", self.server.dsn(DATABASE, user="pembaca"),
-                   "--uploads", self.uploads, "--example", "Pengadaan obat desa 15",
+                   "--uploads", self.uploads, "--example", "Pengadaan obat desa 15", "--force-example",
                    env={"KEMBAR_BIN": os.path.abspath(BIN)})
         self.assertEqual(done.code, 0, str(done))
         self.assertRegex(done.out, rf"(?s) (\d{{3,}}) of \1 rows.* {files} of {files} files.* 120 of 120 packages")
