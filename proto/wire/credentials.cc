@@ -25,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/fd.h"
 #include "node/service/files.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/cause.h"
@@ -148,23 +149,23 @@ class MemoryFile {
  public:
   std::string path() const { return "/proc/self/fd/" + std::to_string(fd_); }
 
+  // An unchanged text keeps its file, because gRPC logs an error if one changes while it reads it.
   Status Put(const std::string& text) {
-    const int fresh = ::memfd_create("kembar-tls", MFD_CLOEXEC);
-    if (fresh < 0 ||
-        ::write(fresh, text.data(), text.size()) != static_cast<ssize_t>(text.size())) {
+    if (fd_ >= 0 && text == text_) return {};
+    Fd fresh(::memfd_create("kembar-tls", MFD_CLOEXEC));
+    if (!fresh.ok() ||
+        ::write(fresh.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()) ||
+        (fd_ >= 0 && ::dup3(fresh.get(), fd_, O_CLOEXEC) < 0)) {
       return {Code::kIo, Msg("no memory for certificates")};
     }
-    if (fd_ < 0) {
-      fd_ = fresh;
-      return {};
-    }
-    ::dup3(fresh, fd_, O_CLOEXEC);
-    ::close(fresh);
+    if (fd_ < 0) fd_ = fresh.Release();
+    text_ = text;
     return {};
   }
 
  private:
   int fd_ = -1;  // gRPC reads it as long as the program runs
+  std::string text_;
 };
 
 // gRPC rereads these copies periodically. The operator's files are copied only after a check: while

@@ -4,6 +4,7 @@
 (docs/auditor/security.md). The nodes are started once; each part ends as it began. What single messages of a peer can
 do is tested in tests/unit/node/link_test.cc."""
 import contextlib
+import glob
 import os
 import re
 import resource
@@ -362,13 +363,24 @@ class SecurityTest(ClusterTest):
         agent.stop()
         self.cluster.wait_level()
 
+    def copies_for_grpc(self, node):
+        """The inodes of the files in memory from which gRPC reads the node's key and its authorities."""
+        inodes = set()
+        for path in glob.glob(f"/proc/{node.process.pid}/fd/*"):
+            with contextlib.suppress(FileNotFoundError):  # it has just been closed
+                if os.readlink(path).startswith("/memfd:kembar-tls"):
+                    inodes.add(os.stat(path).st_ino)
+        return inodes
+
     def a_mistyped_revocation(self, tebo, _jambi):
-        before = self.read(self.path("authorities.pem"))
+        before, copies = self.read(self.path("authorities.pem")), self.copies_for_grpc(tebo)
         self.trust(before + f"revoked spiffe://{TEBO}/person/wati\n")
         wait_for("the alarm", lambda: "a stolen certificate may still be valid" in tebo.get("/healthz")[1])
         self.assertIn("may have no effect", run(program("kembard"), "--config", tebo.config_path, "--check").out)
         self.trust(before)
         wait_for("its end", lambda: "a stolen certificate" not in tebo.get("/healthz")[1])
+        # The key has not changed. If its copy were replaced, gRPC would now and then log a false warning.
+        self.assertEqual(len(copies & self.copies_for_grpc(tebo)), 1)
 
     def threads_of_an_institution(self, tebo, _jambi):
         """Each name keeps within the limit, but the institution does not. Calls of every kind count."""
