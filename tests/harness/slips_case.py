@@ -7,10 +7,9 @@ import os
 import re
 import unittest
 
-import pg_server
 import slips_judge as judge
 from cluster import say
-from slips_offices import Offices
+from slips_offices import offices_of_test
 from slips_steps import take, tidy_up
 
 
@@ -38,12 +37,7 @@ class SlipsCase(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        if os.geteuid() != 0:
-            raise unittest.SkipTest("only root can make a machine")
-        if pg_server.absent():
-            raise unittest.SkipTest(pg_server.absent())
-        cls.offices, cls.outcomes = Offices(), []
-        cls.addClassCleanup(cls.offices.destroy)
+        cls.offices, cls.outcomes = offices_of_test(cls.addClassCleanup), []
         cls.addClassCleanup(lambda: say("\n" + "\n".join(cls.outcomes)))
 
     @classmethod
