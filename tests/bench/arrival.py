@@ -6,23 +6,21 @@ a file. So each time includes the way of the mirror's answer."""
 import contextlib
 import datetime
 import itertools
-import json
 import os
 import random
 import statistics
-import subprocess
 import tempfile
-import threading
 import time
 from argparse import Namespace
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, TypeVar
 
 import line
 import pg_server
-from cluster import program, wait_for
+from cluster import wait_for
+from commit_times import follow_commits
 from line_office import LineOffice
 from office_tables import WIDE_ROWS
 
@@ -36,19 +34,7 @@ class Work:
 
     def __init__(self, stack: contextlib.ExitStack, office: LineOffice) -> None:
         self._office, self._numbers = office, itertools.count(1_000_000)
-        self._arrived: dict[str, float] = {}
-        reader = stack.enter_context(subprocess.Popen(
-            [program("kembarctl"), "--node", office.sites["tebo"].address, "--output", "json", "log", "read",
-             "--follow", "--from", str(office.sites.status()["last_index"])], stdout=subprocess.PIPE, text=True))
-        thread = threading.Thread(target=self._note, args=(reader.stdout,))
-        thread.start()
-        stack.callback(thread.join)
-        stack.callback(reader.kill)
-        wait_for("the reader of the log", lambda: self._arrived)
-
-    def _note(self, records: Iterable[str]) -> None:
-        for record in records:
-            self._arrived.setdefault(json.loads(record)["item"], time.time())
+        self._commits = follow_commits(stack, office.sites)
 
     def bid(self, before: str = "") -> Sent:
         number = next(self._numbers)
@@ -67,8 +53,8 @@ class Work:
         return time.time() - datetime.datetime.fromisoformat(until).timestamp()
 
     def delays(self, sent: list[Sent]) -> list[float]:
-        wait_for("the work to reach the mirror", lambda: all(item in self._arrived for item, _ in sent), 600)
-        return [self._arrived[item] - at for item, at in sent]
+        wait_for("the work to reach the mirror", lambda: all(item in self._commits for item, _ in sent), 600)
+        return [self._commits[item].time - at for item, at in sent]
 
 
 def repeated(step: Callable[[], Sample], pause_s: float, seconds: float) -> list[Sample]:

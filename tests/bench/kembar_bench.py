@@ -194,6 +194,13 @@ def parse():
     local("arrival", "the replication lag and the age of the recovery point on 5 Mbit/s; it needs root",
           seconds=(60, "how long the office works"), bytes=(1_000_000, "bytes of an upload")
           ).add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
+    deadline = local("deadline", "how soon bids are protected at a tender's deadline on a slow link, and which alarms "
+                                 "are raised meanwhile; it needs root",
+                     mbit=(5.0, "the link's megabits a second"), seed=(1, "chooses the sizes and times of the bids"),
+                     bids=(20, "how many bids arrive"), seconds=(180, "the time from the start to the deadline"))
+    deadline.add_argument("--bid-mb", type=float, default=5, help="the median size of a bid in MB (5)")
+    deadline.add_argument("--large-mb", type=float, default=300, help="the size of one early bid; 0 means none (300)")
+    deadline.add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
     local("idle", "the records, bytes, packets and CPU time of a day on which nobody works; it needs root",
           seconds=(1_200, "how long it is measured"), settle=(40, "seconds between the initial sync and the measurement")
           ).add_argument("--beside", metavar="DIR", help="the directory of other programs, which run at the same time")
@@ -217,7 +224,8 @@ def medians(results):
     """Joins results of one shape. Each number is a median of its own."""
     first = results[0]
     if isinstance(first, dict):
-        return {key: medians([one[key] for one in results if key in one]) for key in first}
+        keys = dict.fromkeys(key for one in results for key in one)
+        return {key: medians([one[key] for one in results if key in one]) for key in keys}
     if isinstance(first, list):
         return [medians(parts) for parts in zip(*results)]
     return statistics.median_low(results) if all(isinstance(one, (int, float)) for one in results) else first
@@ -241,7 +249,14 @@ def cell(value):
 
 
 def print_table(rows):
-    """Prints Markdown, as in docs/internals/performance.md. A single result gets one line for each of its figures."""
+    """Prints Markdown, as in docs/internals/performance.md. A single result gets one line for each of its figures.
+    A result with a summary consists of several tables."""
+    if isinstance(rows, dict) and "summary" in rows:
+        for title, table in rows.items():
+            if table:
+                print(f"### {title}")
+                print_table(table)
+        return
     if isinstance(rows, dict) and "figures" in rows:
         rows = rows["figures"]
     if isinstance(rows, dict):
@@ -266,6 +281,7 @@ def main():
     modules["archive"] = "archive_speed"
     modules.update(years="years", idle="idle", arrival="arrival", takeover="takeover_speed", undo="undo_speed")
     modules["line"] = "line_rows"
+    modules["deadline"] = "deadline"
     modules["bucket"] = "bucket"
     modules["offices"] = "offices"
     modules["province"] = "province"

@@ -59,7 +59,7 @@ class Shape:
 
 
 class Traffic(NamedTuple):
-    """What has entered the line, in both directions together."""
+    """What has entered the line; usually both directions together."""
     packets: int
     bytes: int
 
@@ -188,10 +188,11 @@ class Line:
         for router in self._routers:
             router.shell("echo 1 >/proc/sys/net/ipv4/ip_forward")
 
-    def carried(self) -> Traffic:
-        """Counts since the line was made. Packets that the line loses count; those that a full queue drops do not."""
+    def carried(self, outbound_only: bool = False) -> Traffic:
+        """Counts since the line was made. Packets that the line loses count; those that a full queue drops do not.
+        `outbound_only`: only those from the near site to the far one."""
         packets = size = 0
-        for router in self._routers:
+        for router in self._routers[:1] if outbound_only else self._routers:
             with router.entered(), open("/proc/thread-self/net/dev", encoding="ascii") as devices:
                 counts = next(row for row in devices if row.split(":")[0].strip() == "wire").split(":")[1].split()
             size, packets = size + int(counts[8]), packets + int(counts[9])

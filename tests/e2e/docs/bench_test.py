@@ -241,6 +241,22 @@ class Bench(ClusterTest):
         self.assertLess(4_000, wide["line_bytes_an_update"])
         say(f"arrival: {[commit, upload, moment, wide]}")
 
+    @unittest.skipIf(absent() or line.absent(), absent() or line.absent())
+    def test_deadline(self):
+        result = self.bench("deadline", "--mbit", 4, "--seed", 2, "--bids", 3, "--seconds", 3, "--bid-mb", 0.2,
+                            "--large-mb", 6, seconds=400)
+        (large, *small), summary = result["bids"], result["summary"]
+        self.assertEqual((large["mb"], len(small)), (6, 2))
+        self.assertLess(11, large["whole_s"], "nothing is faster than the link")
+        self.assertEqual(summary["slowest_bid_below_5_mb_s"], max(bid["whole_s"] for bid in small))
+        self.assertEqual(summary["recovery_point_ahead_of_uploads"], 0)
+        self.assertLess(0, min(summary["small_uploads"], summary["link_use_while_a_bid_waits"]))
+        say(f"deadline: {summary}")
+
+    def test_deadline_refuses_wrong_options(self):
+        for option, value in (("--bids", 0), ("--mbit", 0.1), ("--large-mb", -1)):
+            self.assert_one_line_error(run(program("kembar-bench"), "deadline", option, value), option, code=1)
+
     def test_years_and_idle_refuse_wrong_options(self):
         for words, cause in ((("idle", "--beside", self.folder), "there is no program"),
                              (("idle", "--seconds", 0), "--seconds"), (("years", "--files", 19), "--files")):
