@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 
 #include "node/service/fold_text.h"
 #include "replicator/base/cause.h"
@@ -48,6 +49,14 @@ constexpr CommandGroup kCommandGroups[] = {
 // Other names for commands: each alias, and the words that it stands for.
 constexpr std::pair<std::string_view, std::string_view> kAliases[] = {{"erase", "release"},
                                                                       {"undo", "change undo"}};
+
+// The commands and groups that only read the data of a log, and so do not wait for a site that was
+// left out. A command that judges the sites or repairs a running office must find a second primary.
+constexpr std::string_view kReadingCommands[] = {
+    "account list",     "change list",   "compare",     "cut list",     "drill list",
+    "export",           "incident list", "log read",    "manual list",  "package",
+    "page show",        "prove",         "recovery",    "release list", "restore documents",
+    "restore postgres", "sink promote",  "source list", "space"};
 
 std::vector<std::string> WordsOf(std::string_view text) {
   return absl::StrSplit(std::string(text), ' ');
@@ -118,6 +127,13 @@ const CLI::App* Chosen(const CLI::App* command) {
 std::string PathOf(const CLI::App* command) {
   const CLI::App* const group = command->get_parent();
   return (group == nullptr ? "" : PathOf(group) + " ") + command->get_name();
+}
+
+bool OnlyReadsData(const CLI::App* command) {
+  const std::string path = PathOf(command) + " ";
+  return std::ranges::any_of(kReadingCommands, [&path](std::string_view name) {
+    return path.starts_with("kembarctl " + std::string(name) + " ");
+  });
 }
 
 // The hint for a word that resembles no command.
@@ -538,6 +554,7 @@ int Main(int argc, char** argv) {
   const Status settled = CompleteGlobals(traits, &globals);
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
+  if (OnlyReadsData(command)) context.handle = context.handle.NotAwaitingAbsentSites();
   const int code = Show(traits, context, RunCommand(line.RunOf(command), traits, &context));
   if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
   PrintError(Status(Code::kIo, Msg("standard output could not be written")));

@@ -175,6 +175,7 @@ std::set<std::string> WatchedByName(const Config& config) {
 
 Seen LookAtLogs(const Config& config, const Status& certified) {
   client::Cluster cluster(config.nodes);
+  cluster.AwaitAbsentSites();
   std::set<std::string> logs = WatchedByName(config);
   if (config.logs.size() == 1 && logs.size() == 1) cluster.LookOnlyFor(config.logs.front());
   const Status asked = certified.ok() ? cluster.Refresh() : certified;

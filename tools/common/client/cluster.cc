@@ -5,8 +5,10 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <deque>
-#include <future>
+#include <condition_variable>
+#include <mutex>
+#include <thread>
+#include <utility>
 
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
@@ -22,6 +24,9 @@ constexpr int kDiscoveryRoundsMax = 4;
 // A call on a connection that stands gets at least this time: one slow round trip.
 constexpr Millis kRoundTripWait(3'000);
 constexpr Millis kSilentNodeWait(1'000);  // for a node whose time is over
+// How much later than the others an absent site may answer. On a usual link, this is enough to find
+// one that has become the primary of a newer epoch.
+constexpr Millis kAbsentSiteGrace(250);
 
 const v1::Alarm* AlarmOfNode(const NodeView& node, const std::string& log, Condition condition) {
   for (const v1::Alarm& alarm : node.status.alarms()) {
@@ -70,6 +75,29 @@ bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
   });
 }
 
+// Whether a site is absent from this log. Only the primary of the newest epoch knows who is left
+// out.
+bool IsAbsentSite(const std::string& name, const std::vector<NodeView>& views,
+                  const std::string& log, const AbsenceRules& rules) {
+  const auto rank = [](const v1::LogStatus* status) {
+    return std::pair(status->epoch(), status->role() == v1::ROLE_PRIMARY);
+  };
+  const auto is_linked = [&name](const v1::PeerStatus& peer) {
+    return peer.name() == name && peer.connected();
+  };
+  if (IsSame(name, rules.required)) return false;
+  const v1::LogStatus* newest = nullptr;
+  for (const NodeView& view : views) {
+    const v1::LogStatus* const status = view.Log(log);
+    if (status == nullptr) continue;
+    if (std::ranges::any_of(status->peers(), is_linked)) return false;
+    if (newest == nullptr || rank(status) > rank(newest)) newest = status;
+  }
+  if (rules.presumed_lost.contains(name)) return true;
+  return newest != nullptr && newest->role() == v1::ROLE_PRIMARY &&
+         std::ranges::count(newest->control().config().left_out(), name, &v1::Member::name) > 0;
+}
+
 // Checks that a node has the name which its certificate gives it. Without certificates, every name
 // is believed. Sets `expired` if the node's certificate is not valid any more.
 Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expired) {
@@ -86,7 +114,7 @@ Status CheckName(const grpc::ClientContext& answered, NodeView* view, bool* expi
 // Asks once. Returns gRPC's code. After all but a timeout of a connection that is still being made,
 // the next call gets a new connection: the old one may be dead, or have an expired certificate.
 grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Millis wait,
-                            NodeView* view) {
+                            const std::stop_token& stop, NodeView* view) {
   std::shared_ptr<NodeStubs> node = channels->Get(view->address);
   if (node->channel->GetState(false) == GRPC_CHANNEL_TRANSIENT_FAILURE) {
     channels->Forget(view->address);
@@ -94,6 +122,7 @@ grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Milli
   }
   const bool stood = node->channel->GetState(false) == GRPC_CHANNEL_READY;
   grpc::ClientContext context;
+  const std::stop_callback cancel(stop, [&context] { context.TryCancel(); });
   Deadline::After(std::max(wait, stood ? kRoundTripWait : kSilentNodeWait)).ApplyTo(&context);
   auto request = RequestFor<v1::StatusRequest>(log);
   ToProto(ThisRelease(), request.mutable_caller());
@@ -110,21 +139,24 @@ grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Milli
 
 // Asks the node at the address of `view` about a log, or about all logs if `log` is empty. One
 // missed call does not make it silent.
-NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, Millis longest) {
+NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, Millis longest,
+                 const std::stop_token& stop = {}) {
   const Deadline end = channels->BeginToAsk(view.address).Within(longest);
-  grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, &view);
+  grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, stop, &view);
   if (code == grpc::UNAVAILABLE) Backoff(kSecondCallPause).Wait(Deadline::Never());
   if (code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
       (code == grpc::DEADLINE_EXCEEDED && !end.expired())) {
-    code = CallStatus(channels, log, end.remaining(), &view);
+    code = CallStatus(channels, log, end.remaining(), stop, &view);
   }
+  if (code == grpc::CANCELLED && stop.stop_requested())
+    view.error = Status(Code::kUnavailable, Msg("it was left out, and is not responding"));
   // A connection that was given up after its time counts as silence, and not as a refusal.
   const bool silent = code == grpc::DEADLINE_EXCEEDED ||
                       (code == grpc::UNAVAILABLE && end.remaining() < kSilentNodeWait);
   if (!silent) channels->EndWaitFor(view.address);
   // Ask about all logs: the node may spell this one differently, and we need the node's name.
   const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
-  if (refused && !log.empty()) return AskNode(channels, std::move(view), "", longest);
+  if (refused && !log.empty()) return AskNode(channels, std::move(view), "", longest, stop);
   if (view.error.ok()) {
     view.name = view.status.node();
     view.error = CheckTogether(Msg("node {}", {view.name}), ReleaseOf(view.status),
@@ -166,6 +198,19 @@ std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
   return fresh;
 }
 
+std::set<std::string> AbsentAddresses(const std::vector<NodeView>& views, const std::string& only,
+                                      const AbsenceRules& rules) {
+  std::set<std::string> absent;
+  std::set<std::string> present;
+  for (const std::string& log : LogsOf(views)) {
+    if (!only.empty() && !IsSame(log, only)) continue;
+    for (const Mention& site : MentionsOf(views, log))
+      (IsAbsentSite(site.name, views, log, rules) ? absent : present).insert(site.address);
+  }
+  for (const std::string& address : present) absent.erase(address);
+  return absent;
+}
+
 std::vector<NodeView> Merge(std::vector<NodeView> views) {
   const std::vector<Mention> mentions = MentionsOf(views);
   for (NodeView& view : views) {
@@ -194,28 +239,92 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
   return nodes;
 }
 
-Status Cluster::Refresh(Millis longest) {
+void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
+                          std::vector<NodeView>* views) {
   const std::string log = only_.value_or("");
+  // A refused connection fails sooner. A router may need seconds to report an unreachable host.
+  const Deadline prompt_failure = Deadline::After(kSilentNodeWait);
+  size_t slot = views->size();
+  views->insert(views->end(), round.begin(), round.end());
+  std::set<std::string> pending;
+  for (const NodeView& node : round) pending.insert(node.address);
+  std::mutex mutex;  // guards `views`, `pending` and `silent_`
+  std::condition_variable answered;
+  const auto ask = [&](const std::stop_token& stop, const NodeView& node, size_t index) {
+    NodeView view = AskNode(channels_.get(), node, log, longest, stop);
+    const std::lock_guard guard(mutex);
+    silent_.erase(node.address);
+    if (!view.reachable && (stop.stop_requested() || prompt_failure.expired()))
+      silent_[node.address] = view.error;
+    (*views)[index] = std::move(view);
+    pending.erase(node.address);
+    answered.notify_one();
+  };
+  std::vector<std::jthread> calls;  // its destructor cancels those that are still pending
+  calls.reserve(round.size());
+  for (const NodeView& node : round) calls.emplace_back(ask, node, slot++);
+  std::unique_lock lock(mutex);
+  const auto has_enough = [&] {
+    return pending.empty() ||
+           (!awaits_absent_ &&
+            std::ranges::includes(AbsentAddresses(*views, log, absence_), pending));
+  };
+  do {  // an answer during the grace period may show that another site is not absent
+    answered.wait(lock, has_enough);
+    answered.wait_for(lock, kAbsentSiteGrace, [&pending] { return pending.empty(); });
+  } while (!has_enough());
+}
+
+std::vector<NodeView> Cluster::Discover(Millis longest) {
   std::vector<NodeView> all;
-  std::vector<NodeView> round;
+  std::vector<NodeView> unasked;
   std::set<std::string> addresses;
   const auto add = [&](const std::string& name, const std::string& address) {
-    if (addresses.insert(address).second) round.push_back({.name = name, .address = address});
+    if (addresses.insert(address).second) unasked.push_back({.name = name, .address = address});
   };
   for (const std::string& seed : seeds_) add("", seed);
   // Ask the nodes that were known before, too: perhaps no seed answers any more.
   for (const NodeView& view : nodes_) add(view.name, view.address);
-  for (int i = 0; i < kDiscoveryRoundsMax && !round.empty(); ++i) {
-    std::deque<std::future<NodeView>> answers;
-    for (const NodeView& node : round) {
-      answers.push_back(
-          std::async(std::launch::async, AskNode, channels_.get(), node, log, longest));
+  for (int i = 0; i < kDiscoveryRoundsMax; ++i) {
+    // The previous answers only postpone a site. The new ones decide whether it is still absent.
+    std::set<std::string> absent;
+    if (!silent_.empty())
+      absent = AbsentAddresses(i == 0 ? nodes_ : all, only_.value_or(""), absence_);
+    std::vector<NodeView> round;
+    for (NodeView& node : std::exchange(unasked, {})) {
+      const bool skips = absent.contains(node.address) && silent_.contains(node.address);
+      (skips ? unasked : round).push_back(std::move(node));
     }
-    for (std::future<NodeView>& answer : answers) all.push_back(answer.get());
-    if (!looks_further_) break;
-    round = Unasked(all, only_);
+    if (round.empty()) break;
+    AskTogether(round, longest, &all);
+    if (!looks_further_) continue;
+    for (const NodeView& view : Unasked(all, only_)) add(view.name, view.address);
   }
-  nodes_ = Merge(std::move(all));
+  for (NodeView& node : unasked) {
+    const auto silent = silent_.find(node.address);
+    if (silent == silent_.end()) continue;
+    channels_->Forget(node.address);  // gRPC would keep trying to connect
+    node.error = silent->second;
+    all.push_back(std::move(node));
+  }
+  return all;
+}
+
+void Cluster::RenewPatience(const std::string& name) {
+  std::vector<Mention> sites = MentionsOf(nodes_);
+  for (const NodeView& view : nodes_) sites.push_back({view.name, view.address});
+  for (const Mention& site : sites) {
+    if (!IsSame(site.name, name)) continue;
+    silent_.erase(site.address);
+    channels_->EndWaitFor(site.address);
+    // An earlier attempt to connect would time out during the new wait, and so shorten it.
+    channels_->Forget(site.address);
+  }
+}
+
+Status Cluster::Refresh(Millis longest) {
+  const std::string log = only_.value_or("");
+  nodes_ = Merge(Discover(longest));
   // A silent address without a name may belong to another log. The status of all logs tells that.
   if (!log.empty() && std::ranges::count(nodes_, "", &NodeView::name) > 0) {
     for (NodeView& view : nodes_) {

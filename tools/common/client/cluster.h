@@ -6,9 +6,14 @@
 // records and peers mention. Each NodeView contains only what that node itself answered; nothing is
 // guessed for a node that did not answer.
 //
+// A site is absent if no node has a link to it, and the primary has left it out or the operator
+// calls it lost. Once an absent site has been silent, Refresh does not ask it while it stays
+// absent.
+//
 // Thread-safety: none; used by one thread. Several clusters may share one ChannelPool.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -47,6 +52,12 @@ struct NodeView {
   bool MakesAnIndex(const std::string& log) const;
 };
 
+// What the operator has said about sites, by their names.
+struct AbsenceRules {
+  std::set<std::string> presumed_lost = {};  // they may be absent although they are members
+  std::string required = {};                 // it is never absent
+};
+
 class Cluster {
  public:
   explicit Cluster(std::vector<std::string> seeds)
@@ -60,6 +71,11 @@ class Cluster {
   void LookOnlyFor(std::string log) { only_ = std::move(log); }
   // From now on, Refresh asks no address that it has not been given.
   void LookNoFurther() { looks_further_ = false; }
+  // Gives an absent site as much time as any other, for callers that must find a second primary.
+  // Otherwise Refresh returns shortly after the other sites have answered.
+  void AwaitAbsentSites() { awaits_absent_ = true; }
+  void PresumeLost(const std::string& name) { absence_.presumed_lost.insert(name); }
+  void Require(std::string name) { absence_.required = std::move(name); }
 
   // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
   // program is not reachable; if no other is, the error is kPrecondition and names both versions.
@@ -94,27 +110,39 @@ class Cluster {
   void HangUpExcept(const std::string& address) {
     if (owns_pool_) channels_->ForgetAllBut(address);
   }
-  // The next question waits for a silent node as long as the first one did.
-  void RenewPatience(const std::string& address) { channels_->EndWaitFor(address); }
+  // The next Refresh asks this site even if it is absent, and waits as long as the first one did.
+  void RenewPatience(const std::string& name);
   // Returns `first`, and then all other reachable nodes that hold the log. Any may have a chunk.
   std::vector<std::shared_ptr<NodeStubs>> Holders(const std::string& log,
                                                   const std::shared_ptr<NodeStubs>& first);
 
  private:
   Status CheckVersions() const;
+  // Returns a view for each address that is known, or that the answers mention.
+  std::vector<NodeView> Discover(Millis longest);
+  // Asks these nodes at the same time, and appends their views to `views`.
+  void AskTogether(const std::vector<NodeView>& round, Millis longest,
+                   std::vector<NodeView>* views);
 
   const std::vector<std::string> seeds_;
   const std::shared_ptr<ChannelPool> channels_;
   const bool owns_pool_;
   std::optional<std::string> only_;  // the only log to look for; unset: all logs
   bool looks_further_ = true;
+  bool awaits_absent_ = false;
+  AbsenceRules absence_;
+  std::map<std::string, Status> silent_;  // the error of each address whose last wait was in vain
   std::vector<NodeView> nodes_;
 };
 
 // Returns name and address of the nodes that `views` mention but do not contain. `only` is as in
-// LookOnlyFor. This function and the next one are public only for tests.
+// LookOnlyFor. This function and the next two are public only for tests.
 std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
                               const std::optional<std::string>& only = std::nullopt);
+// Returns the addresses of the sites that are absent from the log `only`. If that is empty, a site
+// must be absent from each log that mentions it.
+std::set<std::string> AbsentAddresses(const std::vector<NodeView>& views, const std::string& only,
+                                      const AbsenceRules& rules);
 // Leaves one view for each node: if several addresses lead to the same node, the first that
 // answers. A silent address gets the name that other nodes know for it.
 std::vector<NodeView> Merge(std::vector<NodeView> views);

@@ -62,8 +62,15 @@ LogHandle LogHandle::Anew(Options options) const {
       .NotingIgnored(ignored_);
 }
 
+LogHandle LogHandle::NotAwaitingAbsentSites() const {
+  Options changed = options_;
+  changed.awaits_absent = false;
+  return Anew(std::move(changed));
+}
+
 LogHandle LogHandle::OfLog(std::string log) const {
-  return Anew({options_.nodes, std::move(log), timeout()});
+  return Anew(
+      {options_.nodes, std::move(log), timeout(), /*only_these=*/false, options_.awaits_absent});
 }
 
 LogHandle LogHandle::OfNodes(std::string nodes) const {
@@ -91,6 +98,8 @@ Result<Cluster*> LogHandle::Connect() const {
                                          std::make_shared<ChannelPool>(PatienceFor(timeout())));
   fresh->LookOnlyFor(options_.log);
   if (options_.only_these) fresh->LookNoFurther();
+  if (options_.awaits_absent) fresh->AwaitAbsentSites();
+  fresh->Require(at_);
   RETURN_IF_ERROR(fresh->Refresh());
   connection_->cluster = std::move(fresh);
   return cluster();

@@ -29,10 +29,11 @@ inline std::string OwnSource() { return kPersonSource + Actor(); }
 class LogHandle {
  public:
   struct Options {
-    std::string nodes = {};   // HOST:PORT[,HOST:PORT…]
-    std::string log = {};     // empty: the nodes' only log
-    Millis timeout{30'000};   // without progress
-    bool only_these = false;  // the other sites of the log are not asked
+    std::string nodes = {};     // HOST:PORT[,HOST:PORT…]
+    std::string log = {};       // empty: the nodes' only log
+    Millis timeout{30'000};     // without progress
+    bool only_these = false;    // the other sites of the log are not asked
+    bool awaits_absent = true;  // see Cluster::AwaitAbsentSites
   };
   LogHandle() = default;  // it must be assigned before it is used
   // `audience` must outlive all copies.
@@ -46,6 +47,7 @@ class LogHandle {
   // A copy that notes there which records of an older node it has ignored.
   LogHandle NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const;
   // Copies with a connection of their own.
+  LogHandle NotAwaitingAbsentSites() const;  // except for the site of at(); see cluster.h
   LogHandle OfLog(std::string log) const;
   LogHandle OfNodes(std::string nodes) const;
   LogHandle OfOnlyNode(std::string address) const;

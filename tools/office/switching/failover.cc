@@ -89,6 +89,7 @@ class FailoverRun {
     if (request_.accept_loss && !request_.emergency) {
       RETURN_IF_ERROR(Approve(handle_, request_.to, /*ask=*/true, /*remove=*/false));
     }
+    for (const std::string& name : request_.without) cluster_->PresumeLost(name);
     std::optional<failover::Action> action = proposer_.Begin(MonoMs());
     while (action) {
       const client::Millis wait(action->after_ms);
@@ -256,9 +257,7 @@ class FailoverRun {
 
   // A site that came back during the question needs time to answer on a slow line.
   void RenewPatience() {
-    for (const NodeFact& fact : facts_) {
-      if (request_.without.contains(fact.name)) cluster_->RenewPatience(fact.address);
-    }
+    for (const std::string& name : request_.without) cluster_->RenewPatience(name);
   }
 
   // The agents follow the new primary, so the switchover goes on even if one has not caught up.
