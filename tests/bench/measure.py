@@ -16,6 +16,7 @@ from builds import builds_of, busy_seconds, cpu_seconds, median_ratio
 from cluster import Agent, Cluster, program, wait_for
 from office_tables import add_office_tables
 from pg_server import PgServer, absent
+from silent_address import silent_address
 
 COPY_SECONDS = 300
 
@@ -374,7 +375,7 @@ def site_failover(args):
     """Destroys a site with its database and files, and lets an application go on at the other one."""
     assert not absent(), absent()
     tempfile.tempdir = args.dir
-    with tempfile.TemporaryDirectory(prefix="kembar-bench-") as folder:
+    with tempfile.TemporaryDirectory(prefix="kembar-bench-") as folder, contextlib.ExitStack() as stack:
         cluster = Cluster(folder, ("tebo", "jambi"))
         tebo, jambi = Site("tebo", folder), Site("jambi", folder)
         try:
@@ -386,6 +387,7 @@ def site_failover(args):
             cluster.wait_level(3600)
             jambi.follow(cluster)
             cluster["tebo"].kill9()
+            stack.enter_context(silent_address(cluster["tebo"]))
             cluster["tebo"].wipe()
             tebo.destroy()
             began = time.monotonic()

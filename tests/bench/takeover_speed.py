@@ -16,6 +16,7 @@ from builds import cpu_seconds_of_ended, cpu_with_children
 from cluster import Agent, program, wait_for
 from measure import memory_of
 from pg_server import PgServer, absent, bin_dir
+from silent_address import silent_address
 from takeover_office import TABLES_MIN, WholeOffice
 from years_office import LONGEST_S, POLL_S, cpu_of
 
@@ -166,7 +167,8 @@ def open_office(stack: contextlib.ExitStack, args: Namespace) -> WholeOffice:
 
 
 class Disaster:
-    """Destroys the primary site of an office that is captured. Each takeover then gets the mirror as it is now."""
+    """Destroys the primary site of an office that is captured, and leaves its address silent. Each takeover then gets
+    the mirror as it is now."""
 
     def __init__(self, stack: contextlib.ExitStack, office: WholeOffice, parts: Collection[str]) -> None:
         self._stack, self._office = stack, office
@@ -177,6 +179,7 @@ class Disaster:
             self._warm = Target(stack, office, "warm")
             self._warm.keep_warm()
         office.cluster["tebo"].kill9()
+        stack.enter_context(silent_address(office.cluster["tebo"]))
         office.stop_node("jambi")
         self._data = office.cluster["jambi"].data
         # Nothing is deleted before the end, because ext4 makes files slowly where others have just been.
