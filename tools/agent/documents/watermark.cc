@@ -2,6 +2,7 @@
 #include "tools/agent/documents/watermark.h"
 
 #include <algorithm>
+#include <iterator>
 
 #include "node/service/clock.h"
 
@@ -14,21 +15,33 @@ void Watermark::Follow(int64_t seen_ns, Candidates* candidates) {
 
 int64_t Watermark::Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
                            const Missed& vanished) {
-  const auto reach = [&] {
-    const auto is_earlier = [this](const auto& gone) { return gone.second <= target_->now_ns; };
-    if (!target_ || candidates.HasOneOfFirst(target_->count)) return;
-    if (std::ranges::any_of(vanished, is_earlier)) return;
-    reached_us_ = target_->seen_us;
-    reached_ns_ = target_->seen_ns;
-    departed_ns_ = candidates.departed_ns();
-    target_.reset();
+  if (seen_us == 0) {
+    targets_.clear();
+    return reached_us_;
+  }
+  if (targets_.size() >= kTargetsMax) ThinOutTargets();
+  targets_.push_back({seen_us, seen_ns_, now_ns, candidates.added()});
+  const auto is_reached = [&](const Target& target) {
+    const auto is_earlier = [&target](const auto& gone) { return gone.second <= target.now_ns; };
+    return !candidates.HasOneOfFirst(target.count) && std::ranges::none_of(vanished, is_earlier);
   };
-  if (seen_us == 0) target_.reset();
-  reach();
-  if (target_ || seen_us == 0) return reached_us_;
-  target_ = Target{seen_us, seen_ns_, now_ns, candidates.added()};
-  reach();
+  if (!is_reached(targets_.front())) return reached_us_;
+  const auto waiting = std::partition_point(targets_.begin() + 1, targets_.end(), is_reached);
+  reached_us_ = std::prev(waiting)->seen_us;
+  reached_ns_ = std::prev(waiting)->seen_ns;
+  departed_ns_ = candidates.departed_ns();
+  targets_.erase(targets_.begin(), waiting);
   return reached_us_;
+}
+
+// Keeps at most half of them, at even intervals. After an hour, they are about a second apart.
+void Watermark::ThinOutTargets() {
+  const int64_t span_ns = targets_.back().now_ns - targets_.front().now_ns;
+  const int64_t step_ns = span_ns / static_cast<int64_t>(kTargetsMax / 2) + 1;
+  const auto same_step = [step_ns](const Target& one, const Target& next) {
+    return one.now_ns / step_ns == next.now_ns / step_ns;
+  };
+  targets_.erase(std::unique(targets_.begin(), targets_.end(), same_step), targets_.end());
 }
 
 int64_t Watermark::Moment(int64_t now_ns, int64_t wall_us) {
@@ -62,10 +75,10 @@ int64_t Watermark::AdvanceDeletions(int64_t settle_ns, const Candidates& candida
 
 const std::string& Watermark::WaitsFor(const Candidates& candidates, int64_t now_ns) {
   constexpr int64_t kHoldsNs = 10 * kSecondNs, kKeptNs = 2 * kSecondNs;
-  if (!target_ || now_ns - target_->now_ns < kHoldsNs) {
+  if (targets_.empty() || now_ns - targets_.front().now_ns < kHoldsNs) {
     waits_for_.clear();
   } else if (now_ns >= search_at_ns_) {
-    waits_for_ = candidates.HolderOfFirst(target_->count);
+    waits_for_ = candidates.HolderOfFirst(targets_.front().count);
     search_at_ns_ = now_ns + kKeptNs;
   }
   return waits_for_;

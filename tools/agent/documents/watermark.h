@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -47,6 +48,7 @@ class Watermark {
   const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns);
 
  private:
+  // A turn's time becomes the recovery point when all that was noticed until then is recorded.
   struct Target {
     int64_t seen_us, seen_ns;
     int64_t now_ns;
@@ -56,8 +58,12 @@ class Watermark {
     int64_t missed_ns;
     uint64_t count;
   };
+  static constexpr size_t kTargetsMax = 8'192;
+
+  void ThinOutTargets();
+
   int64_t seen_ns_ = 0;
-  std::optional<Target> target_;
+  std::deque<Target> targets_;  // those that are not reached yet, the oldest first
   int64_t reached_us_ = 0, reached_ns_ = 0, departed_ns_ = 0;
   std::optional<Deletions> deletions_;
   int64_t deletable_ns_ = 0;

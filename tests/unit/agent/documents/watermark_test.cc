@@ -69,7 +69,37 @@ TEST_F(FollowingTest, AConvertedFileHoldsTheMoment) {
   }
   files_.Add("later");
   files_.Erase("100");
-  EXPECT_EQ(Turn(), 1);
+  EXPECT_EQ(Turn(), 101) << "the last turn before the later file";
+}
+
+TEST_F(FollowingTest, TheRecoveryPointPassesEachFileWhoseEarlierOnesAreRecorded) {
+  for (const char* path : {"second", "third", "large", "last"}) {
+    files_.Add(path);
+    Turn();
+  }
+  for (const char* path : {"second", "third", "last"}) files_.Erase(path);
+  EXPECT_EQ(Turn(), 0);
+  files_.Erase("0");
+  EXPECT_EQ(Turn(), 3);
+  files_.Erase("large");
+  EXPECT_EQ(Turn(), 8);
+}
+
+TEST(Watermark, StaysCloseBehindTheOldestWaitingFileAfterHoursOfBacklog) {
+  constexpr int64_t kTurnsPerS = 4, kLastS = 10'000, kFileEveryS = 500;
+  Candidates files(0);
+  Watermark watermark;
+  for (int64_t turn = kTurnsPerS * kFileEveryS; turn < kLastS * kTurnsPerS; ++turn) {
+    const int64_t second = turn / kTurnsPerS;
+    if (second % kFileEveryS == 0) files.Add(std::to_string(second));
+    ASSERT_EQ(watermark.Advance(second, turn * kSecondNs / kTurnsPerS, files, {}), 0);
+  }
+  for (int64_t second = 2 * kFileEveryS; second < kLastS; second += kFileEveryS) {
+    files.Erase(std::to_string(second - kFileEveryS));
+    const int64_t reached = watermark.Advance(kLastS, kLastS * kSecondNs, files, {});
+    EXPECT_LT(reached, second);
+    EXPECT_GT(reached, second - 10);
+  }
 }
 
 TEST_F(FollowingTest, OnlyALaterLookShowsThatAFileWasDeleted) {
