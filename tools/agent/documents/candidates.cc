@@ -7,7 +7,6 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
-#include "tools/common/files/copy_order.h"
 
 namespace kembar::documents {
 
@@ -59,7 +58,7 @@ void Candidates::Touch(const std::string& path) {
     return;
   }
   at->second.noticed_again = true;
-  order_.erase(at->second.place);
+  queue_.Erase(at->second.place);
   aside_.erase(path);
   settling_.insert(ready_.extract(at));
 }
@@ -69,7 +68,7 @@ void Candidates::Erase(const std::string& path) {
   settling_.erase(path);
   restless_.erase(path);
   aside_.erase(path);
-  if (const auto ready = ready_.extract(path)) order_.erase(ready.mapped().place);
+  if (const auto ready = ready_.extract(path)) queue_.Erase(ready.mapped().place);
 }
 
 void Candidates::Move(const std::string& from, const std::string& to) {
@@ -235,10 +234,11 @@ void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
   for (auto& [path, entry] : ready_) {
     entry.refused = true;
     entry.read = false;
-    entry.bytes = entry.settling.seen().size;
+    const uint64_t bytes = entry.settling.seen().size;
+    queue_.Pause(entry.place, bytes);
     if (path == largest) {
       // Each attempt takes the line and the last room, so a large file makes few.
-      const auto most_s = static_cast<int64_t>(std::min<uint64_t>(10 + (entry.bytes >> 20), 3'600));
+      const auto most_s = static_cast<int64_t>(std::min<uint64_t>(10 + (bytes >> 20), 3'600));
       entry.pause_ns = std::min(4 * entry.pause_ns + kPauseNs, most_s * kSecondNs);
     }
     aside_.try_emplace(path, now_ns + kPauseNs + (path == largest ? entry.pause_ns : 0));
@@ -246,12 +246,13 @@ void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
 }
 
 void Candidates::TakeBack(uint64_t room, int64_t now_ns) {
-  for (const std::string& path : order_) {
-    const auto paused = aside_.find(path);
-    const uint64_t bytes = ready_.at(path).bytes + kOpenBytes;
+  for (const SendQueue::File& file : queue_.files()) {
+    const auto paused = aside_.find(file.path);
+    const uint64_t bytes = file.bytes + kOpenBytes;
     if (paused != aside_.end()) {
       if (now_ns < paused->second + (bytes <= room ? 0 : 3'600 * kSecondNs)) continue;
       aside_.erase(paused);
+      queue_.Resume(ready_.at(file.path).place);
     }
     room -= std::min(room, bytes);
   }
@@ -287,12 +288,12 @@ bool Candidates::HasOneLike(const std::string& path, uint64_t size) const {
 // ---- The queue ---------------------------------------------------------------------------------
 
 void Candidates::NoteRest(const std::string& path, uint64_t bytes) {
-  Entry& entry = ready_.at(path);
-  entry.bytes = std::min(entry.bytes, bytes);
+  queue_.NoteRest(ready_.at(path).place, bytes);
 }
 
 void Candidates::NoteRead(const std::string& path) {
   Entry& entry = ready_.at(path);
+  queue_.NoteSent(entry.place);
   entry.read = true;
   entry.since_read = {added_ - 1, added_ - 1};
   entry.noticed_again = false;
@@ -347,7 +348,6 @@ void Candidates::Judge(const JudgeFn& judge) {
     if (verdict == Verdict::kDrop || verdict == Verdict::kGone) Erase(std::string(entry->first));
     if (verdict != Verdict::kReady) continue;
     entry->second.settled = true;
-    entry->second.bytes = entry->second.settling.seen().size;
     settled.push_back(ready_.insert(settling_.extract(entry)).position);
   }
   Enqueue(settled);
@@ -355,40 +355,21 @@ void Candidates::Judge(const JudgeFn& judge) {
 
 uint64_t Candidates::Bytes() const {
   uint64_t bytes = 0;
-  for (const auto& [path, entry] : ready_) bytes += entry.bytes;
+  for (const auto& [path, entry] : ready_) bytes += entry.place->bytes;
   for (const auto& [path, entry] : settling_) bytes += entry.settling.seen().size;
   return bytes;
 }
 
 void Candidates::Enqueue(const std::vector<Entries::iterator>& files) {
+  std::vector<std::string> paths;
   std::vector<FileToCopy> to_copy;
-  to_copy.reserve(files.size());
   for (const Entries::iterator& file : files) {
-    to_copy.push_back({file->second.bytes, file->second.settling.seen().mtime_ns});
+    const FileFacts& facts = file->second.settling.seen();
+    paths.push_back(file->first);
+    to_copy.push_back({facts.size, facts.mtime_ns});
   }
-  auto place = order_.begin();
-  uint64_t older = 0, together = 0;  // the bytes before `place`: of earlier files, and of these
-  for (const size_t number : CopyOrder(to_copy, WallNs())) {
-    const Entries::iterator& file = files[number];
-    Entry& entry = file->second;
-    for (; place != order_.end(); ++place) {
-      const uint64_t next = ready_.at(*place).bytes + kOpenBytes;
-      if (older + next > entry.bytes) break;
-      older += next;
-    }
-    together += entry.bytes + kOpenBytes;
-    entry.urgent = together <= kUrgentBytes;
-    entry.place = order_.insert(place, file->first);
-  }
-}
-
-std::vector<ReadyFile> Candidates::NextFiles(size_t most) const {
-  std::vector<ReadyFile> files;
-  for (auto path = order_.begin(); path != order_.end() && files.size() < most; ++path) {
-    const Entry& entry = ready_.at(*path);
-    if (!aside_.contains(*path)) files.push_back({*path, entry.bytes, entry.urgent});
-  }
-  return files;
+  const std::vector<SendQueue::Place> places = queue_.Add(std::move(paths), to_copy, WallNs());
+  for (size_t i = 0; i < files.size(); ++i) files[i]->second.place = places[i];
 }
 
 std::vector<std::string> Candidates::Next(size_t most) const {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// candidates.h — the files that wait to be recorded: their order, and how old their contents are.
+// candidates.h — the files that wait to be recorded, and how old their contents are.
 //
 // Each content gets a number when it is noticed. The moment waits for the first so many numbers. A
 // content that leaves its file unrecorded may have been copied or converted. So the files that may
@@ -11,12 +11,12 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
-#include <list>
 #include <map>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "tools/agent/documents/send_queue.h"
 #include "tools/common/files/plan.h"
 
 namespace kembar::documents {
@@ -49,13 +49,6 @@ class Settling {
   bool rewritten_ = false;  // a change has not made it longer
 };
 
-struct ReadyFile {
-  std::string path;
-  uint64_t bytes = 0;  // how much of it must still travel
-  // It may be a bid, because neither it nor the files that came with it and go before it are large.
-  bool urgent = false;
-};
-
 struct WaitingFile {
   std::string path;
   FileFacts facts;         // as they were last seen
@@ -73,9 +66,7 @@ struct Whereabouts {
 };
 
 // The files that may have changed. A file first settles (it must not change for some time); then it
-// is ready to be recorded. It goes to the front, so that a new bid does not wait behind a backlog
-// of weeks. But it leaves as many bytes before it as it has itself, so that a large file does not
-// hold a bid back either. CopyOrder sorts the files that became ready together.
+// is ready to be recorded, and waits in a SendQueue.
 class Candidates {
  public:
   explicit Candidates(int64_t settle_ns) : settle_ns_(settle_ns) {}
@@ -130,7 +121,7 @@ class Candidates {
 
   // Returns the next ready files, at most `most`.
   std::vector<std::string> Next(size_t most) const;
-  std::vector<ReadyFile> NextFiles(size_t most) const;
+  std::vector<ReadyFile> NextFiles(size_t most) const { return queue_.Next(most); }
 
   // The version of a ready file that has settled.
   const FileFacts& Settled(const std::string& path) const {
@@ -175,19 +166,17 @@ class Candidates {
     Settling settling;
     uint64_t own = 0;  // the number of its newest content
     Age age = {own, own};
-    Age since_read = {};  // the age of what may have come after it was read to its end
-    Age owes = {};        // a file that keeps changing passes its losses on only in the end
-    bool holds = false;   // it may have a content: no event has told of its removal
-    bool heard = false;   // events have told all since it was begun
-    bool missed = false;  // it is gone, and the event of that may still come
-    std::list<std::string>::iterator place = {};  // its place in order_, once it is ready
-    uint64_t bytes = 0;                           // as in ReadyFile
-    bool urgent = false;
-    bool read = false;           // to its end
-    bool noticed_again = false;  // since then
-    bool settled = false;        // this content was ready, so it hardly is a temporary one
-    bool refused = false;        // it was set aside
-    int64_t pause_ns = 0;        // as in SetAside
+    Age since_read = {};          // the age of what may have come after it was read to its end
+    Age owes = {};                // a file that keeps changing passes its losses on only in the end
+    bool holds = false;           // it may have a content: no event has told of its removal
+    bool heard = false;           // events have told all since it was begun
+    bool missed = false;          // it is gone, and the event of that may still come
+    SendQueue::Place place = {};  // once it is ready
+    bool read = false;            // to its end
+    bool noticed_again = false;   // since then
+    bool settled = false;         // this content was ready, so it hardly is a temporary one
+    bool refused = false;         // it was set aside
+    int64_t pause_ns = 0;         // as in SetAside
 
     void Inherit(const Age& other) {
       age.Inherit(other);
@@ -205,7 +194,7 @@ class Candidates {
   const int64_t settle_ns_;
   uint64_t added_ = 0;
   Entries settling_, ready_;
-  std::list<std::string> order_;  // the paths of ready_; the first is recorded next
+  SendQueue queue_;  // of ready_
   std::set<std::string> restless_;
   std::map<std::string, int64_t> aside_;  // ready files, each with the end of its pause
   std::map<int64_t, Age> departures_;     // by the steady time at which a copy would be there

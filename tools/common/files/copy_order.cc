@@ -6,7 +6,6 @@
 #include <tuple>
 #include <utility>
 
-#include "node/service/clock.h"
 #include "tools/common/files/plan.h"
 
 namespace kembar::documents {
@@ -14,7 +13,7 @@ namespace kembar::documents {
 std::vector<size_t> CopyOrder(const std::vector<FileToCopy>& files, int64_t wall_ns) {
   uint64_t together = 0;
   for (const FileToCopy& file : files) together += file.bytes + kOpenBytes;
-  const int64_t hour_ago_ns = wall_ns - 3'600 * kSecondNs;
+  const int64_t hour_ago_ns = wall_ns - kNewFileNs;
   std::vector<size_t> order(files.size());
   std::iota(order.begin(), order.end(), size_t{0});
   // A few new files of one class keep the order of their paths, which a disk reads faster.

@@ -12,6 +12,8 @@ namespace kembar::documents {
 
 // More than this is no bid, but a large file or a backlog.
 inline constexpr uint64_t kUrgentBytes = uint64_t{64} << 20;
+// A file is new for an hour after it was written.
+inline constexpr int64_t kNewFileNs = int64_t{3'600} * 1'000'000'000;
 
 struct FileToCopy {
   uint64_t bytes = 0;
