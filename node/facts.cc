@@ -8,6 +8,7 @@
 #include "node/watch/notified.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
+#include "replicator/base/time.h"
 #include "replicator/health/disk_space.h"
 
 namespace kembar {
@@ -112,6 +113,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
       facts.foreign_peers[name] = peer.institution;
     }
   }
+  facts.blob_limit = BlobLimitAt(at->link_limits, MinuteOfDay(now.wall_us));
   facts.failed_hooks = hooks->Failures();
   DescribeReceivers(config.file, config.data, &facts);
   DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);

@@ -35,12 +35,6 @@ constexpr uint64_t kCertificatesEveryWatches = 3;
 // So many records are indexed in a moment. Any more are indexed while the node works.
 constexpr uint64_t kIndexedAtStartMax = 20'000;
 
-// How many bytes of documents a second the links may send at this time of day; 0: no limit.
-uint64_t BlobRate(const std::vector<LinkLimit>& limits) {
-  const LinkLimit* const limit = LimitAt(limits, MinuteOfDay(WallUs()));
-  return limit == nullptr ? 0 : limit->blob_bytes_per_s;
-}
-
 }  // namespace
 
 Status Parts::Start() {
@@ -206,7 +200,9 @@ Status Parts::MakeEngine() {
   ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
   ledgers = std::make_unique<Ledgers>(std::move(ledgers_options), engine.get(), blobs.get());
   BlobRunnerOptions runner_options{.node = config.name};
-  runner_options.rate = [this] { return BlobRate(Current()->link_limits); };
+  runner_options.rate = [this] {
+    return BlobLimitAt(Current()->link_limits, MinuteOfDay(WallUs()));
+  };
   runner_options.send = [this](const std::string& peer, blob::Message message) {
     links->Send(peer, {}, std::move(message));
   };

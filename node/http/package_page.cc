@@ -10,6 +10,7 @@
 #include "node/http/former_files.h"
 #include "node/http/log_pages.h"
 #include "node/http/takeover_news.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
@@ -58,6 +59,9 @@ class PackagePage : HtmlPage {
         tender_, access_.stale_us,
         PackageSentence(tender_, access_.stale_us, SitesOfPackage(access_.sight, tender_)));
     if (tender_.regrouped) return EndSection();
+    const UploadBacklog backlog = BacklogOf(Captures());
+    const bool only_waits = IsBacklog(backlog.cause);
+    if (tender_.arriving_documents > 0) Paragraph(TextIn(language, BacklogMsg(backlog)));
     if (tender_.deleted) {
       Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
@@ -74,16 +78,20 @@ class PackagePage : HtmlPage {
     // The package may be whole as far as it was recorded, while SPSE has gone on.
     if (access_.stale_us) {
       const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
-      Paragraph(log.safe_until_us == 0 && takeover_.found
-                    ? Say(Words("SPSE may hold newer data than this page shows."))
-                : log.safe_until_us == 0
-                    ? Say(Words("The first copy is not proven yet, so SPSE may hold more of it."))
-                    : MomentSentence(log, now_us, language) + " " +
-                          Say(Words("What SPSE accepted later may be missing here.")));
+      Paragraph(
+          log.safe_until_us == 0 && takeover_.found
+              ? Say(Words("SPSE may hold newer data than this page shows."))
+          : log.safe_until_us == 0
+              ? Say(Words("The first copy is not proven yet, so SPSE may hold more of it."))
+              : MomentSentence(log, now_us, language) + " " +
+                    Say(only_waits
+                            ? Words("Files that SPSE accepted later may still be on their way.")
+                            : Words("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
-    if (SeverityOfPackage(tender_, access_.stale_us) != Severity::kOk && !tender_.whole_here)
-      Calls(access_.settings.calls);
+    const Severity severity =
+        SeverityOfPackage(tender_, only_waits ? std::nullopt : access_.stale_us);
+    if (severity != Severity::kOk && !tender_.whole_here) Calls(access_.settings.calls);
     EndSection();
   }
 
@@ -100,11 +108,20 @@ class PackagePage : HtmlPage {
       return one.lacks() &&
              (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.sight, one).empty());
     };
+    if (std::ranges::none_of(documents_, is_lost)) {
+      return Paragraph(
+          Say(Words("The other site has these files, and this site fetches them from there.")));
+    }
     Paragraph(
-        std::ranges::any_of(documents_, is_lost)
-            ? Say(Words("If the IT staff cannot bring a file back, ask whoever uploaded it to "
-                        "upload it again in SPSE."))
-            : Say(Words("The other site has these files, and this site fetches them from there.")));
+        std::ranges::any_of(Captures(), &PartProof::stalled)
+            ? Say(Words("SPSE may still have these files, because not all of its uploads are "
+                        "copied. Ask the IT staff first."))
+            : Say(Words("If the IT staff cannot bring a file back, ask whoever uploaded it to "
+                        "upload it again in SPSE.")));
+  }
+
+  const std::vector<PartProof>& Captures() const {
+    return access_.node->logs.at(access_.log()).proof.captures;
   }
 
   std::string Rows(uint64_t count) const {

@@ -11,6 +11,7 @@
 #include "node/http/staff_sections.h"
 #include "node/http/takeover_news.h"
 #include "node/view/disturbance.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/schema/items.h"
 
@@ -176,6 +177,7 @@ class StatusPage : HtmlPage {
 
   void WholeVerdict() {
     Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
+    if (!LeadsWithTakeover()) Paragraph(TextIn(language, BacklogMsg(backlog_)));
     if (verdict_.safe) {
       Paragraph(Undisturbed() + Say(Words("There is nothing to do.")));
       return EndSection();
@@ -188,7 +190,10 @@ class StatusPage : HtmlPage {
     Paragraph(MomentSentence(verdict_, now_us, language));
     if (!LeadsWithPackages()) OpenTenders();
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
-    if (!ForStaff() || !calls.empty()) Calls(calls);
+    const bool only_waits = std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause) &&
+                            verdict_.severity == Severity::kWarning;
+    if (only_waits && !ForStaff()) Paragraph(Say(Words("Nobody needs to upload anything again.")));
+    if (!only_waits && (!ForStaff() || !calls.empty())) Calls(calls);
     Html("<nav>");
     if (access_.ok() && verdict_.severity == Severity::kCritical) LinkToStatement();
     if (!verdict_.reasons.empty() && reader_.SeesAll()) {
@@ -341,9 +346,7 @@ class StatusPage : HtmlPage {
   // Shows the primary, then the line, then the mirrors.
   void SitesSection() {
     const std::vector<Site> sites = SitesOf(node_.node, facts_);
-    const auto is_stale = [](const Evidence& one) {
-      return !one.ok && (one.name == "sites" || one.name.starts_with("capture/"));
-    };
+    const auto is_stale = [](const Evidence& one) { return !one.ok && one.name == "sites"; };
     const bool fine = std::ranges::none_of(sites, &Site::silent) &&
                       std::ranges::none_of(verdict_.evidence, is_stale);
     Html("<section class=sites>");
@@ -398,6 +401,8 @@ class StatusPage : HtmlPage {
     const std::string& name = evidence.name;
     const std::string rest = name.substr(name.find('/') + 1);
     if (name.starts_with("capture/")) {
+      if (!holds && IsBacklog(backlog_.cause))
+        return Say(Words("{} has a backlog of new uploads"), {Part(rest)});
       return Say(holds ? Words("{} is recorded") : Words("nothing shows that {} is recorded now"),
                  {Part(rest)});
     }
@@ -449,6 +454,7 @@ class StatusPage : HtmlPage {
   const NodeSnapshot& node_;
   const std::string& log_;
   const LogFacts& facts_;
+  const UploadBacklog backlog_ = BacklogOf(facts_.proof.captures);
   const PackageReader& reader_;
   const LogVerdict verdict_;
   const Result<LogAccess> access_;

@@ -34,6 +34,7 @@ void AddSpaceEntries(const std::vector<SpaceTaker>& takers,
 
 void DescribeRoom(const ServiceParts& parts, const NodeFacts& facts, v1::StatusResponse* response) {
   response->set_disk_full_us(facts.disk_full_us);
+  response->set_blob_limit(facts.blob_limit);
   response->set_room_needed_bytes(facts.room_needed_bytes);
   v1::DiskStatus* const disk = response->mutable_disk();
   disk->set_id(facts.disk_fill.id);

@@ -31,6 +31,11 @@ bool Overlap(const LinkLimit& a, const LinkLimit& b) {
   return Covers(a, b.from_minute) || Covers(b, a.from_minute);
 }
 
+uint64_t BlobLimitAt(const std::vector<LinkLimit>& limits, int minute) {
+  const LinkLimit* const limit = LimitAt(limits, minute);
+  return limit == nullptr ? 0 : limit->blob_bytes_per_s;
+}
+
 void RateLimit::SetLimits(std::vector<LinkLimit> limits) {
   const MutexLock lock(&mutex_);
   limits_ = std::move(limits);

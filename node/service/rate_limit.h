@@ -30,6 +30,8 @@ bool Overlap(const LinkLimit& a, const LinkLimit& b);
 bool Covers(const LinkLimit& limit, int minute);
 // The limit that applies at this minute of the day; null: none.
 const LinkLimit* LimitAt(const std::vector<LinkLimit>& limits, int minute);
+// How many bytes of documents a second the links may send at this minute; 0: no limit.
+uint64_t BlobLimitAt(const std::vector<LinkLimit>& limits, int minute);
 
 class RateLimit {
  public:

@@ -16,7 +16,6 @@ namespace kembar {
 namespace {
 
 constexpr uint64_t kNothingArrives = UINT64_MAX;
-constexpr int64_t kCaptureStoppedUs = 90'000'000;  // a capture reports every 30 s
 constexpr int64_t kPrimaryLostMs = 30'000;
 constexpr int64_t kReportTravelsUs = 10'000'000;
 constexpr int64_t kCommitOverdueUs = 10'000'000;
@@ -49,7 +48,7 @@ Result<std::map<std::string, uint64_t>> DocumentReports(const Store& store, cons
 std::optional<int64_t> MomentOfLivingCapture(const Record& record, int64_t now_us) {
   const int64_t taken_us = RecordTime(record);
   const std::optional<CaptureReport> report = DecodeCaptureReport(record.payload);
-  if (!report || std::abs(now_us - taken_us) > kCaptureStoppedUs) return std::nullopt;
+  if (!report || std::abs(now_us - taken_us) > kCaptureStoppedMs * 1'000) return std::nullopt;
   if (report->until_us == 0) return 0;
   const int64_t latest_us = taken_us - report->behind_ms * 1'000;
   return std::clamp(report->until_us, latest_us - kReportTravelsUs, latest_us);

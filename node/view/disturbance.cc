@@ -8,6 +8,7 @@
 
 #include "node/view/moments.h"
 #include "node/view/newest_report.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
@@ -201,9 +202,10 @@ class OutageFinder {
   Status FindGap(const PartProof& capture, const std::vector<Outage>& failovers) {
     int64_t next_us = kOutageLasts;
     uint64_t next_index = UINT64_MAX;
+    const bool has_stopped =
+        !capture.fresh && capture.time_us != 0 && !IsBacklog(capture.backlog.cause);
     const auto is_gap = [&](uint64_t index, int64_t time_us) {
-      const bool is_long = next_us == kOutageLasts ? !capture.fresh && capture.time_us != 0
-                                                   : next_us - time_us > gap_us_;
+      const bool is_long = next_us == kOutageLasts ? has_stopped : next_us - time_us > gap_us_;
       return is_long || FailoverBetween(failovers, index, next_index) != nullptr;
     };
     const std::string item = kProgressPrefix + capture.name;

@@ -350,13 +350,24 @@ class Moments::Prover {
                                .copied = report.copied,
                                .to_copy = report.to_copy,
                                .waits_for = report.waits_for,
-                               .left_bytes = report.left_bytes,
-                               .left_s = report.left_s,
                                .wrote = report.wrote,
                                .doubt = report.doubt});
+    AddBacklog(source, report.backlog, &proof_.captures.back());
     needed_ = std::max(needed_, source.index);
     departed_us_ = std::max(departed_us_, report.departed_us);
     return {};
+  }
+
+  // After a takeover, nothing that waited on the old server is on its way.
+  void AddBacklog(const SourceSeen& source, const UploadBacklog& reported,
+                  PartProof* capture) const {
+    const EpochHistory& epochs = facts_->history;
+    if (!source.source.starts_with(kDocumentsSources) ||
+        !SamePrimary(epochs.EpochOf(source.index), epochs.LastEpoch()))
+      return;
+    const bool flows = facts_->state != LogState::kNoPrimary && facts_->state != LogState::kStalled;
+    capture->backlog = reported.Aged(source.silent_ms, flows);
+    capture->stalled = !capture->backlog.moving && (!capture->fresh || reported.bytes != 0);
   }
 
   Status AddLastData() {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "proto/wire/proof.h"
 
+#include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
 
 namespace kembar {
@@ -16,8 +17,10 @@ void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
     to->set_fresh(part.fresh);
     to->set_copied(part.copied);
     to->set_to_copy(part.to_copy);
-    to->set_left_bytes(part.left_bytes);
-    to->set_left_s(part.left_s);
+    to->set_left_bytes(part.backlog.bytes);
+    to->set_left_s(part.backlog.seconds);
+    to->set_stalled(part.stalled);
+    to->set_backlog_cause(std::string(CauseName(part.backlog.cause)));
     to->set_last_write_us(part.wrote.seen ? part.wrote.time_us : 0);
     to->set_no_write_since_us(part.wrote.seen ? 0 : part.wrote.time_us);
   }
@@ -27,8 +30,10 @@ std::vector<PartProof> PartsFromProto(const PartsField& in) {
   std::vector<PartProof> parts;
   for (const v1::LogProof::Part& part : in) {
     parts.push_back({part.name(), part.time_us(), part.fresh(), part.copied(), part.to_copy()});
-    parts.back().left_bytes = part.left_bytes();
-    parts.back().left_s = part.left_s();
+    parts.back().backlog = {part.left_bytes(), part.left_s(),
+                            part.left_bytes() != 0 && !part.stalled(),
+                            CauseNamed(part.backlog_cause())};
+    parts.back().stalled = part.stalled();
     const bool seen = part.last_write_us() != 0;
     parts.back().wrote = {seen ? part.last_write_us() : part.no_write_since_us(), seen};
   }

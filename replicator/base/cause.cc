@@ -29,6 +29,9 @@ constexpr std::pair<Cause, std::string_view> kCauseNames[] = {
     {Cause::kFolderGone, "folder-gone"},
     {Cause::kFilesUnreadable, "files-unreadable"},
     {Cause::kDeletionsHeld, "deletions-held"},
+    {Cause::kBacklog, "backlog"},
+    {Cause::kUploadLimit, "upload-limit"},
+    {Cause::kLinkLimit, "link-limit"},
 };
 
 }  // namespace

@@ -37,7 +37,15 @@ enum class Cause : uint8_t {
   kFolderGone,       // the folder is missing, or a link has taken its place
   kFilesUnreadable,  // the agent may not read them
   kDeletionsHeld,    // so many files are missing that the agent does not record it unasked
+  // Nothing has failed. Files are arriving, as fast as one of these allows.
+  kBacklog,      // the link, or the application that still writes them
+  kUploadLimit,  // upload_limit of the agent
+  kLinkLimit,    // link_limit of the primary site
 };
+
+constexpr bool IsBacklog(Cause cause) {
+  return cause == Cause::kBacklog || cause == Cause::kUploadLimit || cause == Cause::kLinkLimit;
+}
 
 // The name by which programs and records tell each other of a cause; empty for kNone.
 std::string_view CauseName(Cause cause);

@@ -224,7 +224,7 @@ class AlarmJudge {
     for (const ArchiveReport& one : log.archives) RaiseAll(ArchiveAlarms(one, facts_.wall_us));
     RaiseAll(log.refused_writers);
     for (const SourceSeen& source : log.sources) {
-      if (!source.retired) JudgeSource(source);
+      if (!source.retired) JudgeSource(log, source);
     }
     RaiseAll(PlaceAlarms(log.proof.captures));
     JudgeReports(log);
@@ -275,8 +275,15 @@ class AlarmJudge {
     if (!database.empty()) RaiseUntilAcknowledged(log, Condition::kNoDocuments, database, database);
   }
 
-  void JudgeSource(const SourceSeen& source) {
-    RaiseAll(source.alarms);
+  void JudgeSource(const LogFacts& log, const SourceSeen& source) {
+    // The log keeps an agent's last alarms, even when its files have stopped arriving.
+    const auto capture = std::ranges::find(log.proof.captures, source.source, &PartProof::name);
+    std::vector<Alarm> reported = source.alarms;
+    for (Alarm& alarm : reported) {
+      if (!IsBacklog(alarm.cause)) continue;
+      alarm.cause = capture == log.proof.captures.end() ? Cause::kNone : capture->backlog.cause;
+    }
+    RaiseAll(reported);
     RaiseAll(source.notes);
     const int64_t limit_ms = facts_.source_silence_ms;
     if (limit_ms == 0 || source.silent_ms < limit_ms / 3) return;
@@ -302,6 +309,7 @@ class AlarmJudge {
       if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it
       if (capture.doubt.level == Doubt::Level::kAlarm) continue;      // it works, and holds back
       Raise(Condition::kSourceStale, {capture.name}).since_us = capture.time_us;
+      alarms_.back().cause = capture.backlog.cause;
     }
   }
 

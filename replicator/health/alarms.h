@@ -161,6 +161,7 @@ struct NodeFacts {
   DiskFill disk_fill = {};
   // Contents of documents are refused; they need more free space than records.
   bool documents_refused = false;
+  uint64_t blob_limit = 0;  // link_limit.blobs at this time of day; 0: none
   bool stopping = false;
   bool no_connections = false;  // no client can connect, from any address
   bool no_threads = false;      // calls that need a thread are refused

@@ -90,6 +90,22 @@ constexpr CauseRow kCauseRows[] = {
     {Cause::kLoginRefused, kProbeAsSuperuser},
     {Cause::kPasswordWanted, kProbeAsSuperuser},
     {Cause::kFilesUnreadable, {Layer::kAccess, kAgentAlarm, {kDoctorAtSpse}}},
+    {Cause::kBacklog,
+     {Layer::kCapture,
+      kNoSection,
+      {Do(Words("wait. The files are on their way, and nobody needs to send them again"),
+          At::kAny)}}},
+    {Cause::kUploadLimit,
+     {Layer::kCapture,
+      kNoSection,
+      {Do(Words("wait. The files are on their way, as fast as upload_limit in agent.toml allows"),
+          At::kAny)}}},
+    {Cause::kLinkLimit,
+     {Layer::kCapture,
+      kNoSection,
+      {Do(Words("wait. The files are on their way, as fast as link_limit in the primary site's "
+                "kembard.toml allows"),
+          At::kAny)}}},
 };
 
 }  // namespace
@@ -102,7 +118,8 @@ const Remedy* RemedyOfCause(Cause cause) {
 }
 
 const Remedy& RemedyOf(const Alarm& alarm) {
-  const Remedy* const own = alarm.Has(trait::kHasCauses) ? RemedyOfCause(alarm.cause) : nullptr;
+  const bool by_cause = alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause);
+  const Remedy* const own = by_cause ? RemedyOfCause(alarm.cause) : nullptr;
   return own != nullptr && own->steps.size() > 0 ? *own : InfoOf(alarm.condition).remedy;
 }
 

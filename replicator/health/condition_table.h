@@ -27,6 +27,10 @@ struct Row {
     info.fields = fields;
     return *this;
   }
+  constexpr Row& SaysOfBacklog(Words sentence) {
+    info.backlog_sentence = sentence;
+    return *this;
+  }
   constexpr Row& Means(Words meaning) {
     info.meaning = meaning;
     return *this;

@@ -132,7 +132,7 @@ bool Explains(const Alarm& cause, const Alarm& symptom) {
   if (cause.condition == symptom.condition || (!one.empty() && !other.empty() && one != other))
     return false;
   const Effects& effects = InfoOf(cause.condition).effects;
-  if (symptom.cause != Cause::kNone) {
+  if (symptom.cause != Cause::kNone && !IsBacklog(symptom.cause)) {
     if (!other.empty() && std::ranges::count(effects.causes, symptom.cause) > 0) return true;
     if (symptom.cause != cause.cause) return false;
   }
@@ -165,7 +165,10 @@ Msg AlarmMsg(const Alarm& alarm) {
                      : plain         ? Msg::Plain(value)
                                      : Msg::Finished(value));
   }
-  Msg text(Msg::Kind::kPattern, std::string(InfoOf(alarm.condition).sentence.english),
+  const ConditionInfo& info = InfoOf(alarm.condition);
+  const bool arriving = IsBacklog(alarm.cause) && !info.backlog_sentence.english.empty();
+  Msg text(Msg::Kind::kPattern,
+           std::string((arriving ? info.backlog_sentence : info.sentence).english),
            std::move(values));
   if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
   return alarm.since_us == 0 ? text

@@ -249,6 +249,7 @@ struct ConditionInfo {
   Severity severity;
   Words sentence = {};
   FixedList<Field, 7> fields = {};  // one for each "{}" of the sentence
+  Words backlog_sentence = {};      // with the same values, if the cause is a backlog; may be empty
   Words meaning = {};               // for the office's data, in full sentences without values
   Traits traits = 0;
   Demand demand = Demand::kAct;

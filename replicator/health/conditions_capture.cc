@@ -59,7 +59,7 @@ constexpr Row kCaptureRows[] = {
               {Field::kNumber, Field::kExamples})
         .Means(kMeaningOfFilesNotRecorded)
         .Is(trait::kHasCauses)
-        .Explains(kPartIsLeftOut)
+        .Explains({0, {kSourceStale, kCaptureBehind, kCaptureFarBehind}})
         .Step(
             Words(
                 "they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, keep "
@@ -118,7 +118,10 @@ constexpr Row kCaptureRows[] = {
               kTypeDoctor),
     Row(kSourceStale, "source-stale", kWarning, Layer::kCapture, kNothingSent)
         .Says(Words("nothing proves that the newest data of {} is recorded"), {Field::kSource})
-        .Means(kMeaningOfSourceSilent)
+        .SaysOfBacklog(Words("{} has a backlog of new uploads"))
+        .Means(Words("The recovery point of this database or folder is old, because the agent has "
+                     "stopped or is still sending large uploads. What SPSE has accepted since then "
+                     "may have no second copy."))
         .Is(trait::kCaptureLag | trait::kPublic)
         .Steps(kFindSilentAgent),
     Row(kCaptureBehind, "capture-behind", kWarning, Layer::kCapture)

@@ -74,6 +74,7 @@ std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
   // The probes know more of this server than an alarm of its agent, which may also be out of date.
   // But only the sites know of an incident, a takeover, or another site that is away.
   const auto outranks_fault = [&](const Situation& one) {
+    if (one.OnlyWaits(facts)) return false;
     const bool was_probed = one.Has(trait::kHasCauses) && one.site == facts.here;
     const Layer layer = LayerOfFault(*fault);
     return was_probed ? layer == Layer::kUpkeep : one.layer <= layer;

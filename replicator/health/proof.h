@@ -2,7 +2,7 @@
 // proof.h — the facts about a log from which its verdict follows (verdict.h). A node finds them in
 // the log, and sends them with its status. Times are microseconds since 1970 UTC; 0: not known.
 //
-// Pure: value types.
+// Pure.
 #pragma once
 
 #include <cstdint>
@@ -11,6 +11,7 @@
 
 #include "replicator/health/conditions.h"
 #include "replicator/health/doubt.h"
+#include "replicator/health/upload_backlog.h"
 
 namespace kembar {
 
@@ -27,12 +28,16 @@ struct PartProof {
   std::vector<Alarm> alarms = {};
   // The file that holds a capture's time back. A status has it among the node's notes instead.
   std::string waits_for = {};
-  uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
-  int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+  UploadBacklog backlog = {};  // of a folder, as far as its last report still proves it
+  bool stalled = false;  // a folder's uploads are not being copied, so SPSE may have a missing file
   LastWrite wrote = {};
   // What a capture says about the other sources. A status has it among its alarms or notes instead.
   Doubt doubt = {};
 };
+
+// The backlog of all folders together. It has a cause only if that explains each old recovery
+// point.
+UploadBacklog BacklogOf(const std::vector<PartProof>& captures);
 
 // In daily work, a site may lack so many documents for a moment.
 inline constexpr uint64_t kDocumentsUnderWayMax = 16;

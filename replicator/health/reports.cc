@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/json.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
@@ -53,10 +54,27 @@ Doubt DoubtIn(const nlohmann::json& json) {
   return doubt;
 }
 
+void AddReportedBacklog(const UploadBacklog& backlog, nlohmann::ordered_json* json) {
+  if (backlog.bytes == 0) return;
+  (*json)["left_bytes"] = backlog.bytes;
+  if (backlog.seconds != 0) (*json)["left_s"] = backlog.seconds;
+  if (!backlog.moving) (*json)["stalled"] = true;
+  if (backlog.cause != Cause::kNone) (*json)["cause"] = CauseName(backlog.cause);
+}
+
+UploadBacklog BacklogIn(const nlohmann::json& json) {
+  const uint64_t bytes = json.value("left_bytes", uint64_t{0});
+  if (bytes == 0 || json.value("stalled", false)) return {.bytes = bytes};
+  const Cause cause = CauseNamed(json.value("cause", ""));
+  return {.bytes = bytes,
+          .seconds = std::clamp(json.value("left_s", int64_t{0}), int64_t{0},
+                                kReportedBehindMaxMs / 1'000),
+          .moving = true,
+          .cause = IsBacklog(cause) ? cause : Cause::kNone};
+}
+
 nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   nlohmann::ordered_json json{{"copied", report.copied}, {"to_copy", report.to_copy}};
-  if (report.left_bytes != 0) json["left_bytes"] = report.left_bytes;
-  if (report.left_s != 0) json["left_s"] = report.left_s;
   if (report.until_us != 0) {
     json = {{"until", JsonTime(report.until_us)},
             {"behind_ms", report.behind_ms},
@@ -64,6 +82,7 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   }
   if (report.until_us != 0 && report.departed_us != 0)
     json["departed"] = JsonTime(report.departed_us);
+  AddReportedBacklog(report.backlog, &json);
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
   AddReportedTime(report.wrote.seen ? "wrote" : "no_write_since", report.wrote.time_us, &json);
   if (report.doubt != Doubt{}) json["doubt"] = DoubtJson(report.doubt);
@@ -81,9 +100,7 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .to_copy = json.value("to_copy", uint64_t{0}),
           .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax)),
           .departed_us = ReportedTime(json, "departed"),
-          .left_bytes = json.value("left_bytes", uint64_t{0}),
-          .left_s = std::clamp(json.value("left_s", int64_t{0}), int64_t{0},
-                               kReportedBehindMaxMs / 1'000),
+          .backlog = BacklogIn(json),
           .wrote = {ReportedTime(json, wrote ? "wrote" : "no_write_since"), wrote},
           .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : Doubt{}};
 }

@@ -14,6 +14,7 @@
 
 #include "replicator/health/conditions.h"
 #include "replicator/health/doubt.h"
+#include "replicator/health/upload_backlog.h"
 
 namespace kembar {
 
@@ -33,8 +34,7 @@ struct CaptureReport {
   // Contents may have left a directory unrecorded up to this time, into a row or another directory.
   // So `until_us` counts for the whole log only when all other captures have come so far.
   int64_t departed_us = 0;
-  uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
-  int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+  UploadBacklog backlog = {};
   LastWrite wrote = {};
   Doubt doubt = {};  // `until_us` keeps its limit already, so that older nodes keep it too
 };

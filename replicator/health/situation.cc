@@ -5,6 +5,7 @@
 #include <tuple>
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/causes.h"
 #include "replicator/health/situation_sites.h"
 #include "replicator/health/steps.h"
@@ -24,8 +25,8 @@ std::vector<Situation> PossibleCauses(const SituationFacts& facts) {
                       .steps = StepsOfAlarm(facts, raised),
                       .cause = raised.alarm.condition});
   }
-  std::ranges::stable_sort(causes, {}, [](const Situation& one) {
-    return std::tuple(one.kind != Situation::Kind::kPrimaryAway, one.layer,
+  std::ranges::stable_sort(causes, {}, [&facts](const Situation& one) {
+    return std::tuple(one.kind != Situation::Kind::kPrimaryAway, one.layer, one.OnlyWaits(facts),
                       one.cause ? InfoOf(*one.cause).rank : 0);
   });
   return causes;
@@ -87,6 +88,12 @@ void JoinEqualRemedies(std::vector<Situation>* found) {
 }
 
 }  // namespace
+
+bool Situation::OnlyWaits(const SituationFacts& facts) const {
+  return cause && std::ranges::all_of(alarms, [&facts](size_t place) {
+           return IsBacklog(facts.alarms[place].alarm.cause);
+         });
+}
 
 std::vector<Situation> SituationsOf(const SituationFacts& facts) {
   const std::vector<Situation> causes = PossibleCauses(facts);

@@ -79,6 +79,8 @@ struct Situation {
   std::optional<Condition> cause = {};  // only of kAlarm
 
   bool Has(Traits any) const { return cause && InfoOf(*cause).Has(any); }
+  // Whether it is a backlog. The advice to wait must not hide the steps for a fault.
+  bool OnlyWaits(const SituationFacts& facts) const;
 };
 
 // Each alarm belongs to one situation. The most urgent situation comes first.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/causes.h"
@@ -182,7 +183,8 @@ std::vector<NextStep> StepsOfAlarm(const SituationFacts& facts,
 
 Runbook RunbookOf(const Alarm& alarm) {
   const Runbook own = RemedyOf(alarm).page;
-  return own == Runbook::kNoSection && !alarm.source.empty() ? Runbook::kAgentAlarm : own;
+  const bool is_agent_fault = !alarm.source.empty() && !IsBacklog(alarm.cause);
+  return own == Runbook::kNoSection && is_agent_fault ? Runbook::kAgentAlarm : own;
 }
 
 Msg AdviceOf(const Alarm& alarm) { return AdviceOf(StepsOfAlarm({}, {alarm})); }

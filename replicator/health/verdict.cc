@@ -117,7 +117,10 @@ class SafetyJudge {
               : Alarm{Condition::kNotProtectedYet, {capture.name, CopyShareText(capture)}});
       return AddFailed(name, 0, reasons_.back());
     }
-    if (!capture.fresh) symptoms_.push_back({Condition::kSourceStale, {capture.name}});
+    if (!capture.fresh) {
+      symptoms_.push_back({Condition::kSourceStale, {capture.name}});
+      symptoms_.back().cause = capture.backlog.cause;
+    }
     Add(name, capture.fresh, capture.time_us,
         Msg(capture.fresh ? kCapturedUntil : kCapturedLongAgo,
             {capture.name, MomentMsg(capture.time_us, 0)}));

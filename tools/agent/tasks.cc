@@ -199,6 +199,12 @@ int64_t ProgressOf(const documents::SourceStatus& status, const documents::Sourc
                                     : std::max(status.caught_up_us, status.recorded_us);
 }
 
+// Where events do not tell of each change, the recovery point is as old as the last scan.
+int64_t ScanSlackSeconds(const documents::SourceStatus& status,
+                         const documents::SourceOptions& options) {
+  return status.remote || status.unwatched > 0 ? options.reconcile_every_s : 0;
+}
+
 std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
                                    const documents::SourceOptions& options, int64_t now_us) {
   std::vector<Alarm> alarms;
@@ -215,17 +221,13 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
          .values = {status.trouble},
          .cause = status.trouble_cause});
   }
-  constexpr double kBehindWarnS = 300;
-  constexpr double kBehindCriticalS = 3'600;
-  const double behind = AgeSeconds(or_start(status.caught_up_us), now_us);
-  if (status.held.empty() && behind >= kBehindWarnS) {
-    alarms.push_back({.condition = behind >= kBehindCriticalS ? Condition::kCaptureFarBehind
-                                                              : Condition::kCaptureBehind,
-                      .values = {WholeSeconds(behind)},
-                      .cause = status.trouble_cause});
-  }
+  const auto behind = FolderBehindAlarm(
+      AgeSeconds(or_start(status.captured_us), now_us), ScanSlackSeconds(status, options),
+      status.trouble.empty() ? status.backlog.cause : status.trouble_cause);
+  if (behind && status.held.empty()) alarms.push_back(*behind);
+  constexpr double kCanaryGraceS = 300;
   const double canary = AgeSeconds(or_start(status.canary_us), now_us);
-  const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kBehindWarnS;
+  const auto stale_s = static_cast<double>(3 * options.canary_every_s) + kCanaryGraceS;
   if (HasCanary(status, options) && canary > stale_s) {
     alarms.push_back({Condition::kCanaryOld, {WholeSeconds(canary)}});
   }
@@ -255,14 +257,14 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
                 .progress_us = ProgressOf(s, options),
                 .every_s = options.canary_every_s,
                 .captured_us = s.captured_us,
-                .slack_s = s.remote || s.unwatched > 0 ? options.reconcile_every_s : 0,
+                .slack_s = ScanSlackSeconds(s, options),
                 .work = s.recorded - s.canaries + s.deleted,
                 .copied = s.files,
                 .to_copy = s.files + s.pending,
                 .waits_for = s.waits_for.substr(0, kReportedPathMax),
                 .departed_us = s.departed_us,
-                .left_bytes = s.left_bytes,
-                .left_s = s.left_s};
+                .backlog = s.backlog,
+                .backlog_unknown = s.measured_ns == 0};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);
@@ -278,6 +280,8 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
   out.Gauge("unwatched", "Directories that could not be watched.", s.unwatched);
   out.Age("lag_seconds", "Time since the log last had every known change; +Inf: never.",
           s.caught_up_us);
+  out.Age("recovery_point_age_seconds", "Age of the folder's recovery point; +Inf: none yet.",
+          s.captured_us);
   out.Age("reconciled_age_seconds", "Time since the whole tree was last scanned; +Inf: never.",
           s.reconciled_us);
   out.Age("canary_age_seconds", "Age of the newest canary file that is in the log; +Inf: none.",

@@ -22,6 +22,7 @@
 #include "tools/common/client/needs.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/past/log_reader.h"
+#include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
@@ -316,32 +317,44 @@ std::string ListSites(std::vector<std::string> nodes) {
   return absl::StrJoin(nodes, ", ");
 }
 
-// Then a file that the log lacks may be in SPSE all the same.
-bool UploadsMayBeUnrecorded(const client::LogHandle& handle) {
+// What the state of the log says about files that it does not have.
+struct UploadsState {
+  UploadBacklog backlog;
+  // With either of these, such a file may be in SPSE all the same.
+  bool unrecorded = false, stopped = false;
+};
+
+UploadsState UploadsStateOf(const client::LogHandle& handle) {
   using enum Condition;
-  const auto says_so = [&handle](const v1::Alarm& alarm) {
-    const auto is = [&alarm](Condition condition) { return alarm.id() == InfoOf(condition).id; };
-    return alarm.log() == handle.log() && alarm.source().starts_with(kDocumentsSources) &&
-           std::ranges::any_of(std::array{kSourceInDoubt, kCaptureBlocked, kCaptureFails,
-                                          kWriterRefused, kDirectoryHidden},
-                               is);
+  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+  const auto is_unrecorded = [](const AlarmRow& row) {
+    constexpr Condition kSigns[] = {kSourceInDoubt, kCaptureBlocked, kCaptureFails, kWriterRefused,
+                                    kDirectoryHidden};
+    return row.alarm && row.alarm->source.starts_with(kDocumentsSources) &&
+           std::ranges::count(kSigns, row.alarm->condition) > 0;
   };
-  return std::ranges::any_of(handle.cluster()->nodes(), [&](const client::NodeView& node) {
-    return std::ranges::any_of(node.status.alarms(), says_so);
-  });
+  return {.backlog = BacklogOf(view.captures),
+          .unrecorded = std::ranges::any_of(view.alarms, is_unrecorded),
+          .stopped = std::ranges::any_of(view.captures, &PartProof::stalled)};
 }
 
-std::string MissingFileAdvice(const std::string& file, bool may_be_unrecorded) {
-  return NextText(may_be_unrecorded
-                      ? Say("do not ask for a new upload yet. SPSE may have {} in a folder that "
-                            "Kembar does not record. See: {}",
+std::string MissingFileAdvice(const std::string& file, const UploadsState& uploads) {
+  if (uploads.unrecorded) {
+    return NextText(
+        Say("do not ask for a new upload yet. SPSE may have {} in a folder that "
+            "Kembar does not record. See: {}",
+            {file, "kembarctl status"}));
+  }
+  return NextText(uploads.stopped
+                      ? Say("do not ask for a new upload yet. SPSE may have {}, because "
+                            "not all of its uploads are copied. See: {}",
                             {file, "kembarctl status"})
                       : Say("ask the committee to upload {} again in SPSE.", {file}));
 }
 
 // `caveat` and `flaws` are in the reader's language.
 std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws,
-                     bool may_be_unrecorded) {
+                     const UploadsState& uploads) {
   const Json& deleted = json["deleted"];
   const bool has_both = json["unit"] != Json("") && json["value"] != Json("");
   const Layout unit_and_value =
@@ -396,6 +409,8 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
   } else if (!caveat.empty()) {
     text += "\n" + caveat;
   }
+  const bool waits = json["arriving_documents"] != 0 && uploads.backlog.bytes != 0;
+  if (waits) text += "\n" + Say(BacklogMsg(uploads.backlog));
   text += "\n" + flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) +
           title(json) +
           Rows(
@@ -408,8 +423,9 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
     text += "\n" + DeletionText(deleted) + DeletionAdvice(deleted);
   }
   if (!json["earlier"].is_null()) return text + "\n" + EarlierAdvice(json["earlier"]);
-  if (nowhere.empty()) return text;
-  return text + "\n" + MissingFileAdvice(nowhere, may_be_unrecorded);
+  if (!nowhere.empty()) return text + "\n" + MissingFileAdvice(nowhere, uploads);
+  const Msg advice = BacklogAdvice(uploads.backlog);
+  return waits && !advice.empty() ? text + "\n" + NextText(Say(advice) + ".") : text;
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
@@ -439,10 +455,10 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   const bool lacks = shown.package().missing_documents() > 0;
   json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
+  const UploadsState uploads = UploadsStateOf(context->handle);
+  json["backlog"] = BacklogJson(uploads.backlog);
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown),
-                     unrecorded = UploadsMayBeUnrecorded(context->handle)](const Json& all) {
-    return ShowText(all, caveat, flaws, unrecorded);
-  };
+                     uploads](const Json& all) { return ShowText(all, caveat, flaws, uploads); };
   return Answer{std::move(json),
                 Stack({text, Each("sites", If("error", Line("{name}: {error}"))),
                        Each("items", If("payload", Line("\n{item}:\n{payload}")))})};

@@ -166,19 +166,19 @@ std::string NoteLines(const LogView& view) {
 }
 
 std::string TimeLeftLine(int64_t left_s) {
-  if (left_s <= 0) return {};
-  const Msg time = DurationMsg(std::min(left_s, INT64_MAX / 1'000) * 1'000);
-  return Say("At the present pace, that takes about {}.", {time}) + "\n";
+  return left_s <= 0 ? "" : Say(TimeLeftMsg(left_s)) + "\n";
 }
 
-// What the first copies and the sites that are being filled still have to do.
+// What the captures and the sites that are being filled still have to do.
 std::string LeftToCopyLines(const LogView& view) {
   std::string text;
   for (const PartProof& copy : view.first_copies) {
-    text += Printable(
-                Say("The first copy of {} has {} left.", {copy.name, BytesMsg(copy.left_bytes)})) +
-            "\n" + TimeLeftLine(copy.left_s);
+    text += Printable(Say("The first copy of {} has {} left.",
+                          {copy.name, BytesMsg(copy.backlog.bytes)})) +
+            "\n" + TimeLeftLine(copy.backlog.seconds);
   }
+  const Msg backlog = BacklogMsg(BacklogOf(view.captures));
+  if (view.first_copies.empty() && !backlog.empty()) text += Say(backlog) + "\n";
   for (const NodeRow& row : view.nodes) {
     if (!row.documents || row.documents->left_bytes() == 0) continue;
     const v1::DocumentsHeld& held = *row.documents;

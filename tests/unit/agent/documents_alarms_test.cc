@@ -52,7 +52,7 @@ TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {
   status.started_us = kAuditNow - 60'000'000;
   EXPECT_THAT(AlarmsOf(status, options), IsEmpty()) << "none yet: it may be new";
   status.started_us = kAuditNow - 3 * kDay;
-  status.caught_up_us = kAuditNow;
+  status.caught_up_us = status.captured_us = kAuditNow;
   const std::vector<Alarm> never = AlarmsOf(status, options);
   ASSERT_THAT(never, SizeIs(1));
   EXPECT_THAT(AlarmText(never[0]), HasSubstr("no audit for 259200 s"));
@@ -73,7 +73,7 @@ TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {
 TEST(DocumentsAlarmsTest, NoRightToWriteACanaryIsNoAlarm) {
   documents::SourceStatus status;
   status.started_us = kAuditNow - kDay;
-  status.caught_up_us = kAuditNow - 2;
+  status.caught_up_us = status.captured_us = kAuditNow - 2;
   status.recorded_us = kAuditNow - 1;
   EXPECT_THAT(AlarmsOf(status, {}), SizeIs(1));
   status.may_write = false;
@@ -98,11 +98,29 @@ TEST(DocumentsAlarmsTest, WhatNeverWasIsAsOldAsTheProcess) {
   EXPECT_THAT(AlarmText(alarms[1]), HasSubstr("no canary has come into the log for 3600 s"));
 }
 
+TEST(DocumentsAlarmsTest, BeingBehindFollowsTheRecoveryPointLessTheScanInterval) {
+  documents::SourceStatus status;
+  status.started_us = status.caught_up_us = kAuditNow - kDay;
+  status.canary_us = kAuditNow;
+  status.captured_us = kAuditNow - 5'000'000;
+  EXPECT_THAT(AlarmsOf(status, {}), IsEmpty()) << "uploads that never pause are no trouble";
+  EXPECT_THAT(Metrics(status), HasSubstr("lag_seconds{source=\"\"} 86400\n"));
+  status.captured_us = kAuditNow - 700'000'000;
+  EXPECT_THAT(AlarmLines(AlarmsOf(status, {}).at(0)), HasSubstr("for 700 s"));
+  EXPECT_THAT(AlarmLines(AlarmsOf(status, {}).at(0)), HasSubstr("kembarctl doctor"));
+  status.backlog = {.bytes = 1, .moving = true, .cause = Cause::kBacklog};
+  EXPECT_THAT(AlarmLines(AlarmsOf(status, {}).at(0)), ::testing::Not(HasSubstr("kembarctl")));
+  status.remote = true;
+  EXPECT_THAT(AlarmsOf(status, {}), IsEmpty());
+  status.captured_us = kAuditNow - kDay;
+  EXPECT_EQ(AlarmsOf(status, {}).at(0).condition, Condition::kCaptureFarBehind);
+}
+
 TEST(DocumentsAlarmsTest, WhatNeedsAnOperatorIsCriticalAlways) {
   documents::SourceOptions options;
   options.canary_every_s = 0;
   documents::SourceStatus status;
-  status.started_us = status.caught_up_us = kAuditNow;
+  status.started_us = status.caught_up_us = status.captured_us = kAuditNow;
   status.trouble = "no node answers";
   EXPECT_EQ(SeverityOf(AlarmsOf(status, options).at(0)), Severity::kWarning);
   status.needs_operator = true;
@@ -113,7 +131,7 @@ TEST(DocumentsAlarmsTest, RecordsThatCannotBeReadAreTold) {
   documents::SourceOptions options;
   options.canary_every_s = 0;
   documents::SourceStatus status;
-  status.started_us = status.caught_up_us = kAuditNow;
+  status.started_us = status.caught_up_us = status.captured_us = kAuditNow;
   status.unreadable_records = 1;
   const std::vector<Alarm> alarms = AlarmsOf(status, options);
   ASSERT_THAT(alarms, SizeIs(1));
@@ -146,7 +164,8 @@ TEST(DocumentsAlarmsTest, AuditsAreMetrics) {
 
 TEST(DocumentsAlarms, PassOnTheirCauses) {
   documents::SourceStatus status;
-  status.started_us = status.caught_up_us = status.canary_us = status.audit_us = kAuditNow;
+  status.started_us = status.caught_up_us = status.captured_us = status.canary_us =
+      status.audit_us = kAuditNow;
   status.held = "9 deletions";
   status.trouble = "gone";
   status.trouble_cause = documents::Tree::Open("/proc/no such folder").status().cause();

@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 
 namespace kembar::agent {
@@ -52,6 +53,31 @@ TEST_F(ReportDiaryTest, WritesProgressNowAndThen) {
   EXPECT_EQ(Look(10, 10), "+progress");
   EXPECT_EQ(Look(60, 10), "") << "it is stuck";
   EXPECT_EQ(Look(61, -3'600), "+progress") << "the clock was set back";
+}
+
+TEST_F(ReportDiaryTest, ABacklogIsReportedWhileItMovesAndOnceWhenItStalls) {
+  const auto look = [this](int64_t second, UploadBacklog backlog) {
+    const Report report{
+        .state = "watching", .source = "documents/f", .captured_us = kBegin, .backlog = backlog};
+    return Written(diary_.Look(report, At(second)));
+  };
+  const UploadBacklog moving{900, 60, true, Cause::kLinkLimit}, stalled{.bytes = 800};
+  EXPECT_EQ(look(0, {}), "+progress");
+  EXPECT_EQ(look(10, moving), "+progress");
+  EXPECT_EQ(DecodeCaptureReport(payload_)->backlog, moving);
+  EXPECT_EQ(look(29, moving), "");
+  EXPECT_EQ(look(40, moving), "+progress");
+  diary_ = {};
+  diary_.Load("", payload_, At(41));
+  const Report restarted{.state = "starting", .source = "documents/f", .backlog_unknown = true};
+  EXPECT_EQ(Written(diary_.Look(restarted, At(42))), "");
+  EXPECT_EQ(look(50, stalled), "+progress");
+  EXPECT_EQ(DecodeCaptureReport(payload_)->backlog, stalled);
+  EXPECT_EQ(look(900, {.bytes = 5'000}), "") << "more files that wait are no progress";
+  const Report again{.state = "watching", .source = "documents/f", .backlog = moving};
+  EXPECT_EQ(Written(diary_.Look(again, At(901))), "+progress");
+  EXPECT_EQ(Written(diary_.Look(again, At(906))), "+trouble");
+  EXPECT_EQ(DecodeTrouble(payload_, "").at(0).values.at(0), "906") << "also for a new process";
 }
 
 TEST_F(ReportDiaryTest, AStandstillIsToldAtOnceAndOnlyALookEndsIt) {

@@ -133,6 +133,16 @@ void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int
   }
 }
 
+std::optional<Alarm> FolderBehindAlarm(double age_s, int64_t slack_s, Cause cause) {
+  constexpr double kWarnS = 300, kCriticalS = 3'600;
+  const double behind_s = age_s - static_cast<double>(slack_s);
+  if (behind_s < kWarnS) return std::nullopt;
+  return Alarm{.condition = behind_s >= kCriticalS ? Condition::kCaptureFarBehind
+                                                   : Condition::kCaptureBehind,
+               .values = {WholeSeconds(age_s)},
+               .cause = cause};
+}
+
 bool IsHarm(Condition condition) {
   using enum Condition;
   return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||

@@ -18,6 +18,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/doubt.h"
 #include "replicator/health/gaps.h"
+#include "replicator/health/upload_backlog.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
@@ -44,8 +45,8 @@ struct Report {
   uint64_t copied = 0, to_copy = 0;
   std::string waits_for = {};  // the file that holds `captured_us` back; percent-encoded
   int64_t departed_us = 0;     // as in CaptureReport
-  uint64_t left_bytes = 0;     // of the files that the first copy has not sent yet; 0: not known
-  int64_t left_s = 0;          // how long they need at the recent pace; 0: not known
+  UploadBacklog backlog = {};
+  bool backlog_unknown = false;  // this process has not looked at the folder yet
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer
@@ -108,6 +109,8 @@ struct SourceMetrics {
 // when the last one began, or since when the first is owed (0: that is not known).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
+// The alarm of a folder whose recovery point is too old. `slack_s` is as in Report.
+std::optional<Alarm> FolderBehindAlarm(double age_s, int64_t slack_s, Cause cause);
 // Whether this alarm tells of harm to the database's server. HarmAlarms raises these.
 bool IsHarm(Condition condition);
 // Formats seconds without a fraction, such as "17". An infinite age becomes "inf".

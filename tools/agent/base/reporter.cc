@@ -6,11 +6,13 @@
 #include <iterator>
 #include <memory>
 #include <set>
+#include <tuple>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/gaps.h"
 #include "tools/agent/base/cross_checker.h"
 #include "tools/agent/base/log_client.h"
@@ -25,6 +27,7 @@ constexpr int64_t kRewriteMs = 30'000;   // the pause before a changed text is w
 constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
 // A newer moment is written this often, and sooner if it covers new data.
 constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
+constexpr int64_t kBacklogEveryMs = 20'000;
 constexpr int64_t kRaiseEveryMs = 10'000;
 constexpr int64_t kRaisedForMs = 150'000;  // the guard's timer tells them every minute
 constexpr int64_t kAwayAfterMs = 7'000;    // less than the timer allows the watch
@@ -158,15 +161,20 @@ class LogReporter {
     return {};
   }
 
-  // Learns whether the reports may share a record. If the primary does not say it, they do not.
-  void AskPrimary(ReportDiary* rows, LookTime now) {
+  // Learns its rate limit, and whether the reports may share a record. If the primary does not say
+  // it, they do not.
+  void AskPrimary(LookTime now) {
     if (now.mono_ms < ask_primary_ms_) return;
     ask_primary_ms_ = now.mono_ms + kMomentEveryMs;
     const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
     joint_ = primary.ok() && AllNodesRead(kJointReportsFeature, *primary);
     if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
     const uint64_t epoch = primary->logs(0).epoch();
-    if (std::exchange(epoch_, epoch) != epoch) rows->ForgetOwnReport();
+    const auto mirrors =
+        std::ranges::count(primary->logs(0).peers(), true, &v1::PeerStatus::connected);
+    link_limit_ = primary->blob_limit() / static_cast<uint64_t>(std::max<int64_t>(mirrors, 1));
+    if (std::exchange(epoch_, epoch) == epoch) return;
+    for (auto& [source, diary] : diaries_) diary.ForgetOwnReport();
   }
 
   // An agent has at most one capture of each kind.
@@ -180,7 +188,7 @@ class LogReporter {
       const Report* const only = files != nullptr ? files : rows;
       return only == nullptr ? std::vector<v1::Draft>() : diaries_[only->source].Look(*only, now);
     }
-    AskPrimary(&diaries_[rows->source], now);
+    AskPrimary(now);
     return ReportDiary::LookAtBoth({&diaries_[files->source], files},
                                    {&diaries_[rows->source], rows}, joint_, now);
   }
@@ -209,6 +217,8 @@ class LogReporter {
     }
     for (Report& report : *reports) {
       if (!all_known) report.captured_us = 0;
+      if (report.backlog.seconds != 0) AskPrimary(now);
+      report.backlog.BlameLimit(link_limit_, Cause::kLinkLimit);
     }
     CrossCheckIfSynced(reports);
     std::vector<v1::Draft> drafts = LookAtCaptures(*reports, now);
@@ -291,8 +301,9 @@ class LogReporter {
   int64_t denied_until_ms_ = 0;
   int64_t ask_accepted_ms_ = 0;
   int64_t ask_primary_ms_ = 0;
-  bool joint_ = false;  // these two are what the primary has said last
+  bool joint_ = false;  // these three are what the primary has said last
   uint64_t epoch_ = 0;
+  uint64_t link_limit_ = 0;  // bytes a second for each mirror; 0: none
 };
 
 }  // namespace
@@ -320,6 +331,15 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
   std::vector<Alarm> alarms = report.alarms;
+  // A backlog is as old as the recovery point in the log, however often the agent restarts.
+  if (report.captured_us == 0 && until_us_ != 0 && IsBacklog(report.backlog.cause)) {
+    std::erase_if(alarms, [](const Alarm& one) {
+      return MildFormOf(one.condition) == Condition::kCaptureBehind;
+    });
+    const auto behind =
+        FolderBehindAlarm(AgeSeconds(until_us_, now_us), report.slack_s, report.backlog.cause);
+    if (behind) alarms.push_back(*behind);
+  }
   // Keep the previous agent's alarm that SPSE is blocked, until this agent has asked PostgreSQL
   // itself.
   for (Alarm& old : report.sure_ms || report.source.empty() || recorded_.empty()
@@ -366,8 +386,20 @@ bool ReportDiary::HasDoubtChanged() const {
          (is.limit_us != 0 && is.limit_us < written_.until_us);
 }
 
+// A report counts as progress, so a backlog that has stalled is reported only once.
+bool ReportDiary::IsBacklogDue(const UploadBacklog& backlog, int64_t waited_ms) const {
+  const UploadBacklog& written = written_.backlog;
+  if (!backlog.moving && !written.moving) return false;
+  const auto state = [](const UploadBacklog& one) {
+    return std::tuple(one.moving, one.cause, one.seconds != 0);
+  };
+  const bool is_news = until_us_ == 0 ? backlog != written : state(backlog) != state(written);
+  return waited_ms >= (is_news ? kMomentSoonMs : kBacklogEveryMs);
+}
+
 bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   if (HasDoubtChanged()) return true;
+  if (report.backlog_unknown && written_.backlog.moving) return false;  // that report still holds
   // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
   const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
@@ -383,10 +415,8 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
       (checked_.wrote != written_.wrote || checked_.doubt != written_.doubt)) {
     return true;
   }
-  if (until_us_ == 0) {
-    const bool moved = report.copied > written_.copied || report.left_bytes != written_.left_bytes;
-    return moved && waited_ms >= kMomentSoonMs;
-  }
+  if (IsBacklogDue(report.backlog, waited_ms)) return true;
+  if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
   if (until_us_ == written_.until_us) return false;
   // The first moment, or the first after a long time.
   if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
@@ -415,8 +445,7 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
               .to_copy = report.to_copy,
               .waits_for = report.waits_for,
               .departed_us = departed_us_,
-              .left_bytes = report.left_bytes,
-              .left_s = report.left_s,
+              .backlog = report.backlog,
               .wrote = checked_.wrote,
               .doubt = checked_.doubt};
   return written_;

@@ -73,6 +73,7 @@ class ReportDiary {
   v1::Draft Progress(const Report& report, LookTime now, const CarriedReports& carried = {});
   void NoteMoment(const Report& report, LookTime now);
   bool IsProgressDue(const Report& report, LookTime now) const;
+  bool IsBacklogDue(const UploadBacklog& backlog, int64_t waited_ms) const;
   bool HasNews(const Report& report) const;
   bool MayBeCarried(LookTime now) const;
   bool HasDoubtChanged() const;

@@ -353,11 +353,20 @@ void Candidates::Judge(const JudgeFn& judge) {
   Enqueue(settled);
 }
 
-uint64_t Candidates::Bytes() const {
-  uint64_t bytes = 0;
-  for (const auto& [path, entry] : ready_) bytes += entry.place->bytes;
-  for (const auto& [path, entry] : settling_) bytes += entry.settling.seen().size;
-  return bytes;
+Candidates::Totals Candidates::Sum() const {
+  Totals totals;
+  for (const auto& [path, entry] : ready_) {
+    if (path == kCanaryFile || entry.place->paused) continue;
+    totals.any_ready = true;
+    if (!entry.read || entry.noticed_again) totals.ready_bytes += entry.place->bytes;
+    totals.since_ns = std::min(totals.since_ns, entry.settling.first_ns());
+  }
+  for (const auto& [path, entry] : settling_) {
+    if (!entry.settling.was_seen() || restless_.contains(path) || path == kCanaryFile) continue;
+    totals.settling_bytes += entry.settling.seen().size;
+    totals.since_ns = std::min(totals.since_ns, entry.settling.first_ns());
+  }
+  return totals;
 }
 
 void Candidates::Enqueue(const std::vector<Entries::iterator>& files) {

@@ -36,6 +36,7 @@ class Settling {
   bool IsRestless(int64_t now_ns) const;
   const FileFacts& seen() const { return seen_; }
   int64_t since_ns() const { return since_ns_; }
+  int64_t first_ns() const { return first_ns_; }
   bool was_seen() const { return changes_ > 0; }
   // Whether it is written on and on, as the application's own log is.
   bool KeepsChanging() const;
@@ -147,7 +148,15 @@ class Candidates {
   // The candidates that do not settle (Settling::IsRestless).
   const std::set<std::string>& restless() const { return restless_; }
 
-  uint64_t Bytes() const;  // how much of all candidates must still travel; slow if they are many
+  struct Totals {
+    uint64_t ready_bytes = 0;  // that are not sent yet
+    uint64_t settling_bytes = 0;
+    int64_t since_ns = INT64_MAX;  // when the oldest file was first seen, by the steady clock
+    bool any_ready = false;
+    bool operator==(const Totals&) const = default;
+  };
+  // Without the canary, and without files that are restless or set aside. Slow for many candidates.
+  Totals Sum() const;
   bool has_ready() const { return ready_.size() > aside_.size(); }
   size_t size() const { return settling_.size() + ready_.size(); }
   bool empty() const { return size() == 0; }

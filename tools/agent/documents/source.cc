@@ -12,8 +12,8 @@
 #include "replicator/base/cause.h"
 #include "replicator/schema/percent.h"
 #include "tools/agent/documents/audit.h"
+#include "tools/agent/documents/backlog_meter.h"
 #include "tools/agent/documents/confirmation.h"
-#include "tools/agent/documents/copy_rest.h"
 #include "tools/agent/documents/ctime_keeper.h"
 #include "tools/agent/documents/deleter.h"
 #include "tools/agent/documents/deletion_gate.h"
@@ -121,10 +121,9 @@ class DocumentsSource::Capture {
   void AdvanceMoment(int64_t began_us) {
     if (IsCaughtUp()) facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
     const std::string unread = rereader_.Unread();
-    const bool blind =
-        other_root_ || !unread.empty() || !facts_.held.empty() || !unreadable_.empty();
+    blind_ = other_root_ || !unread.empty() || !facts_.held.empty() || !unreadable_.empty();
     const int64_t seen_us = HearsAll() ? began_us : scan_began_us_;
-    facts_.captured_us = watermark_.Advance(blind ? 0 : seen_us, MonoNs(), candidates_, vanished_);
+    facts_.captured_us = watermark_.Advance(blind_ ? 0 : seen_us, MonoNs(), candidates_, vanished_);
     const std::string& holder =
         unread.empty() ? watermark_.WaitsFor(candidates_, MonoNs()) : unread;
     facts_.waits_for = IsPlainPath(holder) ? EncodePath(holder) : std::string();
@@ -401,6 +400,7 @@ class DocumentsSource::Capture {
   Status RecordReady(const Tree& tree, const Status& room) {
     candidates_.Judge(
         [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
+    judged_ = true;
     if (!room.ok()) {
       no_room_ = room;
       candidates_.SetAside("", MonoNs());
@@ -482,8 +482,21 @@ class DocumentsSource::Capture {
   // Publishes the result of the last step, and logs it if it is new.
   void Report(const Status& result, const char* state = "watching") {
     const Status& trouble = result.ok() ? no_room_ : result;
+    failing_ = !trouble.ok();
     troubles_.NoteFailure(trouble.ok() ? canary_trouble_ : trouble);
     Publish(trouble.ok() ? state : "waiting");
+  }
+
+  void MeasureBacklog(int64_t now_ns) {
+    if (!judged_ || (now_ns - facts_.measured_ns < kSecondNs && !candidates_.empty())) return;
+    facts_.measured_ns = now_ns;
+    const bool faulty = blind_ || failing_ || !candidates_.restless().empty();
+    facts_.backlog = meter_.Measure({.waiting = candidates_.Sum(),
+                                     .sent = recorder_.transfers().progress(),
+                                     .starting = facts_.captured_us == 0,
+                                     .behind = watermark_.IsHeldBack(now_ns),
+                                     .faulty = faulty},
+                                    now_ns);
   }
 
   void Publish(const char* state) {
@@ -493,9 +506,7 @@ class DocumentsSource::Capture {
     facts_.departed_us = watermark_.DepartedUs();
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
-    if (facts_.captured_us == 0) rest_.Look(candidates_, MonoUs());
-    facts_.left_bytes = facts_.captured_us == 0 ? rest_.bytes() : 0;
-    facts_.left_s = rest_.Seconds(MonoUs());
+    MeasureBacklog(now_ns);
     facts_.upload = recorder_.transfers().totals();
     troubles_.CountUnreadable();
     facts_.restless = candidates_.restless().size();
@@ -545,7 +556,10 @@ class DocumentsSource::Capture {
   ConfirmationFile confirmation_;
   bool confirmed_ = false;  // an operator has created a new confirmation file
   Watermark watermark_;
-  CopyRest rest_;
+  bool blind_ = false;  // files may be hidden or unreadable, so the recovery point waits
+  bool failing_ = false;
+  bool judged_ = false;  // the sizes of the files that waited at the start are known
+  BacklogMeter meter_{options_.upload_limit};
   int64_t scan_began_us_ = 0;
   int64_t scan_began_ns_ = 0;  // this time and the next ones are by the steady clock
   int64_t rested_at_ns_ = 0;   // another scan is no burden from then on
@@ -571,7 +585,10 @@ void DocumentsSource::Run(const std::stop_token& stop) {
 
 SourceStatus DocumentsSource::status() const {
   const std::lock_guard lock(mutex_);
-  return shown_;
+  SourceStatus status = shown_;
+  // Run's thread may hang, as on a file server that is gone.
+  status.backlog = status.backlog.Aged((MonoNs() - status.measured_ns) / kMsNs, /*flows=*/true);
+  return status;
 }
 
 void DocumentsSource::AskAudit() {

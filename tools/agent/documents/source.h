@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/health/upload_backlog.h"
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
 #include "tools/agent/documents/disk_sync.h"
@@ -48,8 +49,8 @@ struct SourceStatus {
   uint64_t pending = 0;   // changed files that are not recorded yet
   uint64_t recorded = 0;  // versions that this process recorded
   uint64_t deleted = 0;
-  uint64_t left_bytes = 0;  // of the files that the first copy has not sent yet; 0: not known
-  int64_t left_s = 0;       // how long they need at the recent pace; 0: not known
+  UploadBacklog backlog = {};
+  int64_t measured_ns = 0;  // the steady time of `backlog`; 0: it is not known yet
   UploadTotals upload;
   uint64_t symlinks = 0;    // links that the last reconciliation skipped
   uint64_t special = 0;     // pipes, sockets and devices that it skipped

@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar::documents {
@@ -56,7 +57,8 @@ class Transfers::Filler {
     if (!read_.empty()) slice_.syncing = owner_.disk_.Begin(tree_, std::exchange(read_, {}));
     RETURN_IF_ERROR(owner_.uploader_.Flush());
     slice_.sent = Sent();
-    digests_.merge(owner_.uploader_.TakeDigests());
+    slice_.digests = owner_.uploader_.TakeDigests();
+    digests_.insert(slice_.digests.begin(), slice_.digests.end());
     return std::move(digests_);
   }
 
@@ -84,11 +86,13 @@ class Transfers::Filler {
     Reading* const reading = owner_.begun_.at(path).get();
     DocumentReader& reader = reading->reader;
     slice_.unfinished = path;
+    if (path != kCanaryFile) slice_.only_canary = false;
     while (true) {
       Result<std::string> chunk = reader.Next();
       if (!chunk.ok()) return Fail(path, chunk.status());
       if (chunk->empty()) return Finish(path, reading);
       counted_ += chunk->size();
+      slice_.bytes += chunk->size();
       reading->hashes.Update(*chunk);
       RETURN_IF_ERROR(owner_.uploader_.Add(reader.document().chunks.back(), *std::move(chunk)));
       if (reader.rest() == 0) continue;
@@ -247,6 +251,23 @@ void Transfers::Clear() {
   trouble_ = {};
 }
 
+// Only the bytes that the primary lacked tell how fast the link is.
+void Transfers::CountConfirmed(double share, Slice* slice) {
+  if (share <= slice->confirmed || slice->only_canary) return;
+  const double more = share - std::exchange(slice->confirmed, share);
+  ++progress_.confirmations;
+  progress_.confirmed_bytes += static_cast<uint64_t>(more * static_cast<double>(slice->sent));
+}
+
+TransferProgress Transfers::progress() const {
+  TransferProgress progress = progress_;
+  for (const Slice& slice : slices_) {
+    progress.unconfirmed_bytes +=
+        static_cast<uint64_t>((1 - slice.confirmed) * static_cast<double>(slice.bytes));
+  }
+  return progress;
+}
+
 uint64_t Transfers::SliceBytes() const {
   return options_.bytes_per_s > 0 ? std::min(slice_bytes_, options_.bytes_per_s) : slice_bytes_;
 }
@@ -289,7 +310,7 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
 
   slice.ensuring = std::make_unique<Ensuring>(
       *follower_, *digests, slice.urgency, options_.timeout,
-      options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current());
+      options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current(), slice.digests);
   for (const ReadFileVersion& file : slice.finished)
     finished_[file.document.path] = file.facts.inode;
   // After a full slice, more files wait. They are read while this one travels and is synced.
@@ -311,6 +332,7 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + wait);
     return std::vector<ReadFileVersion>();
   }
+  for (Slice& one : slices_) CountConfirmed(one.ensuring->confirmed(), &one);
   const auto has_ended = [](const Slice& one) { return one.Wait(client::Millis(0)); };
   auto slice = std::ranges::max_element(slices_, {}, &Slice::urgency);
   const bool other_has_ended = std::ranges::any_of(slices_, has_ended);
@@ -333,6 +355,7 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     if (!IsRetryable(failure.code())) Clear();
     return failure;
   }
+  CountConfirmed(1, &*slice);
   slice_bytes_ = NextSliceBytes(slice_bytes_, slice->sent, MonoNs() - slice->began_ns);
   std::vector<ReadFileVersion> files = std::move(slice->finished);
   for (const ReadFileVersion& file : files) finished_.erase(file.document.path);

@@ -23,6 +23,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/agent/documents/backlog_meter.h"
 #include "tools/agent/documents/candidates.h"
 #include "tools/agent/documents/disk_sync.h"
 #include "tools/common/files/upload.h"
@@ -77,6 +78,7 @@ class Transfers {
   // be recorded, whatever has become of them.
   const std::map<std::string, uint64_t>& finished() const { return finished_; }
   const UploadTotals& totals() const { return uploader_.totals(); }
+  TransferProgress progress() const;
 
  private:
   struct Reading {
@@ -89,7 +91,11 @@ class Transfers {
     int size_class = 0;      // of its first file
     uint64_t urgency = 0;    // as in ChunksRequest
     uint64_t sent = 0;       // bytes that the primary lacked
+    uint64_t bytes = 0;      // all that it has of its files
+    double confirmed = 0;    // the share of them that is counted in progress_
+    bool only_canary = true;
     int64_t began_ns = 0;
+    std::set<std::string> digests = {};  // of its own chunks
     std::unique_ptr<Ensuring> ensuring;
     std::future<void> syncing = {};  // of the finished files, if it has any
 
@@ -105,6 +111,7 @@ class Transfers {
   Result<client::Millis> SendSlice(const Tree& tree, Candidates* candidates,
                                    const Questions& questions, Outcomes* failed);
   Result<std::vector<ReadFileVersion>> Await(client::Millis wait);
+  void CountConfirmed(double share, Slice* slice);
   uint64_t SliceBytes() const;
 
   client::PrimaryFollower* const follower_;
@@ -125,6 +132,7 @@ class Transfers {
   bool has_forgotten_ = false;  // since the last ForgetLeftovers
   bool restarted_ = true;       // a candidate may still need what an earlier process has sent
   uint64_t slice_bytes_ = kFirstSliceBytes;
+  TransferProgress progress_;
   Status trouble_;  // why the last wait for the mirrors has failed
 };
 

@@ -3,10 +3,25 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 
 #include "node/service/clock.h"
 
 namespace kembar::documents {
+namespace {
+
+// Removes the targets that are reached, which are the first ones, and returns the last of them.
+// Each test may look at all candidates, so it makes few.
+template <class Target, class Test>
+std::optional<Target> PopReached(std::deque<Target>* targets, const Test& is_reached) {
+  if (targets->empty() || !is_reached(targets->front())) return std::nullopt;
+  const auto waiting = std::partition_point(targets->begin() + 1, targets->end(), is_reached);
+  const Target last = *std::prev(waiting);
+  targets->erase(targets->begin(), waiting);
+  return last;
+}
+
+}  // namespace
 
 void Watermark::Follow(int64_t seen_ns, Candidates* candidates) {
   seen_ns_ = seen_ns;
@@ -25,12 +40,11 @@ int64_t Watermark::Advance(int64_t seen_us, int64_t now_ns, const Candidates& ca
     const auto is_earlier = [&target](const auto& gone) { return gone.second <= target.now_ns; };
     return !candidates.HasOneOfFirst(target.count) && std::ranges::none_of(vanished, is_earlier);
   };
-  if (!is_reached(targets_.front())) return reached_us_;
-  const auto waiting = std::partition_point(targets_.begin() + 1, targets_.end(), is_reached);
-  reached_us_ = std::prev(waiting)->seen_us;
-  reached_ns_ = std::prev(waiting)->seen_ns;
-  departed_ns_ = candidates.departed_ns();
-  targets_.erase(targets_.begin(), waiting);
+  if (const auto reached = PopReached(&targets_, is_reached)) {
+    reached_us_ = reached->seen_us;
+    reached_ns_ = reached->seen_ns;
+    departed_ns_ = candidates.departed_ns();
+  }
   return reached_us_;
 }
 
@@ -57,25 +71,27 @@ int64_t Watermark::DepartedUs() const {
 
 int64_t Watermark::AdvanceDeletions(int64_t settle_ns, const Candidates& candidates,
                                     const Missed& vanished) {
-  const auto reach = [&] {
-    if (!deletions_ || candidates.HasCalmOneOfFirst(deletions_->count)) return;
-    deletable_ns_ = deletions_->missed_ns;
-    deletions_.reset();
-  };
   const int64_t missed_ns = seen_ns_ - settle_ns;
+  const int64_t queued_ns = deletions_.empty() ? deletable_ns_ : deletions_.back().missed_ns;
   const auto is_next = [&](const auto& gone) {
-    return gone.second > deletable_ns_ && gone.second <= missed_ns;
+    return gone.second > queued_ns && gone.second <= missed_ns;
   };
-  reach();
-  if (deletions_ || std::ranges::none_of(vanished, is_next)) return deletable_ns_;
-  deletions_ = Deletions{missed_ns, candidates.added()};
-  reach();
+  if (deletions_.size() < kTargetsMax && std::ranges::any_of(vanished, is_next))
+    deletions_.push_back({missed_ns, candidates.added()});
+  const auto reached = PopReached(&deletions_, [&candidates](const Deletions& one) {
+    return !candidates.HasCalmOneOfFirst(one.count);
+  });
+  if (reached) deletable_ns_ = reached->missed_ns;
   return deletable_ns_;
 }
 
+bool Watermark::IsHeldBack(int64_t now_ns) const {
+  return !targets_.empty() && now_ns - targets_.front().now_ns >= 10 * kSecondNs;
+}
+
 const std::string& Watermark::WaitsFor(const Candidates& candidates, int64_t now_ns) {
-  constexpr int64_t kHoldsNs = 10 * kSecondNs, kKeptNs = 2 * kSecondNs;
-  if (targets_.empty() || now_ns - targets_.front().now_ns < kHoldsNs) {
+  constexpr int64_t kKeptNs = 2 * kSecondNs;
+  if (!IsHeldBack(now_ns)) {
     waits_for_.clear();
   } else if (now_ns >= search_at_ns_) {
     waits_for_ = candidates.HolderOfFirst(targets_.front().count);

@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
 
 #include "tools/agent/documents/candidates.h"
@@ -43,6 +42,8 @@ class Watermark {
   // its deletion may be recorded. A copy appears at most `settle_ns` after its file has vanished.
   int64_t AdvanceDeletions(int64_t settle_ns, const Candidates& candidates, const Missed& vanished);
 
+  // Whether the recovery point has waited for ten seconds.
+  bool IsHeldBack(int64_t now_ns) const;
   // The file that has held the moment back for ten seconds; empty: none has. The search
   // takes long during a first copy, so its answer is kept for two seconds.
   const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns);
@@ -65,7 +66,7 @@ class Watermark {
   int64_t seen_ns_ = 0;
   std::deque<Target> targets_;  // those that are not reached yet, the oldest first
   int64_t reached_us_ = 0, reached_ns_ = 0, departed_ns_ = 0;
-  std::optional<Deletions> deletions_;
+  std::deque<Deletions> deletions_;
   int64_t deletable_ns_ = 0;
   std::string waits_for_;
   int64_t search_at_ns_ = 0;

@@ -267,20 +267,39 @@ Status Uploader::Ensure() {
 }
 
 Ensuring::Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-                   uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim)
+                   uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim,
+                   const std::set<std::string>& watched)
     : cluster_(follower.cluster()),
       follower_(follower.On(&cluster_)),
       requests_(EnsureRequests(follower.log(), digests, urgency, claim)),
+      watched_(watched.begin(), watched.end()),
       timeout_(timeout) {
   Repeat();
 }
 
 void Ensuring::Repeat() { result_ = std::async(std::launch::async, &Ensuring::Run, this).share(); }
 
+double Ensuring::confirmed() const {
+  // The answer for all chunks together is the last step.
+  return static_cast<double>(confirmed_) / static_cast<double>(watched_.size() + 1);
+}
+
+Status Ensuring::AwaitWatched() {
+  const v1::ChunksRequest& all = requests_.front();
+  // Urgent chunks are not fetched in their order, so the awaited one must pass them.
+  const uint64_t urgency = all.urgency() == 0 ? 0 : all.urgency() + 1;
+  for (; confirmed_ < watched_.size(); ++confirmed_) {
+    auto one = EnsureRequests(follower_.log(), {watched_[confirmed_]}, urgency, all.claim());
+    RETURN_IF_ERROR(EnsureEach(&follower_, &one, timeout_, abandon_.get_token()));
+  }
+  return {};
+}
+
 // The mirrors go on fetching between two attempts.
 Status Ensuring::Run() {
-  while (true) {
-    Status status = EnsureEach(&follower_, &requests_, timeout_, abandon_.get_token());
+  for (bool is_slow = false;; is_slow = true) {
+    Status status = is_slow ? AwaitWatched() : Status();
+    if (status.ok()) status = EnsureEach(&follower_, &requests_, timeout_, abandon_.get_token());
     if (status.code() != Code::kTimeout || !AreMirrorsInSync(&cluster_, follower_.log())) {
       return status;
     }

@@ -11,6 +11,7 @@
 // Thread-safety: none; used by one thread. The stop token ends long calls.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -21,6 +22,7 @@
 #include <stop_token>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "replicator/base/digest.h"
 #include "tools/common/client/claims.h"
@@ -101,9 +103,11 @@ class Uploader {
 class Ensuring {
  public:
   // `urgency` and `claim` are as in ChunksRequest. With a claim, kFull says that a mirror has no
-  // room.
+  // room. After one `timeout`, the digests in `watched` are awaited one by one, so that the caller
+  // can tell a slow link from a stalled one.
   Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-           uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {});
+           uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {},
+           const std::set<std::string>& watched = {});
   ~Ensuring() { abandon_.request_stop(); }
 
   // Waits at most this long. True: it has ended, and there is a result.
@@ -113,13 +117,18 @@ class Ensuring {
   const Status& result() const { return result_.get(); }
   // After a failure, goes on where it has stopped.
   void Repeat();
+  // The share of `watched` that the mirrors are known to hold so far.
+  double confirmed() const;
 
  private:
   Status Run();
+  Status AwaitWatched();
 
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
   std::deque<v1::ChunksRequest> requests_;  // those without an answer
+  const std::vector<std::string> watched_;
+  std::atomic<size_t> confirmed_ = 0;  // the first so many of them
   const client::Millis timeout_;
   std::stop_source abandon_;
   std::shared_future<Status> result_;  // its destructor waits for the thread

@@ -194,6 +194,10 @@ void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view)
   if (row == rows.end()) {
     row = rows.insert(row, {alarm.id(), FromProto(alarm.severity()), alarm.text(), {}, known});
   } else if (known && row->alarm) {
+    if (row->alarm->cause == Cause::kNone && IsBacklog(known->cause)) {  // an older node knows none
+      row->alarm->cause = known->cause;
+      row->text = alarm.text();
+    }
     std::vector<std::string>& subjects = row->alarm->subjects;
     std::set<std::string> have(subjects.begin(), subjects.end());
     for (const std::string& subject : known->subjects) {
@@ -232,9 +236,9 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
   }
 }
 
-void Raise(Condition condition, std::vector<std::string> values, LogView* view) {
+void Raise(Condition condition, std::vector<std::string> values, LogView* view, Cause cause = {}) {
   const ConditionInfo& info = InfoOf(condition);
-  const Alarm alarm{.condition = condition, .values = std::move(values)};
+  const Alarm alarm{.condition = condition, .values = std::move(values), .cause = cause};
   view->alarms.push_back({std::string(info.id), info.severity, AlarmText(alarm), {}, alarm});
 }
 
@@ -352,7 +356,7 @@ void SetVerdict(const std::vector<NodeView>& nodes, const Limits& limits, LogVie
   const bool had_alarms = !view->alarms.empty();
   for (const Alarm& reason : view->verdict.reasons) {
     if (had_alarms && !IsGap(reason.condition)) continue;
-    Raise(reason.condition, reason.values, view);
+    Raise(reason.condition, reason.values, view, reason.cause);
     view->alarms.back().gap = true;
   }
   for (NodeRow& row : view->nodes) {
@@ -381,19 +385,19 @@ void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
 
 // The site with the most records has the newest reports.
 void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
-  const auto best = std::ranges::max_element(
-      reports, {}, [](const NodeReport& one) { return one.log->commit_index(); });
+  const auto best = std::ranges::max_element(reports, {}, [](const NodeReport& one) {
+    return std::pair(one.log->commit_index(), IsPrimary(one));
+  });
   if (best == reports.end()) return;
-  constexpr int64_t kPaceHoldsMs = 300'000;
   view->captures = FromProto(best->log->proof()).captures;
-  for (PartProof capture : view->captures) {
-    if (capture.time_us != 0 || capture.left_bytes == 0) continue;
+  // A node up to 0.7.0 passes a backlog on as it was reported.
+  const bool flows =
+      view->state != v1::LOG_STATE_NO_PRIMARY && view->state != v1::LOG_STATE_STALLED;
+  for (PartProof& capture : view->captures) {
     const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
-    const bool moves = view->state != v1::LOG_STATE_NO_PRIMARY &&
-                       view->state != v1::LOG_STATE_STALLED && source != view->sources.end() &&
-                       source->silent_ms() < kPaceHoldsMs;
-    if (!moves) capture.left_s = 0;
-    view->first_copies.push_back(std::move(capture));
+    const int64_t age_ms = source == view->sources.end() ? INT64_MAX : source->silent_ms();
+    capture.backlog = capture.backlog.Aged(age_ms, flows);
+    if (capture.time_us == 0 && capture.backlog.bytes != 0) view->first_copies.push_back(capture);
   }
 }
 

@@ -139,6 +139,7 @@ Releases ReleasesOf(const LogView& view);
 // kOk: the log is safe.
 Severity WorstOf(const LogView& view);
 Json StatusJson(const LogView& view);
+Json BacklogJson(const UploadBacklog& backlog);  // null: there is none
 Json SourcesJson(const LogView& view);
 
 }  // namespace kembar::admin

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "proto/wire/convert.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/gaps.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/common/status/log_view.h"
@@ -22,8 +23,8 @@ Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
 
 Json FirstCopyLeftJson(const PartProof& capture) {
   return {{"source", capture.name},
-          {"left_bytes", capture.left_bytes},
-          {"left_seconds", OrNull(capture.left_s != 0, capture.left_s)}};
+          {"left_bytes", capture.backlog.bytes},
+          {"left_seconds", OrNull(capture.backlog.seconds != 0, capture.backlog.seconds)}};
 }
 
 Json PackagesJson(const std::optional<v1::PackageTotals>& packages) {
@@ -39,6 +40,14 @@ Json ProtocolsJson(const std::optional<Release>& release) {
 }
 
 }  // namespace
+
+Json BacklogJson(const UploadBacklog& backlog) {
+  if (backlog.bytes == 0) return nullptr;
+  return {{"left_bytes", backlog.bytes},
+          {"left_seconds", OrNull(backlog.seconds != 0, backlog.seconds)},
+          {"moving", backlog.moving},
+          {"cause", OrNull(backlog.cause != Cause::kNone, CauseName(backlog.cause))}};
+}
 
 Json SourcesJson(const LogView& view) {
   return ListOf(view.sources, [&view](const v1::SourceStatus& source) -> Json {
@@ -111,6 +120,7 @@ Json StatusJson(const LogView& view) {
                {"notes", notes},
                {"sources", SourcesJson(view)},
                {"first_copies", ListOf(view.first_copies, FirstCopyLeftJson)},
+               {"backlog", BacklogJson(BacklogOf(view.captures))},
                {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
                {"features", features},
                {"nodes", std::move(nodes)}};

@@ -40,8 +40,7 @@ std::optional<Msg> DiskAdviceForSize(uint64_t bytes, const std::vector<LinkLimit
   uint64_t in_a_day = 0;
   bool limited = false;
   for (int minute = 0; minute < kMinutesOfLineDay; ++minute) {
-    const LinkLimit* const limit = LimitAt(limits, minute);
-    const uint64_t allowed = limit == nullptr ? 0 : limit->blob_bytes_per_s;
+    const uint64_t allowed = BlobLimitAt(limits, minute);
     const bool is_less = allowed != 0 && allowed < kAssumedLineBytesPerS;
     in_a_day += 60 * (is_less ? allowed : kAssumedLineBytesPerS);
     limited = limited || is_less;

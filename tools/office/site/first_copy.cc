@@ -90,6 +90,9 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
                   .files = count("kembar_agent_documents_files"),
                   .new_files = count("kembar_agent_documents_recorded_total"),
                   .new_bytes = count("kembar_agent_documents_bytes_sent_total")};
+  // While uploads never pause, some file always waits. An agent up to 0.7.0 lacks this metric.
+  const auto age = values.find("kembar_agent_documents_recovery_point_age_seconds");
+  if (age != values.end() && std::isfinite(age->second)) state.files_finished = true;
   state.is_first = health.find(kInitialSyncRuns.english) != health.npos;
   constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
   const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');

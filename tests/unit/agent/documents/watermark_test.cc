@@ -142,6 +142,21 @@ TEST_F(FollowingTest, ADeletionWaitsForWhatMayBeItsCopy) {
   EXPECT_TRUE(MayDelete());
 }
 
+TEST_F(FollowingTest, NoDeletionWaitsForAFileThatCameLater) {
+  Watermark::Missed vanished;
+  const auto deletable = [&] {
+    Turn();
+    return watermark_.AdvanceDeletions(0, files_, vanished);
+  };
+  for (const char* path : {"first", "second"}) {
+    vanished[path] = MonoNs();
+    EXPECT_EQ(deletable(), 0);
+  }
+  files_.Add("large");
+  files_.Erase("0");
+  EXPECT_GE(deletable(), vanished["second"]);
+}
+
 TEST_F(FollowingTest, ADeletionDoesNotWaitForAFileThatIsWrittenOnAndOn) {
   files_.Judge([](const std::string&, Settling* settling) {
     for (const uint32_t second : {1U, 11U, 21U, 31U})

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "node/view/disturbance.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/verdict.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
@@ -133,6 +134,20 @@ TEST_F(MomentsTest, TheOldestSourceCountsAndMustBeFresh) {
   EXPECT_FALSE(later.safe);
   EXPECT_EQ(later.safe_until_us, 18 * kSecond);
   EXPECT_EQ(later.reasons.at(0).condition, Condition::kSourceStale);
+}
+
+TEST_F(MomentsTest, ABacklogIsNotSafeAndAdvisesWaitingOnlyWhileItIsReported) {
+  AddFilesUpTo(199);
+  AddReport(kFiles, EncodeCaptureReport({.until_us = 50 * kSecond,
+                                         .behind_ms = 150'000,
+                                         .backlog = {9, 9, true, Cause::kBacklog}}));
+  const LogVerdict busy = AtPrimary(210, last_);
+  EXPECT_FALSE(busy.safe);
+  EXPECT_EQ(busy.safe_until_us, 50 * kSecond);
+  EXPECT_EQ(busy.reasons.at(0).cause, Cause::kBacklog);
+  const Alarm silent = AtPrimary(300, last_).reasons.at(0);
+  EXPECT_EQ(silent.condition, Condition::kSourceStale);
+  EXPECT_EQ(silent.cause, Cause::kNone);
 }
 
 TEST_F(MomentsTest, ACarriedReportGivesItsOwnMoment) {

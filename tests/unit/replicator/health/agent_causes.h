@@ -54,7 +54,7 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kCaptureBlocked, OfDocuments([](auto* s) { s->held = "9 deletions wait"; })},
       {Condition::kCaptureFails, OfDocuments([](auto* s) { s->trouble = "no node answers"; })},
       {Condition::kCaptureFarBehind, OfPostgres([](auto* s) { s->caught_up_us = Ago(301); })},
-      {Condition::kCaptureBehind, OfDocuments([](auto* s) { s->caught_up_us = Ago(301); })},
+      {Condition::kCaptureBehind, OfDocuments([](auto* s) { s->captured_us = Ago(301); })},
       {Condition::kFirstCopy, OfPostgres([](auto* s) {
          s->caught_up_us = 0;
          s->started_us = kNow;
