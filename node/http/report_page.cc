@@ -242,8 +242,17 @@ class StatementWriter : Wording {
             : SafeSentence(outage.safe_until_us, outage.successor.empty()
                                                      ? verdict_.mirrors
                                                      : std::vector{outage.successor})};
-    if (taken_over)
+    facts_["recovery"] = nullptr;
+    if (taken_over) {  // the part about that takeover has the sentences of its account
       what.paragraphs.push_back(takeover.Headline(*this) + " " + takeover.SendAgain(*this));
+      facts_["recovery"] = RecoveryJson(takeover.account);
+    } else if (outage.cause == OutageCause::kPrimarySilent ||
+               (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
+      const RecoveryAccount account = AccountOfOutage(access_, outage);
+      for (const std::string& text : AccountParagraphs(access_, *this, account))
+        what.paragraphs.push_back(text);
+      facts_["recovery"] = RecoveryJson(account);
+    }
     what.paragraphs.push_back(EndSentence(outage, by_person));
     out_.parts = {std::move(what)};
     facts_["shortfall"] = nullptr;

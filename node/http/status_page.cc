@@ -188,6 +188,7 @@ class StatusPage : HtmlPage {
     }
     if (LeadsWithPackages()) IncompletePackages();
     Paragraph(MomentSentence(verdict_, now_us, language));
+    AccountBeforeTakeover();
     if (!LeadsWithPackages()) OpenTenders();
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
     const bool only_waits = std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause) &&
@@ -216,6 +217,21 @@ class StatusPage : HtmlPage {
     }
   }
 
+  void AccountBeforeTakeover() {
+    const LogFacts& log = node_.logs.at(log_);
+    if (!access_.ok() || log.role != Role::kMirror || log.state != LogState::kNoPrimary ||
+        log.proof.captures.empty())
+      return;
+    const RecoveryAccount account =
+        AccountOfOutage(*access_, {.cause = OutageCause::kPrimarySilent,
+                                   .safe_until_us = verdict_.safe_until_us,
+                                   .left_at = log.commit_index});
+    for (const std::string& text : AccountParagraphs(*access_, *this, account)) Paragraph(text);
+    if (account.safe_until_us == 0) return;
+    Paragraph(Say(Words("What SPSE accepted after {} may be missing in {}."),
+                  {DatedMoment(account.CompleteUntilUs()), SiteName(node_.node)}));
+  }
+
   // `leads`: it takes the place of the verdict.
   void TakeoverSection(bool leads) {
     if (leads) {
@@ -227,6 +243,8 @@ class StatusPage : HtmlPage {
                         "it there. Ask them if it does not answer."),
                   {DatedMoment(takeover_.found->time_us), SiteName(takeover_.found->site)}));
     Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
+    for (const std::string& text : AccountParagraphs(*access_, *this, takeover_.account))
+      Paragraph(text);
     LackingAfterTakeover();
     if (!leads) return EndSection();
     Paragraph(Say(Words("New data has no copy at a second site now.")));
@@ -259,7 +277,7 @@ class StatusPage : HtmlPage {
     }
     if (takeover_.unsure || !seen_.ok()) {
       Paragraph(Say(Words("It is not known yet of every package whether it lacks something.")));
-    } else if (stake.packages == 0) {
+    } else if (stake.packages == 0 && takeover_.account.missing.empty()) {
       Paragraph(Say(Words("No package on this page is known to lack a document.")));
     }
   }

@@ -5,16 +5,14 @@
 #include <vector>
 
 #include "node/service/log.h"
-#include "node/view/stored_past.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
 #include "replicator/health/gaps.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/log/items.h"
 
 namespace kembar {
 namespace {
-
-constexpr int64_t kTakeoverIsNewsUs = 30 * kDayUs;
 
 Status ReadTakeoverNews(const LogAccess& access, const std::string& only, TakeoverNews* news) {
   const Store& store = *access.sight.store;
@@ -26,6 +24,11 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
   if (found->time_us < access.node->wall_us - kTakeoverIsNewsUs && !access.sight.others.empty())
     return {};
   news->found = found;
+  news->account.safe_until_us = found->until_us;
+  for (const auto& [stopped_at, takeover] : news->book.takeovers) {
+    if (takeover.time_us != found->time_us) continue;
+    ASSIGN_OR_RETURN(news->account, AccountForReader(access, takeover.Account(), only));
+  }
   if (!found->failover) return {};
   ASSIGN_OR_RETURN(Shortfall shortfall, ShortfallOf(access, *found->failover, only));
   news->unsure = !shortfall.unknown.empty() || !shortfall.unfinished.empty();
@@ -81,7 +84,7 @@ struct BookParts {
     return Text(text);
   }
 
-  StatementPart OfTakeover(const TakeoverRecord& takeover, NewsFacts* list) const {
+  Result<StatementPart> OfTakeover(const TakeoverRecord& takeover, NewsFacts* list) const {
     StatementPart part{
         .heading = wording.Say(Words("Takeover by {} at {}"),
                                {SiteName(takeover.site), wording.DatedMoment(takeover.time_us)})};
@@ -93,12 +96,15 @@ struct BookParts {
     }
     if (access.SeesDetails())
       part.facts.emplace_back(wording.Say(Words("Decided by")), WithPlainNames(takeover.by));
+    ASSIGN_OR_RETURN(const RecoveryAccount account, AccountForReader(access, takeover.Account()));
+    part.paragraphs = AccountParagraphs(access, wording, account);
     NewsFacts losses = NewsFacts::array();
     for (const RecordedLoss& loss : takeover.losses)
       part.paragraphs.push_back(Sentences(loss, &losses));
     list->push_back({{"site", takeover.site},
                      {"time", JsonTime(takeover.time_us)},
                      {"safe_until", until_us == 0 ? NewsFacts() : NewsFacts(JsonTime(until_us))},
+                     {"recovery", takeover.until_us ? RecoveryJson(account) : NewsFacts()},
                      {"losses", std::move(losses)}});
     return part;
   }
@@ -132,39 +138,6 @@ struct BookParts {
 
 }  // namespace
 
-Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
-                              const std::string& only) {
-  // The moment of an incident is earlier than the one up to which the log has everything.
-  ShortfallScope scope{outage.left_at, outage.left_at,
-                       outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
-  std::set<std::string> allowed = {only};
-  StoredPast past(access.sight.store, access.sight.scope);
-  if (only.empty()) {
-    // If this fails, FindShortfall says so.
-    const Result<std::optional<uint64_t>> cut = EndBeforeCut(&past, scope.as_of);
-    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
-    for (const PackageInfo& one : *seen.list) {
-      // Half of a transaction can make a package look whole.
-      if (one.missing_documents > 0 || (cut.ok() && cut->has_value()))
-        scope.lacking.push_back(one.package);
-    }
-    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
-  } else {
-    scope.lacking = {only};
-  }
-  const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
-  Shortfall found = copies.ok() ? FindShortfall(&past, scope, *copies)
-                                : Shortfall{.unknown = copies.status().what()};
-  if (!found.unknown.empty() && !access.SeesDetails())
-    found.unknown = Msg("the log cannot be read");
-  if (access.reader.SeesAll()) return found;
-  const auto is_hidden = [&allowed](const auto& one) { return !allowed.contains(one.package); };
-  std::erase_if(found.released, is_hidden);
-  std::erase_if(found.spoiled, is_hidden);
-  std::erase_if(found.incomplete, is_hidden);
-  return found;
-}
-
 // The page must come up on a bad day, so it says what it does not know.
 TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) {
   TakeoverNews news;
@@ -186,14 +159,20 @@ std::string TakeoverNews::SendAgain(const Wording& wording) const {
         Words("It is not known up to which time the data has arrived. Bidders must check their "
               "bids, and send again what is missing."));
   }
-  return wording.Say(
-      Words("Bids and other data that the old server got after {} must be sent again."),
-      {wording.DatedMoment(found->until_us)});
+  std::string text =
+      wording.Say(Words("Bids and other data that the old server got after {} may be missing. "
+                        "Bidders must check them, and resend only what is missing."),
+                  {wording.DatedMoment(account.CompleteUntilUs())});
+  if (!account.missing.empty())
+    text += " " + wording.Say(Words("The files that did not arrive must be sent again too."));
+  return text;
 }
 
 std::string TakeoverNews::AboutPackage(const Wording& wording, const PackageInfo& package) const {
   std::vector<std::string> said;
   if (found) said = {Headline(wording), SendAgain(wording)};
+  for (const Msg& sentence : RecoverySentences(account, {.one_package = true}))
+    said.push_back(TextIn(wording.language, sentence));
   if (MayLack(package))
     said.push_back(
         wording.Say(Words("A file may have been lost in the takeover. Ask the IT staff.")));
@@ -229,8 +208,9 @@ Status TakeoverNews::AddParts(const LogAccess& access, const Wording& wording,
   for (const auto& [stopped_at, takeover] : book.takeovers) {
     const int64_t began_us = takeover.until_us.value_or(takeover.time_us);
     if (takeover.time_us < wish.from_us || (wish.to_us != 0 && began_us > wish.to_us)) continue;
-    if (takeover.until_us || !takeover.losses.empty())
-      statement->parts.push_back(parts.OfTakeover(takeover, &(*facts)["takeovers"]));
+    if (!takeover.until_us && takeover.losses.empty()) continue;
+    ASSIGN_OR_RETURN(statement->parts.emplace_back(),
+                     parts.OfTakeover(takeover, &(*facts)["takeovers"]));
   }
   StatementPart late = parts.OfLate(book, &(*facts)["late"]);
   if (!late.paragraphs.empty()) statement->parts.push_back(std::move(late));

@@ -11,15 +11,10 @@
 #include <string>
 
 #include "node/http/log_pages.h"
+#include "node/http/recovery_view.h"
 #include "node/view/disturbance.h"
-#include "replicator/plan/shortfall.h"
 
 namespace kembar {
-
-// Only of the packages that the reader may see. If `only` names a package, it may leave out the
-// others.
-Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
-                              const std::string& only = {});
 
 struct TakeoverNews {
   // It is news for 30 days, and for as long as this site is alone. `only`: as above.
@@ -40,6 +35,7 @@ struct TakeoverNews {
   TakeoverBook book;
   Status read;  // of the book
   std::optional<PastTakeover> found;
+  RecoveryAccount account;  // of `found`, as far as the reader may see it
   // These packages may have lost a file that no row names. So their state does not show it.
   std::set<std::string> lacking;
   bool unsure = false;  // it is not known whether other packages have lost something

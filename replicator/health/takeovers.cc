@@ -16,6 +16,7 @@ namespace {
 using BookJson = nlohmann::json;
 
 constexpr size_t kLateNamesMax = 20, kLatePackagesWithNames = 200;
+constexpr size_t kRecordedMissingNamesMax = 4'000;
 
 std::string DumpForBook(const BookJson& json) {
   return json.dump(-1, ' ', false, BookJson::error_handler_t::replace);
@@ -44,6 +45,7 @@ TakeoverRecord TakeoverRecordIn(const BookJson& json) {
   const Result<int64_t> until_us = ParseTime(json.value("until", ""));
   if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
   if (json.contains("good_files")) record.good_files = CountInBook(json, "good_files");
+  if (json.contains("recovery")) record.recovery = RecoveryFromJson(json.at("recovery"));
   for (const BookJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
   return record;
 }
@@ -92,6 +94,10 @@ std::string TakeoverRecord::Encode() const {
                    {"losses", BookJson::array()}};
   if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
   if (good_files != 0) json["good_files"] = good_files;
+  if (std::optional<RecoveryAccount> account = recovery) {
+    account->LimitNames(kRecordedMissingNamesMax);
+    json["recovery"] = BookJson(RecoveryJson(*account));
+  }
   for (const RecordedLoss& loss : losses) {
     json["losses"].push_back({{"kind", loss.kind},
                               {"what", loss.what},

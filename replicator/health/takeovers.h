@@ -15,12 +15,16 @@
 #include <vector>
 
 #include "replicator/base/msg.h"
+#include "replicator/base/time.h"
+#include "replicator/health/recovery_account.h"
 #include "replicator/schema/incident.h"
 
 namespace kembar {
 
 // Every release lets only an administrator write there, and takes these items for no data.
 inline constexpr char kTakeoverItems[] = "writer/takeover/";
+// For this long, `status` and the page tell of a takeover.
+inline constexpr int64_t kTakeoverIsNewsUs = 30 * kDayUs;
 
 struct RecordedLoss {
   std::string kind;                             // as in the key `losses` of a restore
@@ -44,7 +48,11 @@ struct TakeoverRecord {
   int64_t time_us = 0;
   // Damaged files have gone back to this record, by the rule of good_version.h. 0: none has.
   uint64_t good_files = 0;
+  std::optional<RecoveryAccount> recovery = {};  // unset without `until_us`, and up to 0.7.0
 
+  RecoveryAccount Account() const {
+    return recovery.value_or(RecoveryAccount{.safe_until_us = until_us.value_or(0)});
+  }
   std::string Item() const;
   std::string Encode() const;
 };

@@ -26,9 +26,11 @@ class OneDayTest(unittest.TestCase):
             return len(wrongs(types.SimpleNamespace(accepted=[bid], refused=[]), {bid} if there else set(),
                               [Typed("kembarctl takeover", shown, False)], [], destroyed))
 
-        stated, named = "send again what they sent after 00:01:40 UTC", "paket/7: 3 rows and 1 file"
+        stated, named = "check what they sent after 00:01:40 UTC", "paket/7: 3 rows and 1 file"
         self.assertEqual([judged(accepted, stated, 110) for accepted in (99, 105, 111)], [1, 0, 1])
         self.assertEqual([judged(105, stated), judged(105, named), judged(105, named, there=True)], [1, 0, 1])
+        asked = "Ask again for the files that are missing in paket/7. " + stated
+        self.assertEqual([judged(99, asked, 110), judged(99, asked, 110, there=True)], [0, 1])
 
     def test_the_restore_must_have_exactly_the_bids_of_spse(self):
         bid, without_file = Bid(7, "a.pdf", 1, "sum"), Bid(7, "a.pdf", 1, None)

@@ -11,10 +11,12 @@ def packages_in(pattern, text):
 
 
 def named_packages(typed):
-    """Those that came too late, and the incomplete ones whose gap he was asked to accept."""
+    """Those that came too late, those whose files a takeover asks for again, and those whose gap he was to accept."""
     named, listed = set(), set()
     for one in typed:
         named |= packages_in(r"paket/(\d+): \d+ (?:row|file)", one.shown)
+        for asked in re.findall(r"Ask again for the files that are missing in ([^.]*)", flat(one.shown)):
+            named |= packages_in(r"paket/(\d+)", asked)
         if "package list" in one.line:
             listed = packages_in(r"paket/(\d+)", one.shown)
         if "--id packages-incomplete" in one.line:

@@ -102,9 +102,13 @@ class HubOfficeTest(RedmineTest):
         self.tebo.power_off()
         self.replace_tebo(RedminePostgres())
         self.invite, self.init, self.takeover = [line for _, _, line in commands("en", DISASTER, place=2)]
-        moment = re.search(r"Data up to (.*) is safe in Jambi", self.type(self.jambi, "kembarctl status", None))[1]
+        status = self.type(self.jambi, "kembarctl status", None)
+        safe = re.search(r"Data up to (.*) is safe in Jambi", status)[1]
+        complete = re.search(r"What SPSE accepted after (.*) may be missing in Jambi", status)[1]
         self.join(self.tebo, self.invite, self.init, asks=True)
-        self.assertIn(f"send again what they sent after {moment}", self.take_over(self.takeover))
+        shown = self.take_over(self.takeover)
+        self.assertIn(f"gets all data up to {safe}", shown)
+        self.assertIn(f"check what they sent after {complete}", shown)
         self.assertEqual(self.tebo.shell("cat /etc/kembar/access.toml"), rights)
         self.application.server = self.tebo
         self.application.serve()

@@ -18,6 +18,7 @@
 #include "tools/kembarctl/hub_status.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/page.h"
+#include "tools/kembarctl/status_recovery.h"
 #include "tools/kembarctl/status_text.h"
 #include "tools/office/switching/failover.h"
 
@@ -49,7 +50,9 @@ Result<Answer> ShowStatus(Context* context) {
   }
   Json json = StatusJson(view);
   json["next"] = StepsJson(NextSteps(SituationsIn(view)));
-  return Answer{std::move(json), Fixed(StatusText(view))};
+  const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
+  json["recovery"] = recovery ? RecoveryJson(recovery->account) : Json();
+  return Answer{std::move(json), Fixed(StatusText(view, recovery))};
 }
 
 Result<Answer> RunStatus(Context* context) {

@@ -11,6 +11,7 @@
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
 #include "replicator/health/place_alarms.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
 #include "tools/common/status/log_view.h"
@@ -28,7 +29,8 @@ struct Summary {
   std::string verdict;  // without the severity
   std::vector<std::string> lines;
   std::set<Condition> covered;
-  std::set<const AlarmRow*> quoted;  // nor are these, which it has word for word
+  std::set<const AlarmRow*> quoted;             // nor are these, which it has word for word
+  std::optional<StatusRecovery> recovery = {};  // as far as the status of the nodes tells it
 };
 
 const NodeRow* FindRow(const LogView& view, const std::string& name) {
@@ -73,8 +75,8 @@ Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
   if (!mirror.data_to_us) return summary;
-  summary.lines = {Say("Data up to {} is safe in {}.", {MomentMsg(*mirror.data_to_us), site}),
-                   Say("What SPSE accepted after that is not in {}.", {site})};
+  summary.lines = {Say("Data up to {} is safe in {}.", {MomentMsg(*mirror.data_to_us), site})};
+  summary.recovery = StatusRecovery{{.safe_until_us = *mirror.data_to_us}, mirror.name};
   return summary;
 }
 
@@ -157,6 +159,29 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   if (shown <= kAlarmsShown) return text;
   const std::string more = FormatCount(shown - kAlarmsShown);
   return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
+}
+
+std::string RecoveryLines(const StatusRecovery& recovery) {
+  constexpr size_t kPackagesWithFiles = 5;
+  const RecoveryAccount& account = recovery.account;
+  std::vector<Msg> lines = RecoverySentences(account, {WallUs(), kPackagesWithFiles});
+  const Msg until = MomentMsg(account.CompleteUntilUs());
+  const bool known = account.safe_until_us != 0;
+  if (recovery.taken_over_us != 0) {
+    const Msg time = MomentMsg(recovery.taken_over_us);
+    lines.insert(lines.begin(),
+                 known ? Msg("The takeover at {} restored all data up to {}.",
+                             {time, MomentMsg(account.safe_until_us)})
+                       : Msg("The recovery point of the takeover at {} is not known.", {time}));
+    if (known)
+      lines.push_back(Msg("What the old server accepted after {} may be missing.", {until}));
+  } else if (known) {
+    lines.push_back(
+        Msg("What SPSE accepted after {} may be missing in {}.", {until, SiteName(recovery.site)}));
+  }
+  std::string text;
+  for (const Msg& line : lines) text += Printable(Say(line)) + "\n";
+  return text;
 }
 
 std::string NoteLines(const LogView& view) {
@@ -333,14 +358,17 @@ std::string Figures(const LogView& view, const Limits& limits) {
 
 }  // namespace
 
-std::string StatusText(const LogView& view) {
+std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery) {
   const std::vector<Situation> situations = SituationsIn(view);
   const Summary summary = Summarise(view, situations);
   const std::string verdict =
       SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   std::string text = verdict;
   for (const std::string& line : summary.lines) text += line + "\n";
+  const std::optional<StatusRecovery>& told = recovery ? recovery : summary.recovery;
+  if (told && told->taken_over_us == 0) text += RecoveryLines(*told);
   text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
+  if (told && told->taken_over_us != 0) text += "\n" + RecoveryLines(*told);
   text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
           FoldedTableText(Facts(view), TerminalWidth());
   if (situations.empty()) return text;

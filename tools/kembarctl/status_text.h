@@ -5,15 +5,24 @@
 // Thread-safety: as in tools/kembarctl/terminal/format.h.
 #pragma once
 
+#include <optional>
 #include <string>
 
+#include "replicator/health/recovery_account.h"
 #include "tools/common/status/log_view.h"
 
 namespace kembar::admin {
 
+// What has reached `site` from a lost primary site.
+struct StatusRecovery {
+  RecoveryAccount account;
+  std::string site;
+  int64_t taken_over_us = 0;  // 0: it has not taken over yet
+};
+
 // Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
 // next. It says only what the nodes have answered, and it uses no terms of the protocol.
-std::string StatusText(const LogView& view);
+std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery = {});
 // Returns the line of a monitoring plugin: "KEMBAR CRITICAL - text | figures".
 std::string PluginLine(Severity severity, std::string text, const std::string& figures);
 std::string CheckLine(const LogView& view, const Limits& limits);

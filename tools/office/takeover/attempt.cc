@@ -220,6 +220,7 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   journal_.losses = switch_.losses;
   const Repairs before = std::exchange(journal_.repairs, {});
   TakeLosses();
+  TakeAccount();
   journal_.repairs.shown = before.shown && before.commands == journal_.repairs.commands;
   return {};
 }

@@ -67,6 +67,7 @@ class TakeoverAttempt {
   Status ChooseBlockedSources();
   Status DraftJournal();
   void TakeLosses();
+  void TakeAccount();
   void SayDoubts() const;
   bool IsOwnServer() const;  // SPSE has run here until now
   void SayWhatCanBeLost();

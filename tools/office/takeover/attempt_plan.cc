@@ -6,8 +6,10 @@
 #include "node/service/language.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/attempt.h"
+#include "tools/office/takeover/last_lines.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/repairs.h"
+#include "tools/restore/plan/asked_account.h"
 #include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
@@ -232,6 +234,14 @@ void TakeoverAttempt::TakeLosses() {
   }
 }
 
+// While this site still fetches its files, those that it lacks are not missing.
+void TakeoverAttempt::TakeAccount() {
+  const bool may_lack = request_.seeks_repairs || journal_.MayLackWork();
+  journal_.recovery = may_lack && !setting_.lacks_files
+                          ? AccountOfPlan(handle_, request_, preflight_.plan)
+                          : RecoveryAccount();
+}
+
 void TakeoverAttempt::SayDoubts() const {
   if (!switch_.request.accept_loss) return;
   handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
@@ -246,16 +256,9 @@ bool TakeoverAttempt::IsOwnServer() const {
 
 void TakeoverAttempt::SayWhatCanBeLost() {
   Audience* const audience = handle_.audience();
-  const std::string site = SiteName(options().to);
   const bool waits = preflight_.facts.waits || (journal_.newest && !LeavesSiteOut() &&
                                                 lost_.size() + given_up_.size() < writers_.size());
-  if (!preflight_.facts.waits) {
-    audience->Note(
-        journal_.safe_until_us == 0
-            ? Msg("It is not known up to which moment {} has all data.", {site})
-            : Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.",
-                  {site, MomentMsg(journal_.safe_until_us)}));
-  }
+  if (!preflight_.facts.waits) audience->Note(AccountText(journal_.Account(), options().to));
   if (IsOwnServer()) {
     audience->Note(Msg("Stop SPSE on this server before you go on."));
   } else if (preflight_.facts.waits && preflight_.plan.shortfall.unfinished.empty() &&
@@ -303,7 +306,10 @@ Status TakeoverAttempt::Agree() {
                                    : Msg("{} takes over:", {site}));
   handle_.audience()->Note(AgendaText(agenda_, StepResults(journal_)));
   handle_.audience()->Note(LacksText(agenda_.lacks));
-  if (!resumed) SayWhatCanBeLost();
+  if (!resumed) {
+    TakeAccount();
+    SayWhatCanBeLost();
+  }
   if (!journal_.awaited.empty() && phase() < Phase::kMoved)
     handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
   handle_.audience()->Note(

@@ -10,6 +10,7 @@
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 #include "tools/office/rebuild/agenda.h"
+#include "tools/restore/plan/asked_account.h"
 #include "tools/restore/plan/outcome.h"
 
 namespace kembar::admin {
@@ -117,6 +118,12 @@ void TakeStepResults(const Json& json, CourseProgress* progress) {
 
 }  // namespace
 
+RecoveryAccount TakeoverJournal::Account() const {
+  RecoveryAccount account = AccountWithLosses(recovery, losses);
+  if (account.rows_until_us == 0) account.safe_until_us = safe_until_us;
+  return account;
+}
+
 Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
   TakeoverJournal journal;
   const std::string path = JournalPath(config_dir);
@@ -134,6 +141,8 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
         &journal, [&json](const char* name, auto& field) { field = json.value(name, field); });
     journal.losses = LossesFrom(json.value("counted_losses", Json::array()));
     journal.stopped_at = LossesFrom(json.value("stopped_at", Json::array()));
+    if (json.contains("recovery"))
+      journal.recovery = RecoveryFromJson(nlohmann::json(json.at("recovery")));
     TakeOlderLosses(json, &journal);
     TakeRefusedParts(json, &journal);
     TakeStepResults(json, &journal.progress);
@@ -154,6 +163,7 @@ Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journa
   json["results"] = StepResults(journal);
   json["counted_losses"] = LossesJson(journal.losses);
   json["stopped_at"] = LossesJson(journal.stopped_at);
+  json["recovery"] = RecoveryJson(journal.recovery);
   json["refused"] = ListOf(journal.refused, [](const restore::RefusedPart& part) -> Json {
     return {{"type", part.object.type}, {"name", part.object.name},  {"sql", part.object.sql},
             {"reason", part.reason},    {"sqlstate", part.sqlstate}, {"not_valid", part.not_valid}};

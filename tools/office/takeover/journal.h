@@ -74,12 +74,19 @@ struct TakeoverJournal {
   std::string place;      // of the server, for the commands of its superuser
   std::string owner_dsn;  // how the owner of the database enters it
   Repairs repairs;
+  RecoveryAccount recovery;  // that of the plan; empty if the plan expected to lose no work
 
+  // The account of the result, with the losses that are known by now.
+  RecoveryAccount Account() const;
   // Whether the result is the newest state of the log, with any damage that it has.
   bool IsAsLogged() const { return newest && good_files == 0; }
   // Whether the result may lack what SPSE accepted after `safe_until_us`.
   bool MayLackWork() const {
     return site_lost || !newest || FindLoss(losses, LossKind::kSourceInDoubt) != nullptr;
+  }
+  // Whether the result is complete only up to `safe_until_us`, and not up to the very end.
+  bool StatesRecoveryPoint() const {
+    return MayLackWork() || !Obstacles(losses, Restoring::kTakeover, /*accept_loss=*/false).empty();
   }
 };
 

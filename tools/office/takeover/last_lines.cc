@@ -10,6 +10,7 @@
 #include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/recovery_text.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_list.h"
@@ -77,10 +78,9 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
                   "\n");
   if (journal.MayLackWork()) {
     tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
-    if (journal.safe_until_us != 0) {
-      tasks.back() += " " + Msg("Ask the bidders to send again what they sent after {}.",
-                                {MomentMsg(journal.safe_until_us)});
-    }
+    const bool rolled_back = FindLoss(journal.losses, LossKind::kLaterWork) != nullptr;
+    if (const Msg ask = AskBiddersMsg(journal.Account(), WallUs(), rolled_back); !ask.empty())
+      tasks.back() += " " + ask;
     tasks.back() += "\n";
   }
   if (!journal.rebuilds) {
@@ -108,6 +108,24 @@ Losses Settled(const TakeoverJournal& journal, const TakeoverOptions& command) {
 
 }  // namespace
 
+Msg AccountText(const RecoveryAccount& account, const std::string& site) {
+  const std::string name = SiteName(site);
+  const Msg all = MomentMsg(account.safe_until_us);
+  std::vector<Msg> lines = RecoverySentences(account, {.now_us = WallUs()});
+  if (account.safe_until_us == 0) {
+    lines.insert(lines.begin(), Msg("It is not known up to which moment {} has all data.", {name}));
+  } else if (lines.empty() || account.proof != FileProof::kFull) {
+    lines.insert(
+        lines.begin(),
+        Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.", {name, all}));
+  } else {
+    lines.insert(lines.begin(), Msg("{} gets all data up to {}.", {name, all}));
+    lines.push_back(Msg("What SPSE accepted after {} may be missing in {}.",
+                        {MomentMsg(account.CompleteUntilUs()), name}));
+  }
+  return Msg::Join(lines, "\n") + "\n";
+}
+
 Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
                   int64_t start_ns) {
   Json steps = Json::array();
@@ -126,6 +144,7 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
           {"database", OrNull(!journal.database.empty(), journal.database)},
           {"dir", OrNull(!journal.dir.empty(), journal.dir)},
           {"safe_until", TimeOrNull(journal.safe_until_us)},
+          {"recovery", OrNull(journal.StatesRecoveryPoint(), RecoveryJson(journal.Account()))},
           {"steps", std::move(steps)},
           {"seconds", SecondsSince(start_ns)},
           {"as_of", journal.index},
@@ -148,6 +167,7 @@ TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
   Msg text = PlanText(journal.remarks, listed) + LateText(late) +
              RepairsText(journal.repairs, ConfigDirOf(command));
   if (!text.empty()) text += "\n";
+  if (journal.StatesRecoveryPoint()) text += AccountText(journal.Account(), journal.site) + "\n";
   text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
   if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
   if (!journal.dir.empty()) text += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";

@@ -6,9 +6,11 @@
 #include <string>
 #include <utility>
 
+#include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/language.h"
 #include "replicator/health/incident_alarms.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/tree.h"
@@ -184,8 +186,7 @@ void LeaveBehind(const Losses& losses, TakeoverJournal* journal) {
     journal->newest = false;
     journal->later_is_suspect = true;
   }
-  const Msg again = Msg("Ask the bidders to send again what they sent after {}.",
-                        {MomentMsg(journal->safe_until_us)});
+  const Msg again = AskBiddersMsg(journal->Account(), WallUs());
   if (!losses.empty() && journal->newest && !journal->site_lost && journal->safe_until_us != 0 &&
       std::ranges::count(journal->remarks, again) == 0)
     journal->remarks.push_back(again);

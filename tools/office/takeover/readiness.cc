@@ -16,8 +16,10 @@
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/lost_agents.h"
+#include "tools/office/takeover/last_lines.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/repairs.h"
+#include "tools/restore/plan/asked_account.h"
 #include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
@@ -119,14 +121,23 @@ Json DryRunJson(const Preflight& preflight, const Agenda& agenda, const Losses& 
 }
 
 // While the office lives, its last rows and files are still to come.
-Result<RestorePlan> PlanOfDryRun(const TakeoverSetting& setting, const LogView& view,
-                                 const std::vector<Incident>& open) {
+Result<PlanRequest> RequestOfDryRun(const TakeoverSetting& setting, const LogView& view,
+                                    const std::vector<Incident>& open) {
   const TakeoverOptions& options = setting.options;
   ASSIGN_OR_RETURN(PlanRequest request, RequestOfTakeover(setting, open));
   request.seeks_repairs = !options.due && (request.as_of.has_index() || !options.without.empty() ||
                                            !view.primary_reachable ||
                                            !FindLostAgents(setting.handle, options.to).empty());
-  return MakePlan(setting.handle, request);
+  return request;
+}
+
+// Nothing: the takeover would wait for the office's last rows and files.
+std::optional<RecoveryAccount> AccountOfDryRun(const TakeoverSetting& setting,
+                                               const PlanRequest& request, const RestorePlan& plan,
+                                               const Losses& losses) {
+  if (!request.seeks_repairs && (setting.options.due || request.doubted.empty()))
+    return std::nullopt;
+  return AccountWithLosses(AccountOfPlan(setting.handle, request, plan), losses);
 }
 
 }  // namespace
@@ -157,7 +168,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const std::string& site = setting.options.to;
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  ASSIGN_OR_RETURN(RestorePlan plan, PlanOfDryRun(setting, view, open));
+  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfDryRun(setting, view, open));
+  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle, request));
   std::vector<Msg> of_rehearsal;
   ASSIGN_OR_RETURN(Preflight preflight,
                    PreflightBehindRehearsal(setting, std::move(plan), &of_rehearsal));
@@ -190,7 +202,10 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
       preflight.runs_here ? losses : Noted(losses, Restoring::kDryRun, options.accept_loss);
   Json json = DryRunJson(preflight, agenda, losses, noted);
   const Repairs repairs = RepairsOf(setting, preflight);
-  const Msg of_plan = PlanText(preflight.plan.notes, {}) +
+  const auto account = AccountOfDryRun(setting, request, preflight.plan, losses);
+  json["recovery"] = account ? RecoveryJson(*account) : Json();
+  const Msg of_plan = (account ? AccountText(*account, site) : Msg()) +
+                      PlanText(preflight.plan.notes, {}) +
                       LossesText(noted, /*more_may_come=*/options.as_of.empty()) +
                       RepairsText(repairs, /*config_dir=*/"");
   json["shortfall"] = repairs.shortfall;

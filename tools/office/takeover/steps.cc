@@ -423,10 +423,7 @@ Status TakeoverSteps::MoveSources() {
   }
   RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
   TakeoverNote note{journal_->site};
-  if (journal_->MayLackWork() ||
-      !Obstacles(journal_->losses, Restoring::kTakeover, /*accept_loss=*/false).empty()) {
-    note.until_us = journal_->safe_until_us;
-  }
+  if (journal_->StatesRecoveryPoint()) note.until_us = journal_->safe_until_us;
   RETURN_IF_ERROR(RecordTakeover(note.until_us));
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
   for (const std::string& source : sources) {

@@ -79,6 +79,7 @@ Status TakeoverSteps::ExamineOld() {
       places.folder = {files.sources.front(), folder.dir, folder.look.is_writer,
                        suffix.empty() ? "" : folder.dir + suffix};
     ForgetStayingFiles(files, &journal_->losses);
+    for (const std::string& path : files.staying) journal_->recovery.RemoveMissing(JsonPath(path));
     if (!files.staying.empty()) {
       Remark(Msg("These files were only on this server. They fit their rows, so they stay: {}.",
                  {FirstNames(files.staying)}));
@@ -204,6 +205,7 @@ Status TakeoverSteps::RecordTakeover(const std::optional<int64_t>& until_us) con
                         until_us,
                         LossesToRecord(journal_->losses, client::Actor())};
   record.good_files = journal_->good_files;
+  if (until_us) record.recovery = journal_->Account();
   return handle_.Put(kNoPackage, record.Item(), record.Encode()).status();
 }
 

@@ -97,7 +97,7 @@ class GuardsTest(NewServerCase):
         self.assertIn("still fetching", takeover.stderr.readline())
         self.old.write("kembard.toml", usual)
         self.old.reload()
-        self.assertIn("send again what they sent after", self.finish(takeover))
+        self.assertIn("check what they sent after", self.finish(takeover))
         self.assertIn("first.pdf", os.listdir(self.path("restored")))
 
     def test_a_takeover_also_waits_if_no_agent_has_reached_the_log(self):

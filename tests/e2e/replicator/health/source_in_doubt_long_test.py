@@ -137,6 +137,7 @@ class TakeoverTest(TakeoverCase):
         self.assertNotIn("nothing is lost", done.err)
         self.assertIn("SPSE seems to have left postgres/spse", " ".join(done.err.split()))
         self.assertTrue(0 < seconds_of(json.loads(done.out)["safe_until"]) < first)
+        self.assertLess(seconds_of(json.loads(done.out)["recovery"]["rows_until"]), first)
         self.start_agent_of(self.jambi)
         wait_safe_now()
         self.assertNotIn(ALARM, [alarm["id"] for alarm in status()["alarms"]])

@@ -69,6 +69,22 @@ TEST(LastLines, FilesThatWereLeftOutAreNamedAgainIfThePlanHadFewer) {
   EXPECT_THAT(LastLines(journal, {}, {}, 0).text.English(), HasSubstr(".locked"));
 }
 
+TEST(LastLines, TheRestIsCompleteUnlessALaterLossContradictsThat) {
+  TakeoverJournal journal = JournalAtItsEnd();
+  journal.site_lost = true;
+  journal.safe_until_us = 11'000'000;
+  const auto text = [&journal] { return LastLines(journal, {}, {}, 0).text.English(); };
+  const auto asks_after = [](const std::string& second) {
+    return ::testing::ContainsRegex("check what they sent after [^,]*:" + second);
+  };
+  EXPECT_THAT(text(), asks_after("11"));  // an earlier release has begun this takeover
+  journal.recovery = {journal.safe_until_us, 47'000'000, FileProof::kFull};
+  journal.recovery.AddMissing("paket/1", "large.rhs");
+  EXPECT_THAT(text(), AllOf(HasSubstr("large.rhs"), HasSubstr("is complete"), asks_after("47")));
+  journal.losses = {{LossKind::kFilesDiffer, Msg::Plain("a file could not be written")}};
+  EXPECT_THAT(text(), AllOf(HasSubstr("large.rhs"), Not(HasSubstr("complete")), asks_after("11")));
+}
+
 TEST(LastLines, ARebuiltServerKeepsItsAddress) {
   TakeoverJournal journal = JournalAtItsEnd();
   journal.rebuilds = true;

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/http/recovery_view.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "node/service/log.h"
+#include "node/view/stored_past.h"
+#include "replicator/health/recovery_text.h"
+#include "replicator/plan/find_account.h"
+
+namespace kembar {
+namespace {
+
+// What the last record from the lost site lacks, in the packages of all work units.
+struct OutageSearch {
+  Shortfall shortfall;
+  std::set<std::string> allowed;  // the packages that the reader may see
+  bool has_unassigned = false;
+};
+
+Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
+                                  const std::string& only) {
+  // The recovery point of an incident is earlier than the one up to which the log has everything.
+  ShortfallScope scope{outage.left_at, outage.left_at,
+                       outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
+  OutageSearch search;
+  StoredPast past(access.sight.store, access.sight.scope);
+  if (only.empty()) {
+    // If this fails, FindShortfall says so.
+    const Result<std::optional<uint64_t>> cut = EndBeforeCut(&past, scope.as_of);
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
+    for (const PackageInfo& one : *seen.list) {
+      // Half of a transaction can make a package look whole.
+      if (one.missing_documents > 0 || (cut.ok() && cut->has_value()))
+        scope.lacking.push_back(one.package);
+      if (!one.unassigned_documents.empty()) search.has_unassigned = true;
+    }
+    for (const TenderInfo* tender : seen.tenders) search.allowed.insert(tender->package);
+  } else {
+    scope.lacking = {only};
+    search.allowed = {only};
+  }
+  const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
+  search.shortfall = copies.ok() ? FindShortfall(&past, scope, *copies)
+                                 : Shortfall{.unknown = copies.status().what()};
+  return search;
+}
+
+Result<RecoveryAccount> ReadAccountOfOutage(const LogAccess& access, const Outage& outage) {
+  ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}));
+  StoredPast past(access.sight.store, access.sight.scope);
+  const AccountScope scope{.as_of = outage.left_at,
+                           .last = outage.left_at,
+                           .safe_until_us = outage.safe_until_us,
+                           .captures = access.node->logs.at(access.log()).proof.captures,
+                           .has_unassigned = search.has_unassigned};
+  ASSIGN_OR_RETURN(RecoveryAccount account, FindRecoveryAccount(&past, scope, search.shortfall));
+  return AccountForReader(access, std::move(account));
+}
+
+}  // namespace
+
+Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
+                              const std::string& only) {
+  ASSIGN_OR_RETURN(OutageSearch search, SearchOutage(access, outage, only));
+  Shortfall found = std::move(search.shortfall);
+  if (!found.unknown.empty() && !access.SeesDetails())
+    found.unknown = Msg("the log cannot be read");
+  if (access.reader.SeesAll()) return found;
+  const auto is_hidden = [&search](const auto& one) {
+    return !search.allowed.contains(one.package);
+  };
+  std::erase_if(found.released, is_hidden);
+  std::erase_if(found.spoiled, is_hidden);
+  std::erase_if(found.incomplete, is_hidden);
+  return found;
+}
+
+RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage) {
+  Result<RecoveryAccount> account = ReadAccountOfOutage(access, outage);
+  if (account.ok()) return *std::move(account);
+  LogWarning("recovery_unknown log={} error=\"{}\"", access.log(), account.status().ToString());
+  return {.safe_until_us = outage.safe_until_us};
+}
+
+Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
+                                         const std::string& only) {
+  // A row may name the file of another work unit. The package's own page tells these apart.
+  if (access.HidesNames() || !access.reader.SeesAll()) account.LimitNames(0);
+  if (only.empty() && access.reader.SeesAll()) return account;
+  std::set<std::string> allowed = {only};
+  if (only.empty()) {
+    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders());
+    for (const TenderInfo* tender : seen.tenders) allowed.insert(tender->package);
+  }
+  std::erase_if(account.missing, [&](const auto& one) { return !allowed.contains(one.first); });
+  return account;
+}
+
+std::vector<std::string> AccountParagraphs(const LogAccess& access, const Wording& wording,
+                                           const RecoveryAccount& account) {
+  std::vector<std::string> paragraphs;
+  for (const Msg& sentence : RecoverySentences(account, {}))
+    paragraphs.push_back(TextIn(wording.language, sentence));
+  if (!paragraphs.empty() && !access.reader.SeesAll())
+    paragraphs.push_back(wording.Say(Words("Only the work units of this account are counted.")));
+  return paragraphs;
+}
+
+}  // namespace kembar

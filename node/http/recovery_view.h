@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// recovery_view.h — what this site has got from a lost primary site, as one reader may see it:
+// only the packages of his work units, and no hidden names.
+//
+// Thread-safety: as LogAccess.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/http/log_pages.h"
+#include "node/view/disturbance.h"
+#include "replicator/health/recovery_account.h"
+#include "replicator/plan/shortfall.h"
+
+namespace kembar {
+
+// If `only` names a package, it may leave out the others.
+Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
+                              const std::string& only = {});
+
+// The account before a takeover. If the log cannot be read, it has only the recovery point.
+RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage);
+// If `only` names a package, which the reader must be allowed, it leaves out the others.
+Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
+                                         const std::string& only = {});
+// Takes the result of one of these two.
+std::vector<std::string> AccountParagraphs(const LogAccess& access, const Wording& wording,
+                                           const RecoveryAccount& account);
+
+}  // namespace kembar

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "replicator/health/recovery_account.h"
+
+#include <iterator>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "replicator/base/time.h"
+
+namespace kembar {
+namespace {
+
+const char* FileProofName(FileProof proof) {
+  constexpr const char* kNames[] = {"none", "partial", "full"};
+  return kNames[static_cast<size_t>(proof)];
+}
+
+}  // namespace
+
+void RecoveryAccount::AddMissing(const std::string& package, const std::string& path) {
+  MissingFiles& files = missing[package];
+  if (files.paths.insert(path).second) ++files.count;
+}
+
+void RecoveryAccount::RemoveMissing(const std::string& path) {
+  for (auto& [package, files] : missing) files.count -= files.paths.erase(path);
+  std::erase_if(missing, [](const auto& one) { return one.second.count == 0; });
+}
+
+void RecoveryAccount::LimitNames(size_t names_max) {
+  for (auto& [package, files] : missing) {
+    while (files.paths.size() > names_max / missing.size())
+      files.paths.erase(std::prev(files.paths.end()));
+  }
+}
+
+nlohmann::ordered_json RecoveryJson(const RecoveryAccount& account) {
+  using nlohmann::ordered_json;
+  const auto time_json = [](int64_t time_us) {
+    return time_us == 0 ? ordered_json() : ordered_json(JsonTime(time_us));
+  };
+  ordered_json missing = ordered_json::array();
+  for (const auto& [package, files] : account.missing)
+    missing.push_back({{"package", package}, {"count", files.count}, {"files", files.paths}});
+  return {{"safe_until", time_json(account.safe_until_us)},
+          {"rows_until", time_json(account.rows_until_us)},
+          {"complete_until", time_json(account.CompleteUntilUs())},
+          {"file_proof", FileProofName(account.proof)},
+          {"hashed", account.hashed},
+          {"missing", std::move(missing)}};
+}
+
+RecoveryAccount RecoveryFromJson(const nlohmann::json& json) {
+  const auto time_at = [&json](const char* key) -> int64_t {
+    if (json.at(key).is_null()) return 0;
+    const Result<int64_t> time_us = ParseTime(json.at(key).get<std::string>());
+    return time_us.ok() ? *time_us : 0;
+  };
+  RecoveryAccount account{.safe_until_us = time_at("safe_until"),
+                          .rows_until_us = time_at("rows_until"),
+                          .hashed = json.at("hashed").get<bool>()};
+  for (const FileProof proof : {FileProof::kPartial, FileProof::kFull}) {
+    if (json.at("file_proof") == FileProofName(proof)) account.proof = proof;
+  }
+  for (const nlohmann::json& one : json.at("missing")) {
+    account.missing[one.at("package").get<std::string>()] = {
+        one.at("count").get_ref<const nlohmann::json::number_unsigned_t&>(),
+        one.at("files").get<std::set<std::string>>()};
+  }
+  return account;
+}
+
+}  // namespace kembar

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// find_account.h — computes the RecoveryAccount of one state of a log. Nodes and tools both ask
+// here, so they give the same account.
+//
+// The cost follows the records after the recovery point.
+//
+// Pure.
+#pragma once
+
+#include <cstdint>
+#include <vector>
+
+#include "replicator/health/proof.h"
+#include "replicator/health/recovery_account.h"
+#include "replicator/plan/shortfall.h"
+
+namespace kembar {
+
+struct AccountScope {
+  uint64_t as_of = 0;  // the state that is restored
+  uint64_t last = 0;   // the last record of the log
+  int64_t safe_until_us = 0;
+  // As the site reports them now. Their times are corrected for wrong clocks.
+  std::vector<PartProof> captures = {};
+  int64_t restored_us = 0;      // the last commit of a point-in-time restore; 0: it is none
+  bool has_unassigned = false;  // rows lead to files that no rule of the mapping assigns
+};
+
+// `shortfall` is that of the same state.
+Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
+                                            const Shortfall& shortfall);
+
+}  // namespace kembar

@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: restore/plan node/http kembarctl
+"""The primary site is destroyed while small bids pass a large one on a slow link. Each bid that the application cannot
+open afterwards is named, or lies after the stated time. No complete bid is called lost, and all outlets agree."""
+import collections
+import datetime
+import html
+import os
+import re
+import shutil
+import time
+
+from cluster import Agent, main, wait_for
+from documents_case import read
+from interfaces import assert_keys_kept
+from page_case import Visitor, add_page
+from pg_case import DATABASE
+from proxied_case import ProxiedTest
+from shortfall_case import ShortfallCase
+from takeover_case import USER
+
+SCHEMA = """
+CREATE TABLE paket (id int PRIMARY KEY, nama text);
+CREATE TABLE satker (id int PRIMARY KEY, nama text);
+CREATE TABLE paket_satker (paket int PRIMARY KEY, satker int);
+CREATE TABLE konten (id serial PRIMARY KEY, jalur text, ukuran int);
+CREATE TABLE penawaran (id serial PRIMARY KEY, paket int REFERENCES paket, konten int);
+INSERT INTO paket VALUES (1, 'Jembatan'), (2, 'Obat'), (3, 'Jalan');
+INSERT INTO satker VALUES (1, 'PUPR'), (2, 'RSUD');
+INSERT INTO paket_satker VALUES (1, 1), (2, 2), (3, 1);
+"""
+RULES = """
+package = [{table = "public.paket", prefix = "paket/", title = "nama"}]
+unit = [{table = "public.satker", name = "nama"}]
+member = [{table = "public.penawaran", column = "paket", parent = "public.paket"},
+          {table = "public.paket_satker", column = "paket", parent = "public.paket", unit = "satker"}]
+files = [{table = "public.konten", number = "id", path = "jalur", size = "ukuran"}]
+attachment = [{table = "public.penawaran", column = "konten"}]
+"""
+LINK_BYTES_PER_S = 500_000
+LARGE_BYTES = 240 * LINK_BYTES_PER_S  # it needs longer than the waits of this test may take
+Bid = collections.namedtuple("Bid", "path sent")
+
+
+def seconds_of(text):
+    return datetime.datetime.fromisoformat(text).timestamp()
+
+
+class RushTest(ShortfallCase, ProxiedTest):
+    RULES = RULES
+
+    def start_cluster(self, *_):
+        return self.start_proxied(LINK_BYTES_PER_S)[0]
+
+    def open_office(self, site):
+        site.server.create_database(DATABASE)
+        site.server.sql(DATABASE, SCHEMA)
+        os.makedirs(site.dir)
+        shutil.chown(site.dir, USER, USER)
+        self.of_files = Agent("files", site.config_dir)
+        self.agents.append(self.of_files)
+
+    def send(self, package, path, size=20_000):
+        os.rename(self.path("staged", self.random.randbytes(size)), f"{self.tebo.dir}/{path}")
+        self.tebo.server.sql(DATABASE, f"""
+            WITH file AS (INSERT INTO konten (jalur, ukuran) VALUES ('{path}', {size}) RETURNING id)
+            INSERT INTO penawaran (paket, konten) SELECT {package}, id FROM file""")
+        return Bid(path, time.time())
+
+    def opens(self, bid):
+        rows = self.jambi.server.sql(DATABASE, "SELECT jalur FROM penawaran p JOIN konten k ON k.id = p.konten")
+        there = f"{self.jambi.dir}/{bid.path}"
+        return bid.path in rows.split() and os.path.exists(there) and read(there) == read(f"{self.tebo.dir}/{bid.path}")
+
+    def wait_arrived(self, bids):
+        def arrived():
+            items = {record.get("item") for record in self.cluster.records("jambi")}
+            rows = [one["time"] for one in self.cluster.status()["evidence"] if "capture/postgres/" in one["name"]]
+            return all(f"document/{bid.path}" in items for bid in bids) and seconds_of(rows[0]) > bids[-1].sent + 1
+        wait_for("the small bids to pass the large one", arrived, 120, 0.5)
+
+    def visit(self, name, path="/?lang=en"):
+        visitor = Visitor(self.cluster["jambi"])
+        self.assertEqual(visitor.log_in(name, self.passwords[name]), 303)
+        return html.unescape(visitor.read(path))
+
+    def assert_told(self, account, takeover):
+        """By the takeover, `status`, the page and the outage report."""
+        self.assertEqual(self.cluster.status()["recovery"], account)
+        self.assertEqual(self.cluster.ctl_json("report")["statement"]["recovery"], account)
+        safe, rows = (rf"[^.]*{account[key][13:19]}[^.]*" for key in ("safe_until", "rows_until"))
+        for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala"), self.cluster.ctl("report").out):
+            self.assertRegex(" ".join(text.split()), (
+                rf"database rows is{rows}\. In paket/1, 1 file did not arrive intact: besar\.rhs\. "
+                rf"Everything else in the packages is complete up to{rows}\..*replaced after{safe}older version"))
+            self.assertNotRegex(text, "kecil|is not in Jambi|send again what")
+        for path in ("/?lang=en", "/report?lang=en"):
+            self.assertIn("In paket/1, 1 file did not arrive intact.", self.visit("pupr", path))
+            self.assertNotRegex(self.visit("rsud", path), "paket/1|besar.rhs|did not arrive")
+        self.assertIn("Di paket/1, 1 file tidak tiba dengan utuh", self.visit("kepala", "/?lang=id"))
+        self.assertNotIn("besar.rhs", self.cluster.try_ctl("check").out)
+
+    def test_only_what_is_missing_is_asked_for_again(self):
+        bids = [self.send(1, "lama.rhs")]
+        add_page(self.cluster["jambi"])
+        self.start_agents()
+        self.wait_safe()
+        units = {"kepala": ["--all"], "pupr": ["--unit", "PUPR"], "rsud": ["--unit", "RSUD"]}
+        self.passwords = {name: self.cluster.ctl_json("account", "add", name, *units[name])["password"]
+                          for name in units}
+        large = self.send(1, "besar.rhs", LARGE_BYTES)
+        small = [self.send(package, f"kecil-{package}.rhs") for package in (1, 2, 3)]
+        self.wait_arrived(small)
+        self.tebo.agent.stop()
+        self.cluster.wait_level()
+        self.cluster["tebo"].kill9()
+        bids += [large, *small, self.send(2, "akhir.rhs")]
+        self.of_files.stop()
+
+        wait_for("the mirror to miss the primary", lambda: self.cluster.status().get("recovery") and
+                 self.cluster.ctl_json("report")["statement"]["cause"] == "primary-silent")
+        options = ["--without", "tebo", "--owner", USER]
+        words = self.words(self.jambi, *options)
+        planned = self.take_over(self.jambi, *options, "--dry-run").json()["recovery"]
+        self.assert_told(planned, self.cluster.ctl(*words, "--dry-run").out)
+        done = self.cluster.ctl("--yes", *words, seconds=120).out
+        answer = self.take_over(self.jambi, *options).json()
+        account = answer["recovery"]
+        self.assert_told(account, done)
+        self.assertIn("Ask again for the files that are missing in paket/1.", " ".join(done.split()))
+
+        named = {path for one in account["missing"] for path in one["files"]}
+        for bid in bids:
+            given_up = bid.path in named or bid.sent > seconds_of(account["complete_until"])
+            self.assertNotEqual(self.opens(bid), given_up, (bid, account))
+        self.assertEqual(answer["safe_until"], account["safe_until"])
+        self.assertLess(seconds_of(answer["safe_until"]), large.sent)
+
+        package = self.visit("rsud", "/package?package=paket/2&lang=en")
+        self.assertIn("This package is complete up to", package)
+        self.cluster.ctl("page", "set", "--file-names", "hidden")
+        for path in ("/?lang=en", "/report?lang=en", "/package?package=paket/1&lang=en"):
+            self.assertIn("In paket/1, 1 file did not arrive intact.", self.visit("kepala", path))
+            self.assertNotIn("besar.rhs", self.visit("kepala", path))
+        stated = self.cluster.ctl_json("report")["statement"]
+        stated = {"recovery": stated["recovery"], "takeovers": [{"recovery": stated["takeovers"][0]["recovery"]}]}
+        for command, keys in (("takeover", {"recovery": account}), ("status", {"recovery": account}),
+                              ("report", {"statement": stated})):
+            assert_keys_kept(f"recovery of {command}", command, keys)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+// find_account_test.cc — what is proven about the rows and files after the recovery point.
+#include "replicator/plan/find_account.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+#include "node/view/stored_past.h"
+#include "replicator/health/recovery_text.h"
+#include "replicator/health/reports.h"
+#include "replicator/health/takeovers.h"
+#include "replicator/schema/items.h"
+#include "tests/unit/node/memory_log.h"
+
+namespace kembar {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class FindAccountTest : public ::testing::Test, protected MemoryLog {
+ protected:
+  using Missing = std::map<std::string, MissingFiles>;
+  static constexpr char kRows[] = "postgres/db", kFiles[] = "documents/files";
+  const std::string by_rows_ = "#+ [[files]]\n#+ path = \"path\"\n";
+  const std::string by_hash_ = by_rows_ + "#+ hash = \"sum\"\n";
+
+  void SetUp() override {
+    Put(kRows, kPostDataItem, "SELECT");
+    Map(by_rows_);
+    File("old", "first version");
+    Bid("p/1", "old");
+    scope_.safe_until_us = Report(kFiles);
+    Report(kRows);
+  }
+  void Put(const std::string& source, const std::string& item, const std::string& payload = {}) {
+    AppendRecord({.source = source, .package = kNoPackage, .item = item, .payload = payload});
+  }
+  void Map(const std::string& rules) { Put(kRows, kMappingPrefix + std::string(kRows), rules); }
+  int64_t Report(const std::string& source) {
+    const int64_t until_us = time_us_;
+    Put("agent/spse", kProgressPrefix + source, EncodeCaptureReport({.until_us = until_us}));
+    return until_us;
+  }
+  void File(const std::string& path, const std::string& content) {
+    const Digest hash = Sha256({content});
+    Put(kFiles, DocumentItem(path),
+        EncodeDocument({.path = path, .size = content.size(), .sha256 = hash, .chunks = {hash}}));
+  }
+  // One transaction. The path is also the key of its rows.
+  void Bid(const std::string& package, const std::string& path, const StatedFile& stated = {}) {
+    const std::string blob = "row/s.blob/" + path, bid = "row/s.bid/" + path;
+    Put(kRows, blob, path + stated.hash);
+    Put(kRows, AttachmentItem({HolderOfNumber("s.blob", path), IdOfRow(blob, true)}),
+        EncodeAttachment({blob, kNoPackage, {}, DocumentItem(path), stated}));
+    if (package != kNoPackage) {
+      Put(kRows, AttachmentItem({HolderOfPackage(package), IdOfRow(bid, false)}),
+          EncodeAttachment({bid, package, {{"s.blob", path}}}));
+      AppendRecord({.source = kRows, .package = package, .item = bid, .payload = path});
+    }
+    Put(kRows, TransactionItem(kRows, true));
+  }
+  // A small bid passes a large one. Returns the recovery point of the rows.
+  int64_t Rush() {
+    Bid("p/1", "large");
+    Bid("p/2", "small");
+    File("small", "bid");
+    return Report(kRows);
+  }
+  RecoveryAccount Account(uint64_t as_of = 0) {
+    scope_.as_of = as_of == 0 ? last_ : as_of;
+    scope_.last = last_;
+    StoredPast past(&store_, {.log = kLog});
+    Shortfall shortfall =
+        FindShortfall(&past, {scope_.as_of, last_, scope_.safe_until_us, {"p/1", "p/2"}},
+                      *FindPastCaptures(&past, scope_.as_of, last_));
+    EXPECT_EQ(shortfall.unknown.English(), "");
+    shortfall.unknown = unknown_;
+    return *FindRecoveryAccount(&past, scope_, shortfall);
+  }
+  std::string Text() { return Msg::Join(RecoverySentences(Account(), {}), "\n").English(); }
+
+  AccountScope scope_{.captures = {{kRows, 1'000 * kSecond}, {kFiles, kSecond}}};
+  Msg unknown_;
+};
+
+TEST_F(FindAccountTest, OnlyTheBidWithoutItsFileIsNamed) {
+  const int64_t rows_us = Rush();
+  const RecoveryAccount account = Account();
+  EXPECT_EQ(account.safe_until_us, scope_.safe_until_us);
+  EXPECT_EQ(account.CompleteUntilUs(), rows_us);
+  EXPECT_EQ(account.missing, (Missing{{"p/1", {1, {"large"}}}}));
+  EXPECT_THAT(Text(), HasSubstr("In p/1, 1 file did not arrive intact: large.\nEverything else"));
+  EXPECT_THAT(AskBiddersMsg(account, 0).English(),
+              HasSubstr("missing in p/1. Ask the bidders to check"));
+}
+
+TEST_F(FindAccountTest, NothingIsCalledCompleteUnlessTheRowsNameAllFiles) {
+  const int64_t rows_us = Rush();
+  const auto expect = [&](FileProof proof) {
+    EXPECT_EQ(Account().proof, proof) << last_;
+    EXPECT_EQ(Account().rows_until_us, rows_us);
+    EXPECT_EQ(Account().CompleteUntilUs(), scope_.safe_until_us);
+    EXPECT_THAT(Text(), ::testing::AllOf(HasSubstr("may be missing"), Not(HasSubstr("complete"))));
+  };
+  for (const std::string& rules :
+       {std::string(), std::string("[[document]]\n"), by_rows_ + std::string(kNoRowLeadsToFiles),
+        by_rows_ + "#[0.4] [[files]]\n#[0.4] folder = \"{id}\"\n"}) {
+    Map(rules);
+    expect(FileProof::kNone);
+  }
+  for (const std::string& more : {std::string("[[document]]\n"), std::string(kDoubtfulFiles)}) {
+    Map(by_rows_ + more);
+    expect(FileProof::kPartial);
+  }
+  Map(by_rows_);
+  scope_.has_unassigned = true;
+  expect(FileProof::kPartial);
+  unknown_ = Msg::Plain("a damaged record");
+  expect(FileProof::kNone);
+}
+
+TEST_F(FindAccountTest, AnUnfinishedInitialSyncProvesNoFile) {
+  Rush();
+  scope_.safe_until_us = 0;
+  EXPECT_EQ(Account().CompleteUntilUs(), 0);
+  EXPECT_THAT(Text(), HasSubstr("Files of any age may be missing."));
+}
+
+TEST_F(FindAccountTest, TheRowsKeepTheLimitOfADoubt) {
+  Rush();
+  const int64_t limit_us = scope_.safe_until_us + kSecond;
+  Put("agent/spse", kProgressPrefix + std::string(kFiles),
+      EncodeCaptureReport({.until_us = scope_.safe_until_us, .doubt = {.limit_us = limit_us}}));
+  Report(kRows);
+  EXPECT_EQ(Account().rows_until_us, limit_us);
+}
+
+TEST_F(FindAccountTest, TheRowsKeepTheSitesCorrectionOfAClock) {
+  scope_.captures[0].time_us = Rush() - 2 * kSecond;
+  EXPECT_EQ(Account().rows_until_us, scope_.captures[0].time_us);
+  scope_.captures.erase(scope_.captures.begin());
+  EXPECT_EQ(Account().rows_until_us, 0);
+}
+
+TEST_F(FindAccountTest, TheRowsNeverPassTheRestoredPoint) {
+  Bid("p/2", "late");
+  const uint64_t restored = last_;
+  scope_.restored_us = time_us_;
+  File("late", "a restore takes it from after that point");
+  Rush();
+  EXPECT_EQ(Account(restored).rows_until_us, scope_.restored_us);
+  EXPECT_EQ(Account(restored).missing, Missing());
+}
+
+TEST_F(FindAccountTest, OnlyAHashShowsAReplacedFile) {
+  Report(kRows);
+  EXPECT_THAT(Text(), HasSubstr("may be its older version"));
+  Map(by_hash_ + by_rows_);
+  EXPECT_FALSE(Account().hashed);
+  Map(by_hash_);
+  Bid("p/1", "old", {{}, HashKind::kSha256, ToHex(Sha256({"other version"}))});
+  EXPECT_EQ(Account().missing, (Missing{{"p/1", {1, {"old"}}}}));
+  EXPECT_THAT(Text(), Not(HasSubstr("older version")));
+  Bid("p/2", "without-hash");
+  EXPECT_FALSE(Account().hashed);
+}
+
+TEST_F(FindAccountTest, NewRowsOutsideThePackagesNameTheirFilesToo) {
+  File("arrived", "1");
+  for (const char* path : {"licence", "arrived", "old"}) Bid(kNoPackage, path);
+  EXPECT_EQ(Account().missing, (Missing{{kNoPackage, {1, {"licence"}}}}));
+}
+
+TEST_F(FindAccountTest, TheRecordOfATakeoverKeepsTheAccountAndStaysSmall) {
+  Rush();
+  TakeoverRecord record{.stopped_at = 9, .until_us = scope_.safe_until_us};
+  const auto read = [&record] {
+    TakeoverBook book;
+    book.Take(record.Item(), record.Encode(), 5, "kembarctl/siti");
+    return book.takeovers.at(9).Account();
+  };
+  EXPECT_EQ(read(), RecoveryAccount{.safe_until_us = scope_.safe_until_us});
+  record.recovery = Account();
+  EXPECT_EQ(read(), Account());
+  record.recovery->RemoveMissing("large");
+  EXPECT_EQ(read().missing, Missing());
+  for (int i = 0; i < 5'000; ++i) record.recovery->AddMissing("p/3", std::to_string(i));
+  EXPECT_LT(read().missing.at("p/3").paths.size(), 5'000U);
+  EXPECT_EQ(read().missing.at("p/3").count, 5'000U);
+}
+
+}  // namespace
+}  // namespace kembar

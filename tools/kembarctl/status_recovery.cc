@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/status_recovery.h"
+
+#include <algorithm>
+
+#include "node/service/clock.h"
+#include "tools/common/status/next_steps.h"
+#include "tools/office/switching/late_list.h"
+#include "tools/restore/plan/asked_account.h"
+
+namespace kembar::admin {
+
+std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
+                                                 const LogView& view) {
+  const auto raises = [&view](Condition condition) {
+    return std::ranges::any_of(view.alarms, [condition](const AlarmRow& row) {
+      return row.alarm && row.alarm->condition == condition;
+    });
+  };
+  // A reader would wait for the index, and a log without captures has no rows that pass files.
+  if (raises(Condition::kIndexBuilding) || view.captures.empty()) return std::nullopt;
+  const auto is_disaster = [](const Situation& one) {
+    return one.kind == Situation::Kind::kPrimaryAway ||
+           one.kind == Situation::Kind::kPrimaryLostData;
+  };
+  if (std::ranges::any_of(SituationsIn(view), is_disaster)) {
+    const NodeRow* const mirror = BestMirror(view);
+    if (mirror == nullptr) return std::nullopt;
+    return StatusRecovery{AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0)),
+                          mirror->name};
+  }
+  const bool alone = std::ranges::count(view.nodes, true, &NodeRow::counts) < 2;
+  if (!view.primary_reachable || (!alone && !raises(Condition::kPackagesIncomplete)))
+    return std::nullopt;
+  const Result<TakeoverBook> book = ReadTakeoverBook(handle);
+  // A certificate for monitoring may read the status, but no records.
+  if (!book.ok() && book.status().code() != Code::kDenied) handle.audience()->Warn(book.status());
+  if (!book.ok() || book->takeovers.empty()) return std::nullopt;
+  const TakeoverRecord& last = book->takeovers.rbegin()->second;
+  if (!last.until_us || last.site != view.primary || last.time_us < WallUs() - kTakeoverIsNewsUs)
+    return std::nullopt;
+  return StatusRecovery{last.Account(), last.site, last.time_us};
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+// status_recovery.h — the account that `status` gives while the primary site is lost, and after the
+// takeover.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <optional>
+
+#include "tools/common/client/log_handle.h"
+#include "tools/kembarctl/status_text.h"
+
+namespace kembar::admin {
+
+// That of a takeover is given for 30 days, while its site is alone or packages are incomplete.
+std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
+                                                 const LogView& view);
+
+}  // namespace kembar::admin
