@@ -21,7 +21,7 @@ struct OutageSearch {
 };
 
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
-                                  const std::string& only) {
+                                  const std::string& only, bool quick = false) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
   ShortfallScope scope{outage.left_at, outage.left_at,
                        outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
@@ -43,13 +43,15 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
     search.allowed = {only};
   }
   const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
-  search.shortfall = copies.ok() ? FindShortfall(&past, scope, *copies)
-                                 : Shortfall{.unknown = copies.status().what()};
+  const auto find = quick ? FindShortfallIfQuick : FindShortfall;
+  search.shortfall =
+      copies.ok() ? find(&past, scope, *copies) : Shortfall{.unknown = copies.status().what()};
   return search;
 }
 
-Result<RecoveryAccount> ReadAccountOfOutage(const LogAccess& access, const Outage& outage) {
-  ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}));
+Result<RecoveryAccount> ReadAccountOfOutage(const LogAccess& access, const Outage& outage,
+                                            bool quick) {
+  ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}, quick));
   StoredPast past(access.sight.store, access.sight.scope);
   const AccountScope scope{.as_of = outage.left_at,
                            .last = outage.left_at,
@@ -78,8 +80,8 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   return found;
 }
 
-RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage) {
-  Result<RecoveryAccount> account = ReadAccountOfOutage(access, outage);
+RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage, bool quick) {
+  Result<RecoveryAccount> account = ReadAccountOfOutage(access, outage, quick);
   if (account.ok()) return *std::move(account);
   LogWarning("recovery_unknown log={} error=\"{}\"", access.log(), account.status().ToString());
   return {.safe_until_us = outage.safe_until_us};

@@ -20,7 +20,8 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
                               const std::string& only = {});
 
 // The account before a takeover. If the log cannot be read, it has only the recovery point.
-RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage);
+// `quick`: see FindShortfallIfQuick.
+RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage, bool quick);
 // If `only` names a package, which the reader must be allowed, it leaves out the others.
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
                                          const std::string& only = {});

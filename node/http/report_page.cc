@@ -248,7 +248,7 @@ class StatementWriter : Wording {
       facts_["recovery"] = RecoveryJson(takeover.account);
     } else if (outage.cause == OutageCause::kPrimarySilent ||
                (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
-      const RecoveryAccount account = AccountOfOutage(access_, outage);
+      const RecoveryAccount account = AccountOfOutage(access_, outage, /*quick=*/false);
       for (const std::string& text : AccountParagraphs(access_, *this, account))
         what.paragraphs.push_back(text);
       facts_["recovery"] = RecoveryJson(account);

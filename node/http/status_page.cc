@@ -222,10 +222,11 @@ class StatusPage : HtmlPage {
     if (!access_.ok() || log.role != Role::kMirror || log.state != LogState::kNoPrimary ||
         log.proof.captures.empty())
       return;
-    const RecoveryAccount account =
-        AccountOfOutage(*access_, {.cause = OutageCause::kPrimarySilent,
-                                   .safe_until_us = verdict_.safe_until_us,
-                                   .left_at = log.commit_index});
+    const RecoveryAccount account = AccountOfOutage(*access_,
+                                                    {.cause = OutageCause::kPrimarySilent,
+                                                     .safe_until_us = verdict_.safe_until_us,
+                                                     .left_at = log.commit_index},
+                                                    /*quick=*/true);
     for (const std::string& text : AccountParagraphs(*access_, *this, account)) Paragraph(text);
     if (account.safe_until_us == 0) return;
     Paragraph(Say(Words("What SPSE accepted after {} may be missing in {}."),

@@ -50,8 +50,8 @@ void AddMissingSentences(const RecoveryAccount& account, size_t packages_max,
 
 Words CompleteRestWords(bool lacks, bool one_package) {
   if (one_package) {
-    return lacks ? Words("Everything else in this package is complete up to {}.")
-                 : Words("This package is complete up to {}.");
+    return lacks ? Words("The takeover restored everything else of this package up to {}.")
+                 : Words("The takeover restored all data of this package up to {}.");
   }
   return lacks ? Words("Everything else in the packages is complete up to {}.")
                : Words("The packages are complete up to {}, with their files.");

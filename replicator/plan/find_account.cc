@@ -174,6 +174,16 @@ bool AreAllHashed(const RecentUploads& recent) {
 
 }  // namespace
 
+Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
+                               const PastCaptures& captures) {
+  constexpr uint64_t kQuickRecords = 100'000, kQuickPackages = 500;
+  const Result<uint64_t> safe = log->IndexAt(scope.safe_until_us, scope.as_of);
+  if (safe.ok() && scope.as_of - *safe <= kQuickRecords && scope.lacking.size() <= kQuickPackages)
+    return FindShortfall(log, scope, captures);
+  return {.unfinished = captures.unfinished,
+          .unknown = safe.ok() ? Msg("not known") : safe.status().what()};
+}
+
 Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
                                             const Shortfall& shortfall) {
   RecoveryAccount account{.safe_until_us = scope.safe_until_us};

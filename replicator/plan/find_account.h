@@ -26,6 +26,11 @@ struct AccountScope {
   bool has_unassigned = false;  // rows lead to files that no rule of the mapping assigns
 };
 
+// FindShortfall for `status` and the page, which must answer at once. After days without files, or
+// with very many incomplete packages, it does not search, and the result is unknown.
+Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
+                               const PastCaptures& captures);
+
 // `shortfall` is that of the same state.
 Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
                                             const Shortfall& shortfall);

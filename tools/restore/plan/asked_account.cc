@@ -2,6 +2,7 @@
 #include "tools/restore/plan/asked_account.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "replicator/plan/find_account.h"
@@ -12,9 +13,11 @@
 namespace kembar::admin {
 namespace {
 
-// `known` is the shortfall of that state; null: it has not been searched for.
+using ShortfallSearch =
+    std::function<Shortfall(LogPast*, const ShortfallScope&, const PastCaptures&)>;
+
 Result<RecoveryAccount> AskForAccount(const client::LogHandle& handle, AccountScope scope,
-                                      const Shortfall* known) {
+                                      const ShortfallSearch& find) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   AskedPast past(handle, node);
   scope.captures = MakeLogView(handle.cluster()->nodes(), handle.log()).captures;
@@ -26,9 +29,8 @@ Result<RecoveryAccount> AskForAccount(const client::LogHandle& handle, AccountSc
     if (one.missing_documents() > 0 || cut) search.lacking.push_back(one.package());
     if (!one.unassigned_documents().empty()) scope.has_unassigned = true;
   }
-  if (known != nullptr) return FindRecoveryAccount(&past, scope, *known);
   ASSIGN_OR_RETURN(const PastCaptures captures, FindPastCaptures(&past, scope.as_of, scope.last));
-  return FindRecoveryAccount(&past, scope, FindShortfall(&past, search, captures));
+  return FindRecoveryAccount(&past, scope, find(&past, search, captures));
 }
 
 RecoveryAccount AccountOrWarning(const client::LogHandle& handle, Result<RecoveryAccount> found,
@@ -46,14 +48,15 @@ RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest
   if (!plan.database) return {.safe_until_us = plan.safe_until_us};
   AccountScope scope{plan.index, std::max(request.last, plan.index), plan.safe_until_us};
   if (request.as_of.has_index()) scope.restored_us = plan.database->captured.boundary.time_us;
-  const Shortfall* const known = request.seeks_repairs ? &plan.shortfall : nullptr;
-  return AccountOrWarning(handle, AskForAccount(handle, scope, known), plan.safe_until_us);
+  ShortfallSearch find = FindShortfall;
+  if (request.seeks_repairs) find = [&plan](const auto&...) { return plan.shortfall; };
+  return AccountOrWarning(handle, AskForAccount(handle, scope, find), plan.safe_until_us);
 }
 
 RecoveryAccount AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us) {
   const auto ask = [&]() -> Result<RecoveryAccount> {
     ASSIGN_OR_RETURN(const PlanRequest site, RequestAtSite(handle, {}));
-    return AskForAccount(handle, {site.last, site.last, safe_until_us}, nullptr);
+    return AskForAccount(handle, {site.last, site.last, safe_until_us}, FindShortfallIfQuick);
   };
   return AccountOrWarning(handle, ask(), safe_until_us);
 }

@@ -8,7 +8,6 @@ import collections
 import datetime
 import html
 import os
-import re
 import shutil
 import time
 
@@ -139,7 +138,7 @@ class RushTest(ShortfallCase, ProxiedTest):
         self.assertLess(seconds_of(answer["safe_until"]), large.sent)
 
         package = self.visit("rsud", "/package?package=paket/2&lang=en")
-        self.assertIn("This package is complete up to", package)
+        self.assertIn("The takeover restored all data of this package up to", package)
         self.cluster.ctl("page", "set", "--file-names", "hidden")
         for path in ("/?lang=en", "/report?lang=en", "/package?package=paket/1&lang=en"):
             self.assertIn("In paket/1, 1 file did not arrive intact.", self.visit("kepala", path))

@@ -123,6 +123,15 @@ TEST_F(FindAccountTest, NothingIsCalledCompleteUnlessTheRowsNameAllFiles) {
   expect(FileProof::kNone);
 }
 
+TEST_F(FindAccountTest, AQuickSearchCallsVeryManyPackagesUnknown) {
+  Rush();
+  StoredPast past(&store_, {.log = kLog});
+  ShortfallScope search{last_, last_, scope_.safe_until_us, {"p/1"}};
+  EXPECT_EQ(FindShortfallIfQuick(&past, search, {}).incomplete.size(), 1U);
+  search.lacking.resize(10'000, "p/2");
+  EXPECT_FALSE(FindShortfallIfQuick(&past, search, {}).unknown.empty());
+}
+
 TEST_F(FindAccountTest, AnUnfinishedInitialSyncProvesNoFile) {
   Rush();
   scope_.safe_until_us = 0;
