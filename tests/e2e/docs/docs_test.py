@@ -15,8 +15,9 @@ PAGES = sorted(glob.glob("*.md", root_dir=SOURCE) +
                glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True) +
                glob.glob("tests/**/*.md", root_dir=SOURCE, recursive=True))
 # Only these say what an upgrade needs, so only they may name a release.
-ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md", "docs/more/convert.md"}
-RELEASE = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*\d)[0-9a-f]{7,10}\b|\b[Vv]ersion 0\.\d")
+ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md", "docs/more/convert.md", "docs/reference/old-releases.md"}
+RELEASE = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*\d)[0-9a-f]{7,10}\b|\b([Vv]ersion|(?<!-)[Rr]elease|Kembar) 0\.\d"
+                     r"|\b[Aa]n (old|early) release\b")
 DIARY = re.compile(r"(?i)\b(no longer|(was|were) measured|(it|this|that|they|which) used to|previously|formerly"
                    r"|originally|(as|than) before|before (this|the) (change|fix)|until now|we (tried|plan|aim)"
                    r"|issue #?\d+|TODO)\b")
@@ -42,6 +43,7 @@ class DocsTest(unittest.TestCase):
 
     def test_the_search_finds_a_diary(self):
         for pattern, text in ((RELEASE, "since commit b027521b"), (RELEASE, "Version 0.1.0 lacks it"),
+                              (RELEASE, "if a peer runs Kembar 0.1.0"), (RELEASE, "a node of an old release"),
                               (DIARY, "It is no longer slow."), (DIARY, "This was measured once.")):
             self.assertRegex(text, pattern)
 
