@@ -253,7 +253,7 @@ class GuideTest(OfficeTest):
         self.repeat(9, "tebo", printed(RUNBOOK, "kembarctl status"))
         self.type("tebo", printed(INSTALL, "kembarctl takeover * --set-aside *"))
         self.follow(WAY_HOME, 3)
-        self.tebo.shell("sed -i '/^set_aside/d' /etc/kembar/takeover.toml")  # so it asks, as page 8 shows
+        self.tebo.shell("sed -i '/^set_aside/d' /etc/kembar/takeover.toml")  # so that it asks
         self.follow(WAY_HOME, 4, "set-aside", "tebo")
         self.follow(WAY_HOME, 5, PASSWORD, PASSWORD)
         self.follow(WAY_HOME, 6, "leave")
