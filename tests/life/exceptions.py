@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""All that the judge excuses. Each entry quotes its sentence of docs/auditor/guarantees.md, and covers only the rows,
+"""All that the judge excuses. Each entry quotes its sentence of docs/reference/limits.md, and covers only the rows,
 columns or files concerned. planted.py has a fault just outside each one."""
 import collections
 import itertools

@@ -238,8 +238,8 @@ class JudgeTest(unittest.TestCase):
 
 class TablesTest(unittest.TestCase):
     def test_each_exception_has_its_sentence_and_a_fault_just_outside(self):
-        guarantees = " ".join((HERE / "../../docs/auditor/guarantees.md").read_text(encoding="utf-8").split())
-        self.assertEqual([one.sentence for one in EXCEPTIONS.values() if one.sentence not in guarantees], [])
+        limits = " ".join((HERE / "../../docs/reference/limits.md").read_text(encoding="utf-8").split())
+        self.assertEqual([one.sentence for one in EXCEPTIONS.values() if one.sentence not in limits], [])
         self.assertEqual({one.outside for one in PLANTED.values()} - {None}, set(EXCEPTIONS))
 
     def test_all_that_is_switched_off_has_its_life(self):
