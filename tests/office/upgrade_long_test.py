@@ -30,7 +30,7 @@ from frozen import read, without_new_keys  # noqa: E402
 from history import CONTRACTS  # noqa: E402
 from releases import COMMITS, programs_of, unpack_source  # noqa: E402
 
-PAGE = "docs/more/upgrade.md"
+PAGE, OLD_RELEASES = "docs/more/upgrade.md", "docs/reference/old-releases.md"
 SYSTEMS = {"tebo": "another Debian, or Ubuntu", "jambi": "Debian 12"}
 AGENT, NEW = "/etc/kembar/agent.toml", "/srv/baru"
 WARM_DATABASE, WARM_DIRECTORY, WARM_PASSWORD = "epns_siaga", "/home/file/file_siaga", "sandi-siaga"
@@ -59,7 +59,8 @@ def only_values_of(keys, answer):
 
 def edit_agent_file(server, key):
     """Enters the page's example for this key. A list is added to, and any other value is replaced."""
-    [block] = [block for kind, block in BLOCK.findall(text_of(PAGE)) if kind == "toml" and f"{key} = " in block]
+    [block] = [block for kind, block in BLOCK.findall(text_of(OLD_RELEASES))
+               if kind == "toml" and f"{key} = " in block]
     text = server.shell(f"cat {AGENT}")
     for section, keys in tomllib.loads(block.replace("PASSWORD", WARM_PASSWORD)).items():
         value = tomllib.loads(text)[section].get(key, []) + keys[key] if isinstance(keys[key], list) else keys[key]
@@ -182,7 +183,7 @@ class OldOffice(OfficeTest):
         """Exactly these, and the page announces each."""
         self.wait_status(f"the alarms {alarms}", lambda: self.alarms(server) == alarms)
         for name, severity in alarms.items():
-            self.assertRegex(text_of(PAGE), rf"\| `{name}`, (a )?{severity} \|")
+            self.assertRegex(text_of(OLD_RELEASES), rf"\| `{name}`, (a )?{severity} \|")
 
     def wait_warm_copies(self):
         """The application must be stopped."""
@@ -234,7 +235,7 @@ class OldOffice(OfficeTest):
         self.jambi.shell("kembarctl archive verify; kembarctl export --to /srv/salinan --check-all; kembarctl verify")
         wait_for("the last transaction to be older than a drill may be",
                  lambda: self.idle_seconds() > DRILL_AGE_MAX_S + 5, 300, poll_s=5)
-        self.jambi.shell(printed(PAGE, "kembarctl drill run"))
+        self.jambi.shell(printed(OLD_RELEASES, "kembarctl drill run"))
         self.jambi.shell("systemctl start kembar-drill kembar-readiness kembar-notify")
         self.tebo.shell("systemctl start kembar-guard")
         self.wait_safe()
@@ -260,7 +261,7 @@ class From040(OldOffice):
     VERSION, WARM_ROLE = "0.4.0", From030.WARM_ROLE
 
     def take_extra_steps(self):
-        self.tebo.shell(printed(PAGE, "kembarctl protect") + " --yes")
+        self.tebo.shell(printed(OLD_RELEASES, "kembarctl protect") + " --yes")
 
     def test_an_upgrade_and_a_takeover(self):
         self.set_up_office().add_receivers("tebo", "jambi")
@@ -307,11 +308,11 @@ class From020(OldOffice):
         self.upgrade(self.tebo)
         self.wait_alarms(self.tebo, {"no-notifier": "warning", "tables-not-captured": "critical",
                                      "files-not-recorded": "critical"})
-        accepting = Terminal(self.tebo, printed(PAGE, "kembarctl acknowledge *", SITE="tebo"))
+        accepting = Terminal(self.tebo, printed(OLD_RELEASES, "kembarctl acknowledge *", SITE="tebo"))
         accepting.answer("Type accept .*: ", "accept\n")
         accepting.finish()
         edit_agent_file(self.tebo, "exclude")
-        self.tebo.shell(printed(PAGE, "systemctl restart *"))
+        self.tebo.shell(printed(OLD_RELEASES, "systemctl restart *"))
         self.assert_safe_with_the_same_answers(self.tebo)
 
         self.let_0_3_0_build_the_index(self.jambi)
@@ -320,19 +321,19 @@ class From020(OldOffice):
         self.assert_all_goes_on()
 
     def say_who_gets_the_alarms(self, server):
-        server.shell(printed(PAGE, "install * /etc/kembar/notify.toml"))
-        enter_address(server, printed(PAGE, "vi *").split()[1])
-        server.shell(printed(PAGE, "runuser * --test"))
+        server.shell(printed(OLD_RELEASES, "install * /etc/kembar/notify.toml"))
+        enter_address(server, printed(OLD_RELEASES, "vi *").split()[1])
+        server.shell(printed(OLD_RELEASES, "runuser * --test"))
         self.assertIn(f"piket@{server.name}.example", [one["to"] for one in self.mailboxes[server.name].messages()])
 
     def give_the_warm_database_a_role(self, server):
-        server.shell(printed(PAGE, "systemctl stop *"))
-        statements = printed(PAGE, "*CREATE ROLE *", {"'PASSWORD'": f"'{WARM_PASSWORD}'"})
-        server.shell(printed(PAGE, "runuser * psql *") + f" -v ON_ERROR_STOP=1 <<'END'\n{statements}END")
-        server.shell(printed(PAGE, "chown *"))
-        server.shell(printed(PAGE, "chmod *"))
+        server.shell(printed(OLD_RELEASES, "systemctl stop *"))
+        statements = printed(OLD_RELEASES, "*CREATE ROLE *", {"'PASSWORD'": f"'{WARM_PASSWORD}'"})
+        server.shell(printed(OLD_RELEASES, "runuser * psql *") + f" -v ON_ERROR_STOP=1 <<'END'\n{statements}END")
+        server.shell(printed(OLD_RELEASES, "chown *"))
+        server.shell(printed(OLD_RELEASES, "chmod *"))
         edit_agent_file(server, "dsn")
-        server.shell(printed(PAGE, "systemctl start *"))
+        server.shell(printed(OLD_RELEASES, "systemctl start *"))
         self.assertNotIn(WARM_PASSWORD, server.try_shell(f"cat {AGENT}", "postgres").out)
 
     def let_0_3_0_build_the_index(self, server):

@@ -15,7 +15,7 @@ PAGES = sorted(glob.glob("*.md", root_dir=SOURCE) +
                glob.glob("docs/**/*.md", root_dir=SOURCE, recursive=True) +
                glob.glob("tests/**/*.md", root_dir=SOURCE, recursive=True))
 # Only these say what an upgrade needs, so only they may name a release.
-ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md", "docs/more/convert.md", "docs/reference/old-releases.md"}
+ABOUT_UPGRADES = {"CHANGELOG.md", "docs/more/upgrade.md", "docs/reference/old-releases.md"}
 RELEASE = re.compile(r"\b(?=[0-9a-f]*[a-f])(?=[0-9a-f]*\d)[0-9a-f]{7,10}\b|\b([Vv]ersion|(?<!-)[Rr]elease|Kembar) 0\.\d"
                      r"|\b[Aa]n (old|early) release\b")
 DIARY = re.compile(r"(?i)\b(no longer|(was|were) measured|(it|this|that|they|which) used to|previously|formerly"
