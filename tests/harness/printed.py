@@ -27,7 +27,7 @@ def guide_page(number, language="en"):
 
 
 README = "README.md"
-INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/install-by-hand.md")
+INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/installers.md#Install by hand")
 RUNBOOK = tuple(map(guide_page, PAGES[7:]))  # the pages for a bad day
 MOVE, QUARANTINE = "docs/more/move.md", "docs/more/quarantine.md"
 RESTORE = "docs/more/restore.md"
@@ -35,8 +35,11 @@ NOTIFY = "docs/more/notify.md"
 
 
 def text_of(page):
-    with open(os.path.join(SOURCE, page), encoding="utf-8") as file:
-        return file.read()
+    """A whole file, or for `PATH#Heading` only that section."""
+    path, _, heading = page.partition("#")
+    with open(os.path.join(SOURCE, path), encoding="utf-8") as file:
+        text = file.read()
+    return text.split(f"\n## {heading}\n")[1].split("\n## ")[0] if heading else text
 
 
 def commands_in(text):
