@@ -29,7 +29,7 @@ def guide_page(number, language="en"):
 README = "README.md"
 INSTALL = (*map(guide_page, PAGES[:7]), "docs/more/installers.md#Install by hand")
 RUNBOOK = tuple(map(guide_page, PAGES[7:]))  # the pages for a bad day
-MOVE, QUARANTINE = "docs/more/move.md", "docs/more/quarantine.md"
+MOVE, QUARANTINE = "docs/more/move.md", "docs/reference/kembarctl.md#Quarantine"
 RESTORE = "docs/more/restore.md"
 NOTIFY = "docs/more/notify.md"
 
