@@ -26,7 +26,7 @@ SHELL_KEYWORDS = ["say", "fail", "fail_usage", "tell", "step", "note:2", "row:1"
 DEMO = {"deploy/try/demo.sh", "deploy/try/import.sh"}
 NAMED_WORDS = re.compile(r"\bWords (k\w+)\(")
 CHOICE = re.compile(r"\{[^{}|]*\|[^{}]*\}")
-# Phrases for which the guide has another word. See docs/more/how-it-works.md#glossary.
+# Phrases for which the guide has another word. See docs/reference/glossary.md.
 RETIRED = {r"packages?\}? (is|are) (not )?whole": "complete", r"^at.risk$": "perhaps at one site only",
            r"\b(a|the|this|no|another) sinks?\b": "agent or warm standby", r"agent's log\b": "journal",
            r"warm cop(y|ies)": "warm standby", r"(?<!, )first cop(y|ies)": "initial sync",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// committee.h — the pages behind a login (docs/more/page.md): the state of one log, its packages,
-// the statements and the guide. A person sees only the log that holds the account, and only the
-// packages that the account allows. No page has the content of a document.
+// committee.h — the pages behind a login (docs/guide/06-give-the-committee-its-page.md): the state
+// of one log, its packages, the statements and the guide. A person sees only the log that holds the
+// account, and only the packages that the account allows. No page has the content of a document.
 //
 // The account is read from the log for each request, so a change counts at once.
 //

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeover_news.h — what the pages and the statements tell the committee after a takeover
-// (docs/more/page.md, "After a takeover").
+// (docs/internals/operating-rules.md, "The status page").
 //
 // Thread-safety: each object belongs to one thread.
 #pragma once

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // migrate.h — brings a data directory to today's formats. This folder holds all code for older
-// formats, and only the main function of kembard includes it. docs/more/upgrade.md is the manual.
+// formats, and only the main function of kembard includes it. docs/reference/old-releases.md is the
+// manual.
 //
 // A directory of format 1 is copied, which takes time and room, so an operator must ask for it.
 // From format 5 on, a directory is migrated in place (steps.h).

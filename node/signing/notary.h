@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // notary.h — the thread that signs and cosigns the checkpoints of all logs of a node, and watches
-// their primaries (docs/auditor/checkpoints.md). The decisions are in replicator/checkpoints.
+// their primaries (docs/internals/operating-rules.md). The decisions are in replicator/checkpoints.
 //
 // It works in rounds. A round looks only at the logs that have changed or have got a message, makes
 // their state durable with one sync, and then sends. No append waits for it.

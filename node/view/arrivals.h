@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // arrivals.h — which rows are newer than the moment of the documents, so that their files may still
-// be on their way (docs/more/documents.md), and which records still wait for a mirror.
+// be on their way (docs/internals/operating-rules.md), and which records still wait for a mirror.
 //
 // Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once

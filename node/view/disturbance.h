@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // disturbance.h — what a log tells about its own past: the latest disturbance, and the results of
-// audits and drills (docs/more/page.md, "Statement of disturbance").
+// audits and drills (docs/reference/kembarctl.md, "The outage report").
 //
 // Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // moments.h — finds in a log the moment up to which each source is captured, and the moment up to
-// which each site could restore everything (docs/more/how-it-works.md).
+// which each site could restore everything (docs/internals/operating-rules.md).
 //
 // A report of an agent speaks of the records before it. So a site has the moment of the newest
 // report up to which it holds all records and all documents.

@@ -2,7 +2,7 @@
 // signed_order.h — an operator's own signature of a change of the primary, made with the key of his
 // certificate. The new primary puts it into the first record of its epoch. So a node that was away
 // can see who has ordered the change, and need not believe the new primary
-// (docs/auditor/checkpoints.md).
+// (docs/internals/operating-rules.md).
 //
 // Thread-safety: any thread, after UseTls has returned.
 #pragma once

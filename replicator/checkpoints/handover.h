@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // handover.h — a node on a new disk gets the notes and the public keys from before its time
-// (docs/auditor/checkpoints.md, "A new disk").
+// (docs/internals/operating-rules.md, "A new disk").
 //
 // Each node asks each other site once, page by page. That site could make all of it up. So what was
 // handed over serves only for proofs, which an auditor checks with his own keys. The node decides

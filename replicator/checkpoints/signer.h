@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// signer.h — one node's part in the signed checkpoints of one log (docs/auditor/checkpoints.md).
+// signer.h — one node's part in the signed checkpoints of one log
+// (docs/internals/operating-rules.md).
 //
 // A primary signs what is committed, and offers the note to its mirrors. A mirror cosigns a note if
 // it holds these records durably, and sends the note back. No node signs what does not extend its

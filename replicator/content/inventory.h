@@ -8,8 +8,8 @@
 // deleted, ForEachPackage omits the package. FindPackage still shows it, with 0 items, because its
 // history remains. Records of "-" belong to no package.
 //
-// Documents are counted separately (docs/more/documents.md). A package needs its own documents,
-// those that its rows name, and those that the numbers in its rows lead to
+// Documents are counted separately (docs/internals/operating-rules.md). A package needs its own
+// documents, those that its rows name, and those that the numbers in its rows lead to
 // (docs/reference/mapping.md). If the package does not have such a document, the newest one of that
 // name in any package counts. A package is at risk while this node has not checked one of these
 // documents, or while too few other sites are known to hold it whole.

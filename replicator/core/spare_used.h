@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// spare_used.h — how much of its spare room a full log has used (docs/more/space.md).
+// spare_used.h — how much of its spare room a full log has used
+// (docs/internals/operating-rules.md).
 //
 // A site may be full for months, and must then still take a deletion or a signature. So what was
 // used is forgotten again, but so slowly that nobody can fill the disk with it.

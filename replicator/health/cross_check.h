@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cross_check.h — the rule by which the two captures check each other (docs/more/how-it-works.md,
+// cross_check.h — the rule by which the two captures check each other (docs/reference/limits.md,
 // "When SPSE works somewhere else").
 //
 // A canary proves that a source is captured, but not that the application still uses it. A bid is

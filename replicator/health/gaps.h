@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // gaps.h — the subjects of alarms, and the known gaps that people have accepted
-// (docs/more/how-it-works.md).
+// (docs/reference/kembarctl.md).
 //
 // A subject is the name of a package, a table or a file. A mark may follow it after a tab. The mark
 // tells two losses of one package apart, and is never shown. A person accepts the subjects that an

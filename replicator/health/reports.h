@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // reports.h — what an agent writes into the log to prove that it works: the payloads of the items
-// "progress/SOURCE" and "standby/…" (docs/more/how-it-works.md).
+// "progress/SOURCE" and "standby/…" (docs/internals/operating-rules.md).
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// room.h — decides whether the sites have room for what is still to be copied (docs/more/space.md).
-// `protect`, `doctor` and the agent all ask this one function.
+// room.h — decides whether the sites have room for what is still to be copied
+// (docs/internals/operating-rules.md). `protect`, `doctor` and the agent all ask this one function.
 //
 // Pure.
 #pragma once

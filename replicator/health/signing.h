@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // signing.h — what a node knows about the signed checkpoints of one log
-// (docs/auditor/checkpoints.md).
+// (docs/internals/operating-rules.md).
 //
 // Pure value type.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// verdict.h — whether a log is safe, and up to which moment (docs/more/how-it-works.md).
+// verdict.h — whether a log is safe, and up to which moment (docs/internals/operating-rules.md).
 //
 // "Safe" must be proven. It needs every piece of evidence, and no open alarm. Every place that says
 // "Safe" or names a moment takes both from here: a node with VerdictOf, kembarctl and kembar-notify

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // checkpoint.h — the text that the sites of a log sign: how many records it has, and their Merkle
-// root (c2sp.org/tlog-checkpoint). docs/auditor/checkpoints.md says who signs what.
+// root (c2sp.org/tlog-checkpoint). docs/internals/operating-rules.md says who signs what.
 //
 // Pure functions and values.
 #pragma once

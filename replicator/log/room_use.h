@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// room_use.h — which appends a log still takes when it has no room (docs/more/space.md).
+// room_use.h — which appends a log still takes when it has no room
+// (docs/internals/operating-rules.md).
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // shortfall.h — what the newest state of a log lacks, and which earlier version makes up for it
-// (docs/more/takeover.md, "What it will not bring").
+// (docs/reference/limits.md, "What it will not bring").
 //
 // Rows and files travel apart. So after the safe moment the log may have one half of a change: the
 // row without its new file, or the end of a file without its row. That half spoils what was whole.

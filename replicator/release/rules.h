@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// rules.h — what a node remembers about a release, and when it may delete (docs/more/release.md).
+// rules.h — what a node remembers about a release, and when it may delete
+// (docs/internals/copies.md).
 //
 // The primary can write or hide any record, and can set its clock. So a node counts only the
 // signature that was given at the node itself, its own running time, and its own cosignatures.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // accounts.h — who may log in to the committee's page, and what the page must know about an office
-// (docs/more/page.md). Both are items of the log, so they are the same at every site.
+// (docs/guide/06-give-the-committee-its-page.md). Both are items of the log, so they are the same
+// at every site.
 //
 // Decoders accept any bytes, and ignore unknown JSON keys.
 //

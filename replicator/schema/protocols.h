@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // protocols.h — which versions of Kembar work together. Each program speaks a range of protocols.
-// Two programs work together if their ranges overlap. docs/more/upgrade.md lists the protocols.
+// Two programs work together if their ranges overlap. docs/reference/old-releases.md lists the
+// protocols.
 //
 // A new protocol adds features. A feature is on in a log only if all its members speak that
 // protocol. The oldest protocol is never raised, because every release must stay able to join.

@@ -15,7 +15,7 @@ from outcome import Fault, seconds_of
 
 WAIT_MAX_S = 5
 STANDSTILL_S = 10  # docs/reference/postgresql.md
-STALE_S = 90  # "Safe" needs a newer report (docs/more/how-it-works.md)
+STALE_S = 90  # "Safe" needs a newer report (docs/internals/operating-rules.md)
 FRESH_S = STALE_S + 60  # the moment in that report may wait for the next check of the schema
 
 

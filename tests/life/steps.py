@@ -193,7 +193,7 @@ def draw_circumstances(dice, plan):
         step = draw_step(dice, dice.choice(("kill", "freeze", "spoil_warm", "spoil_warm")), plan.lost_at or 6,
                          program=["warm"])
         more["steps"] = tuple(sorted((*plan.steps, step), key=lambda one: one.at))
-    # An older PostgreSQL may refuse the schema of a newer one (docs/more/takeover.md).
+    # An older PostgreSQL may refuse the schema of a newer one.
     if dice.random() < 0.25 and not (plan.first_copy or plan.new_server or plan.postgres):
         work, trouble = [*ROWS, *FILES, *FILES, *CHANGES], dice.choice(("kill", "freeze", "cut_line", "thin_line"))
         more.update(goes_home=True, repair=0, works_on=dice.random() < 0.5, kills=dice.random() < 0.6,

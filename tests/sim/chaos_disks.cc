@@ -67,7 +67,7 @@ void Chaos::LookAtDisks() {
 
 // Where a primary may acknowledge alone, nobody can prove that a lost disk held nothing more. So an
 // honest run replaces one only while another node reigns, and people give no orders until the new
-// disk holds everything (docs/auditor/guarantees.md).
+// disk holds everything (docs/reference/limits.md).
 bool Chaos::AwaitsDisk() const { return options_.honest && !damaged_.empty() && !AlwaysWaits(); }
 
 bool Chaos::MayReplace(const std::string& name) {

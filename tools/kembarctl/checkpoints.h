@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// checkpoints.h — what other commands need of signed checkpoints (docs/auditor/checkpoints.md).
+// checkpoints.h — what other commands need of signed checkpoints
+// (docs/internals/operating-rules.md).
 #pragma once
 
 #include <string>

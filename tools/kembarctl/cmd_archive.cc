@@ -344,7 +344,7 @@ void AddArchiveCommands(CommandLine* line) {
   const auto o = std::make_shared<ArchiveOptions>();
   const Msg about_config = Words("The file that names the bucket and the key");
   const Msg about_errors = Words("Take an object for which the server gives an error as lost");
-  line->Add("archive", Msg("An encrypted third copy that nobody can delete"))
+  line->Add("archive", Msg("An encrypted third copy, in S3 or on a disk"))
       .Is({.brief = Words("The encrypted third copy")});
   line->Add("archive key", Msg("Make the key of an archive, to be printed on paper"), RunArchiveKey,
             o)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_checkpoint.cc — `checkpoint` prints signed notes, public keys and evidence, and `rotate-keys`
-// replaces the keys of a node (docs/auditor/checkpoints.md).
+// replaces the keys of a node (docs/internals/operating-rules.md).
 #include <algorithm>
 #include <utility>
 

@@ -13,7 +13,7 @@ constexpr std::string_view kExamples[] = {
     "account remove siti",
     R"(acknowledge tebo --reason "seen by Siti")",
     "append --package paket/4711 --item catatan --file catatan.txt",
-    "approve jambi",
+    "approve jambi --tls-cert /media/usb/person-colleague.pem",
     R"(archive give-up --reason "the contract has ended")",
     "archive key --to /etc/kembar/archive.key",
     "archive restore --config archive.toml --to /var/tmp/copy",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// config.h — notify.toml: which logs are watched, and who is told (docs/more/notify.md).
+// config.h — notify.toml: which logs are watched, and who is told (docs/reference/files.md).
 //
 // Pure.
 #pragma once

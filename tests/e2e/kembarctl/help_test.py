@@ -58,7 +58,8 @@ class HelpTest(ClusterTest):
                 # The command line is read whole, but a missing certificate ends the command before it does anything.
                 # Two commands must work on a server whose certificate is broken.
                 for example in examples if words not in (("support",), ("unprotect",)) else []:
-                    done = run(program("kembarctl"), *shlex.split(example)[1:], "--tls-cert", self.path("none.pem"))
+                    typed = shlex.split(re.sub(r" --tls-cert \S+", "", example))[1:]  # it may be given only once
+                    done = run(program("kembarctl"), *typed, "--tls-cert", self.path("none.pem"))
                     self.assertIn("none.pem cannot be read", done.out + done.err, example)
 
     def test_help_is_also_a_word(self):

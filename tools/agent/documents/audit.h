@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// audit.h — an audit compares every byte of a directory with the log. Its result is recorded as
-// the item audit/SOURCE (docs/more/how-it-works.md).
+// audit.h — an audit compares every byte of a directory with the log. Its result is recorded as the
+// item audit/SOURCE (docs/internals/operating-rules.md).
 //
 // Thread-safety: none; an Auditor is used by the thread of its source.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // ctime_keeper.h — knows which new ctimes have brought no new content, so that the Rereader need
-// not read these files (docs/more/documents.md, "Files with a new ctime").
+// not read these files (docs/internals/operating-rules.md, "Recording files").
 //
 // `cp -p` can give a file another content under the same size and mtime. But chown and a restore
 // give a new ctime too. The keeper has three proofs that the content is the same:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // likely_copies.h — says whether a file without room may be the copy of a deleted one
-// (docs/more/documents.md, "A file that does not fit"). Only such a deletion waits for room.
+// (docs/reference/limits.md, "Files that are moved or converted"). Only such a deletion waits for
+// room.
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // lineage.h — tells from the order of events which files may have got the content of another one
-// (docs/more/documents.md, "Files that are moved or converted").
+// (docs/reference/limits.md, "Files that are moved or converted").
 //
 // A program reads a file before it writes the copy. So a temporary file that nobody has read has no
 // copy, and a file that nobody has written since is none. In every doubt, any file may be the copy.

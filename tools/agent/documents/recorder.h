@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // recorder.h — records files in the log: first the contents, then the records, each exactly once
-// (docs/more/documents.md, "Order of events").
+// (docs/internals/operating-rules.md, "Recording files").
 //
 // The recorder reads the documents of the log from the primary and keeps this list in memory. It
 // numbers its batches after the last position that the primary has for this source. If a position

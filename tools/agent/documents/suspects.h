@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // suspects.h — the one rule that tells a new version of a file from damage
-// (docs/more/how-it-works.md, "A damaged upload"), and the contents that it has not trusted.
+// (docs/internals/operating-rules.md, "A new version, or corruption"), and the contents that it has
+// not trusted.
 //
 // Pure. Thread-safety: none.
 #pragma once

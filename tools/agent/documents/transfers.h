@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // transfers.h — brings the contents of files to the sites, one slice in each turn of the source, so
-// that a small file passes a large one (docs/more/documents.md, "Small files pass large ones").
+// that a small file passes a large one (docs/internals/capture.md, "The queue of files").
 //
 // A slice has whole files, or a part of one file. It is as large as the line carries in a few
 // seconds. The primary gets it at once, and the wait for the mirrors goes on in the background.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // watermark.h — the moment up to which the log has every file of a directory, and the deletions
-// that may be recorded (docs/more/documents.md, "Files that are moved or converted").
+// that may be recorded (docs/reference/limits.md, "Files that are moved or converted").
 //
 // Both wait until the contents that were there at some time are recorded, under whatever name. So
 // a file that has not settled holds them back, but files that came later usually do not.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill_file.h — drill.toml: the questions and limits of a site's drills (docs/more/drill.md).
+// drill_file.h — drill.toml: the questions and limits of a site's drills (docs/reference/files.md).
 //
 // Thread-safety: any thread.
 #pragma once

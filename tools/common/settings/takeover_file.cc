@@ -16,7 +16,7 @@ namespace {
 
 constexpr char kTakeoverFileText[] =
     R"(# This site was set up to take over the office. Each night it checks whether it could, and
-# both sites warn if not. Every key: docs/more/takeover.md
+# both sites warn if not. Every key: docs/reference/files.md
 # If this site only keeps copies, delete this file, and type: kembarctl takeover --dry-run
 [takeover]
 log = {}

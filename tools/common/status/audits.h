@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// audits.h — what the recorded result of an audit says (docs/more/how-it-works.md).
+// audits.h — what the recorded result of an audit says (docs/internals/operating-rules.md).
 //
 // Pure.
 #pragma once

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// config.h — the file archive.toml (docs/more/archive.md), and the store and the key that it names.
+// config.h — the file archive.toml (docs/reference/files.md), and the store and the key that it
+// names.
 //
 // Thread-safety: value types.
 #pragma once

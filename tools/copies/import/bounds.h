@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // bounds.h — how large an imported file may be. Each limit is checked before the memory is taken.
-// One regency makes about 15 MB of JSON a year. docs/more/import.md states the same numbers.
+// One regency makes about 15 MB of JSON a year. docs/reference/limits.md states the same numbers.
 #pragma once
 
 #include <cstddef>

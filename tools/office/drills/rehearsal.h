@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // rehearsal.h — lets people start SPSE on restored data, while the office works on
-// (docs/more/drill.md). Its result is the only record that it appends.
+// (docs/internals/recovery.md). Its result is the only record that it appends.
 //
 //   rehearsal_plan.*   the places, the refusals, and the tasks for people
 //   rehearsal_state.*  what it has changed, and its lock

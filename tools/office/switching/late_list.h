@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // late_list.h — reads, extends and shows the list of what came too late for a takeover
-// (docs/more/quarantine.md).
+// (docs/internals/recovery.md).
 //
 // Thread-safety: none.
 #pragma once

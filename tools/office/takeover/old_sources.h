@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // old_sources.h — whether the sources that a takeover has stopped are still as it has restored them
-// (docs/more/takeover.md, "The gate").
+// (docs/internals/recovery.md, "The gate").
 //
 // The agent of this server is not asked, because its places are replaced. Another agent may reach
 // only the former primary site. That site then leads the log for a moment, unless the target has

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// takeover.h — makes this site run the office (docs/more/takeover.md).
+// takeover.h — makes this site run the office (docs/internals/recovery.md).
 //
 //   course.*     decides what comes next (pure)   takeover.*  the loop that follows it
 //   attempt*     plans, asks, and fails over      journal.*   how far it has come

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // warm_files.h — which files a takeover need not read before SPSE starts, and their reading
-// afterwards (docs/more/takeover.md, "Warm files").
+// afterwards (docs/more/warm-copies.md, "Warm files").
 //
 // A file is trusted if all of this holds:
 //   - The warm agent has written or read it in the last seven days.

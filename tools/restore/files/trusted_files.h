@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // trusted_files.h — lets a takeover skip the files that were checked lately, and reads and repairs
-// them afterwards, while the application works (docs/more/takeover.md, "Warm files").
+// them afterwards, while the application works (docs/more/warm-copies.md, "Warm files").
 //
 // Thread-safety: many threads may call Trusts. All else belongs to one.
 #pragma once

@@ -76,7 +76,7 @@ class IdleTest(CaptureTest):
         self.addCleanup(os.kill, sender, signal.SIGCONT)
         self.server.sql(DATABASE, "INSERT INTO paket VALUES (1)")
         bid = time.time()
-        # docs/more/how-it-works.md: 90 s after its last report, which is at most 30 s after the last moment.
+        # docs/internals/operating-rules.md: 90 s after its last report, which is at most 30 s after the last moment.
         self.assertEqual(wait_for("a stale capture", self.stale, 125, poll_s=1), [f"capture/{ROWS}"])
         status = self.cluster.status()
         self.assertFalse(status["safe"])

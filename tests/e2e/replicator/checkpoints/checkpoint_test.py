@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
-"""Signed checkpoints between real nodes (docs/auditor/checkpoints.md). OpenSSL's own program checks the signatures."""
+"""Signed checkpoints between real nodes (docs/auditor/proof.md). OpenSSL's own program checks the signatures."""
 import base64
 import hashlib
 import os
