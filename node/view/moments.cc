@@ -349,25 +349,24 @@ class Moments::Prover {
                                         report.doubt.level != Doubt::Level::kAlarm,
                                .copied = report.copied,
                                .to_copy = report.to_copy,
-                               .waits_for = report.waits_for,
                                .wrote = report.wrote,
                                .doubt = report.doubt});
-    AddBacklog(source, report.backlog, &proof_.captures.back());
+    AddBacklog(source, report, &proof_.captures.back());
     needed_ = std::max(needed_, source.index);
     departed_us_ = std::max(departed_us_, report.departed_us);
     return {};
   }
 
   // After a takeover, nothing that waited on the old server is on its way.
-  void AddBacklog(const SourceSeen& source, const UploadBacklog& reported,
-                  PartProof* capture) const {
+  void AddBacklog(const SourceSeen& source, const CaptureReport& report, PartProof* capture) const {
     const EpochHistory& epochs = facts_->history;
     if (!source.source.starts_with(kDocumentsSources) ||
         !SamePrimary(epochs.EpochOf(source.index), epochs.LastEpoch()))
       return;
     const bool flows = facts_->state != LogState::kNoPrimary && facts_->state != LogState::kStalled;
-    capture->backlog = reported.Aged(source.silent_ms, flows);
-    capture->stalled = !capture->backlog.moving && (!capture->fresh || reported.bytes != 0);
+    capture->backlog = report.backlog.Aged(source.silent_ms, flows);
+    capture->stalled = !capture->backlog.moving && (!capture->fresh || report.backlog.bytes != 0);
+    if (flows) capture->waits_for = report.waits_for;
   }
 
   Status AddLastData() {

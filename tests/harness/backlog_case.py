@@ -10,7 +10,7 @@ from cluster import Node, wait_for
 from pg_case import DATABASE
 
 MB = 1_000_000
-REPAIRS = r"(?i)takeover|retire|find the fault|doctor|missing|nowhere|incomplete|ask the committee"
+REPAIRS = r"(?i)takeover|retire|find the fault|doctor|missing(?! data)|nowhere|incomplete|ask the committee"
 
 
 class BacklogCase(AttachmentsCase):

@@ -249,7 +249,8 @@ const NodeRow* CountingSite(const LogView& view) {
   return speaks_for_both && confirms ? mirror : primary;
 }
 
-Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count) {
+Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count,
+                        bool has_primary) {
   std::vector<std::string> others;
   const auto add = [&others](uint64_t number, Words text) {
     if (number > 0) others.push_back(Say(Msg(text, {CountMsg(number)})));
@@ -257,7 +258,8 @@ Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count
   add(count.incomplete(), Words("{} incomplete"));
   add(count.at_risk(), Words("{} perhaps at one site only"));
   add(count.unproven(), Words("{} unproven"));
-  add(count.arriving(), Words("{} arriving"));
+  add(count.arriving(),
+      has_primary ? Words("{} arriving") : Words("{} without {its|their} newest files"));
   return {title, Say("{} complete", {CountMsg(count.complete())}), absl::StrJoin(others, ", "), ""};
 }
 
@@ -266,7 +268,7 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
   const NodeRow* const counter = CountingSite(view);
   if (counter == nullptr || !counter->packages) return;
   const auto add = [&](const std::string& title, const v1::PackageTotals& count) {
-    table->push_back(PackageCountCells(title, count));
+    table->push_back(PackageCountCells(title, count, view.state != v1::LOG_STATE_NO_PRIMARY));
     if (view.state == v1::LOG_STATE_SOLO && count.at_risk() > 0)
       table->back()[1] = Say("{} at two sites", {CountMsg(count.complete())});
     if (count.outdated()) {

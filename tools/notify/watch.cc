@@ -144,7 +144,8 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
     AddAlarmRow(view, row, steps.at(&row), seen);
   }
   for (const admin::AlarmRow& row : view.notes) {
-    if (row.alarm && !row.alarm->peers.empty()) continue;  // see AddPeersWithoutLog
+    if (row.alarm && !row.alarm->peers.empty()) continue;        // see AddPeersWithoutLog
+    if (row.id == InfoOf(Condition::kMomentWaits).id) continue;  // it may name a sealed bid
     Remark& note = seen->notes.emplace_back(Remark{view.log, row.id, InBoth(admin::NoteOf(row))});
     if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
   }

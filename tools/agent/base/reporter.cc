@@ -553,9 +553,14 @@ Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
     request.set_for_ms(kRaisedForMs);
   }
   client::Cluster cluster(config.nodes);
+  cluster.LookOnlyFor(config.log);
+  cluster.LookNoFurther();
+  RETURN_IF_ERROR(cluster.Refresh(client::kBriefLook));
   Status last(Code::kUnavailable, Msg("no node is known"));
   bool taken = false;
-  for (const std::string& address : config.nodes) {
+  for (const client::NodeView& node : cluster.nodes()) {
+    if (!node.reachable) continue;
+    const std::string& address = node.address;
     last = client::Call(cluster.Stubs(address)->admin.get(), &v1::Admin::Stub::RaiseAlarms, request,
                         client::Millis(2'000), Msg::Plain(address))
                .status();
