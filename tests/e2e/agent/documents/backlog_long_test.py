@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
-# Subjects: health
+# Subjects: replicator/health
 """Waiting is advised only while files arrive. A backlog hides no fault, and one that lasts raises its alarm."""
 import os
 
