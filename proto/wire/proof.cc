@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "proto/wire/proof.h"
 
+#include <algorithm>
+
 #include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
 
@@ -17,8 +19,13 @@ void PartsToProto(const std::vector<PartProof>& in, PartsField* out) {
     to->set_fresh(part.fresh);
     to->set_copied(part.copied);
     to->set_to_copy(part.to_copy);
-    to->set_left_bytes(part.backlog.bytes);
-    to->set_left_s(part.backlog.seconds);
+    if (part.time_us == 0) {
+      to->set_left_bytes(part.backlog.bytes);
+      to->set_left_s(part.backlog.seconds);
+    } else {
+      to->set_backlog_bytes(part.backlog.bytes);
+      to->set_backlog_s(part.backlog.seconds);
+    }
     to->set_stalled(part.stalled);
     to->set_backlog_cause(std::string(CauseName(part.backlog.cause)));
     to->set_last_write_us(part.wrote.seen ? part.wrote.time_us : 0);
@@ -30,9 +37,9 @@ std::vector<PartProof> PartsFromProto(const PartsField& in) {
   std::vector<PartProof> parts;
   for (const v1::LogProof::Part& part : in) {
     parts.push_back({part.name(), part.time_us(), part.fresh(), part.copied(), part.to_copy()});
-    parts.back().backlog = {part.left_bytes(), part.left_s(),
-                            part.left_bytes() != 0 && !part.stalled(),
-                            CauseNamed(part.backlog_cause())};
+    const uint64_t bytes = std::max(part.left_bytes(), part.backlog_bytes());
+    parts.back().backlog = {bytes, std::max(part.left_s(), part.backlog_s()),
+                            bytes != 0 && !part.stalled(), CauseNamed(part.backlog_cause())};
     parts.back().stalled = part.stalled();
     const bool seen = part.last_write_us() != 0;
     parts.back().wrote = {seen ? part.last_write_us() : part.no_write_since_us(), seen};

@@ -55,7 +55,6 @@ Doubt DoubtIn(const nlohmann::json& json) {
 }
 
 void AddReportedBacklog(const UploadBacklog& backlog, nlohmann::ordered_json* json) {
-  if (backlog.bytes == 0) return;
   (*json)["left_bytes"] = backlog.bytes;
   if (backlog.seconds != 0) (*json)["left_s"] = backlog.seconds;
   if (!backlog.moving) (*json)["stalled"] = true;
@@ -82,7 +81,9 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
   }
   if (report.until_us != 0 && report.departed_us != 0)
     json["departed"] = JsonTime(report.departed_us);
-  AddReportedBacklog(report.backlog, &json);
+  // Older nodes take these keys at the top level for the initial sync.
+  if (report.backlog.bytes != 0)
+    AddReportedBacklog(report.backlog, report.until_us == 0 ? &json : &json["backlog"]);
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
   AddReportedTime(report.wrote.seen ? "wrote" : "no_write_since", report.wrote.time_us, &json);
   if (report.doubt != Doubt{}) json["doubt"] = DoubtJson(report.doubt);
@@ -100,7 +101,7 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .to_copy = json.value("to_copy", uint64_t{0}),
           .waits_for = ReadableText(json.value("waits_for", "").substr(0, kReportedPathMax)),
           .departed_us = ReportedTime(json, "departed"),
-          .backlog = BacklogIn(json),
+          .backlog = BacklogIn(json.contains("backlog") ? json.at("backlog") : json),
           .wrote = {ReportedTime(json, wrote ? "wrote" : "no_write_since"), wrote},
           .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : Doubt{}};
 }
