@@ -180,7 +180,7 @@ class UndoAtLength(UndoCase):
         work = ["UPDATE tawar SET harga = 7 WHERE id = 1", "UPDATE paket SET nama = 'baru' WHERE id = 1"]
         ask(spse, "BEGIN; " + work[0])
         self.assertEqual(self.undo(slip, "--dry-run")["values"], 40)
-        self.assert_refused("keeps a lock", slip, "--timeout", 8)
+        self.assert_refused("keeps a lock", slip, "--timeout", 20)
         command = self.begin_undo(slip)
         print("undo", file=command.stdin, flush=True)
         ask(spse, "DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP PERFORM pg_sleep(0.01);"

@@ -101,7 +101,8 @@ class Undo(UndoCase):
         reader = open_session(self, self.server)
         ask(reader, "SET application_name = 'lupa'; BEGIN; LOCK tawar IN ACCESS SHARE MODE")
         pid = self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'lupa'")
-        refusal = self.assert_refused(rf"session {pid} \(.*lupa\) keeps a lock on .*tawar", slip, "--timeout", 6)
+        # The same timeout limits the wait for the agent, whose timers alone can take five seconds.
+        refusal = self.assert_refused(rf"session {pid} \(.*lupa\) keeps a lock on .*tawar", slip, "--timeout", 20)
         self.sql(re.search(r"SELECT pg_terminate_backend\(\d+\)", refusal)[0])
         self.server.set(autovacuum="on", autovacuum_naptime=1)
         self.server.reload()
