@@ -166,6 +166,9 @@ TEST(FirstCopy, IsFinishedOnlyWhenEachSourceHasCaughtUp) {
   EXPECT_FALSE(ReadCopyState(rows + "+Inf" + files + "0\n", "ok\n").finished());
   EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + "+Inf\n", "ok\n").finished());
   EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + "0\n", "ok\n").finished());
+  const std::string rush = "+Inf\nkembar_agent_documents_recovery_point_age_seconds ";
+  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + rush + "4\n", "ok\n").finished());
+  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + rush + "+Inf\n", "ok\n").finished());
   const CopyState state = ReadCopyState(rows + "0\n", "source a\ncritical: b\n  what to do: c\n");
   EXPECT_TRUE(state.finished());
   EXPECT_EQ(state.alarm, "b");
