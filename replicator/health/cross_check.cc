@@ -74,7 +74,8 @@ void CrossCheck::OtherSourceWrote(int64_t time_us) {
   if (raised()) return;
   last_other_write_us_ = time_us;
   for (Half& half : halves_) {
-    if (half.event.done_us <= time_us) half.next_write_us = std::min(half.next_write_us, time_us);
+    if (std::max(half.event.done_us, half.confirmed_us) <= time_us)
+      half.next_write_us = std::min(half.next_write_us, time_us);
   }
   DropAnsweredHalves();
 }
@@ -85,7 +86,7 @@ void CrossCheck::OtherSourceWrote(int64_t time_us) {
 void CrossCheck::DropAnsweredHalves() {
   std::map<int64_t, std::vector<int64_t>> overdue;  // the times of bids, by the write after them
   for (const Half& half : halves_) {
-    if (half.kind != Half::Kind::kUnclear &&
+    if (half.kind != Half::Kind::kUnclear && half.kind != Half::Kind::kConfirmed &&
         half.event.done_us + kOtherHalfWithinUs < half.next_write_us)
       overdue[half.next_write_us].push_back(half.event.done_us);
   }
@@ -101,12 +102,20 @@ void CrossCheck::DropAnsweredHalves() {
 }
 
 void CrossCheck::AddHalf(Half half) {
-  const int64_t after_us = raised() ? state_.doubt.limit_us : last_other_write_us_;
+  const int64_t limit_us =
+      before_confirmation_ ? state_.doubt.first_limit_us : state_.doubt.limit_us;
+  const int64_t after_us = raised() ? limit_us : last_other_write_us_;
   if (half.event.done_us <= after_us || halves_.size() >= kHalvesMax) return;
   if (half.kind == Half::Kind::kUnclear && HalvesOf({half.kind}).size() >= kUnclearHalvesMax)
     return;
-  if (halves_.empty()) with_known_files_ = 0;
+  if (halves_.empty() || halves_.back().kind == Half::Kind::kConfirmed) with_known_files_ = 0;
   halves_.push_back(std::move(half));
+}
+
+void CrossCheck::AddWholeBid(const Event& event) {
+  if (!raised()) return;
+  whole_bids_.insert(event.index);
+  if (whole_bids_.size() > kBidsForDoubt) whole_bids_.erase(whole_bids_.begin());
 }
 
 // Nothing: the file is no lone half of a bid.
@@ -114,13 +123,16 @@ std::optional<CrossCheck::Half::Kind> CrossCheck::KindOfFile(const std::string& 
                                                              const std::string& package,
                                                              const Event& written) {
   const auto changed = changed_us_.find(package);
-  if (changed != changed_us_.end() && changed->second > written.done_us - kRowBeforeFileUs)
+  if (changed != changed_us_.end() && changed->second > written.done_us - kRowBeforeFileUs) {
+    if (state_.known && !state_.known->HasFile(file)) AddWholeBid(written);
     return {};
+  }
   if (!state_.known) return Half::Kind::kUnexamined;
   FileCensus& known = *state_.known;
   if (known.HasFile(file)) return {};  // it was rewritten or restored
   if (known.IsNamed(file)) {
     known.Learn(file, FilePatterns::Kind::kWithRow);
+    AddWholeBid(written);
     return {};
   }
   switch (known.Compare(file)) {
@@ -143,7 +155,7 @@ void CrossCheck::TakeFile(const std::string& file, const std::string& package,
       const std::string arrived(name);
       std::erase_if(halves_, [&](const Half& half) {
         if (!half.names.contains(arrived)) return false;
-        if (raised() && written.done_us < half.event.done_us + kOtherHalfWithinUs) ++whole_bids_;
+        if (written.done_us < half.event.done_us + kOtherHalfWithinUs) AddWholeBid(half.event);
         return true;
       });
       if (open_.names.contains(arrived)) open_.names_known_file = true;
@@ -170,8 +182,10 @@ void CrossCheck::TakeReference(const std::string& row, const std::string& file) 
       const std::string& own = *half.names.begin();
       return file.ends_with('/') ? own.starts_with(file) : own == file;
     });
-    if (known && known->HasFile(file) && !known->IsNamed(file))
+    if (known && known->HasFile(file) && !known->IsNamed(file)) {
       known->Learn(file, FilePatterns::Kind::kWithRow);
+      open_.completes_bid = true;
+    }
   } else if (known && known->HasFile(file)) {
     open_.names_known_file = open_.names_known_file || !known->NamesAFile(row);
     open_.completes_bid = open_.completes_bid || !known->IsNamed(file);
@@ -192,8 +206,11 @@ void CrossCheck::MatchByPackage(OpenTransaction* ended, const std::optional<Even
   std::erase_if(halves_, [&](const Half& half) {
     const auto rows = ended->packages.find(half.package);
     if (rows == ended->packages.end()) return false;
-    if (!raised() || !committed || committed->done_us < half.event.done_us + kOtherHalfWithinUs)
+    if (!raised() || !committed) return true;
+    if (committed->done_us < half.event.done_us + kOtherHalfWithinUs) {
+      ended->completes_bid = true;
       return true;
+    }
     if (rows->second == 0) return false;
     --rows->second;
     return true;
@@ -204,7 +221,7 @@ void CrossCheck::TakeCommit(const std::optional<Event>& committed) {
   OpenTransaction ended = std::exchange(open_, {});
   if (state_.witness == Witness::kDatabase) {
     if (!committed) return;
-    if (ended.completes_bid && raised()) ++whole_bids_;
+    if (ended.completes_bid) AddWholeBid(*committed);
     if (ended.names_known_file) {
       ++with_known_files_;
     } else if (!ended.names.empty()) {
@@ -215,6 +232,7 @@ void CrossCheck::TakeCommit(const std::optional<Event>& committed) {
   }
   MatchByPackage(&ended, committed);
   if (!committed || !ended.changes) return;
+  if (ended.completes_bid) AddWholeBid(*committed);
   OtherSourceWrote(committed->done_us);
   if (changed_us_.size() >= kChangedPackagesMax) {
     const int64_t old_us = committed->logged_us - kOtherHalfWithinUs;
@@ -227,7 +245,30 @@ void CrossCheck::TakeWriteOfOther(int64_t time_us) {
   if (time_us > last_other_write_us_) OtherSourceWrote(time_us);
 }
 
-void CrossCheck::TakeConfirmation(int64_t time_us) { End(time_us); }
+void CrossCheck::TakeConfirmation(uint64_t index, int64_t time_us) {
+  const Doubt before = state_.doubt;
+  if (!raised() && before.confirmed_at == 0) return End(time_us);
+  std::vector<Half> kept = std::exchange(halves_, {});
+  std::erase_if(kept, [](const Half& half) { return half.kind == Half::Kind::kUnclear; });
+  kept.resize(std::min(kept.size(), kHalvesMax / 2));  // new halves must still fit
+  for (Half& half : kept) {
+    half.kind = Half::Kind::kConfirmed;
+    half.confirmed_us = time_us;
+    half.next_write_us = INT64_MAX;
+  }
+  End(time_us);
+  halves_ = std::move(kept);
+  Doubt& doubt = state_.doubt;
+  if (index <= before.confirmed_at) {  // the reported doubt is newer than this record
+    doubt = before;
+    before_confirmation_ = index < before.confirmed_at;
+    return;
+  }
+  doubt.from = before.from;
+  doubt.confirmed_at = index;
+  doubt.first_limit_us =
+      before.level == Doubt::Level::kAlarm ? before.limit_us : before.first_limit_us;
+}
 
 void CrossCheck::End(int64_t time_us) {
   Doubt& doubt = state_.doubt;
@@ -235,7 +276,9 @@ void CrossCheck::End(int64_t time_us) {
   doubt = limited ? Doubt{.limit_us = doubt.limit_us, .ended_us = time_us} : Doubt{};
   state_.other_wrote_us = last_other_write_us_ = time_us;
   halves_.clear();
-  most_bids_ = whole_bids_ = 0;
+  whole_bids_.clear();
+  most_bids_ = 0;
+  before_confirmation_ = false;
 }
 
 std::vector<const CrossCheck::Half*> CrossCheck::HalvesOf(
@@ -259,22 +302,52 @@ void CrossCheck::DecideWhileRaised(int64_t other_until_us, int64_t now_us) {
     return other_until_us > bid->event.logged_us + kOtherHalfWithinUs;
   });
   most_bids_ = std::max(most_bids_, static_cast<size_t>(overdue));
-  if (bids.empty() || bids.size() * 2 < most_bids_ || whole_bids_ >= kBidsForDoubt)
-    return End(now_us);
+  const bool folder_in_use =
+      state_.witness == Witness::kDatabase && whole_bids_.size() >= kBidsForDoubt;
+  if (bids.empty() || bids.size() * 2 < most_bids_ || folder_in_use) return End(now_us);
+  ReportEvidence(other_until_us);
+}
+
+void CrossCheck::ReportEvidence(int64_t other_until_us) {
+  Doubt& doubt = state_.doubt;
+  std::vector<const Half*> bids = HalvesOf({Half::Kind::kBid, Half::Kind::kConfirmed});
   std::set<std::string> packages;
   for (const Half* bid : bids) {
     const bool assigned = !bid->package.empty() && bid->package != kNoPackage;
     if (assigned && packages.size() < kDoubtedPackagesMax) packages.insert(bid->package);
   }
-  state_.doubt.packages.assign(packages.begin(), packages.end());
+  doubt.packages.assign(packages.begin(), packages.end());
+  doubt.whole_bids_again = false;
+  if (whole_bids_.size() >= kBidsForDoubt) {
+    const auto is_later = [this](const Half* bid) {
+      return bid->event.index > *whole_bids_.begin();
+    };
+    // Among whole bids, the row of a new file is probably still on its way.
+    std::erase_if(bids, [&](const Half* bid) {
+      return is_later(bid) && other_until_us <= bid->event.logged_us + kOtherHalfWithinUs;
+    });
+    doubt.whole_bids_again = !bids.empty() && std::ranges::none_of(bids, is_later);
+  }
+  doubt.unmatched = bids.size();
+  doubt.file_records.clear();
+  for (const Half* bid : bids) {
+    if (state_.witness == Witness::kDirectory && doubt.file_records.size() < Doubt::kFilesMax)
+      doubt.file_records.push_back(bid->event.index);
+  }
 }
 
 void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   DropAnsweredHalves();
   Doubt& doubt = state_.doubt;
   const bool lifts = doubt.ended_us != 0 && other_until_us <= doubt.ended_us;
-  doubt = lifts ? Doubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : Doubt{};
+  const Doubt before = std::exchange(
+      doubt, lifts ? Doubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : Doubt{});
   if (!halves_.empty()) doubt.from = halves_.front().event.index;
+  const auto confirmed = HalvesOf({Half::Kind::kConfirmed});
+  if (!confirmed.empty()) {
+    doubt.confirmed_at = before.confirmed_at;
+    doubt.first_limit_us = before.first_limit_us;
+  }
   const auto is_overdue = [other_until_us](const std::vector<const Half*>& halves) {
     return halves.size() >= kBidsForDoubt &&
            other_until_us > halves[kBidsForDoubt - 1]->event.logged_us + kOtherHalfWithinUs;
@@ -286,7 +359,8 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   const auto bids = HalvesOf({Half::Kind::kBid, Half::Kind::kUnexamined});
   if (lifts || bids.size() < kBidsForDoubt) return;
   if (bids.size() <= with_known_files_) {
-    doubt = {.from = doubt.from};
+    doubt.level = Doubt::Level::kNone;
+    doubt.since_us = 0;
     return;
   }
   std::vector<int64_t> times_us;  // a backlog is not recorded in the order of its times
@@ -303,10 +377,12 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   // Work without a file may have gone to the other database at any time since the last write.
   if (state_.witness == Witness::kDirectory && state_.other_wrote_us > 0)
     doubt.limit_us = std::min(doubt.limit_us, state_.other_wrote_us);
+  if (doubt.first_limit_us != 0) doubt.limit_us = std::min(doubt.limit_us, doubt.first_limit_us);
+  for (const Half* bid : confirmed) doubt.since_us = std::min(doubt.since_us, bid->event.done_us);
 }
 
 const Doubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
-  needs_census_ = false;
+  needs_census_ = before_confirmation_ = false;
   if (!raised()) DecideWhileCalm(other_until_us);
   if (raised()) DecideWhileRaised(other_until_us, now_us);
   return state_.doubt;

@@ -9,6 +9,9 @@
 // From the third half on, the witness does not let its recovery point advance. So no site calls
 // that bid safe while the rule still waits. With the alarm, the recovery point goes back.
 //
+// A person's confirmation ends the alarm, but may be wrong. So the halves and the recovery point of
+// that alarm are kept until the application writes to the confirmed source.
+//
 // Pure. Thread-safety: none.
 #pragma once
 
@@ -82,7 +85,9 @@ class CrossCheck {
     bool copied = false;  // a file that has kept an older time: it may come from a backup
   };
   explicit CrossCheck(Start start)
-      : state_(std::move(start)), last_other_write_us_(state_.other_wrote_us) {}
+      : state_(std::move(start)),
+        last_other_write_us_(state_.other_wrote_us),
+        before_confirmation_(state_.doubt.confirmed_at != 0) {}
 
   // These take the log's records in their order.
   void TakeFile(const std::string& file, const std::string& package, const Event& written);
@@ -93,8 +98,10 @@ class CrossCheck {
   void TakeCommit(const std::optional<Event>& committed);
   // The other capture reports this time as the application's last write.
   void TakeWriteOfOther(int64_t time_us);
-  // A person has confirmed the other source, or has moved it.
-  void TakeConfirmation(int64_t time_us);
+  // A person has confirmed the other source, or has moved it, with the record `index`.
+  void TakeConfirmation(uint64_t index, int64_t time_us);
+  // The other source was retired, or replaced by a takeover. A person has accepted what it lacks.
+  void TakeReplacement(int64_t time_us) { End(time_us); }
 
   // Call it at the end of the log. `other_until_us` is the recovery point of the other capture.
   const Doubt& Decide(int64_t other_until_us, int64_t now_us);
@@ -104,39 +111,43 @@ class CrossCheck {
 
  private:
   struct Half {
-    enum class Kind : uint8_t { kBid, kUnclear, kUnexamined };
+    enum class Kind : uint8_t { kBid, kUnclear, kUnexamined, kConfirmed };
     Kind kind = Kind::kUnexamined;
     Event event;
     std::string package = {};
     std::set<std::string> names = {};   // its files, and for a transaction the rows that name them
     int64_t next_write_us = INT64_MAX;  // the first write to the other source after it
+    int64_t confirmed_us = 0;           // of kConfirmed: only a write after this time answers it
   };
   struct OpenTransaction {
     bool changes = false;
     bool names_known_file = false;
-    bool completes_bid = false;  // no row has named that file before
+    bool completes_bid = false;  // it has the first row of a new file
     std::set<std::string> names;
     std::map<std::string, size_t> packages;  // with the number of their rows
   };
 
-  bool raised() const { return state_.doubt.level == Doubt::Level::kAlarm; }
+  bool raised() const { return before_confirmation_ || state_.doubt.level == Doubt::Level::kAlarm; }
   void OtherSourceWrote(int64_t time_us);
   void DropAnsweredHalves();
   void MatchByPackage(OpenTransaction* ended, const std::optional<Event>& committed);
   void AddHalf(Half half);
+  void AddWholeBid(const Event& event);
   std::optional<Half::Kind> KindOfFile(const std::string& file, const std::string& package,
                                        const Event& written);
   std::vector<const Half*> HalvesOf(std::initializer_list<Half::Kind> kinds) const;
   void DecideWhileRaised(int64_t other_until_us, int64_t now_us);
+  void ReportEvidence(int64_t other_until_us);
   void DecideWhileCalm(int64_t other_until_us);
   void End(int64_t time_us);
 
   Start state_;
   int64_t last_other_write_us_;  // it is later than that of `state_` if it has come too late
+  bool before_confirmation_;     // the records before Doubt::confirmed_at are being read again
   std::vector<Half> halves_;     // in the order of the log
   size_t most_bids_ = 0;         // the most overdue bids that this alarm has had
   size_t with_known_files_ = 0;  // transactions among the halves that name files which the log has
-  size_t whole_bids_ = 0;        // those that have come to the doubted folder with their rows
+  std::set<uint64_t> whole_bids_;  // the records of the last bids of this alarm with both halves
   OpenTransaction open_;
   std::map<std::string, int64_t> changed_us_;  // when rows of recent packages last reached the log
   bool needs_census_ = false;

@@ -13,16 +13,23 @@ constexpr int64_t kSilentDays = 3;
 
 bool CapturesRows(const PartProof& capture) { return capture.name.starts_with(kDatabaseSources); }
 
+Msg ReasonOfDoubt(const Doubt& doubt, const PartProof& doubted) {
+  if (!CapturesRows(doubted)) return Msg("new rows name files that do not arrive in this folder");
+  if (!doubt.whole_bids_again)
+    return Msg("files of new bids keep arriving, but this database lacks their rows");
+  return Msg(
+      "whole bids arrive again, but this database still has no rows for {} {file|files}, "
+      "which kembarctl doctor names",
+      {doubt.unmatched});
+}
+
 Alarm DoubtAlarm(const PartProof& witness, const PartProof& doubted) {
   Alarm alarm{.condition = Condition::kFilesWithoutRows,
               .source = doubted.name,
               .since_us = witness.doubt.since_us};
   if (witness.doubt.level == Doubt::Level::kNote) return alarm;
-  const Msg why = CapturesRows(doubted)
-                      ? Msg("files of new bids keep arriving, but this database lacks their rows")
-                      : Msg("new rows name files that do not arrive in this folder");
   alarm.condition = Condition::kSourceInDoubt;
-  alarm.values = {why.English()};
+  alarm.values = {ReasonOfDoubt(witness.doubt, doubted).English()};
   return alarm;
 }
 

@@ -39,6 +39,11 @@ nlohmann::ordered_json DoubtJson(const Doubt& doubt) {
   AddReportedTime("limit", doubt.limit_us, &json);
   AddReportedTime("ended", doubt.ended_us, &json);
   if (!doubt.packages.empty()) json["packages"] = doubt.packages;
+  if (doubt.unmatched != 0) json["unmatched"] = doubt.unmatched;
+  if (!doubt.file_records.empty()) json["file_records"] = doubt.file_records;
+  if (doubt.whole_bids_again) json["whole_bids_again"] = true;
+  if (doubt.confirmed_at != 0) json["confirmed_at"] = doubt.confirmed_at;
+  AddReportedTime("first_limit", doubt.first_limit_us, &json);
   return json;
 }
 
@@ -47,10 +52,16 @@ Doubt DoubtIn(const nlohmann::json& json) {
               .limit_us = ReportedTime(json, "limit"),
               .ended_us = ReportedTime(json, "ended"),
               .from = json.value("from", uint64_t{0}),
-              .packages = json.value("packages", std::vector<std::string>())};
+              .packages = json.value("packages", std::vector<std::string>()),
+              .unmatched = json.value("unmatched", uint64_t{0}),
+              .file_records = json.value("file_records", std::vector<uint64_t>()),
+              .whole_bids_again = json.value("whole_bids_again", false),
+              .confirmed_at = json.value("confirmed_at", uint64_t{0}),
+              .first_limit_us = ReportedTime(json, "first_limit")};
   const std::string level = json.value("level", "");
   if (!level.empty()) doubt.level = level == "note" ? Doubt::Level::kNote : Doubt::Level::kAlarm;
   if (doubt.packages.size() > kReportedPackagesMax) doubt.packages.resize(kReportedPackagesMax);
+  if (doubt.file_records.size() > Doubt::kFilesMax) doubt.file_records.resize(Doubt::kFilesMax);
   return doubt;
 }
 

@@ -256,16 +256,17 @@ class CrossChecker::Witness {
         others_[source].wrote_us = report.wrote.time_us != 0 ? report.wrote.time_us : time_us;
       }
     } else if (item.starts_with(kRetiredPrefix)) {
-      if (others_.erase(ParseItem(item).key) > 0) check_->TakeConfirmation(time_us);
+      if (others_.erase(ParseItem(item).key) > 0) check_->TakeReplacement(time_us);
     } else if (const std::string claimed = SourceOfWriterItem(item, WriterItem::kClaim);
                IsOther(claimed)) {
       // The id changes only when a person has moved the source.
-      const std::string id = DecodeWriterClaim(payload).id;
-      if (std::exchange(others_[claimed].writer, id).value_or(id) != id)
-        check_->TakeConfirmation(time_us);
+      const Claim claim = DecodeWriterClaim(payload);
+      if (std::exchange(others_[claimed].writer, claim.id).value_or(claim.id) == claim.id) return;
+      claim.plain_move_us != 0 ? check_->TakeConfirmation(read_to_, time_us)
+                               : check_->TakeReplacement(time_us);
     } else if (item.starts_with(kWriterPrefix) && AuthorOf(author) == kByPerson) {
       for (const auto& [source, other] : others_) {
-        if (item == PlaceConfirmedItem(source)) check_->TakeConfirmation(time_us);
+        if (item == PlaceConfirmedItem(source)) check_->TakeConfirmation(read_to_, time_us);
       }
     }
   }

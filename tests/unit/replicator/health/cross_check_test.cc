@@ -65,6 +65,7 @@ class CheckedOffice {
     files() ? Row(BidRow(number), BidFile(number)) : File(BidFile(number));
   }
   void StrayWrite() { files() ? Change() : static_cast<void>(File("document/catatan.txt")); }
+  void Confirm() { check.TakeConfirmation(++index_, now_us); }
 
   Doubt After(int64_t seconds) {
     now_us += seconds * kCrossSecondUs;
@@ -177,13 +178,101 @@ TEST_P(CrossCheckOfBothTest, MostOfTheOtherHalvesEndTheAlarm) {
 TEST_P(CrossCheckOfBothTest, TheLimitStaysUntilTheNewPlaceIsSynced) {
   const int64_t first_us = Raise();
   const int64_t confirmed_us = office_.now_us;
-  office_.check.TakeConfirmation(confirmed_us);
+  office_.Confirm();
   const Doubt syncing = office_.check.Decide(confirmed_us, confirmed_us + 600 * kCrossSecondUs);
   EXPECT_EQ(syncing.level, DoubtLevel::kNone);
   EXPECT_THAT(syncing.limit_us, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(first_us)));
   CheckedOffice restarted(GetParam(), std::nullopt, syncing);
+  for (const int number : {11, 12, 13}) restarted.OwnHalf(number);
+  restarted.Confirm();
   EXPECT_EQ(restarted.check.Decide(confirmed_us, confirmed_us), syncing);
+  for (const int number : {11, 12, 13}) office_.OtherHalf(number);
   EXPECT_EQ(office_.After(1), Doubt{});
+}
+
+TEST_P(CrossCheckOfBothTest, AReturningAlarmKeepsItsFirstRecoveryPoint) {
+  Raise();
+  const Doubt first = office_.After(0);
+  office_.StrayWrite();
+  for (const int round : {2, 3}) {
+    office_.Confirm();
+    office_.After(1);
+    office_.Confirm();
+    EXPECT_EQ(office_.After(600).limit_us, 0);
+    for (const int number : {1, 2}) office_.OwnHalf(10 * round + number);
+    EXPECT_EQ(office_.After(31).level, DoubtLevel::kNone);
+    office_.OwnHalf(10 * round + 3);
+    const Doubt again = office_.After(31);
+    EXPECT_EQ(again.level, DoubtLevel::kAlarm);
+    EXPECT_EQ(again.limit_us, first.limit_us);
+    EXPECT_EQ(again.since_us, first.since_us);
+    EXPECT_EQ(again.unmatched, 3 * round);
+  }
+}
+
+TEST_P(CrossCheckOfBothTest, AWriteOrATakeoverSettlesAConfirmedAlarm) {
+  for (const bool writes : {true, false}) {
+    office_ = CheckedOffice(GetParam());
+    Raise();
+    office_.Confirm();
+    writes ? office_.StrayWrite() : office_.check.TakeReplacement(office_.now_us);
+    const int64_t settled_us = office_.now_us;
+    EXPECT_EQ(office_.After(600), Doubt{});
+    for (const int number : {21, 22, 23}) office_.OwnHalf(number);
+    EXPECT_GE(office_.After(31).limit_us, settled_us);
+    EXPECT_EQ(office_.After(0).unmatched, 3);
+  }
+}
+
+TEST_P(CrossCheckOfBothTest, ARestartKeepsWhatWasConfirmed) {
+  Raise();
+  office_.StrayWrite();
+  office_.Confirm();
+  const Doubt confirmed = office_.After(600);
+  for (const int number : {21, 22, 23}) office_.OwnHalf(number);
+  const Doubt returned = office_.After(31);
+  for (const Doubt& reported : {confirmed, returned}) {
+    const auto stored =
+        DecodeCaptureReport(EncodeCaptureReport({.until_us = 1, .doubt = reported}));
+    CheckedOffice again(GetParam(), EarlierBids(), stored.value_or(CaptureReport{}).doubt);
+    for (const int number : {11, 12, 13}) again.OwnHalf(number);
+    again.now_us += 31 * kCrossSecondUs;
+    again.StrayWrite();
+    again.Confirm();
+    again.now_us += 600 * kCrossSecondUs;
+    for (const int number : {21, 22, 23}) again.OwnHalf(number);
+    EXPECT_EQ(again.After(31), returned);
+  }
+}
+
+TEST_P(CrossCheckOfBothTest, ManyConfirmedBidsDoNotHideNewOnes) {
+  Raise(2'100);
+  office_.Confirm();
+  office_.After(1);
+  for (const int number : {3'001, 3'002, 3'003}) office_.OwnHalf(number);
+  EXPECT_EQ(office_.After(31).level, DoubtLevel::kAlarm);
+}
+
+TEST(CrossCheckTest, TheAlarmSaysWhetherWholeBidsArriveAgain) {
+  CheckedOffice office(WitnessKind::kDirectory);
+  const auto reason = [&office](int64_t seconds) {
+    return PlaceAlarms(
+               {{.name = "documents/a", .doubt = office.After(seconds)}, {.name = "postgres/b"}})
+        .at(0)
+        .values.at(0);
+  };
+  for (const int number : {11, 12, 13, 14}) office.OwnHalf(number);
+  for (const int number : {21, 22, 23}) {
+    EXPECT_THAT(reason(31), ::testing::HasSubstr("keep arriving"));
+    if (number == 22) office.OtherHalf(number);
+    office.OwnHalf(number);
+    if (number != 22) office.OtherHalf(number);
+  }
+  office.OwnHalf(24);  // its row may still come
+  EXPECT_THAT(reason(1), ::testing::ContainsRegex("whole bids arrive again.* 4 files"));
+  EXPECT_THAT(office.After(0).file_records, ::testing::ElementsAre(101, 102, 103, 104));
+  EXPECT_THAT(reason(31), ::testing::HasSubstr("keep arriving"));
+  EXPECT_EQ(office.After(0).unmatched, 5);
 }
 
 TEST_P(CrossCheckOfBothTest, ARestartKeepsTheAlarm) {
