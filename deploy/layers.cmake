@@ -116,7 +116,8 @@ kembar_layer(tools/office/takeover takeover USES ${client} common/json common/po
   common/target restore/files restore/rows restore/warm restore/plan office/switching office/site office/rebuild
   office/leftovers)
 kembar_layer(tools/office/move move USES ${client} common/mapping common/postgres common/files common/settings
-  common/status common/target restore/rows restore/plan office/switching office/site office/rebuild office/takeover)
+  common/past common/status common/target restore/rows restore/plan office/switching office/site office/rebuild
+  office/takeover)
 kembar_layer(tools/office/drills drills USES ${client} common/json common/postgres common/settings common/status
   common/target restore/plan office/rebuild office/leftovers office/takeover)
 

@@ -26,6 +26,7 @@ Json MovePlanJson(const MovePlan& plan) {
   return {{"sources", ListOf(plan.sources, source)},
           {"taken_back_from", OrNull(!plan.other_site.empty(), plan.other_site)},
           {"displaced", std::move(displaced)},
+          {"in_doubt", ListOf(plan.doubts, DoubtEvidenceJson)},
           {"done", false},
           {"dropped_slot", nullptr},
           {"left_to_do", nullptr}};

@@ -93,6 +93,19 @@ Status CheckIdleSinceCanary(const DatabaseAndLog& both, const std::string& item)
 
 }  // namespace
 
+Result<postgres::SystemIdentity> IdentityOfServer(postgres::Connection* inside) {
+  ASSIGN_OR_RETURN(
+      const postgres::Rows rows,
+      inside->Query(
+          "SELECT (pg_control_system()).system_identifier, ('x'::text || left(pg_walfile_name("
+          "pg_current_wal_lsn()), 8))::bit(32)::bigint, pg_current_wal_flush_lsn(), "
+          "current_database()"));
+  const std::vector<postgres::Value>& row = rows.at(0);
+  ASSIGN_OR_RETURN(const capture::Lsn flushed, capture::ParseLsn(postgres::Text(row[2])));
+  return postgres::SystemIdentity{postgres::Text(row[0]), postgres::Number<uint32_t>(row[1]),
+                                  flushed, postgres::Text(row[3])};
+}
+
 Result<StartFacts::Canary> ReadCanaryState(const DatabaseAndLog& both) {
   using enum StartFacts::Canary;
   const std::array<std::string_view, 1> key = {both.config.name};

@@ -19,6 +19,8 @@ struct DatabaseAndLog {
   uint64_t marker_index;  // of the source's last record
 };
 
+// What IDENTIFY_SYSTEM tells the agent, read without a replication connection.
+Result<postgres::SystemIdentity> IdentityOfServer(postgres::Connection* inside);
 Result<StartFacts::Canary> ReadCanaryState(const DatabaseAndLog& both);
 // `known` is the server that the log names. The facts about the log itself stay unset.
 Result<StartFacts> ReadStartFacts(const DatabaseAndLog& both, const postgres::SystemIdentity& known,

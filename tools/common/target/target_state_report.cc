@@ -154,19 +154,6 @@ Result<agent::PostgresConfig> CaptureOfDatabase(const TargetStateQuery& question
   return config;
 }
 
-Result<postgres::SystemIdentity> IdentityOfServer(postgres::Connection* inside) {
-  ASSIGN_OR_RETURN(
-      const postgres::Rows rows,
-      inside->Query(
-          "SELECT (pg_control_system()).system_identifier, ('x'::text || left(pg_walfile_name("
-          "pg_current_wal_lsn()), 8))::bit(32)::bigint, pg_current_wal_flush_lsn(), "
-          "current_database()"));
-  const std::vector<postgres::Value>& row = rows.at(0);
-  ASSIGN_OR_RETURN(const capture::Lsn flushed, capture::ParseLsn(postgres::Text(row[2])));
-  return postgres::SystemIdentity{postgres::Text(row[0]), postgres::Number<uint32_t>(row[1]),
-                                  flushed, postgres::Text(row[3])};
-}
-
 // A copy can pass the log's last LSN with transactions of its own. A peek does not move the slot.
 void PeekAtLastTransaction(const agent::PostgresConfig& config, postgres::Connection* inside,
                            DatabaseEnd* end) {
@@ -194,7 +181,7 @@ Result<EndSign> ReadDatabaseEnd(restore::LogReader* log, const agent::PostgresCo
   }
   ASSIGN_OR_RETURN(const auto recorded,
                    log->Get(kNoPackage, kIdentityPrefix + config.Source(), {}));
-  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, IdentityOfServer(inside));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, agent::IdentityOfServer(inside));
   DatabaseEnd end{.same_machine = looker.Look().read_here};
   ASSIGN_OR_RETURN(
       end.start,

@@ -9,9 +9,10 @@
 #include "node/service/files.h"
 #include "tools/common/postgres/slots.h"
 #include "tools/common/target/confirm_place.h"
-#include "tools/common/target/evidence.h"
 #include "tools/common/target/handover.h"
 #include "tools/common/target/uploads_mark.h"
+#include "tools/office/move/agent_wait.h"
+#include "tools/office/move/plan_text.h"
 #include "tools/office/move/take_back.h"
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/local_postgres.h"
@@ -24,7 +25,6 @@ namespace {
 
 // The other SPSE must have written nothing for so long.
 constexpr int64_t kOtherSiteQuietMs = 10'000;
-constexpr client::Millis kClaimWait{120'000};
 
 Status TakeBackFromOtherSite(const MovePlan& plan, const std::string& reason) {
   const client::LogHandle& handle = plan.handle;
@@ -94,25 +94,8 @@ Status WriteNewAgentFile(const MovePlan& plan) {
   return WriteFile(path, plan.new_text, how);
 }
 
-Status AwaitNewClaim(const client::LogHandle& handle, const PlannedSource& source) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const client::Deadline deadline = client::Deadline::After(std::max(kClaimWait, handle.timeout()));
-  const std::string earlier = source.items.claim.value_or(Claim()).instance.run;
-  for (client::Backoff backoff; backoff.Wait(deadline);) {
-    ASSIGN_OR_RETURN(const WriterItems items, ReadWriterItems(log.get(), source.source));
-    const WriterInstance writer = items.claim.value_or(Claim()).instance;
-    if (writer.run == earlier || writer.host != client::HostName()) continue;
-    // An agent that continues the log does not use the move. No copy may use it later.
-    return items.IsMoving(WallUs()) ? ResumeSource(handle, source.source) : Status();
-  }
-  return {Code::kTimeout, Msg("the agent has not taken {}", {source.source}),
-          Msg("journalctl -u kembar-agent")};
-}
-
-Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
+Status SwitchPlaces(const MovePlan& plan, MoveOutcome* outcome) {
   const client::LogHandle& handle = plan.handle;
-  // The agent of the old place must not use up a move.
-  RETURN_IF_ERROR(RunToEnd({"systemctl", "stop", "kembar-agent"}));
   if (DaemonRuns("kembar-agent", AgentFilePath()))
     RETURN_IF_ERROR(StopOwnAgent(kConfigDir, handle.deadline()));
   RETURN_IF_ERROR(OrderMoves(plan));
@@ -123,7 +106,28 @@ Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
     if (const Status marked = MarkUploads(one.setting, handle.log()); !marked.ok())
       handle.audience()->Warn(marked);
   }
-  RETURN_IF_ERROR(ForgetRefusals(handle));
+  return ForgetRefusals(handle);
+}
+
+// After a failed move, synchronous commits must not be left waiting for a stopped agent.
+void StartAgentAfterFailure(const MovePlan& plan) {
+  const auto warn = [&plan](const Status& done) {
+    if (!done.ok()) plan.handle.audience()->Warn(done);
+  };
+  for (const PlannedSource& one : plan.sources) {
+    if (one.moves() && !one.returns() && ContentOrNothing(AgentFilePath()) != plan.new_text)
+      warn(ResumeSource(plan.handle, one.source));
+  }
+  warn(StartInstalledAgent());
+}
+
+Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
+  const client::LogHandle& handle = plan.handle;
+  // The agent of the old place must not use up a move.
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "stop", "kembar-agent"}));
+  const Status switched = SwitchPlaces(plan, outcome);
+  if (!switched.ok() && !plan.release_commits.empty()) StartAgentAfterFailure(plan);
+  RETURN_IF_ERROR(switched);
   RETURN_IF_ERROR(StartInstalledAgent());
   for (const PlannedSource& one : plan.sources) {
     if (one.moves()) RETURN_IF_ERROR(AwaitNewClaim(handle, one));
@@ -137,13 +141,23 @@ Status FollowMovePlan(const MovePlan& plan, const std::string& reason, MoveOutco
     RETURN_IF_ERROR(FollowPlan(*named->local, named->facts, named->plan, audience));
   if (!plan.other_site.empty()) RETURN_IF_ERROR(TakeBackFromOtherSite(plan, reason));
   if (NeedsAgentRestart(plan)) RETURN_IF_ERROR(RestartAtNewPlaces(plan, outcome));
-  for (const PlannedSource& one : plan.sources)
+  for (const PlannedSource& one : plan.sources) {
+    // A confirmation that fails must not end the alarm.
+    if (!one.moves()) RETURN_IF_ERROR(AwaitCapturing(plan, one));
     RETURN_IF_ERROR(ConfirmPlace(plan.handle, one.source));
-  if (plan.file.http.empty() || std::ranges::none_of(plan.sources, &PlannedSource::moves))
-    return {};
-  audience->Note(
-      Msg("The agent compares the new place with the log. It goes on if you press Ctrl-C."));
-  return WatchFirstCopy(plan.file.http, {.in_log = true}, audience).status();
+  }
+  if (!plan.file.http.empty() && std::ranges::any_of(plan.sources, &PlannedSource::moves)) {
+    audience->Note(
+        Msg("The agent compares the new place with the log. It goes on if you press Ctrl-C."));
+    // The agent's own advice has placeholders where `doctor` prints the port and the names.
+    RETURN_IF_ERROR(WatchFirstCopy(plan.file.http, {.in_log = true}, audience)
+                        .status()
+                        .WithHint(Msg("kembarctl doctor")));
+  }
+  for (const PlannedSource& one : plan.sources) {
+    if (one.moves()) RETURN_IF_ERROR(AwaitCapturing(plan, one));
+  }
+  return {};
 }
 
 }  // namespace
@@ -152,7 +166,7 @@ Result<MoveOutcome> CarryOutMove(const MovePlan& plan, const std::string& reason
   MoveOutcome outcome;
   const Status done = FollowMovePlan(plan, reason, &outcome);
   if (done.ok()) return outcome;
-  plan.handle.audience()->Note(outcome.left_to_do);
+  plan.handle.audience()->Note(outcome.left_to_do + SynchronousCommitText(plan));
   return done.hint().empty() ? done.WithHint(Msg("type the same command again: it continues"))
                              : done;
 }

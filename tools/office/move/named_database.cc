@@ -10,10 +10,14 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/postgres_command.h"
+#include "replicator/log/record.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/standby_names.h"
 #include "tools/common/target/capture_objects.h"
+#include "tools/common/target/identity.h"
+#include "tools/common/target/start_facts.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
 #include "tools/office/takeover/leave.h"
@@ -40,6 +44,15 @@ Result<NamedDatabase> PresentDatabase(const agent::PostgresConfig& present) {
   return NamedDatabase{present.dsn, *std::move(connection)};
 }
 
+Result<NamedDatabase> PlanLocalDatabase(const FoundDatabase& database, const std::string& dsn) {
+  NamedDatabase named{.dsn = dsn, .connection = nullptr, .local = database};
+  ASSIGN_OR_RETURN(named.facts, ReadPostgresFacts(database));
+  ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
+  const bool admits_agent = named.plan.rights.empty() && named.plan.hba_line.empty();
+  ASSIGN_OR_RETURN(named.connection, admits_agent ? LogInAsService(dsn) : ConnectToLocal(database));
+  return named;
+}
+
 Result<NamedDatabase> LocalDatabase(const agent::PostgresConfig& present, std::string name,
                                     const std::string& port) {
   const std::string present_name = postgres::KeywordsOf(present.dsn)["dbname"];
@@ -52,15 +65,8 @@ Result<NamedDatabase> LocalDatabase(const agent::PostgresConfig& present, std::s
   RETURN_IF_ERROR(chosen.status());
   if (name == present_name && LocalPortOf(present.dsn) == chosen->port)
     return PresentDatabase(present);
-  NamedDatabase named{.dsn = AgentDsnOf({name, "", chosen->port, SocketDirOf(chosen->port)}),
-                      .connection = nullptr,
-                      .local = *chosen};
-  ASSIGN_OR_RETURN(named.facts, ReadPostgresFacts(*chosen));
-  ASSIGN_OR_RETURN(named.plan, PlanPostgres(named.facts));
-  const bool admits_agent = named.plan.rights.empty() && named.plan.hba_line.empty();
-  ASSIGN_OR_RETURN(named.connection,
-                   admits_agent ? LogInAsService(named.dsn) : ConnectToLocal(*chosen));
-  return named;
+  return PlanLocalDatabase(*chosen,
+                           AgentDsnOf({name, "", chosen->port, SocketDirOf(chosen->port)}));
 }
 
 // ---- On another host
@@ -179,6 +185,47 @@ Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
   return RemoteDatabase(config, given);
 }
 
+Status PrepareReplacement(NamedDatabase* named) {
+  DsnKeywords keywords = postgres::KeywordsOf(named->dsn);
+  keywords.emplace("user", kServiceUserName);
+  const std::optional<std::string> port = LocalPortOf(named->dsn);
+  if (named->local || !port || keywords["user"] != kServiceUserName) return {};
+  ASSIGN_OR_RETURN(*named, PlanLocalDatabase({keywords["dbname"], *port}, named->dsn));
+  return {};
+}
+
+Result<DatabaseIdentity> IdentifyDatabase(restore::LogReader* log,
+                                          const agent::PostgresConfig& config,
+                                          postgres::Connection* named) {
+  const Result<std::optional<agent::SlotState>> slot = agent::ReadSlot(named, config);
+  if (slot.status().code() != Code::kInvalid) RETURN_IF_ERROR(slot.status());
+  const std::optional<agent::SlotState> own = slot.ok() ? *slot : std::nullopt;
+  DatabaseIdentity identity{
+      .is_replaced = !slot.ok(),
+      .has_slot = own && own->lost_by.empty() && !own->wal_gone && !own->unfinished};
+  ASSIGN_OR_RETURN(const auto recorded,
+                   log->Get(kNoPackage, kIdentityPrefix + config.Source(), {}));
+  // A managed server may withhold this function. Then the agent's start shows a replaced cluster.
+  ASSIGN_OR_RETURN(
+      const postgres::Value may_ask,
+      named->QueryValue("SELECT has_function_privilege('pg_control_system()', 'EXECUTE')"));
+  if (!recorded || may_ask != "t") return identity;
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, agent::IdentityOfServer(named));
+  const postgres::SystemIdentity known = agent::DecodeIdentity(recorded->payload);
+  // In another cluster, a slot of that name may belong to another office, and must not be dropped.
+  if (known.system_identifier != server.system_identifier) RETURN_IF_ERROR(slot.status());
+  if (!agent::CheckSameDatabase(config.Source(), known, server).ok()) identity.is_replaced = true;
+  return identity;
+}
+
+Result<Msg> CommandToReleaseCommits(const agent::PostgresConfig& config,
+                                    postgres::Connection* server) {
+  ASSIGN_OR_RETURN(const postgres::Value names,
+                   server->QueryValue("SHOW synchronous_standby_names"));
+  if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return Msg();
+  return postgres::ReleaseCommitsHint(server->where());
+}
+
 Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
                                       postgres::Connection* named) {
   DsnKeywords keywords = postgres::KeywordsOf(old.dsn);
@@ -207,7 +254,7 @@ Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
       found.server->QueryValue("SELECT database FROM pg_replication_slots WHERE slot_name = $1",
                                {old.slot}));
   ASSIGN_OR_RETURN(const postgres::Value new_name, named->QueryValue("SELECT current_database()"));
-  found.is_same = old_start == new_start && (new_name == name || new_name == owner);
+  found.is_same = old_start == new_start && new_name == owner.value_or(name);
   return found;
 }
 

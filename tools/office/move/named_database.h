@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "tools/common/past/log_reader.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/office/site/postgres_plan.h"
@@ -33,6 +34,24 @@ struct NamedDatabase {
 // Changes nothing.
 Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
                                         const DatabaseOptions& options);
+
+// A database that has replaced the recorded one at its address may lack the agent's rights. This
+// plans them, if `protect` can grant them.
+Status PrepareReplacement(NamedDatabase* named);
+
+// What the agent checks when it connects. An address proves nothing, because a database can be
+// renamed, and a cluster can be replaced.
+struct DatabaseIdentity {
+  bool is_replaced = false;  // the log holds another database, or another one has the agent's slot
+  bool has_slot = false;     // the agent need not create one
+};
+Result<DatabaseIdentity> IdentifyDatabase(restore::LogReader* log,
+                                          const agent::PostgresConfig& config,
+                                          postgres::Connection* named);
+
+// The command that switches synchronous commit off. Empty: no commit there waits for the agent.
+Result<Msg> CommandToReleaseCommits(const agent::PostgresConfig& config,
+                                    postgres::Connection* server);
 
 // The database that agent.toml names before the move.
 struct OldDatabase {

@@ -17,6 +17,7 @@
 #include "tools/office/move/plan_text.h"
 #include "tools/office/move/take_back.h"
 #include "tools/office/rebuild/local_files.h"
+#include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_list.h"
 #include "tools/office/takeover/leave.h"
@@ -51,11 +52,15 @@ class MovePlanner {
       handle_ = handle_.At(plan_.diverged);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
     ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+    plan_.doubts =
+        GatherDoubtEvidence(handle_, view_, config_.postgres ? &*config_.postgres : nullptr);
+    handle_.audience()->Note(DoubtsText(plan_));
     RETURN_IF_ERROR(ChooseSources());
     RETURN_IF_ERROR(AwaitOtherSite());
     for (PlannedSource& one : plan_.sources)
       RETURN_IF_ERROR(one.is_database() ? ExamineDatabase(&one) : ExamineFolder(&one));
     RETURN_IF_ERROR(Judge());
+    RETURN_IF_ERROR(CheckSynchronousCommit());
     return EditAgentFile();
   }
 
@@ -135,10 +140,7 @@ class MovePlanner {
     facts.stopped = one->items.IsStopped();
     // A move of this command names a host, and must not lift a refusal of its next run.
     facts.permitted = one->items.IsMoving(WallUs()) && one->items.move->host.empty();
-    facts.in_doubt = std::ranges::any_of(view_.alarms, [one](const AlarmRow& row) {
-      return row.alarm && row.alarm->condition == Condition::kSourceInDoubt &&
-             row.alarm->source == one->source;
-    });
+    facts.in_doubt = std::ranges::count(plan_.doubts, one->source, &DoubtEvidence::source) > 0;
     for (const Incident& incident : open_) {
       if (incident.source != one->source || std::exchange(facts.open_incident, true)) continue;
       one->compared_at = incident.last_good_index;
@@ -174,7 +176,12 @@ class MovePlanner {
 
   Status ExamineDatabase(PlannedSource* one) {
     ASSIGN_OR_RETURN(NamedDatabase named, FindNamedDatabase(config_, named_.database));
+    ASSIGN_OR_RETURN(const DatabaseIdentity identity,
+                     IdentifyDatabase(log_.get(), *config_.postgres, named.connection.get()));
+    if (identity.is_replaced && !one->returns()) RETURN_IF_ERROR(PrepareReplacement(&named));
     postgres::Connection* const connection = named.connection.get();
+    resynchronises_ = identity.is_replaced || !identity.has_slot || one->returns();
+    ASSIGN_OR_RETURN(plan_.release_commits, CommandToReleaseCommits(*config_.postgres, connection));
     one->setting = named.dsn;
     one->place = connection->where();
     ASSIGN_OR_RETURN(const postgres::Value name,
@@ -184,11 +191,13 @@ class MovePlanner {
     if (look.target_office == TargetOffice::kAnotherOffice) return DatabaseRefusal(look);
     if (look.warm) return RefusalOfWarmCopy(one->place);
     one->facts.is_ours = look.target_office == TargetOffice::kThisOffice;
-    // At the writer's own address, the agent itself notices a database that was replaced.
-    one->facts.is_recorded = one->items.claim.value_or(Claim()).instance.place == one->place;
-    if (named.dsn != config_.postgres->dsn) {
+    // A database that has only lost data is still the recorded one. The agent opens an incident.
+    one->facts.is_recorded =
+        !identity.is_replaced && one->items.claim.value_or(Claim()).instance.place == one->place;
+    const bool has_new_address = named.dsn != config_.postgres->dsn;
+    if (has_new_address || identity.is_replaced) {
       ASSIGN_OR_RETURN(OldDatabase old, LookAtOldDatabase(*config_.postgres, connection));
-      one->facts.old_place_works = old.exists && !old.is_same;
+      one->facts.old_place_works = has_new_address && old.exists && !old.is_same;
       if (old.server || !one->facts.is_recorded) plan_.old_database = std::move(old);
     }
     ASSIGN_OR_RETURN(ComparedPlace compared,
@@ -248,6 +257,18 @@ class MovePlanner {
     return refusal;
   }
 
+  // A new slot waits for the running commits, and those would wait for the agent.
+  Status CheckSynchronousCommit() {
+    if (resynchronises_ && !plan_.release_commits.empty()) return RefusalOfSynchronousCommit(plan_);
+    if (plan_.database || !config_.postgres) return {};
+    // The move of a folder restarts the agent too. It is allowed while PostgreSQL is down.
+    const auto server = LogInAsService(config_.postgres->dsn);
+    if (!server.ok()) return {};
+    ASSIGN_OR_RETURN(plan_.release_commits,
+                     CommandToReleaseCommits(*config_.postgres, server->get()));
+    return {};
+  }
+
   Status EditAgentFile() {
     plan_.new_text = plan_.file.text;
     for (const PlannedSource& one : plan_.sources) {
@@ -268,6 +289,7 @@ class MovePlanner {
   LogView view_;
   std::unique_ptr<restore::LogReader> log_;
   std::vector<Incident> open_;
+  bool resynchronises_ = false;  // the agent cannot simply continue the stream of the database
 };
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/office/move/difference.h"
+#include "tools/office/move/doubt_evidence.h"
 #include "tools/office/move/named_database.h"
 
 namespace kembar::admin {
@@ -46,7 +47,10 @@ struct MovePlan {
   std::string new_text = {};  // of agent.toml
   std::vector<PlannedSource> sources = {};
   std::optional<NamedDatabase> database = {};
-  std::optional<OldDatabase> old_database = {};  // unset: the DSN stays
+  std::optional<OldDatabase> old_database = {};  // unset: the database stays
+  std::vector<DoubtEvidence> doubts = {};
+  // The command that switches synchronous commit off. Empty: no commit waits for the agent.
+  Msg release_commits = {};
   // The site at which the log says that SPSE works, if that is not this one.
   std::string other_site = {};
   // After a split brain: the site whose log has stopped. No agent can record then, so the plan is

@@ -63,6 +63,23 @@ Msg DifferencesText(const MovePlan& plan) {
   return text;
 }
 
+Msg DoubtsText(const MovePlan& plan) {
+  Msg text;
+  for (const DoubtEvidence& evidence : plan.doubts) {
+    text += DoubtEvidenceText(evidence);
+    for (const NextStep& step : StepsToLikelyDatabases(evidence))
+      text += Capitalised(StepSentence(step)) + "\n  " + Msg::Plain(step.command) + "\n";
+  }
+  return text;
+}
+
+Msg SynchronousCommitText(const MovePlan& plan) {
+  if (plan.release_commits.empty()) return {};
+  return Msg("Synchronous commit is on, so SPSE waits whenever the agent is not recording. If SPSE "
+             "stays blocked, switch it off:") +
+         "\n  " + plan.release_commits + "\n";
+}
+
 Msg MovePlanText(const MovePlan& plan) {
   Msg text;
   if (plan.database && plan.database->local && !plan.database->plan.empty())
@@ -73,6 +90,12 @@ Msg MovePlanText(const MovePlan& plan) {
     text += (one.moves() ? Msg("The source {} moves to {}.", {one.source, one.place})
                          : Msg("You confirm that SPSE works with {}.", {one.place})) +
             "\n";
+    if (one.facts.in_doubt && !one.moves()) {
+      text += Msg("Warning: this ends the alarm, but does not recover what is missing. If SPSE "
+                  "works somewhere else, Kembar will say Safe while new bids are not recorded. "
+                  "Check SPSE's configuration first.") +
+              "\n";
+    }
     if (one.verdict != MoveVerdict::kMoveWithLoss) continue;
     text += Msg("Warning: it lacks or has changed data that the log has, so an incident may open. "
                 "The log keeps that data.") +
@@ -85,7 +108,7 @@ Msg MovePlanText(const MovePlan& plan) {
   }
   if (plan.new_text != plan.file.text)
     text += Msg("{} gets the new place, and the agent is restarted.", {AgentFilePath()}) + "\n";
-  return text;
+  return text + SynchronousCommitText(plan);
 }
 
 // Only the people of a site may move its records to quarantine.
@@ -144,6 +167,15 @@ Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerd
                         {name}));
   }
   return {};
+}
+
+Status RefusalOfSynchronousCommit(const MovePlan& plan) {
+  return {Code::kPrecondition,
+          Msg("synchronous commit is on, so SPSE would be blocked while the agent synchronises "
+              "this database; nothing was changed"),
+          Msg("switch it off, repeat this command, and switch it on again when the status is Safe. "
+              "To switch it off: {}",
+              {plan.release_commits})};
 }
 
 Status RefusalOfWarmCopy(const std::string& place) {

@@ -12,6 +12,10 @@ namespace kembar::admin {
 
 // For each source: what its place lacks, and what the log lacks.
 Msg DifferencesText(const MovePlan& plan);
+// The evidence of each open alarm `source-in-doubt`, and the commands for the likely databases.
+Msg DoubtsText(const MovePlan& plan);
+// Empty: no commit waits for the agent.
+Msg SynchronousCommitText(const MovePlan& plan);
 // What the command will change.
 Msg MovePlanText(const MovePlan& plan);
 // What the people of the site that had taken over must type; empty: no takeover is taken back.
@@ -19,6 +23,7 @@ Msg StepsAtOtherSite(const MovePlan& plan);
 
 // OK: the verdict is no refusal.
 Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict);
+Status RefusalOfSynchronousCommit(const MovePlan& plan);
 Status RefusalOfWarmCopy(const std::string& place);
 
 }  // namespace kembar::admin

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // rules.h — decides whether a source may move to the database or folder that a person has named
-// (docs/more/moving.md).
+// (docs/more/move.md).
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // take_back.h — the steps that only an old server needs, when the office takes a takeover back
-// (docs/more/moving.md). Each may be repeated after an interruption.
+// (docs/guide/09-go-home.md). Each may be repeated after an interruption.
 //
 // Thread-safety: none.
 #pragma once

@@ -73,21 +73,95 @@ class SpseIsHere(unittest.TestCase):
         self.assertNotIn("moves to", self.here(options))
         assert_safe(self.offices)
 
-    def test_a_confirmation_and_a_move_each_end_the_doubt(self):
-        def in_doubt():
-            return "source-in-doubt" in [one["id"] for one in self.tebo.ask("status")["alarms"]]
+    def copy_database(self, options=""):
+        self.tebo.type("psql -c 'CREATE DATABASE baru OWNER epns';"
+                       f"{bin_dir()}/pg_dump {options} epns_prod | psql -q baru")
 
+    def show_what_bids_look_like(self):
         for number in range(4, 10):
             self.bid(self.tebo, number, number % 3 + 1)
         self.offices.wait_recorded("tebo")
-        self.tebo.type(f"psql -c 'CREATE DATABASE baru OWNER epns'; {bin_dir()}/pg_dump epns_prod | psql -q baru")
+        self.copy_database()
         assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=5))
-        for first, options in ((10, ""), (20, "--database baru")):
+
+    def wait_doubt(self, words=""):
+        """Returns the first status whose alarm has these words."""
+        def status_in_doubt():
+            status = self.tebo.ask("status")
+            return any(one["id"] == "source-in-doubt" and words in one["text"] for one in status["alarms"]) and status
+
+        return wait_for(f"the alarm {words}", status_in_doubt, 150, poll_s=2)
+
+    def doctor(self):
+        said = self.tebo.begin("kembarctl doctor").end()[1]
+        say(said)
+        return said
+
+    def test_a_confirmation_and_a_move_each_end_the_doubt(self):
+        self.show_what_bids_look_like()
+        self.tebo.sql("CREATE DATABASE surat")
+        for database in ("baru", "surat"):
+            self.tebo.begin(f"sleep infinity | psql -U epns {database}")
+        moved, likely = datetime.datetime.now(datetime.timezone.utc), "--database baru --port 5432"
+        for first, options in ((10, ""), (20, likely)):
             for number in range(first, first + 6):
                 self.bid(self.tebo, number, number % 3 + 1, "baru")
-            wait_for("the alarm", in_doubt, 150, poll_s=2)
-            self.here(options)
+            status = self.wait_doubt()
+            self.assertLess(datetime.datetime.fromisoformat(status["safe_until"]), moved)
+            self.assertNotIn("10.pdf", json.dumps(status["alarms"]))
+            for said in (self.doctor(), self.here(options)):
+                self.assertRegex(said, r"(?s)paket/2/10.pdf.*baru .*: 1 session of epns.*records: no session")
+                self.assertEqual(re.findall(r"--spse-is-here (--database .*)", said), [likely])
+            self.assertEqual("Warning: this ends the alarm" in said, not options)
+            self.tebo.type("systemctl restart kembar-agent")
             assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc))
+        self.assert_jambi_has("dbname=baru")
+
+    def test_whole_bids_follow_a_false_alarm(self):
+        self.show_what_bids_look_like()
+        for number in (10, 11, 12):
+            self.upload(self.tebo, number, 1)
+        self.wait_doubt("keep arriving")
+        for number in range(20, 24):
+            self.bid(self.tebo, number, 2)
+        self.wait_doubt("whole bids arrive again, but this database still has no rows for 3 files")
+        self.assertNotIn("--database baru", self.doctor())
+        [evidence] = self.tebo.ask("doctor")["in_doubt"]
+        self.assertCountEqual(evidence["files"], [f"paket/1/{number}.pdf" for number in (10, 11, 12)])
+        self.here()
+        assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc))
+
+    def test_a_copy_without_the_agents_rights_takes_the_name_of_the_database(self):
+        self.copy_database("--no-privileges")
+        self.tebo.type("systemctl stop kembar-agent; psql -c 'ALTER DATABASE epns_prod RENAME TO lama'"
+                       " -c 'ALTER DATABASE baru RENAME TO epns_prod'")
+        self.assertIn("moves to", self.here())
+        self.assertEqual(self.tebo.sql(SLOTS), ["epns_prod"])
+        self.bid(self.tebo, 4, 1)
+        self.assert_jambi_has()
+
+    def test_a_confirmation_fails_if_the_agent_cannot_record(self):
+        self.tebo.type("systemctl stop kembar-agent; psql -c 'ALTER ROLE kembar NOREPLICATION'")
+        self.assertIn("kembarctl doctor", self.here(code=1))
+
+    def test_synchronous_commits_are_never_left_waiting(self):
+        def assert_commits():
+            self.tebo.type("timeout 120 psql epns_prod -c 'UPDATE tawaran SET isi = isi WHERE id = 1'")
+
+        self.copy_database()
+        self.tebo.sql("ALTER SYSTEM SET synchronous_standby_names = 'epns_prod'")
+        self.tebo.type(f"{PG_CTL} reload; cp -a {UPLOADS} {NAS}")
+        wait_for("synchronous commit", lambda: self.tebo.sql("SELECT sync_state FROM pg_stat_replication") == ["sync"])
+        self.here()
+        self.tebo.type(f"mount --bind -o ro {AGENT} {AGENT}")  # the move fails after it has stopped the agent
+        self.here(f"--documents {NAS}", 1)
+        assert_commits()
+        self.tebo.type(f"umount {AGENT}")
+        [release] = re.findall(r"runuser -u postgres -- psql .*", self.here("--database baru", 1))
+        self.assertEqual(self.tebo.sql(SLOTS), ["epns_prod"])
+        assert_commits()
+        self.tebo.type(release)
+        self.here("--database baru")
         self.assert_jambi_has("dbname=baru")
 
     def test_a_move_that_was_interrupted_before_the_agent_started(self):

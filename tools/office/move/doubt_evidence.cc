@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/move/doubt_evidence.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "replicator/base/bytes.h"
+#include "replicator/base/escape.h"
+#include "replicator/health/condition_table.h"
+#include "replicator/health/reports.h"
+#include "replicator/log/record.h"
+#include "tools/common/past/captured.h"
+#include "tools/common/target/database.h"
+#include "tools/office/site/local_postgres.h"
+
+namespace kembar::admin {
+namespace {
+
+Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvidence* evidence) {
+  const auto take_file = [evidence](const restore::Version& record) -> Result<bool> {
+    if (IsDocument(record.item))
+      evidence->files.push_back(record.item.substr(sizeof kDocumentPrefix - 1));
+    return true;
+  };
+  for (const PartProof& witness : view.captures) {
+    if (witness.name.starts_with(kDatabaseSources) ==
+        evidence->source.starts_with(kDatabaseSources))
+      continue;
+    ASSIGN_OR_RETURN(const auto report, log->Get(kNoPackage, kProgressPrefix + witness.name, {}));
+    if (!report) continue;
+    const Doubt doubt = DecodeCaptureReport(report->payload).value_or(CaptureReport{}).doubt;
+    evidence->unmatched += doubt.unmatched;
+    evidence->whole_bids_again = evidence->whole_bids_again || doubt.whole_bids_again;
+    for (const uint64_t index : doubt.file_records)
+      RETURN_IF_ERROR(log->Read(index, index, take_file));
+  }
+  return {};
+}
+
+// It reads only the catalog, Kembar's own tables and the list of sessions.
+Status ExamineLocalDatabase(restore::LogReader* log, const std::set<TableName>& recorded,
+                            const std::string& agent_name, DatabaseInUse* one) {
+  ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(one->database));
+  ASSIGN_OR_RETURN(
+      const postgres::Rows sessions,
+      connection->Query(
+          "SELECT count(*), string_agg(DISTINCT usename::text, ', ')"
+          " FROM pg_catalog.pg_stat_activity WHERE datname = current_database()"
+          " AND backend_type = 'client backend' AND usename <> 'kembar'"
+          " AND application_name !~ '^kembar' AND strpos(application_name, $1 || '-') <> 1",
+          {agent_name}));
+  one->sessions = postgres::Number(sessions.at(0)[0]);
+  one->roles = postgres::Text(sessions[0][1]);
+  if (one->is_recorded) return {};
+  ASSIGN_OR_RETURN(const postgres::Rows tables,
+                   connection->Query("SELECT schemaname, tablename FROM pg_catalog.pg_tables"
+                                     " WHERE NOT pg_catalog.pg_is_in_recovery()"));
+  const auto shared = std::ranges::count_if(tables, [&recorded](const auto& row) {
+    return recorded.contains({postgres::Text(row[0]), postgres::Text(row[1])});
+  });
+  if (2 * shared <= std::ssize(recorded)) return {};
+  ASSIGN_OR_RETURN(const TargetInspection look,
+                   LookAtDatabase(log, connection.get(), one->database.name));
+  one->fits = !look.warm && look.target_office != TargetOffice::kAnotherOffice;
+  one->is_ours = look.target_office == TargetOffice::kThisOffice;
+  return {};
+}
+
+// A server or a database that admits nobody must not hide the others.
+Status ReadLocalDatabases(restore::LogReader* log, const agent::PostgresConfig& own,
+                          DoubtEvidence* evidence) {
+  ASSIGN_OR_RETURN(const restore::Captured captured,
+                   restore::ReadCaptured(log, v1::AsOf(), evidence->source));
+  std::set<TableName> recorded;
+  for (const auto& [table, shape] : captured.tables) {
+    if (!restore::IsOwn(table)) recorded.insert(table);
+  }
+  const std::optional<std::string> own_port = LocalPortOf(own.dsn);
+  const std::string own_name = postgres::KeywordsOf(own.dsn)["dbname"];
+  for (const std::string& port : LocalPostgresPorts()) {
+    const Result<std::vector<FoundDatabase>> found = ListDatabases({port});
+    if (!found.ok()) {
+      evidence->unknown.push_back(found.status().what());
+      continue;
+    }
+    for (const FoundDatabase& database : *found) {
+      DatabaseInUse one{.database = database,
+                        .is_recorded = port == own_port && database.name == own_name};
+      const Status examined = ExamineLocalDatabase(log, recorded, own.application_name, &one);
+      if (!examined.ok()) evidence->unknown.push_back(examined.what());
+      if (one.sessions > 0 || (examined.ok() && (one.is_recorded || one.fits)))
+        evidence->databases.push_back(std::move(one));
+    }
+  }
+  return {};
+}
+
+Msg UnmatchedText(const DoubtEvidence& evidence) {
+  if (evidence.unmatched == 0) return {};
+  if (!evidence.source.starts_with(kDatabaseSources)) {
+    return Msg("This folder lacks the files of at least {} new {bid|bids}.", {evidence.unmatched}) +
+           "\n";
+  }
+  Msg text;
+  if (evidence.whole_bids_again) text += Msg("Whole bids arrive in this database again.") + "\n";
+  text += Msg("It has no rows for {} {file|files}:", {evidence.unmatched}) + "\n";
+  for (const std::string& file : evidence.files)
+    text += "  " + Msg::Plain(PlainLine(PercentToBytes(file))) + "\n";
+  if (evidence.unmatched > evidence.files.size())
+    text += "  " + Msg("and {} more", {evidence.unmatched - evidence.files.size()}) + "\n";
+  return text;
+}
+
+Msg DatabaseInUseText(const DatabaseInUse& one) {
+  const Msg sessions =
+      one.sessions == 0 ? Msg("no session")
+                        : Msg("{} {session|sessions} of {}", {one.sessions, PlainLine(one.roles)});
+  return Msg(one.is_recorded ? Words("{} at port {}, which Kembar records: {}")
+             : one.fits      ? Words("{} at port {}, which has SPSE's tables: {}")
+                             : Words("{} at port {}: {}"),
+             {PlainLine(one.database.name), one.database.port, sessions});
+}
+
+}  // namespace
+
+std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, const LogView& view,
+                                               const agent::PostgresConfig* own) {
+  std::set<std::string> doubted;
+  for (const AlarmRow& row : view.alarms) {
+    if (row.alarm && row.alarm->condition == Condition::kSourceInDoubt)
+      doubted.insert(row.alarm->source);
+  }
+  std::vector<DoubtEvidence> all;
+  for (const std::string& source : doubted) {
+    DoubtEvidence& evidence = all.emplace_back(DoubtEvidence{source});
+    const auto note = [&evidence](const Status& read) {
+      if (!read.ok()) evidence.unknown.push_back(read.what());
+    };
+    const auto log = restore::OpenLog(handle);
+    note(log.ok() ? ReadUnmatchedFiles(log->get(), view, &evidence) : log.status());
+    if (evidence.unmatched == 0 && evidence.unknown.empty())
+      evidence.unknown.push_back(Msg("the agent has not reported which bids are affected"));
+    if (log.ok() && own != nullptr && own->Source() == source)
+      note(ReadLocalDatabases(log->get(), *own, &evidence));
+  }
+  return all;
+}
+
+// Neither sign suffices alone: a training instance has sessions, and an old copy has a canary.
+std::vector<NextStep> StepsToLikelyDatabases(const DoubtEvidence& evidence) {
+  if (evidence.whole_bids_again) return {};
+  const auto signs = [](const DatabaseInUse& one) {
+    return (one.sessions > 0 ? 1 : 0) + (one.is_ours ? 1 : 0);
+  };
+  int most = 0;
+  for (const DatabaseInUse& one : evidence.databases) {
+    if (one.fits) most = std::max(most, signs(one));
+  }
+  const bool recorded_is_used = std::ranges::any_of(
+      evidence.databases, [](const auto& one) { return one.is_recorded && one.sessions > 0; });
+  std::vector<NextStep> steps;
+  for (const DatabaseInUse& one : evidence.databases) {
+    if (!one.fits || signs(one) < most || (recorded_is_used && one.sessions == 0)) continue;
+    const auto& [name, port] = one.database;
+    steps.push_back({.when = Msg("SPSE's configuration names the database {} at port {}",
+                                 {PlainLine(name), port}),
+                     .text = Msg("tell Kembar"),
+                     .command = "kembarctl protect --spse-is-here --database " + ShellWord(name) +
+                                " --port " + ShellWord(port)});
+  }
+  return steps;
+}
+
+void AddLikelyDatabases(const DoubtEvidence& evidence, std::vector<NextStep>* steps) {
+  const auto general =
+      std::ranges::find(*steps, condition_table::kDatabaseMoved.command, &NextStep::command);
+  if (general == steps->end()) return;
+  std::vector<NextStep> likely = StepsToLikelyDatabases(evidence);
+  for (NextStep& step : likely) {
+    step.at = general->at;
+    step.page = general->page;
+  }
+  steps->insert(general, likely.begin(), likely.end());
+}
+
+Msg DoubtEvidenceText(const DoubtEvidence& evidence) {
+  Msg text = Msg("The alarm source-in-doubt is open for {}.", {evidence.source}) + "\n" +
+             UnmatchedText(evidence);
+  if (!evidence.databases.empty())
+    text += Msg("Databases on this server, without Kembar's own sessions:") + "\n";
+  for (const DatabaseInUse& one : evidence.databases) text += "  " + DatabaseInUseText(one) + "\n";
+  for (const Msg& why : evidence.unknown)
+    text += Msg("This evidence is incomplete: {}.", {why}) + "\n";
+  return text;
+}
+
+Json DoubtEvidenceJson(const DoubtEvidence& evidence) {
+  Json databases = Json::array(), files = Json::array();
+  for (const DatabaseInUse& one : evidence.databases) {
+    databases.push_back({{"database", one.database.name},
+                         {"port", one.database.port},
+                         {"sessions", one.sessions},
+                         {"recorded", one.is_recorded}});
+  }
+  for (const std::string& file : evidence.files) files.push_back(JsonPath(PercentToBytes(file)));
+  return {{"source", evidence.source},
+          {"unmatched", OrNull(evidence.unmatched != 0, evidence.unmatched)},
+          {"files", std::move(files)},
+          {"databases", std::move(databases)},
+          {"complete", evidence.unknown.empty()}};
+}
+
+}  // namespace kembar::admin
