@@ -109,10 +109,13 @@ struct BookParts {
     return part;
   }
 
-  StatementPart OfLate(const TakeoverBook& book, NewsFacts* list) const {
+  StatementPart OfLate(const TakeoverBook& whole, bool of_clones, NewsFacts* list) const {
+    const TakeoverBook book = whole.Part(of_clones);
     StatementPart part{
-        .heading = wording.Say(Words("Data that came too late")),
-        .columns = {wording.Say(Words("Package")), wording.Say(Words("What came too late"))}};
+        .heading = wording.Say(of_clones ? Words("Data from a copy of SPSE's server")
+                                         : Words("Data that came too late")),
+        .columns = {wording.Say(Words("Package")),
+                    wording.Say(of_clones ? Words("What differs") : Words("What came too late"))}};
     if (access.SeesDetails()) part.columns.push_back(wording.Say(Words("Stored in")));
     for (const auto& [package, late] : book.Late()) {
       if (!Sees(package)) continue;
@@ -125,9 +128,12 @@ struct BookParts {
       list->back().update({{"names", late.names}, {"where", late.where}});
     }
     if (!part.rows.empty()) {
-      part.paragraphs = {wording.Say(
-          Words("This data came too late for a takeover. Kembar has not entered it into SPSE. "
-                "The committee decides about it."))};
+      part.paragraphs = {
+          of_clones
+              ? Text(CloneDataMsg())
+              : wording.Say(Words(
+                    "This data came too late for a takeover. Kembar has not entered it into SPSE. "
+                    "The committee decides about it."))};
     }
     for (const Msg& sentence : book.Unexamined())
       part.paragraphs.push_back(Text(
@@ -185,11 +191,16 @@ std::string TakeoverNews::AboutPackage(const Wording& wording, const PackageInfo
         wording.Say(Words("The takeover of {} has not brought all data of this package."),
                     {wording.DatedMoment(takeover.time_us)}));
   }
-  if (const auto list = book.Late(); list.contains(package.package)) {
+  if (const auto list = book.Part(/*of_clones=*/false).Late(); list.contains(package.package)) {
     const LateEntry& late = list.at(package.package);
     said.push_back(wording.Say(Words("{} of this package came too late for a takeover. Kembar has "
                                      "not entered that into SPSE. The IT staff has it."),
                                {TextIn(wording.language, RowsAndFilesMsg(late.rows, late.files))}));
+  }
+  if (book.Part(/*of_clones=*/true).Late().contains(package.package)) {
+    said.push_back(
+        wording.Say(Words("This package was also changed on a copy of SPSE's server, such "
+                          "as a training server. Those changes are not in SPSE.")));
   }
   return Join(said, " ");
 }
@@ -212,8 +223,10 @@ Status TakeoverNews::AddParts(const LogAccess& access, const Wording& wording,
     ASSIGN_OR_RETURN(statement->parts.emplace_back(),
                      parts.OfTakeover(takeover, &(*facts)["takeovers"]));
   }
-  StatementPart late = parts.OfLate(book, &(*facts)["late"]);
-  if (!late.paragraphs.empty()) statement->parts.push_back(std::move(late));
+  for (const bool of_clones : {false, true}) {
+    StatementPart late = parts.OfLate(book, of_clones, &(*facts)["late"]);
+    if (!late.paragraphs.empty()) statement->parts.push_back(std::move(late));
+  }
   return {};
 }
 

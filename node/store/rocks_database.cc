@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/log.h"
 #include "node/service/mutex.h"
 #include "node/service/program.h"
@@ -243,6 +244,9 @@ Status CheckDirectoryFree(const std::string& dir) {
   const std::string path = dir + "/LOCK";
   if (!env->FileExists(path).ok()) return {};
   if (!env->LockFile(path, &lock).ok()) {
+    // RocksDB leaves ENOLCK for a lock of this process, and otherwise the errno of open or fcntl.
+    if (errno != EAGAIN && errno != EACCES && errno != ENOLCK)
+      return SystemError(Msg("lock {}", {path}));
     return {Code::kUnavailable, Msg("data directory {} is in use by another node", {dir}),
             Msg("one directory serves one kembard at a time; stop the other or choose another "
                 "directory")};

@@ -161,7 +161,7 @@ void Sources::TakeTakeover(const Record& record, Log* state) {
   for (const auto& [item, find] : book.finds) {
     state->late.erase(item);
     if (find.source != kQuarantineFind && find.Amount() > 0 && state->late.size() < kCapturesMax)
-      state->late[item] = {Shortened(find.site), find.Amount()};
+      state->late[item] = {Shortened(find.site), find.Amount(), find.of_clone};
   }
   for (const auto& [number, takeover] : book.takeovers) {
     if (number >= state->last_takeover.stopped_at) {
@@ -373,8 +373,10 @@ Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFac
   facts->office = {state.home, taken_to.empty() ? state.home : taken_to,
                    MayFollowBreakIn(state.last_takeover, state.incidents.All())};
   for (const auto& [item, find] : state.late) {
-    const bool is_site = facts->control.config.Find(find.first) != nullptr;
-    if (node_ == (is_site ? find.first : facts->control.primary)) facts->late += find.second;
+    const bool is_site = facts->control.config.Find(find.site) != nullptr;
+    if (node_ != (is_site ? find.site : facts->control.primary)) continue;
+    facts->late += find.amount;
+    if (find.of_clone) facts->late_in_clones += find.amount;
   }
   for (const auto& [key, index] : state.acknowledged) facts->acknowledged.insert(key);
   for (const EpochEntry& loss : facts->history.LatestLosses()) {

@@ -83,8 +83,13 @@ class Sources final : public Fold {
     Applied applied;
     std::map<std::string, Source> sources;
     std::map<std::string, Standby> standbys;
-    std::map<std::string, Alarm> excluded;                         // by source
-    std::map<std::string, std::pair<std::string, uint64_t>> late;  // by item: site and amount
+    std::map<std::string, Alarm> excluded;  // by source
+    struct LateData {
+      std::string site;
+      uint64_t amount = 0;
+      bool of_clone = false;
+    };
+    std::map<std::string, LateData> late;  // by item
     std::string home;
     TakeoverRecord last_takeover;  // only its site and its records
     DrillsSeen drills;

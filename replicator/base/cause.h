@@ -29,6 +29,7 @@ enum class Cause : uint8_t {
   // PostgreSQL.
   kServerDown,         // it does not run, or is starting or stopping
   kServerUnreachable,  // its host does not respond
+  kServerFull,         // all of max_connections are in use
   kLoginRefused,       // it runs, and refuses the login. An empty server does that, too
   kPasswordWanted,     // the same, because it asks for a password or has refused one
   kNoDatabase,         // it runs, and lacks the recorded database or all of its tables
@@ -37,6 +38,13 @@ enum class Cause : uint8_t {
   kFolderGone,       // the folder is missing, or a link has taken its place
   kFilesUnreadable,  // the agent may not read them
   kDeletionsHeld,    // so many files are missing that the agent does not record it unasked
+  kSymbolicLink,     // the agent does not follow one
+  kFileChanging,     // a file changes before it has been read
+  kFileTooLarge,     // for a document
+  kPathTooLong,      // or it has too many folders
+  kPathTaken,        // another captured folder has a different file under the same path
+  // Data that is not in SPSE.
+  kClone,  // it is from a copy of SPSE's server, and there was no takeover
   // Nothing has failed. Files are arriving, as fast as one of these allows.
   kBacklog,      // the link, or the application that still writes them
   kUploadLimit,  // upload_limit of the agent

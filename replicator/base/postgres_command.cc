@@ -62,6 +62,8 @@ std::string RemoteHostOf(std::string_view place) {
   return std::string(is_here ? "" : host);
 }
 
+std::string PortOfPlace(std::string_view place) { return std::string(PartsOfPlace(place).port); }
+
 Msg PsqlHint(std::string_view place, const std::vector<std::string>& statements, bool in_database,
              std::string_view psql) {
   const std::string command = PsqlCommand(place, statements, in_database, psql);

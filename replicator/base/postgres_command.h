@@ -20,6 +20,8 @@ std::string PsqlCommand(std::string_view place, const std::vector<std::string>& 
                         bool in_database = false, std::string_view psql = "psql");
 // The host of `place`. Empty: it is a socket or a loopback address, or it is not known.
 std::string RemoteHostOf(std::string_view place);
+// Empty: it is not known.
+std::string PortOfPlace(std::string_view place);
 // PsqlCommand for a hint. For a remote host, it first says where to type the command.
 Msg PsqlHint(std::string_view place, const std::vector<std::string>& statements,
              bool in_database = false, std::string_view psql = "psql");

@@ -88,10 +88,10 @@ class AlarmJudge {
   }
   // Raises an alarm that lasts until a person at this site acknowledges it for this occasion.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
-                              const std::string& occasion) {
+                              const std::string& occasion, Cause cause = {}) {
     const std::string key = std::string(InfoOf(condition).id) + "/" + occasion;
     if (log.acknowledged.contains(key)) return;
-    RaiseAll({{.condition = condition, .values = {value}, .key = key}});
+    RaiseAll({{.condition = condition, .values = {value}, .key = key, .cause = cause}});
   }
   // For Alarm::since_us. A negative `ms_ago` is not known.
   int64_t Since(int64_t ms_ago) const { return ms_ago < 0 ? 0 : facts_.wall_us - ms_ago * 1'000; }
@@ -195,8 +195,10 @@ class AlarmJudge {
       // Each data directory counts its quarantine sets from the beginning.
       std::string occasion = facts_.node_uuid + "/" + std::to_string(log.quarantines);
       if (log.late > 0) occasion += "-" + std::to_string(log.late);
+      const bool only_clones = log.quarantines == 0 && log.late == log.late_in_clones;
       RaiseUntilAcknowledged(log, Condition::kQuarantine,
-                             std::to_string(std::max<uint64_t>(log.quarantines, 1)), occasion);
+                             std::to_string(std::max<uint64_t>(log.quarantines, 1)), occasion,
+                             only_clones ? Cause::kClone : Cause::kNone);
     }
     if (const std::optional<LostEnd>& end = log.lost_end) {
       RaiseUntilAcknowledged(log, end->settled ? Condition::kEndWasLost : Condition::kEndLost,

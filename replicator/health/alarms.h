@@ -101,6 +101,7 @@ struct LogFacts : ReplicaStatus {
   std::optional<uint64_t> packs_read_percent = {};
   // How many rows and files came too late for a takeover, in the old places of this site.
   uint64_t late = 0;
+  uint64_t late_in_clones = 0;    // the part of them with LateFind::of_clone
   bool hub = false;               // this node only keeps a copy of it, and cannot run its SPSE
   bool without_receiver = false;  // at a hub: no receiver in notify.toml names this log
   std::string undelivered = {};   // what kembar-notify could not deliver to those who name it

@@ -16,7 +16,8 @@ struct CauseRow {
 
 constexpr StepRow kFillDatabase = {
     Words("the database is lost"),
-    Words("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
+    Words("stop SPSE, and keep the old data directory, which may hold newer bids. Then start an "
+          "empty PostgreSQL at the same port, and restore into it"),
     At::kSpse,
     "kembarctl takeover --to {spse}{log}",
     kDataLost,
@@ -33,6 +34,10 @@ constexpr Remedy kFindUploads = {
     Layer::kData,
     kSpseMoved,
     {kFindFolder, kFolderMoved, kMountUploads, kRestoreNewest, kOtherFault}};
+
+constexpr Remedy OfFiles(Words step) {
+  return {Layer::kCapture, kNoSection, {Do(step, At::kSpse)}};
+}
 
 constexpr CauseRow kCauseRows[] = {
     {Cause::kNoSpace, {Layer::kServer, kFullDisk, kMakeRoom}},
@@ -63,6 +68,7 @@ constexpr CauseRow kCauseRows[] = {
       {Do(kFindDatabase.text, At::kAny),
        kDatabaseMoved,
        {Words("SPSE uses this one, and PostgreSQL is only stopped"), Words("start it"), At::kSpse},
+       {kDoesNotStart, Words("see the last error in PostgreSQL's log"), At::kSpse, kTypeDoctor},
        kFillDatabase}}},
     {Cause::kServerUnreachable,
      {Layer::kPostgres,
@@ -72,6 +78,11 @@ constexpr CauseRow kCauseRows[] = {
        {Words("SPSE uses this one"), Words("bring back its server, or the network to it"),
         At::kSpse},
        kFillDatabase}}},
+    {Cause::kServerFull,
+     {Layer::kPostgres,
+      kAgentAlarm,
+      {Do(Words("PostgreSQL has no free connection. See what is using them"), At::kSpse,
+          kTypeDoctor)}}},
     {Cause::kNoDatabase,
      {Layer::kData,
       kDataLost,
@@ -90,6 +101,30 @@ constexpr CauseRow kCauseRows[] = {
     {Cause::kLoginRefused, kProbeAsSuperuser},
     {Cause::kPasswordWanted, kProbeAsSuperuser},
     {Cause::kFilesUnreadable, {Layer::kAccess, kAgentAlarm, {kDoctorAtSpse}}},
+    {Cause::kSymbolicLink,
+     OfFiles(Words("Kembar does not follow symbolic links. Replace each link to a folder with a "
+                   "bind mount of that folder (mount --bind, and a line in /etc/fstab), and each "
+                   "link to a file with the file itself"))},
+    {Cause::kFileChanging,
+     OfFiles(Words("a file changes all the time. Stop the program that writes it. If it is a log "
+                   "file, add it to exclude in agent.toml instead"))},
+    {Cause::kFileTooLarge,
+     OfFiles(Words("a file is too large for Kembar. Move it out of the uploads folder, or back it "
+                   "up separately and add it to exclude in agent.toml"))},
+    {Cause::kPathTooLong,
+     OfFiles(Words("a path is too long, or has too many folders. Have SPSE's administrator "
+                   "shorten it"))},
+    {Cause::kPathTaken,
+     OfFiles(Words("another captured folder has a different file under the same path. Mount both "
+                   "folders below one directory, and capture that"))},
+    {Cause::kClone,
+     {Layer::kUpkeep,
+      kAgentAlarm,
+      {Do(Words("see what was changed on a copy of SPSE's server"), At::kSite,
+          "kembarctl quarantine list{log}"),
+       EndIf(Words("that copy was only for training or tests")),
+       {Words("real users have worked on it"), Words("give this list to the committees")},
+       EndIf(Words("the committees have the list"))}}},
     {Cause::kBacklog,
      {Layer::kCapture,
       kNoSection,
@@ -118,7 +153,8 @@ const Remedy* RemedyOfCause(Cause cause) {
 }
 
 const Remedy& RemedyOf(const Alarm& alarm) {
-  const bool by_cause = alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause);
+  const bool by_cause =
+      alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause) || alarm.cause == Cause::kClone;
   const Remedy* const own = by_cause ? RemedyOfCause(alarm.cause) : nullptr;
   return own != nullptr && own->steps.size() > 0 ? *own : InfoOf(alarm.condition).remedy;
 }

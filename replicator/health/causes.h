@@ -9,6 +9,9 @@
 
 namespace kembar {
 
+// The condition of the steps for a PostgreSQL that fails at its start.
+inline constexpr Words kDoesNotStart("it does not start");
+
 // Null: this cause has none. A remedy without steps only gives the cause its layer.
 const Remedy* RemedyOfCause(Cause cause);
 // That of the alarm's cause, if it has steps. Otherwise that of its condition.

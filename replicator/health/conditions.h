@@ -168,6 +168,7 @@ enum class Condition : uint8_t {
   kWalKept,
   kSlotGivenUp,
   kSlotLeftBehind,
+  kRestartWillFail,
   kCommitsWait,
   kCommitsWaitForOther,
   kStatementsWait,

@@ -133,6 +133,14 @@ constexpr Row kCaptureRows[] = {
         .Says(kInitialSyncRuns)
         .Means(kMeaningOfNoSource)
         .Steps(kWaitForAgent),
+    Row(kRestartWillFail, "restart-will-fail", kWarning, Layer::kAccess)
+        .Says(Words("PostgreSQL will not start again, because {} was set too low for Kembar's "
+                    "replication slot"),
+              {Field::kName})
+        .Means(Words("Replication still works. But the new value takes effect at the next restart "
+                     "of PostgreSQL or its server, and SPSE is then down until it is corrected."))
+        .Step(Words("correct the setting before any restart, with the command that this shows"),
+              At::kSpse, kTypeDoctor),
     Row(kWalKept, "wal-kept", kWarning, Layer::kCapture)
         .Says(Words("the database server keeps {} MiB of WAL for the capture"), {Field::kNumber})
         .Means(kMeaningOfWalFillsDisk)

@@ -34,8 +34,23 @@ std::vector<NextStep> StepsOfCause(const SituationFacts& facts, const LocalFault
   return steps;
 }
 
-// The check's own command, or the steps of its cause, or else its hint.
+// The steps of a probe answer the step of their cause that asks for `doctor`.
+std::vector<NextStep> StepsOfProbe(const SituationFacts& facts, const LocalFault& fault) {
+  std::vector<NextStep> own = fault.steps, steps = StepsOfCause(facts, fault);
+  const auto asks =
+      std::ranges::find_if(steps, [&](const NextStep& step) { return IsDoctorHere(facts, step); });
+  for (NextStep& step : own) {
+    step.at = facts.here;
+    if (asks != steps.end()) step.page = asks->page;
+  }
+  if (asks == steps.end()) return own;
+  steps.insert(steps.erase(asks), own.begin(), own.end());
+  return steps;
+}
+
+// The check's own steps or command, or the steps of its cause, or else its hint.
 std::vector<NextStep> StepsOfFault(const SituationFacts& facts, const LocalFault& fault) {
+  if (!fault.steps.empty()) return StepsOfProbe(facts, fault);
   const Status& found = fault.found;
   const Remedy* const remedy = RemedyOfCause(found.cause());
   const Runbook page = remedy == nullptr ? Runbook::kNoSection : remedy->page;
@@ -57,7 +72,8 @@ const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<Loca
     const bool has_repair = !fault.found.command().empty() || !StepsOfCause(facts, fault).empty();
     const Layer layer = LayerOfFault(fault);
     return std::tuple(is_down ? std::max(layer, Layer::kCertificates) : layer,
-                      fault.found.cause() == Cause::kMisfit, is_down, !has_repair);
+                      fault.found.cause() == Cause::kMisfit, is_down, fault.steps.empty(),
+                      !has_repair);
   };
   return faults.empty() ? nullptr : &*std::ranges::min_element(faults, {}, order);
 }
@@ -77,6 +93,7 @@ std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
     if (one.OnlyWaits(facts)) return false;
     const bool was_probed = one.Has(trait::kHasCauses) && one.site == facts.here;
     const Layer layer = LayerOfFault(*fault);
+    if (!fault->steps.empty() && one.layer == layer && one.site == facts.here) return false;
     return was_probed ? layer == Layer::kUpkeep : one.layer <= layer;
   };
   const bool sites_know_more = first != situations.end() &&

@@ -14,9 +14,10 @@
 namespace kembar {
 
 struct LocalFault {
-  Status found;             // with its cause and its command, if the check knows them
-  Layer layer;              // of what was checked; a known cause has its own
-  std::string source = {};  // the capture that was checked; may be empty
+  Status found;                      // with its cause and its command, if the check knows them
+  Layer layer;                       // of what was checked; a known cause has its own
+  std::string source = {};           // the capture that was checked; may be empty
+  std::vector<NextStep> steps = {};  // of a probe that knows more than the cause tells
 };
 
 // `facts` has no alarms if the log is safe, and nothing but `here` if no site can be asked. No step

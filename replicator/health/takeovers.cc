@@ -54,6 +54,7 @@ LateFind LateFindIn(const BookJson& json) {
   LateFind find{CountInBook(json, "parted_at"), json.value("source", ""),
                 json.value("site", ""),         json.value("where", ""),
                 json.value("given_up", false),  json.value("unexamined", "")};
+  find.of_clone = json.value("of_clone", false);
   for (const BookJson& one : json.at("packages")) {
     find.packages[one.value("package", "")] = {CountInBook(one, "rows"), CountInBook(one, "files"),
                                                one.at("names").get<std::vector<std::string>>()};
@@ -67,7 +68,8 @@ LatePackage ShownByPlaces(const TakeoverBook& book, const LateFind& quarantine,
                           const std::string& package) {
   LatePackage shown;
   for (const auto& [item, find] : book.finds) {
-    if (find.source == kQuarantineFind || find.parted_at < quarantine.parted_at) continue;
+    if (find.source == kQuarantineFind || find.of_clone || find.parted_at < quarantine.parted_at)
+      continue;
     const auto [first, end] = package == kNoPackage
                                   ? std::pair(find.packages.begin(), find.packages.end())
                                   : find.packages.equal_range(package);
@@ -134,6 +136,7 @@ std::string LateFind::Encode() const {
                    {"given_up", given_up},
                    {"unexamined", unexamined},
                    {"packages", BookJson::array()}};
+  if (of_clone) json["of_clone"] = true;
   for (const auto& [package, late] : packages) {
     json["packages"].push_back(
         {{"package", package}, {"rows", late.rows}, {"files", late.files}, {"names", late.names}});
@@ -182,6 +185,18 @@ std::map<std::string, LateEntry> TakeoverBook::Late() const {
   return list;
 }
 
+TakeoverBook TakeoverBook::Part(bool of_clones) const {
+  TakeoverBook part = *this;
+  std::erase_if(part.finds, [=](const auto& one) { return one.second.of_clone != of_clones; });
+  return part;
+}
+
+Msg CloneDataMsg() {
+  return Msg(
+      "This data is from a copy of SPSE's server, and is not in SPSE. If that copy was only "
+      "for training or tests, ignore it. Otherwise the committee decides about it.");
+}
+
 std::vector<Msg> TakeoverBook::Unexamined() const {
   std::vector<Msg> sentences;
   for (const auto& [item, find] : finds) {
@@ -208,7 +223,8 @@ std::set<std::string> TakeoverBook::UnfinishedSites() const {
       has_left = takeover.site != aside.site && (has_left || takeover.from == aside.site);
     }
     const auto is_examined = [&aside = aside](const auto& one) {
-      return one.second.source != kQuarantineFind && one.second.parted_at >= aside.parted_at;
+      return one.second.source != kQuarantineFind && !one.second.of_clone &&
+             one.second.parted_at >= aside.parted_at;
     };
     if (has_left && std::ranges::none_of(finds, is_examined)) sites.insert(aside.site);
   }

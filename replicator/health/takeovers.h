@@ -76,6 +76,8 @@ struct LateFind {
   bool given_up = false;        // a takeover has begun to replace it, so this is the last look
   std::string unexamined = {};  // why it could not be compared; empty: it was
   std::map<std::string, LatePackage> packages = {};
+  // The place is a copy of one that is still recorded, so no takeover has left this data behind.
+  bool of_clone = false;
 
   void Add(const std::string& package, bool is_file, const std::string& name);
   uint64_t Amount() const;
@@ -96,6 +98,8 @@ struct TakeoverBook {
   // The one list of what came too late, by package. A quarantine holds a part of what the old
   // server holds, so it counts only where no database or folder has shown anything.
   std::map<std::string, LateEntry> Late() const;
+  // The same book, with only the finds of clones, or with only the others.
+  TakeoverBook Part(bool of_clones) const;
   // One sentence for each place that could not be compared, and for each of `UnfinishedSites`.
   std::vector<Msg> Unexamined() const;
   // SPSE has left these sites, and only their quarantine tells of late data. Their database and
@@ -105,6 +109,9 @@ struct TakeoverBook {
   std::map<uint64_t, TakeoverRecord> takeovers;  // by stopped_at
   std::map<std::string, LateFind> finds;         // by item
 };
+
+// Introduces a list of what clones hold.
+Msg CloneDataMsg();
 
 // "3 rows and 1 file"; empty: there is none of either. An unset count is not known.
 Msg RowsAndFilesMsg(std::optional<uint64_t> rows, std::optional<uint64_t> files);

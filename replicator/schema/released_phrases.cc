@@ -25,7 +25,7 @@ constexpr std::pair<std::string_view, Cause> kReleasedPhrases[] = {
     {"set the password in ~/.pgpass", Cause::kPasswordWanted},
 };
 
-// Patterns that only nodes and agents up to 0.6.0 send. Listing them here keeps them in the
+// Patterns that only older nodes and agents send. Listing them here keeps them in the
 // catalog, so that their text is still translated (replicator/text/catalog.h).
 [[maybe_unused]] constexpr Words kPatternsOfOlderPrograms[] = {
     // A node's errors.
@@ -57,6 +57,7 @@ constexpr std::pair<std::string_view, Cause> kReleasedPhrases[] = {
     Words(
         "see the agent's journal; the next audit shows whether they are repaired. This tells more"),
     Words("if they are right, type in the warm copy's directory: touch .kembar-confirm-deletions"),
+    Words("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
 };
 
 }  // namespace

@@ -146,7 +146,8 @@ std::optional<Alarm> FolderBehindAlarm(double age_s, int64_t slack_s, Cause caus
 bool IsHarm(Condition condition) {
   using enum Condition;
   return condition == kWalFillsDisk || condition == kWalKept || condition == kSlotLeftBehind ||
-         condition == kSlotGivenUp || condition == kUpdatesFail || StopsApplication(condition);
+         condition == kSlotGivenUp || condition == kUpdatesFail || condition == kRestartWillFail ||
+         StopsApplication(condition);
 }
 
 }  // namespace kembar::agent

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/documents/file_alarms.h"
 
+#include "replicator/base/cause.h"
+
 namespace kembar::agent {
 namespace {
 
@@ -35,7 +37,7 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
         {.condition = Condition::kFilesNotRecorded,
          .values = {std::to_string(count), names.empty() ? dir : dir + " (" + names + ")"},
          .subjects = NamesThatFit(status.unrecorded, kSubjectsBytesMax),
-         .cause = status.unreadable_cause});
+         .cause = status.unreadable > 0 ? status.unreadable_cause : Cause::kFileChanging});
   }
   if (!status.damaged.empty()) {
     std::vector<std::string> paths = NamesThatFit(status.damaged, kSubjectsBytesMax);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/cause.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -30,9 +31,10 @@ Status CheckSameAs(const Document& other, const Tree& tree) {
   Document own;
   RETURN_IF_ERROR(ReadContent(tree, other.path, nullptr, &own));
   if (own.sha256 == other.sha256) return {};
-  return {Code::kExists,
-          Msg("{} has another file under this path; mount both folders below one directory",
-              {other.source})};
+  return Status(Code::kExists,
+                Msg("{} has another file under this path; mount both folders below one directory",
+                    {other.source}))
+      .Because(Cause::kPathTaken);
 }
 
 }  // namespace

@@ -262,7 +262,7 @@ class DocumentsSource::Capture {
       if (IsPlainPath(path)) {
         candidates_.Touch(path);
       } else {
-        unreadable_.insert(ShortPath(path));
+        troubles_.NoteLongPath(ShortPath(path));
       }
     }
     if (reconcile_at_ns_ == 0) return;  // everything is scanned anyway

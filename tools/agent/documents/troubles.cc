@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/client/failure_cause.h"
 
@@ -16,8 +17,14 @@ void Troubles::NoteUnreadable(const std::string& path, const Status& why) {
 
 void Troubles::NoteLink(const std::string& path) {
   NoteUnreadable(
-      path, {Code::kInvalid,
-             Msg("it is a symbolic link, which is not followed; mount its target there instead")});
+      path,
+      Status(Code::kInvalid,
+             Msg("it is a symbolic link, which is not followed; mount its target there instead"))
+          .Because(Cause::kSymbolicLink));
+}
+
+void Troubles::NoteLongPath(const std::string& path) {
+  NoteUnreadable(path, Status(Code::kInvalid, ErrnoMsg(ENAMETOOLONG)).Because(Cause::kPathTooLong));
 }
 
 void Troubles::NoteScan(const TreeScan& scan) {

@@ -23,6 +23,7 @@ class Troubles {
   void NoteUnreadable(const std::string& path, const Status& why);
   // The files behind a link may be used as before, but they are not captured.
   void NoteLink(const std::string& path);
+  void NoteLongPath(const std::string& path);
   void NoteScan(const TreeScan& scan);
   void NoteHeld(const std::string& why, uint64_t held);
   // Why the capture cannot go on; OK: it can.

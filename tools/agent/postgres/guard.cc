@@ -22,6 +22,7 @@
 #include "tools/agent/base/reporter.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/last_known.h"
+#include "tools/agent/postgres/next_start.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/publication_note.h"
@@ -38,6 +39,7 @@ constexpr std::chrono::seconds kWatchEvery{2};
 constexpr int kLooksBetweenPings = 3;
 constexpr client::Millis kLookAgain{500};  // while a session waits
 constexpr int64_t kLetGoAfterMs = 1'000;
+constexpr int64_t kSettingsEveryMs = 30'000;
 constexpr int64_t kBlindAfterMs = 4'000;
 
 std::optional<WalDisk> MeasureDirectory(const std::string& directory) {
@@ -155,6 +157,15 @@ Result<bool> ShutdownWaitsForAgent(Connection* connection, const PostgresConfig&
           "LIMIT 1",
           {config.application_name + "-"}));
   return !other && postgres::RejectsEverybody(Database(config).Options("watch"));
+}
+
+// The disk must be guarded even if the settings cannot be read.
+std::vector<FatalSetting> FatalSettingsOrNone(Connection* connection,
+                                              const PostgresConfig& config) {
+  const Result<std::vector<FatalSetting>> fatal = ReadFatalSettings(connection);
+  if (fatal.ok()) return *fatal;
+  LogWarning("source={} cannot read the settings: {}", config.Source(), fatal.status().ToString());
+  return {};
 }
 
 // Replaces the alarms about harm among those that the log has of this capture.
@@ -297,7 +308,10 @@ Result<WaitSample> ServerWatch::Look() {
   {
     const MutexLock lock(&mutex_);
     const bool down = look.status().cause() == Cause::kServerDown;
-    if (down) standstill_.NoteDown(MonoMs());
+    if (down) {
+      standstill_.NoteDown(MonoMs());
+      seen_.facts.fatal_settings.clear();
+    }
     if (look.ok()) standstill_.Take(*look, MonoMs());
     // A role that may never look must still be able to copy.
     if (look.ok() || down || look.status().code() == Code::kInvalid) {
@@ -316,6 +330,11 @@ Result<WaitSample> ServerWatch::Look() {
 Status ServerWatch::Guard(const WaitSample& look, const Hooks& hooks) {
   Connection* const connection = guard_connection_.connection();
   ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection, config_));
+  if (MonoMs() >= settings_due_ms_ || !fatal_settings_.empty()) {
+    settings_due_ms_ = MonoMs() + kSettingsEveryMs;
+    fatal_settings_ = FatalSettingsOrNone(connection, config_);
+  }
+  facts.fatal_settings = fatal_settings_;
   // The alarm outlasts the new copy, because it can reach the log only when the line is back.
   if (facts.given_up.empty() || !look.streams || !hooks.is_copied()) uncopied_ms_ = MonoMs();
   const bool told = MonoMs() - uncopied_ms_ >= 2 * config_.lag_warn_s * 1'000;
@@ -374,6 +393,7 @@ Status GuardOnce(const AgentConfig& config) {
   ServerFacts facts;
   const Status read = guard_connection.Ask([&](Connection* connection) -> Status {
     ASSIGN_OR_RETURN(facts, ReadServerFacts(connection, source));
+    facts.fatal_settings = FatalSettingsOrNone(connection, source);
     return {};
   });
   const Status removed =

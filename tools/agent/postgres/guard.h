@@ -25,7 +25,8 @@ namespace kembar::agent {
 inline constexpr Words kServerShutsDown(
     "PostgreSQL shuts down, so the agent leaves it; the slot keeps what was not recorded");
 
-// Changes nothing. It leaves `standstill` empty, because one look cannot tell.
+// Changes nothing. It leaves `standstill` empty, because one look cannot tell, and
+// `fatal_settings` (next_start.h).
 Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const PostgresConfig& config);
 
 // Guards the server every two seconds.
@@ -65,11 +66,13 @@ class ServerWatch {
   void LetGoWhenBlind(const std::stop_token& stop);
 
   const PostgresConfig& config_;
-  // Only Run uses these four.
+  // Only Run uses these six.
   GuardConnection guard_connection_{config_, GuardConnection::Kind::kWatch};
   uint64_t looks_ = 0;
   bool reader_in_the_way_ = false;
   int64_t uncopied_ms_ = MonoMs();
+  int64_t settings_due_ms_ = 0;
+  std::vector<FatalSetting> fatal_settings_;
 
   std::atomic<uint64_t> let_go_ = 0;
   std::atomic<int64_t> moved_ms_ = MonoMs();

@@ -81,6 +81,8 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
   }
   if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {restore::NamesText(left)}});
   if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
+  if (!facts.fatal_settings.empty())
+    alarms.push_back({Condition::kRestartWillFail, {facts.fatal_settings.front().name}});
   std::vector<std::string> failing;
   failing.reserve(facts.failing.size());
   for (const TableName& table : facts.failing) failing.push_back(table.Display());

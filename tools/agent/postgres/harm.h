@@ -38,6 +38,12 @@ struct WalDisk {
   uint64_t free_bytes = 0;
 };
 
+// A setting with which the server will refuse to start, because it has Kembar's slot.
+struct FatalSetting {
+  std::string name;
+  std::string running_value;  // with which it would start
+};
+
 struct ServerFacts {
   int version = 0;  // such as 100023
   std::vector<KembarSlot> slots;
@@ -52,6 +58,7 @@ struct ServerFacts {
   std::vector<Alarm> standstill;   // see standstill.h
   std::string given_up;            // when and why the slot was given up; empty: it was not
   std::vector<TableName> failing;  // published tables that the server refuses to update
+  std::vector<FatalSetting> fatal_settings = {};
 
   // The WAL that the server keeps for this capture.
   uint64_t RetainedBytes() const;

@@ -6,6 +6,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "tools/common/client/failure_cause.h"
+#include "tools/common/postgres/refusal.h"
 
 namespace kembar::agent {
 
@@ -82,7 +83,7 @@ Status Session::RunJob(SideJob job) {
   }
   jobs_.NoteEnded(job, result, began_ms, MonoMs());
   const Status failure = jobs_.Trouble(MonoMs());
-  const std::string trouble = failure.ok() ? "" : failure.ToString();
+  const std::string trouble = failure.ok() ? "" : postgres::BriefLoginError(failure).ToString();
   stats_.side_cause = client::CauseOf(failure);
   if (std::exchange(stats_.side_trouble, trouble) != trouble) context_->Publish();
   return stream_.failure();

@@ -17,6 +17,7 @@
 #include "tools/agent/postgres/session_pause.h"
 #include "tools/agent/postgres/session_start.h"
 #include "tools/common/client/failure_cause.h"
+#include "tools/common/postgres/refusal.h"
 #include "tools/common/postgres/slots.h"
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
@@ -75,12 +76,13 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
     const client::Millis pause = pauses.After(status.message(), ReachOf(stats, context->began_us));
     // Another version or another writer lasts until somebody acts. One line is enough for that.
     const bool lasts = status.cause() == Cause::kVersionsDiffer || context->writer->refusal();
-    if (!lasts || stats.trouble != status.ToString()) {
+    const std::string trouble = postgres::BriefLoginError(status).ToString();
+    if (!lasts || stats.trouble != trouble) {
       LogError("source={} {}; trying again in {} ms", context->config.postgres->Source(),
                status.ToString(), pause.count());
     }
     stats.state = "waiting";
-    stats.trouble = status.ToString();
+    stats.trouble = trouble;
     stats.trouble_cause = client::CauseOf(status);
     if (stats.failing_since_us == 0) stats.failing_since_us = WallUs();
     ++stats.reconnects;

@@ -11,6 +11,7 @@
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/commit_checks.h"
 #include "tools/agent/postgres/guard.h"
+#include "tools/agent/postgres/next_start.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/sql/sql.h"
 #include "tools/common/target/evidence.h"
@@ -75,6 +76,39 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
   return log_answers ? CheckRunningCapture(source, database, &log) : Status::Ok();
 }
 
+// A command is the fix only if it can be typed on this server.
+Status WithNewSettings(const Status& fault, const std::string& place,
+                       std::vector<std::string> statements) {
+  statements.emplace_back("SELECT pg_reload_conf()");
+  return RemoteHostOf(place).empty() ? fault.Fix(PsqlCommand(place, statements))
+                                     : fault.WithHint(PsqlHint(place, statements));
+}
+
+Status UnlimitedWal(const ServerFacts& facts, const std::string& place) {
+  const Status fault(
+      Code::kPrecondition,
+      Msg("while this agent is down, the server keeps WAL for it until its disk is full"));
+  const std::string set =
+      "ALTER SYSTEM SET max_slot_wal_keep_size = " +
+      postgres::QuoteLiteral(facts.disk ? postgres::WalLimitFor(facts.disk->free_bytes) : "SIZE");
+  if (facts.disk) return WithNewSettings(fault, place, {set});
+  return fault.WithHint(
+      Msg("for SIZE, write half of the free space on the disk of pg_wal, in MB or GB: {}",
+          {PsqlHint(place, {set, "SELECT pg_reload_conf()"})}));
+}
+
+Status CheckNextStart(postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const std::vector<FatalSetting> fatal, ReadFatalSettings(connection));
+  if (fatal.empty()) return {};
+  std::vector<std::string> statements;
+  statements.reserve(fatal.size());
+  for (const FatalSetting& one : fatal)
+    statements.push_back("ALTER SYSTEM SET " + one.name + " = " + one.running_value);
+  return WithNewSettings(
+      {Code::kPrecondition, AlarmMsg({Condition::kRestartWillFail, {fatal.front().name}})},
+      connection->where(), statements);
+}
+
 // Says what protects the server's disk while the slot is not read.
 Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
                       const std::string& place) {
@@ -91,11 +125,7 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
   }
   if (facts.limits_wal || !check.result.ok()) return check;
   if (facts.version >= postgres::kFirstVersionWithWalLimit) {
-    check.result = {
-        Code::kPrecondition,
-        Msg("while this agent is down, the server keeps WAL for it until its disk is full"),
-        PsqlHint(place,
-                 {"ALTER SYSTEM SET max_slot_wal_keep_size = '50GB'", "SELECT pg_reload_conf()"})};
+    check.result = UnlimitedWal(facts, place);
     return check;
   }
   const Msg no_limit = Msg("PostgreSQL {} has no limit for the WAL that it keeps for this agent",
@@ -191,6 +221,8 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
   }
   const std::string& place = database->connection()->where();
   checks.push_back(CheckRoomForWal(*facts, source, place));
+  if (Status next = CheckNextStart(database->connection()); !next.ok())
+    checks.push_back({Msg("next start").English(), std::move(next)});
   checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts, place)});
   for (Check& check : CheckCommits(database->connection(), source))
     checks.push_back(std::move(check));

@@ -76,15 +76,15 @@ Result<FileFacts> StatFile(int at, const std::string& name, const std::string& p
 // Adds everything below `directory`, which is open as `at`, to `scan`.
 void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, MountFinder* mounts,
           TreeScan* scan) {
-  std::vector<std::string>& unreadable = scan->unreadable;
-  if (std::ranges::count(directory, '/') + 1 >= kDepthMax) return unreadable.push_back(directory);
-  if (visitor.entered) visitor.entered(directory, at);
-  if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
-  const auto note_errno = [scan](const std::string& path) {
-    const Cause cause = CauseOfReading(errno);
+  const auto note = [scan](const std::string& path, Cause cause) {
     scan->unreadable.push_back(path);
     scan->causes[path] = cause;
   };
+  if (std::ranges::count(directory, '/') + 1 >= kDepthMax)
+    return note(directory, Cause::kPathTooLong);
+  if (visitor.entered) visitor.entered(directory, at);
+  if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
+  const auto note_errno = [&note](const std::string& path) { note(path, CauseOfReading(errno)); };
   std::vector<std::string> names;
   if (!ListNames(at, &names)) note_errno(directory);
   for (const std::string& name : names) {
@@ -92,7 +92,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
     if (visitor.skip && visitor.skip(path)) continue;
     struct stat facts;
     if (!IsPlainPath(path)) {
-      unreadable.push_back(ShortPath(path));
+      note(ShortPath(path), Cause::kPathTooLong);
     } else if (fstatat(at, name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) != 0) {
       if (errno != ENOENT) note_errno(path);
     } else if (S_ISREG(facts.st_mode)) {
@@ -306,7 +306,8 @@ Result<std::string> ContentReader::Next() {
   if (facts_.size > kDocumentBytesMax) {
     return Status(Code::kInvalid,
                   Msg("it is larger than {}, the most that a document's record can describe",
-                      {SizeText(kDocumentBytesMax)}));
+                      {SizeText(kDocumentBytesMax)}))
+        .Because(Cause::kFileTooLarge);
   }
   // One byte more than expected shows that the file has grown.
   std::string bytes(std::min(kChunkBytesMax, facts_.size - size_ + 1), '\0');

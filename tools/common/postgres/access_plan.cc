@@ -19,13 +19,6 @@ constexpr char kProtectCommand[] = "sudo kembarctl protect";
 // The agent has one slot and one connection for the stream, and one more of each during a copy.
 constexpr uint64_t kAgentSlots = 2;
 
-// Half of the free room, so that the application keeps the other half.
-std::string WalLimitFor(uint64_t free_bytes) {
-  const uint64_t megabytes = std::clamp<uint64_t>((free_bytes / 2) >> 20, 64, uint64_t{50} << 10);
-  if (megabytes < 10'240) return std::to_string(megabytes) + "MB";
-  return std::to_string(megabytes >> 10) + "GB";
-}
-
 void PlanRights(const PostgresFacts& facts, PostgresPlan* plan) {
   const std::string role = RoleWord(facts.role);
   // A role that does not exist lacks all else too.
@@ -104,6 +97,12 @@ Status WithStatements(const Status& fault, const std::string& place,
 }
 
 }  // namespace
+
+std::string WalLimitFor(uint64_t free_bytes) {
+  const uint64_t megabytes = std::clamp<uint64_t>((free_bytes / 2) >> 20, 64, uint64_t{50} << 10);
+  if (megabytes < 10'240) return std::to_string(megabytes) + "MB";
+  return std::to_string(megabytes >> 10) + "GB";
+}
 
 bool PostgresPlan::Lacks(AccessLack::Weight at_least) const {
   return std::ranges::any_of(lacks, [=](const AccessLack& one) { return one.weight >= at_least; });

@@ -102,6 +102,9 @@ struct PostgresPlan {
 };
 
 PostgresPlan PlanAccess(const PostgresFacts& facts);
+// The value for max_slot_wal_keep_size: half of the free space, so that the application keeps the
+// other half.
+std::string WalLimitFor(uint64_t free_bytes);
 
 // Who can repair the access to the database at `place` (replicator/base/postgres_command.h).
 struct AccessRepair {

@@ -8,6 +8,7 @@
 
 #include "node/service/users.h"
 #include "replicator/base/cause.h"
+#include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/connection.h"
 
 namespace kembar::postgres {
@@ -15,6 +16,9 @@ namespace {
 
 // libpq writes this behind the severity of a server's error, and nowhere in an error of its own.
 constexpr std::string_view kAfterSeverity = ":  ";
+constexpr Words kCannotConnect("cannot connect to {}: {}");
+constexpr Words kIsServerRunning(
+    "is the server running, and does it listen there (listen_addresses, port)?");
 
 bool HasAnyOf(std::string_view text, std::initializer_list<std::string_view> pieces) {
   return std::ranges::any_of(pieces, [text](auto piece) { return text.find(piece) != text.npos; });
@@ -49,10 +53,9 @@ LoginVerdict JudgeSilence(const FailedLogin& login) {
   LoginVerdict verdict;
   if (says("Connection refused") || says("No such file or directory")) {
     verdict.cause = Cause::kServerDown;
-    verdict.hint =
-        says("No such file or directory") && login.socket_in_tmp
-            ? Msg("its socket is in /tmp; write host=/tmp into the DSN")
-            : Msg("is the server running, and does it listen there (listen_addresses, port)?");
+    verdict.hint = says("No such file or directory") && login.socket_in_tmp
+                       ? Msg("its socket is in /tmp; write host=/tmp into the DSN")
+                       : Msg(kIsServerRunning);
     // A name may have several addresses, of which only one has a server.
     if (!says("timeout")) return verdict;
   }
@@ -83,6 +86,7 @@ LoginVerdict JudgeAnswer(const FailedLogin& login) {
   // These routines test the limits of the role and of the database. A full server will have room.
   const bool is_limited =
       has("53300") && HasAnyOf(login.verbose, {"InitializeSessionUserId", "CheckMyDatabase"});
+  if (has("53300") && !is_limited) return {.cause = Cause::kServerFull};
   if (!has("28000") && !has("55000") && !is_limited) return {};
   LoginVerdict verdict{Code::kInvalid, Cause::kLoginRefused};
   if (!HasAnyOf(login.error, {"pg_hba.conf"})) return verdict;
@@ -99,9 +103,35 @@ bool HasServersError(std::string_view error) { return HasAnyOf(error, {kAfterSev
 
 Status ExplainFailedLogin(const FailedLogin& login) {
   const LoginVerdict verdict = login.verbose.empty() ? JudgeSilence(login) : JudgeAnswer(login);
-  return Status(verdict.code, Msg("cannot connect to {}: {}", {login.where, OneLine(login.error)}),
+  return Status(verdict.code, Msg(kCannotConnect, {login.where, OneLine(login.error)}),
                 verdict.hint)
       .Because(verdict.cause);
+}
+
+Status BriefLoginError(const Status& error) {
+  const Msg& what = error.what();
+  if (what.text() != kCannotConnect.english || what.values().size() != 2) return error;
+  const std::string place = what.values()[0].English(), text = what.values()[1].English();
+  const std::string host = RemoteHostOf(place), port = PortOfPlace(place);
+  const Msg server = host.empty() ? Msg("PostgreSQL on port {}", {port})
+                                  : Msg("PostgreSQL on {}, port {}", {host, port});
+  Msg brief, advice = error.advice();
+  if (HasServersError(text)) {
+    // libpq adds the error of each further attempt.
+    const size_t from = text.find(kAfterSeverity) + kAfterSeverity.size();
+    brief = Msg(kCannotConnect,
+                {server, text.substr(from, text.find("; connection to ", from) - from)});
+  } else if (error.cause() == Cause::kServerUnreachable) {
+    brief = Msg("{} is unreachable", {server});
+  } else if (error.cause() == Cause::kServerDown && advice == Msg(kIsServerRunning)) {
+    // A firewall or listen_addresses refuses a remote client in the same way.
+    brief = host.empty() ? Msg("{} is not running", {server})
+                         : Msg("{} is not running, or not listening there", {server});
+    advice = {};
+  } else {
+    return error;
+  }
+  return Status(error.code(), brief, advice).Because(error.cause());
 }
 
 std::string HbaLine(const std::string& database, const std::string& role,

@@ -26,6 +26,9 @@ struct FailedLogin {
 bool HasServersError(std::string_view error);
 // kInvalid: a retry cannot help, because somebody must correct the server's rights or the DSN.
 Status ExplainFailedLogin(const FailedLogin& login);
+// The same error for an alarm: the server's own sentence or the known cause replaces libpq's text.
+// Any other error stays as it is.
+Status BriefLoginError(const Status& error);
 
 // The line of pg_hba.conf that admits this role: from `address`, or else through the socket.
 std::string HbaLine(const std::string& database, const std::string& role,

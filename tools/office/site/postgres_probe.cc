@@ -7,8 +7,11 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/local_postgres.h"
+#include "tools/office/site/postgres_cluster.h"
+#include "tools/office/site/postgres_obstacles.h"
 #include "tools/office/site/protect.h"
 
 namespace kembar::admin {
@@ -39,26 +42,96 @@ Result<Check> ProbeDatabase(const agent::PostgresConfig& config, const FoundData
     check.result = check.result.WithHint(refusal.Told());
     check.warning = check.warning.WithHint(refusal.Told());
   }
+  if (!facts.broken_file.empty()) {
+    check.warning = {
+        Code::kPrecondition,
+        Msg("{} has an error, so PostgreSQL would not start again", {facts.broken_file}),
+        Msg("correct that line, and reload PostgreSQL")};
+  }
   return check;
+}
+
+struct ProbedAgent {
+  agent::PostgresConfig config;
+  std::string role, database;
+  bool is_installed = false;
+};
+
+// Unset: it has no database, or its own checks report what is wrong with the file.
+std::optional<ProbedAgent> ReadProbedAgent(const std::string& agent_toml) {
+  const Result<AgentFile> file = ReadAgentFile(agent_toml);
+  if (!file.ok() || !file->config.postgres) return std::nullopt;
+  std::map<std::string, std::string> dsn = postgres::KeywordsOf(file->config.postgres->dsn);
+  if (dsn.empty()) return std::nullopt;
+  dsn.emplace("user", kServiceUserName);
+  dsn.emplace("dbname", dsn["user"]);
+  std::error_code error;
+  return ProbedAgent{*file->config.postgres, dsn["user"], dsn["dbname"],
+                     std::filesystem::equivalent(agent_toml, AgentFilePath(), error)};
+}
+
+Status ResultOfAgentCheck(const std::vector<Check>& checks, std::string_view what) {
+  for (const Check& check : checks) {
+    if (check.program == "kembar-agent" && check.what == what) return check.result;
+  }
+  return {};
+}
+
+// The title of each server process names its role and its client.
+LocalFault NoConnectionLeft(const std::string& place) {
+  Msg text = Msg("see which program has the most connections, and stop or restart it");
+  if (const std::string host = RemoteHostOf(place); !host.empty())
+    text = Msg("{}. Type this on PostgreSQL's own server, {}", {text, host});
+  return {{Code::kUnavailable, Msg("all of PostgreSQL's max_connections are in use")},
+          Layer::kPostgres,
+          {},
+          {{.text = text, .command = "ps -fu postgres"}}};
 }
 
 }  // namespace
 
+std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
+                                         const std::vector<Check>& checks) {
+  const std::optional<ProbedAgent> agent = ReadProbedAgent(agent_toml);
+  if (!agent) return {};
+  const std::string place = postgres::PlaceOfDsn(agent->config.dsn);
+  const Status login = ResultOfAgentCheck(checks, "database");
+  if (login.cause() == Cause::kServerDown) return {ExplainServerDown(place)};
+  const std::optional<std::string> port = LocalPortOf(agent->config.dsn);
+  const ObstructedAgent obstructed{
+      agent->config,
+      agent->role,
+      agent->database,
+      login,
+      postgres::RepairOf(place, agent->role).by_protect && agent->is_installed && CanProtect().ok(),
+      ResultOfAgentCheck(checks, "access").ok()};
+  std::vector<LocalFault> found;
+  bool entered = false;
+  // A lock on a catalog, or the database itself, may keep the superuser out too.
+  for (const std::string& database : {agent->database, std::string("postgres")}) {
+    if (!port) break;
+    const auto connection = ConnectToLocal({database, *port});
+    if (!connection.ok()) continue;
+    entered = true;
+    found = FindObstacles(connection->get(), obstructed);
+    if (found.empty() || !found.front().steps.empty()) break;
+  }
+  if (!found.empty()) return found;
+  if (login.cause() == Cause::kServerFull) return {NoConnectionLeft(place)};
+  if (port && !entered && !login.ok() && login.cause() == Cause::kNone)
+    return {ExplainServerFailing(place)};
+  return {};
+}
+
 std::vector<Check> ProbePostgres(const std::string& agent_toml) {
   // The agent's own checks tell of each failure that ends this look.
-  const Result<AgentFile> file = ReadAgentFile(agent_toml);
-  if (!file.ok() || !file->config.postgres) return {};
-  const agent::PostgresConfig& config = *file->config.postgres;
-  const std::optional<std::string> port = LocalPortOf(config.dsn);
-  std::map<std::string, std::string> dsn = postgres::KeywordsOf(config.dsn);
-  if (!port || dsn.empty()) return {};
-  dsn.emplace("user", kServiceUserName);
-  dsn.emplace("dbname", dsn["user"]);
-  std::error_code error;
-  const bool is_installed = std::filesystem::equivalent(agent_toml, AgentFilePath(), error);
-  Result<Check> check = ProbeDatabase(config, {dsn["dbname"], *port}, dsn["user"], is_installed);
+  const std::optional<ProbedAgent> agent = ReadProbedAgent(agent_toml);
+  const std::optional<std::string> port = agent ? LocalPortOf(agent->config.dsn) : std::nullopt;
+  if (!port) return {};
+  Result<Check> check =
+      ProbeDatabase(agent->config, {agent->database, *port}, agent->role, agent->is_installed);
   if (check.status().cause() == Cause::kNoDatabase)
-    check = Check{"access", DatabaseIsGone(dsn["dbname"], *port)};
+    check = Check{"access", DatabaseIsGone(agent->database, *port)};
   if (!check.ok()) return {};
   check->program = "kembar-agent";
   return {*check};

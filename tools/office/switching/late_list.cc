@@ -10,6 +10,23 @@
 #include "tools/common/past/log_reader.h"
 
 namespace kembar::admin {
+namespace {
+
+std::vector<Msg> LateLines(const TakeoverBook& book, const std::string& only, const Msg& heading) {
+  std::vector<Msg> lines;
+  for (const auto& [package, late] : book.Late()) {
+    if (!only.empty() && package != only) continue;
+    lines.push_back((package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) +
+                    ": " + RowsAndFilesMsg(late.rows, late.files));
+    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(name));
+    if (late.names.size() < late.rows + late.files) lines.push_back("  " + Msg::Plain("…"));
+    for (const std::string& where : late.where) lines.push_back("  " + Msg("kept in: {}", {where}));
+  }
+  if (!lines.empty()) lines.insert(lines.begin(), heading);
+  return lines;
+}
+
+}  // namespace
 
 Result<TakeoverBook> ReadTakeoverBook(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
@@ -63,27 +80,19 @@ void RecordQuarantines(const client::LogHandle& handle, const std::string& site)
 }
 
 Msg LateText(const TakeoverBook& book, const std::string& only) {
-  std::vector<Msg> lines;
-  for (const auto& [package, late] : book.Late()) {
-    if (!only.empty() && package != only) continue;
-    lines.push_back((package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) +
-                    ": " + RowsAndFilesMsg(late.rows, late.files));
-    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(name));
-    if (late.names.size() < late.rows + late.files) lines.push_back("  " + Msg::Plain("…"));
-    for (const std::string& where : late.where) lines.push_back("  " + Msg("kept in: {}", {where}));
-  }
-  if (!lines.empty()) {
-    lines.insert(lines.begin(),
-                 Msg("This data came too late for a takeover. Kembar has not entered it into SPSE. "
-                     "The committee decides about it."));
-  }
+  std::vector<Msg> lines =
+      LateLines(book.Part(/*of_clones=*/false), only,
+                Msg("This data came too late for a takeover. Kembar has not entered it into SPSE. "
+                    "The committee decides about it."));
+  for (const Msg& line : LateLines(book.Part(/*of_clones=*/true), only, CloneDataMsg()))
+    lines.push_back(line);
   for (const Msg& sentence : book.Unexamined()) lines.push_back(sentence);
   return lines.empty() ? Msg() : Msg::Join(lines, "\n") + "\n";
 }
 
 Msg LateAboveText(const TakeoverBook& book) {
   uint64_t rows = 0, files = 0;
-  for (const auto& [package, late] : book.Late()) {
+  for (const auto& [package, late] : book.Part(/*of_clones=*/false).Late()) {
     rows += late.rows;
     files += late.files;
   }

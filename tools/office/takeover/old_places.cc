@@ -146,6 +146,13 @@ class Examination {
     for (const auto& [stopped_at, takeover] : book_.takeovers) {
       if (places_.site.empty() && stopped_at <= divergence.last) find.site = takeover.from;
     }
+    // A database's canary tells whose copy it is. The folder beside it has the same origin.
+    if (is_database || places_.database.source.empty()) {
+      const bool origin_is_recorded =
+          divergence.last == now.last && (signs.canary.index != 0 || book_.takeovers.empty());
+      is_clone_ = origin_is_recorded && !place.is_writer && !places_.is_replaced;
+    }
+    find.of_clone = is_clone_ && divergence.last == now.last;
     // A database is renamed in one step, so one that still has its name was not set aside.
     const LateFind* earlier = EarlierFind(find, divergence, name, /*given_up=*/false);
     if (earlier == nullptr && is_database)
@@ -293,6 +300,7 @@ class Examination {
   TakeoverBook book_, found_;
   std::vector<PastWriterInstance> instances_;  // of the source that is examined
   LateOwners owners_;
+  bool is_clone_ = false;
 };
 
 }  // namespace
