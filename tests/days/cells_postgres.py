@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cells of PostgreSQL, and of what the agent needs there."""
 from application import DATABASE, ROLE
-from cells import (SERVER_WORKS, SPSE_STAYS, SPSE_WORKS, alarm_or_safe, as_postgres, can_start_postgres, cells_in,
-                   quiet_and_safe, sees)
+from cells import (SERVER_WORKS, SPSE_STAYS, SPSE_WORKS, alarm_or_safe, as_postgres, can, can_start_postgres,
+                   cells_in, quiet_and_safe, sees)
 from office import DebianPostgres
 from roots import POSTGRES
 from spse import PSQL
@@ -35,6 +35,22 @@ def postgresql_stopped_in_jambi(day):
     day.jambi.shell(f"systemctl stop {SERVICE}; systemctl start kembar-readiness")
     sees(day, SERVER_WORKS, SPSE_WORKS)
     can_start_postgres(day, day.jambi)
+    day.alarm()
+
+
+@cell
+def postgresql_refused_in_tebo(day):
+    """A setting has a typing mistake, so it does not start. He can correct only what Kembar has shown him."""
+    day.morning()
+    file = f"/etc/postgresql/{POSTGRES}/main/conf.d/tuning.conf"
+    day.tebo.shell(f"echo 'work_mem = 8mb' >{file}; chmod 644 {file}; ! systemctl restart {SERVICE}")
+
+    def correct():
+        assert "work_mem" in day.person.typed[-1].shown, "the error was not shown"
+        day.tebo.shell(f"rm {file}")
+
+    sees(day, SERVER_WORKS, SPSE_STAYS)
+    can(day, day.tebo, "correct the (last )?error", correct, until_then=[r"^(it|PostgreSQL) does not start"])
     day.alarm()
 
 

@@ -52,7 +52,7 @@ TEST(FailedLogin, IsJudgedByItsSqlstate) {
   EXPECT_EQ(verdict(RefusedWith("3D000")), std::pair(Code::kInvalid, Cause::kNoDatabase));
   EXPECT_EQ(verdict(RefusedWith("42501")), std::pair(Code::kInvalid, Cause::kAccessLacking));
   EXPECT_EQ(verdict(RefusedWith("57P03")), std::pair(Code::kUnavailable, Cause::kServerDown));
-  EXPECT_EQ(verdict(RefusedWith("53300")), std::pair(Code::kUnavailable, Cause::kNone));
+  EXPECT_EQ(verdict(RefusedWith("53300")), std::pair(Code::kUnavailable, Cause::kServerFull));
   EXPECT_EQ(verdict(RefusedWith("53300", "zu viele", "InitializeSessionUserId")),
             std::pair(Code::kInvalid, Cause::kLoginRefused));
   EXPECT_EQ(RefusedWith("53300", "mehr als max_wal_senders").cause(), Cause::kAccessLacking);
@@ -71,6 +71,20 @@ TEST(FailedLogin, TellsAStoppedServerFromASilentHost) {
   EXPECT_EQ(cause("failed: Connection refused\nfailed: timeout expired", false),
             Cause::kServerUnreachable);
   EXPECT_EQ(cause("failed: timeout expired", true), Cause::kNone);
+}
+
+TEST(FailedLogin, IsOneLineInAnAlarm) {
+  const auto brief = [](const char* error, const char* place) {
+    return BriefLoginError(ExplainFailedLogin({.error = error, .verbose = "", .where = place}))
+        .ToString();
+  };
+  EXPECT_EQ(brief("failed: No such file or directory", kLocalPlace),
+            "PostgreSQL on port 5433 is not running");
+  EXPECT_EQ(brief("failed: No route to host", kRemotePlace),
+            "PostgreSQL on db.local, port 5432 is unreachable");
+  EXPECT_EQ(brief("failed: FATAL:  no\nconnection to server failed: FATAL:  no", kLocalPlace),
+            "cannot connect to PostgreSQL on port 5433: no");
+  EXPECT_THAT(brief("failed: SSL error", kLocalPlace), EndsWith("failed: SSL error"));
 }
 
 PostgresFacts ServerOfWorkingAgent() {

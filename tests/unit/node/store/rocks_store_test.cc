@@ -234,6 +234,14 @@ TEST(RocksStoreTest, OneDirectoryServesOneStore) {
   EXPECT_NE(MustOpen(Options(dir.path())), nullptr);
 }
 
+TEST(RocksStoreTest, ALockThatTheDiskRefusesIsNotAnotherNode) {
+  TempDir dir;
+  std::filesystem::create_directories(dir.path() + "/LOCK");
+  const Status refused = CheckDirectoryFree(dir.path());
+  EXPECT_EQ(refused.code(), Code::kIo);
+  EXPECT_THAT(refused.message(), HasSubstr("Is a directory"));
+}
+
 TEST(RocksStoreTest, KeepsTheSummariesOfEachLogUntilTheyAreDroppedOrItIsRemoved) {
   TempDir dir;
   auto store = MustOpen(Options(dir.path()));

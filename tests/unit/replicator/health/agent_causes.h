@@ -90,6 +90,9 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kSlotLeftBehind, OfPostgres([](auto* s) {
          s->server.slots.push_back(agent::KembarSlot{.name = "kembar_a", .own = false});
        })},
+      {Condition::kRestartWillFail, OfPostgres([](auto* s) {
+         s->server.fatal_settings.push_back(agent::FatalSetting{"wal_level", "logical"});
+       })},
       {Condition::kCommitsWait,
        OfPostgres([](auto* s) { s->server.standstill = AfterWaiting({"1"}, "epns"); })},
       {Condition::kCommitsWaitForOther,

@@ -30,6 +30,18 @@ TEST(TakeoverBookTest, ReadsAndWritesTheFrozenItems) {
   EXPECT_EQ(book.finds.begin()->second.Encode(), kFrozenFind);
 }
 
+TEST(TakeoverBookTest, TheDataOfACloneIsListedSeparately) {
+  LateFind clone{.parted_at = 20, .source = "postgres/spse", .of_clone = true};
+  clone.Add("paket/2", /*is_file=*/false, "public.bid/8");
+  TakeoverBook book;
+  book.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
+  book.Take(clone.Item(), clone.Encode(), 7, "kembarctl/siti");
+  for (const bool of_clones : {false, true}) {
+    EXPECT_EQ(book.Part(of_clones).Late().contains("paket/2"), of_clones);
+    EXPECT_NE(book.Part(of_clones).Late().contains("paket/1"), of_clones);
+  }
+}
+
 TEST(TakeoverBookTest, OnlyAPersonCountsAndWhatCannotBeReadIsSaid) {
   TakeoverBook book;
   book.Take("writer/takeover/9/record", kFrozenTakeover, 5, "agent/takeover/9");
