@@ -245,8 +245,9 @@ Status CheckDirectoryFree(const std::string& dir) {
   if (!env->FileExists(path).ok()) return {};
   if (!env->LockFile(path, &lock).ok()) {
     // RocksDB leaves ENOLCK for a lock of this process, and otherwise the errno of open or fcntl.
-    if (errno != EAGAIN && errno != EACCES && errno != ENOLCK)
-      return SystemError(Msg("lock {}", {path}));
+    // A probe with another descriptor would release this process's own lock when it is closed.
+    if (const int error = errno; error != EAGAIN && error != ENOLCK)
+      return FileError(Msg("lock {}", {path}), {error, std::generic_category()});
     return {Code::kUnavailable, Msg("data directory {} is in use by another node", {dir}),
             Msg("one directory serves one kembard at a time; stop the other or choose another "
                 "directory")};

@@ -4,11 +4,12 @@ import os
 import tempfile
 
 from application import UPLOADS, USER
-from cells import SERVER_WORKS, SPSE_STAYS, SPSE_WORKS, alarm_or_safe, can, cells_in, only_stopped, restart, sees
+from cells import (SERVER_WORKS, SPSE_STAYS, SPSE_WORKS, alarm_or_safe, as_postgres, can, cells_in, only_stopped,
+                   restart, sees)
 from chaos_faults import FAKETIME
 from cluster import wait_for
 from office import ADDRESSES
-from person import UNPLUG
+from person import UNPLUG, flat
 from roots import POSTGRES
 from servers import must
 
@@ -67,8 +68,12 @@ def server_cloned_in_tebo(day):
     day.person.old_server = copy
     day.person.places[r"source leave|on (the|that) (copy|clone)"] = copy
     day.person.chores[UNPLUG] = lambda *_: day.network.cut(copy)
+    wait_for("PostgreSQL on the copy", lambda: copy.try_shell("pg_isready").code == 0)
+    as_postgres(copy, "UPDATE peserta SET psr_harga = 1 WHERE psr_id = (SELECT min(psr_id) FROM peserta)")
     day.bids(3)
     alarm_or_safe(day)
+    shown = flat(" ".join(one.shown for one in day.person.typed))
+    assert "too late" not in shown and "Next: give this list" not in shown, "the copy's edit is called a late bid"
 
 
 def stop_node(day, server):

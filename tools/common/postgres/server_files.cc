@@ -53,9 +53,7 @@ class ConfReader {
   void Fail() { settings_->complete = false; }
 
   void ReadLine(std::string_view line, const std::filesystem::path& dir) {
-    std::string name = TakeConfWord(&line);
-    for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    const std::string value = TakeConfWord(&line);
+    const auto [name, value] = ParseSettingLine(line);
     if (name == "include" || name == "include_if_exists") {
       Read(dir / value, name != "include");
     } else if (name == "include_dir") {
@@ -96,9 +94,21 @@ FileSettings ReadFileSettings(const std::string& config_file, const std::string&
   return settings;
 }
 
-bool IsProcessOfServer(const std::string& pid, const std::string& data_dir) {
-  const std::string parent = "\nPPid:\t" + FirstLineOf(data_dir + "/postmaster.pid") + "\n";
-  return ContentOrNothing("/proc/" + pid + "/status").find(parent) != std::string::npos;
+std::pair<std::string, std::string> ParseSettingLine(std::string_view line) {
+  std::string name = TakeConfWord(&line);
+  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string value = TakeConfWord(&line);
+  return {name, value};
+}
+
+// The server writes the file first, and takes its start time after it has set up shared memory.
+bool IsPidFileOf(const std::string& text, const std::string& port, int64_t started_s) {
+  constexpr int64_t kSetUpS = 60;
+  std::istringstream lines(text);
+  std::string pid, data_dir, own_port;
+  int64_t written_s = 0;
+  std::getline(std::getline(lines, pid), data_dir) >> written_s >> own_port;
+  return own_port == port && written_s <= started_s && written_s >= started_s - kSetUpS;
 }
 
 }  // namespace kembar::postgres

@@ -5,8 +5,11 @@
 // Thread-safety: every function from any thread.
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
+#include <utility>
 
 namespace kembar::postgres {
 
@@ -21,7 +24,10 @@ struct FileSettings {
 // data_directory overrides `data_dir`. Values are not validated.
 FileSettings ReadFileSettings(const std::string& config_file, const std::string& data_dir);
 
-// Whether the process `pid` is a child of the server with this data directory.
-bool IsProcessOfServer(const std::string& pid, const std::string& data_dir);
+// The lower-case name and the value in one line of such a file. A comment has an empty name.
+std::pair<std::string, std::string> ParseSettingLine(std::string_view line);
+
+// Whether this text of postmaster.pid belongs to the server that reports this port and start time.
+bool IsPidFileOf(const std::string& text, const std::string& port, int64_t started_s);
 
 }  // namespace kembar::postgres

@@ -18,7 +18,7 @@
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/causes.h"
 #include "tools/common/postgres/server_files.h"
-#include "tools/office/site/postgres_log.h"
+#include "tools/common/postgres/server_log.h"
 #include "tools/office/site/this_server.h"
 
 namespace kembar::admin {
@@ -156,13 +156,13 @@ Msg WhatServerLogSays(const InstalledCluster& cluster) {
   constexpr Words kLastError("the last error in PostgreSQL's log ({}) is: {}");
   const std::string file = NewestServerLog(cluster);
   const Result<std::string> tail = TailOfServerLog(file);
-  const std::string in_file = tail.ok() ? LastServerError(*tail) : "";
+  const std::string in_file = tail.ok() ? postgres::LastServerError(*tail) : "";
   std::string where = file;
   if (!cluster.service.empty()) {
     const std::string command = "journalctl -u " + ShellWord(cluster.service);
     const Result<std::string> journal =
         OutputOf({.words = {"journalctl", "-b", "-n", "200", "-o", "cat", "-u", cluster.service}});
-    const std::string in_journal = journal.ok() ? LastServerError(*journal) : "";
+    const std::string in_journal = journal.ok() ? postgres::LastServerError(*journal) : "";
     if (!in_journal.empty() && in_journal != in_file) return Msg(kLastError, {command, in_journal});
     if (where.empty()) where = command;
   }

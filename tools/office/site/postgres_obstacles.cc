@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/postgres_obstacles.h"
 
+#include <array>
+
 #include "replicator/base/cause.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/condition_table.h"
@@ -11,38 +13,41 @@ namespace kembar::admin {
 namespace {
 
 // `s` describes each session for a person. It has no statement, because that may hold a bid.
-constexpr char kWithSessions[] =
-    "WITH RECURSIVE s AS (SELECT *, concat_ws(', ', nullif(application_name, ''), usename,"
-    " host(client_addr)) AS who FROM pg_stat_activity WHERE pid <> pg_backend_pid()) ";
+constexpr char kWithSessions[] = R"sql(
+  WITH RECURSIVE s AS (
+    SELECT *, concat_ws(', ', nullif(application_name, ''), usename, host(client_addr)) AS who
+    FROM pg_stat_activity WHERE pid <> pg_backend_pid()))sql";
 
 // $1: the agent's role. $2: its slot. $3: its publication. $4: the WAL at which it warns. $5: its
-// database. The agent soon gives up waiting for a table, so a lock counts even if nobody waits now.
-constexpr char kListBlockers[] =
-    ", l AS (SELECT *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid,"
-    " transactionid, classid, objid) AS object FROM pg_locks),"
-    " chain (pid) AS (SELECT pid FROM s WHERE usename = $1 UNION"
-    " SELECT b FROM chain, unnest(pg_blocking_pids(pid)) b),"
-    " held AS (SELECT * FROM l h WHERE granted AND (EXISTS (SELECT FROM l w JOIN chain USING (pid)"
-    " WHERE NOT w.granted AND w.object = h.object AND coalesce(h.pid, 0) = ANY "
-    "(pg_blocking_pids(w.pid)))"
-    " OR database = (SELECT oid FROM pg_database WHERE datname = current_database())"
-    " AND relation = to_regclass('kembar.canary') AND mode <> 'AccessShareLock'"
-    " OR mode = 'AccessExclusiveLock' AND database IN (0, (SELECT oid FROM pg_database WHERE "
-    "datname = $5))"
-    " AND (relation < 16384 OR relation IN (SELECT prrelid FROM pg_publication_rel"
-    " JOIN pg_publication p ON p.oid = prpubid WHERE pubname = $3))"
-    " OR transactionid = (SELECT catalog_xmin FROM pg_replication_slots WHERE slot_name = $2"
-    " AND pg_wal_lsn_diff(confirmed_flush_lsn, restart_lsn) > $4::numeric)))"
-    " SELECT s.pid, concat_ws(', ', who, state), p.gid, p.database,"
-    " extract(epoch FROM now() - coalesce(xact_start, prepared))::bigint,"
-    " min(CASE WHEN $5 = current_database() THEN h.relation::regclass::text END)"
-    " FROM held h LEFT JOIN s USING (pid) LEFT JOIN pg_prepared_xacts p ON h.pid IS NULL AND"
-    " p.transaction IN (SELECT transactionid FROM l WHERE virtualtransaction = "
-    "h.virtualtransaction)"
-    " WHERE coalesce(xact_start, prepared) < now() - interval '10 s' AND (s.pid IS NULL OR"
-    " backend_type = 'client backend' AND (usename <> $1 OR application_name = 'psql')"
-    " AND wait_event IS DISTINCT FROM 'SyncRep' AND wait_event_type IS DISTINCT FROM 'Lock')"
-    " GROUP BY 1, 2, 3, 4, 5 ORDER BY 5 DESC LIMIT 3";
+// database. A prepared transaction has no pid, and pg_blocking_pids calls it 0.
+constexpr char kListBlockers[] = R"sql(
+  , l AS (SELECT *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid,
+                              transactionid, classid, objid) AS object FROM pg_locks),
+  chain (pid) AS (SELECT pid FROM s WHERE usename = $1
+                  UNION SELECT b FROM chain, unnest(pg_blocking_pids(pid)) b),
+  held AS (SELECT * FROM l h WHERE granted AND (
+    -- The agent waits for it, directly or behind other sessions.
+    EXISTS (SELECT FROM l w JOIN chain USING (pid) WHERE NOT w.granted AND w.object = h.object
+            AND coalesce(h.pid, 0) = ANY (pg_blocking_pids(w.pid)))
+    -- The agent soon gives up waiting for a table, so these count even if nobody waits now.
+    OR database IN (0, (SELECT oid FROM pg_database WHERE datname = $5)) AND (
+      relation = to_regclass('kembar.canary') AND mode <> 'AccessShareLock'
+      OR mode = 'AccessExclusiveLock' AND (relation < 16384 OR relation IN (
+        SELECT prrelid FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid
+        WHERE pubname = $3)))
+    -- It keeps the slot from releasing WAL.
+    OR transactionid = (SELECT catalog_xmin FROM pg_replication_slots WHERE slot_name = $2
+                        AND pg_wal_lsn_diff(confirmed_flush_lsn, restart_lsn) > $4::numeric)))
+  SELECT s.pid, concat_ws(', ', who, state), p.gid, p.database,
+    extract(epoch FROM now() - coalesce(xact_start, prepared))::bigint,
+    min(CASE WHEN $5 = current_database() OR relation < 16384 THEN relation::regclass::text END)
+  FROM held h LEFT JOIN s USING (pid) LEFT JOIN pg_prepared_xacts p ON h.pid IS NULL
+    AND p.transaction IN (SELECT transactionid FROM l
+                          WHERE virtualtransaction = h.virtualtransaction)
+  WHERE coalesce(xact_start, prepared) < now() - interval '10 s' AND (s.pid IS NULL
+    OR backend_type = 'client backend' AND (usename <> $1 OR application_name = 'psql')
+    AND wait_event IS DISTINCT FROM 'SyncRep' AND wait_event_type IS DISTINCT FROM 'Lock')
+  GROUP BY 1, 2, 3, 4, 5 ORDER BY 5 DESC LIMIT 3)sql";
 
 class ObstacleSearch {
  public:
@@ -64,17 +69,17 @@ class ObstacleSearch {
   }
 
  private:
-  using Row = std::vector<std::string>;
   static constexpr Words kOtherwise = Words("none of this is so");
   static constexpr Words kAdministratorAgrees = Words("SPSE's administrator agrees");
 
   // NULL becomes an empty text.
+  template <size_t kColumns, class Row = std::array<std::string, kColumns>>
   Result<std::vector<Row>> Ask(const std::string& sql,
                                const std::vector<postgres::ValueView>& values = {}) {
     ASSIGN_OR_RETURN(const postgres::Rows rows, connection_->Query(kWithSessions + sql, values));
     std::vector<Row> texts(rows.size());
     for (size_t i = 0; i < rows.size(); ++i) {
-      for (const postgres::Value& value : rows[i]) texts[i].push_back(postgres::Text(value));
+      for (size_t c = 0; c < kColumns; ++c) texts[i][c] = postgres::Text(rows[i].at(c));
     }
     return texts;
   }
@@ -105,16 +110,16 @@ class ObstacleSearch {
   }
 
   Status FindServerState() {
+    constexpr char kQuery[] = R"sql(
+      SELECT pg_is_in_recovery(), current_setting('data_directory'),
+        (SELECT min(datname::text) FROM pg_database WHERE age(datfrozenxid) > 2140000000),
+        (SELECT setting FROM pg_settings
+         WHERE name = 'wal_sender_timeout' AND setting ~ '^[1-9][0-9]{0,2}$'))sql";
     constexpr int kVersionWithPromote = 120'000;
-    ASSIGN_OR_RETURN(const auto rows,
-                     Ask("SELECT pg_is_in_recovery(), current_setting('data_directory'), (SELECT "
-                         "min(datname::text)"
-                         " FROM pg_database WHERE age(datfrozenxid) > 2140000000), (SELECT setting "
-                         "FROM pg_settings"
-                         " WHERE name = 'wal_sender_timeout' AND setting::int BETWEEN 1 AND 999)"));
-    const Row& row = rows.at(0);
-    if (auto full = FindFullDatabaseDisk(row[1])) found_.push_back(*std::move(full));
-    if (row[0] == "t") {
+    ASSIGN_OR_RETURN(const auto rows, Ask<4>(kQuery));
+    const auto& [in_recovery, data_dir, wrapping, timeout_ms] = rows.at(0);
+    if (auto full = FindFullDatabaseDisk(data_dir)) found_.push_back(*std::move(full));
+    if (in_recovery == "t") {
       const StepRow& moved = condition_table::kDatabaseMoved;
       NextStep promote = Sql(Msg("SPSE uses this one, and no other server is its primary"),
                              Msg("promote it"), {"SELECT pg_promote()"});
@@ -125,13 +130,14 @@ class ObstacleSearch {
            {moved.when, moved.text, {}, std::string(moved.command)},
            promote});
     }
-    if (!row[2].empty()) {
+    if (!wrapping.empty()) {
       Add(Msg("database {} is close to transaction ID wraparound, which stops all writes",
-              {row[2]}),
-          {Sql({}, Msg("end old transactions, and vacuum it"), {"VACUUM"}, row[2])});
+              {wrapping}),
+          {Sql({}, Msg("end old transactions, and vacuum it"), {"VACUUM"}, wrapping)});
     }
-    if (!row[3].empty()) {
-      Add(Msg("wal_sender_timeout is only {} ms, so PostgreSQL may disconnect the agent", {row[3]}),
+    if (!timeout_ms.empty()) {
+      Add(Msg("wal_sender_timeout is only {} ms, so PostgreSQL may disconnect the agent",
+              {timeout_ms}),
           {Sql({}, Msg("restore the default"),
                {"ALTER SYSTEM SET wal_sender_timeout = '60s'", "SELECT pg_reload_conf()"})});
     }
@@ -140,16 +146,16 @@ class ObstacleSearch {
 
   // A limit counts as reached with one connection left, because the agent needs several.
   Status FindDatabaseLimits() {
-    ASSIGN_OR_RETURN(
-        const auto rows,
-        Ask("SELECT datallowconn, datconnlimit FROM pg_database d WHERE datname = $1 AND (NOT "
-            "datallowconn"
-            " OR datconnlimit BETWEEN 0 AND (SELECT count(*) + 1 FROM s WHERE datid = d.oid))",
-            {agent_.database}));
+    constexpr char kQuery[] = R"sql(
+      SELECT datallowconn, datconnlimit FROM pg_database d
+      WHERE datname = $1 AND (NOT datallowconn
+        OR datconnlimit BETWEEN 0 AND (SELECT count(*) + 1 FROM s WHERE datid = d.oid)))sql";
+    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.database}));
     if (rows.empty()) return {};
+    const auto& [allows, limit] = rows.front();
     const std::string alter = "ALTER DATABASE " + postgres::QuoteIdent(agent_.database);
-    if (rows[0][0] == "t") {
-      Add(Msg("database {} has reached its connection limit of {}", {agent_.database, rows[0][1]}),
+    if (allows == "t") {
+      Add(Msg("database {} has reached its connection limit of {}", {agent_.database, limit}),
           {Sql({}, Msg("remove the limit"), {alter + " CONNECTION LIMIT -1"})});
     } else {
       const StepRow& moved = condition_table::kDatabaseMoved;
@@ -162,20 +168,20 @@ class ObstacleSearch {
   }
 
   Status FindRoleLimits() {
-    ASSIGN_OR_RETURN(
-        const auto rows,
-        Ask("SELECT CASE WHEN NOT rolsuper AND rolconnlimit BETWEEN 1 AND (SELECT "
-            "greatest(count(*) + 1, 3)"
-            " FROM s WHERE usesysid = r.oid) THEN rolconnlimit END, rolvaliduntil < now()"
-            " FROM pg_roles r WHERE rolname = $1",
-            {agent_.role}));
+    constexpr char kQuery[] = R"sql(
+      SELECT CASE WHEN NOT rolsuper AND rolconnlimit BETWEEN 1 AND
+          (SELECT greatest(count(*) + 1, 3) FROM s WHERE usesysid = r.oid) THEN rolconnlimit END,
+        rolvaliduntil < now()
+      FROM pg_roles r WHERE rolname = $1)sql";
+    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.role}));
     if (rows.empty()) return {};
+    const auto& [low_limit, expired] = rows.front();
     const std::string alter = "ALTER ROLE " + postgres::RoleWord(agent_.role);
-    if (!rows[0][0].empty()) {
-      Add(Msg("role {} has a connection limit of {}, which is too low", {agent_.role, rows[0][0]}),
+    if (!low_limit.empty()) {
+      Add(Msg("role {} has a connection limit of {}, which is too low", {agent_.role, low_limit}),
           {Sql({}, Msg("remove the limit"), {alter + " CONNECTION LIMIT -1"})});
     }
-    if (rows[0][1] == "t" && agent_.login.cause() == Cause::kPasswordWanted) {
+    if (expired == "t" && agent_.login.cause() == Cause::kPasswordWanted) {
       Add(Msg("the password of role {} has expired", {agent_.role}),
           {Sql({}, Msg("remove the limit"), {alter + " VALID UNTIL 'infinity'"})});
     }
@@ -183,82 +189,81 @@ class ObstacleSearch {
   }
 
   Status FindConnectionUsers() {
-    ASSIGN_OR_RETURN(
-        const auto rows,
-        Ask(", c AS (SELECT * FROM s WHERE backend_type = 'client backend')"
-            " SELECT current_setting('max_connections'), count(*), who, count(*) FILTER (WHERE "
-            "state ~ '^idle'),"
-            " format('usename = %L AND application_name = %L', usename, application_name) FROM c"
-            " WHERE usename <> $1 AND (SELECT count(*) + 1 FROM c) >= "
-            "current_setting('max_connections')::int"
-            " - (SELECT sum(setting::int) FROM pg_settings WHERE name ~ 'reserved_connections$')"
-            " GROUP BY 3, 5 ORDER BY 2 DESC LIMIT 1",
-            {agent_.role}));
-    for (const Row& row : rows) {
+    constexpr char kQuery[] = R"sql(
+      , c AS (SELECT * FROM s WHERE backend_type = 'client backend')
+      SELECT current_setting('max_connections'), count(*), who,
+        count(*) FILTER (WHERE state ~ '^idle'),
+        format('usename = %L AND application_name = %L AND client_addr %s', usename,
+          application_name, coalesce('= ' || quote_literal(host(client_addr)), 'IS NULL'))
+      FROM c WHERE usename <> $1
+        AND (SELECT count(*) + 1 FROM c) >= current_setting('max_connections')::int
+          - (SELECT sum(setting::int) FROM pg_settings WHERE name ~ 'reserved_connections$')
+      GROUP BY 3, 5 ORDER BY 2 DESC LIMIT 1)sql";
+    ASSIGN_OR_RETURN(const auto rows, Ask<5>(kQuery, {agent_.role}));
+    for (const auto& [limit, used, who, idle, is_client] : rows) {
       Add(Msg("PostgreSQL's connections are used up (max_connections is {}). One client ({}) has "
               "{}, of which {} are idle",
-              {row[0], row[2], row[1], row[3]}),
+              {limit, who, used, idle}),
           {Sql(kAdministratorAgrees,
-               row[3] == "0" ? Msg("stop that program, and end its sessions")
-                             : Msg("end the idle sessions of that client"),
-               {"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + row[4] +
-                (row[3] == "0" ? " AND pid <> pg_backend_pid()" : " AND state LIKE 'idle%'")}),
-           Raise("max_connections", row[0], /*by_protect=*/false)});
+               idle == "0" ? Msg("stop that program, and end its sessions")
+                           : Msg("end the idle sessions of that client"),
+               {"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + is_client +
+                (idle == "0" ? " AND pid <> pg_backend_pid()" : " AND state LIKE 'idle%'")}),
+           Raise("max_connections", limit, /*by_protect=*/false)});
     }
     return {};
   }
 
   Status FindSlotHolder() {
-    ASSIGN_OR_RETURN(const auto rows,
-                     Ask("SELECT pid, who FROM pg_replication_slots JOIN s ON pid = active_pid "
-                         "WHERE slot_name = $1"
-                         " AND (usename <> $2 OR strpos(application_name, left($3, 63)) <> 1)",
-                         {agent_.config.slot, agent_.role, agent_.config.application_name}));
-    for (const Row& row : rows) {
+    constexpr char kQuery[] = R"sql(
+      SELECT pid, who FROM pg_replication_slots JOIN s ON pid = active_pid
+      WHERE slot_name = $1 AND (usename <> $2 OR strpos(application_name, left($3, 63)) <> 1))sql";
+    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.config.slot, agent_.role,
+                                                      agent_.config.application_name}));
+    for (const auto& [pid, who] : rows) {
       Add(Msg("Kembar's replication slot {} is held by session {} ({})",
-              {agent_.config.slot, row[0], row[1]}),
-          {EndSession({}, Msg("stop that program, and end its session"), row[0])});
+              {agent_.config.slot, pid, who}),
+          {EndSession({}, Msg("stop that program, and end its session"), pid)});
     }
     return {};
   }
 
   // The agent needs a second WAL sender and a second slot during a sync.
   Status FindWalSenders() {
-    ASSIGN_OR_RETURN(
-        const auto rows,
-        Ask("SELECT current_setting('max_wal_senders'), count(*), string_agg(DISTINCT who, '; '),"
-            " (array_agg(pid ORDER BY backend_start DESC))[1], (array_agg(who ORDER BY "
-            "backend_start DESC))[1],"
-            " bool_and(usename <> $1) FROM s WHERE backend_type = 'walsender'"
-            " AND (usename <> $1 OR strpos(application_name, left($2, 63)) <> 1)"
-            " HAVING count(*) >= greatest(current_setting('max_wal_senders')::int - 1, 1)",
-            {agent_.role, agent_.config.application_name}));
-    for (const Row& row : rows) {
-      Add(Msg("max_wal_senders is {}, and other programs use {}: {}", {row[0], row[1], row[2]}),
-          {EndSession(Msg("session {} ({}) is no longer needed", {row[3], row[4]}),
-                      Msg("stop that program, and end its session"), row[3]),
-           Raise("max_wal_senders", row[0], agent_.by_protect && row[5] == "t")});
+    constexpr char kQuery[] = R"sql(
+      SELECT current_setting('max_wal_senders'), count(*), string_agg(DISTINCT who, '; '),
+        (array_agg(pid ORDER BY backend_start DESC))[1],
+        (array_agg(who ORDER BY backend_start DESC))[1], bool_and(usename <> $1)
+      FROM s WHERE backend_type = 'walsender'
+        AND (usename <> $1 OR strpos(application_name, left($2, 63)) <> 1)
+      HAVING count(*) >= greatest(current_setting('max_wal_senders')::int - 1, 1))sql";
+    ASSIGN_OR_RETURN(const auto rows,
+                     Ask<6>(kQuery, {agent_.role, agent_.config.application_name}));
+    for (const auto& [limit, used, users, newest_pid, newest, other_roles] : rows) {
+      Add(Msg("max_wal_senders is {}, and other programs use {}: {}", {limit, used, users}),
+          {EndSession(Msg("session {} ({}) is no longer needed", {newest_pid, newest}),
+                      Msg("stop that program, and end its session"), newest_pid),
+           Raise("max_wal_senders", limit, agent_.by_protect && other_roles == "t")});
     }
     return {};
   }
 
   Status FindUnusedSlots() {
-    ASSIGN_OR_RETURN(const auto rows,
-                     Ask("SELECT current_setting('max_replication_slots'), count(*), "
-                         "string_agg(slot_name, ', ') FILTER"
-                         " (WHERE NOT active), min(slot_name::text) FILTER (WHERE NOT active) FROM "
-                         "pg_replication_slots"
-                         " WHERE slot_name !~ '^kembar_' AND strpos(slot_name, $1) <> 1 HAVING NOT "
-                         "bool_and(active)"
-                         " AND count(*) >= current_setting('max_replication_slots')::int - 1",
-                         {agent_.config.slot}));
-    for (const Row& row : rows) {
+    constexpr char kQuery[] = R"sql(
+      SELECT current_setting('max_replication_slots'), count(*),
+        string_agg(slot_name, ', ') FILTER (WHERE NOT active),
+        min(slot_name::text) FILTER (WHERE NOT active)
+      FROM pg_replication_slots WHERE slot_name !~ '^kembar_' AND strpos(slot_name, $1) <> 1
+      HAVING NOT bool_and(active)
+        AND count(*) >= current_setting('max_replication_slots')::int - 1)sql";
+    ASSIGN_OR_RETURN(const auto rows, Ask<4>(kQuery, {agent_.config.slot}));
+    for (const auto& [limit, used, inactive, first] : rows) {
       Add(Msg("max_replication_slots is {}, and other programs have {}. These slots are inactive: "
               "{}",
-              {row[0], row[1], row[2]}),
-          {Sql(Msg("no standby or backup needs slot {} any more", {row[3]}), Msg("drop it"),
-               {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(row[3]) + ")"}),
-           Raise("max_replication_slots", row[0], agent_.by_protect)});
+              {limit, used, inactive}),
+          {Sql(Msg("no standby or backup needs slot {} any more", {first}), Msg("drop it"),
+               {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(first) + ")"}),
+           Raise("max_replication_slots", limit, agent_.by_protect)});
     }
     return {};
   }
@@ -267,45 +272,45 @@ class ObstacleSearch {
     const agent::PostgresConfig& config = agent_.config;
     const std::string wal_bytes = std::to_string(config.retained_wal_warn_bytes);
     ASSIGN_OR_RETURN(const auto rows,
-                     Ask(kListBlockers, {agent_.role, config.slot, config.publication, wal_bytes,
-                                         agent_.database}));
-    for (const Row& row : rows) {
-      const bool is_prepared = row[0].empty();
-      const std::string name = postgres::QuoteLiteral(row[2]);
+                     Ask<6>(kListBlockers, {agent_.role, config.slot, config.publication, wal_bytes,
+                                            agent_.database}));
+    for (const auto& [pid, session, gid, database, age_s, table] : rows) {
+      const bool is_prepared = pid.empty();
+      const std::string name = postgres::QuoteLiteral(gid);
       const Msg who = is_prepared ? Msg("prepared transaction {}", {name})
-                                  : Msg("the transaction of session {} ({})", {row[0], row[1]});
-      Msg what = Msg("{} has been open for {} s, and is in the agent's way", {who, row[4]});
-      if (!row[5].empty()) what = Msg("{}. It holds a lock on {}", {what, row[5]});
+                                  : Msg("the transaction of session {} ({})", {pid, session});
+      Msg what = Msg("{} has been open for {} s, and is in the agent's way", {who, age_s});
+      if (!table.empty()) what = Msg("{}. It holds a lock on {}", {what, table});
       const Msg roll_back = Msg("roll that transaction back, which discards its changes");
-      Add(what,
-          {is_prepared ? Sql(kAdministratorAgrees, roll_back, {"ROLLBACK PREPARED " + name}, row[3])
-                       : EndSession(kAdministratorAgrees, roll_back, row[0]),
-           {.when = Msg("its changes are needed"), .text = Msg("have its owner commit it")}});
+      Add(what, {is_prepared
+                     ? Sql(kAdministratorAgrees, roll_back, {"ROLLBACK PREPARED " + name}, database)
+                     : EndSession(kAdministratorAgrees, roll_back, pid),
+                 {.when = Msg("its changes are needed"), .text = Msg("have its owner commit it")}});
     }
     return {};
   }
 
   // The agent overrides timeouts and read-only transactions, but only after it has logged in.
   Status FindLoginSettings() {
+    constexpr char kQuery[] = R"sql(
+      SELECT (SELECT array_to_string(rolconfig, ', ') FROM pg_roles WHERE rolname = $1),
+        (pg_stat_file(current_setting('hba_file'))).modification > pg_conf_load_time(),
+        (SELECT concat(current_setting('hba_file'), ':', line_number, ': ', error)
+         FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1))sql";
     const Cause cause = agent_.login.cause();
     if (agent_.login.ok() || !found_.empty()) return {};
-    ASSIGN_OR_RETURN(
-        const auto rows,
-        Ask("SELECT (SELECT array_to_string(rolconfig, ', ') FROM pg_roles WHERE rolname = $1),"
-            " (pg_stat_file(current_setting('hba_file'))).modification > pg_conf_load_time(),"
-            " (SELECT concat(current_setting('hba_file'), ':', line_number, ': ', error)"
-            " FROM pg_hba_file_rules WHERE type IS NULL LIMIT 1)",
-            {agent_.role}));
-    const Row& row = rows.at(0);
+    ASSIGN_OR_RETURN(const auto rows, Ask<3>(kQuery, {agent_.role}));
+    const auto& [role_settings, hba_is_newer, hba_error] = rows.at(0);
     const bool refused = cause == Cause::kLoginRefused || cause == Cause::kPasswordWanted;
-    if (refused && !row[2].empty()) {
-      Add(Msg("PostgreSQL cannot load {}", {row[2]}),
+    if (refused && !hba_error.empty()) {
+      Add(Msg("PostgreSQL cannot load {}", {hba_error}),
           {Sql({}, Msg("correct that line, and reload PostgreSQL"), {"SELECT pg_reload_conf()"})});
-    } else if (refused && row[1] == "t" && agent_.has_access) {
+    } else if (refused && hba_is_newer == "t" && agent_.has_access) {
       Add(Msg("pg_hba.conf was changed, but has not been reloaded"),
           {Sql({}, Msg("reload PostgreSQL"), {"SELECT pg_reload_conf()"})});
-    } else if (cause == Cause::kNone && !row[0].empty()) {
-      Add(Msg("role {} has settings that may make its login fail: {}", {agent_.role, row[0]}),
+    } else if (cause == Cause::kNone && !role_settings.empty()) {
+      Add(Msg("role {} has settings that may make its login fail: {}",
+              {agent_.role, role_settings}),
           {Sql({}, Msg("restore the default"),
                {"ALTER ROLE " + postgres::RoleWord(agent_.role) + " RESET ALL"})});
     }

@@ -6,6 +6,7 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
+#include <filesystem>
 #include <functional>
 #include <optional>
 #include <random>
@@ -15,6 +16,7 @@
 
 #include "node/store/format.h"
 #include "node/store/log_scan.h"
+#include "node/store/rocks_database.h"
 #include "replicator/base/bytes.h"
 #include "tests/memory_store.h"
 #include "tests/unit/assert_ok.h"

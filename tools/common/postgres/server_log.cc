@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/office/site/postgres_log.h"
+#include "tools/common/postgres/server_log.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -7,7 +7,7 @@
 
 #include "replicator/base/escape.h"
 
-namespace kembar::admin {
+namespace kembar::postgres {
 namespace {
 
 bool LogLineHas(std::string_view line, std::initializer_list<std::string_view> pieces) {
@@ -83,4 +83,4 @@ std::string LastServerError(std::string_view log) {
   return PlainLine(error.substr(0, kShownBytesMax));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::postgres
