@@ -2,6 +2,7 @@
 #include "node/http/recovery_view.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -23,29 +24,25 @@ struct OutageSearch {
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
                                   const std::string& only, bool quick = false) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
-  ShortfallScope scope{outage.left_at, outage.left_at,
-                       outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
+  const ShortfallScope scope{outage.left_at, outage.left_at,
+                             outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
   OutageSearch search;
   StoredPast past(access.sight.store, access.sight.scope);
+  std::map<std::string, bool> packages;
   if (only.empty()) {
-    // If this fails, FindShortfall says so.
-    const Result<std::optional<uint64_t>> cut = EndBeforeCut(&past, scope.as_of);
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
     for (const PackageInfo& one : *seen.list) {
-      // Half of a transaction can make a package look whole.
-      if (one.missing_documents > 0 || (cut.ok() && cut->has_value()))
-        scope.lacking.push_back(one.package);
+      packages[one.package] = one.missing_documents > 0;
       if (!one.unassigned_documents.empty()) search.has_unassigned = true;
     }
     for (const TenderInfo* tender : seen.tenders) search.allowed.insert(tender->package);
   } else {
-    scope.lacking = {only};
+    packages[only] = true;
     search.allowed = {only};
   }
-  const Result<PastCaptures> copies = FindPastCaptures(&past, scope.as_of, scope.last);
-  const auto find = quick ? FindShortfallIfQuick : FindShortfall;
-  search.shortfall =
-      copies.ok() ? find(&past, scope, *copies) : Shortfall{.unknown = copies.status().what()};
+  Result<Shortfall> found =
+      SearchPackages(&past, scope, packages, quick ? FindShortfallIfQuick : FindShortfall);
+  search.shortfall = found.ok() ? *std::move(found) : Shortfall{.unknown = found.status().what()};
   return search;
 }
 

@@ -184,6 +184,18 @@ Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
           .unknown = safe.ok() ? Msg("not known") : safe.status().what()};
 }
 
+Result<Shortfall> SearchPackages(LogPast* log, ShortfallScope scope,
+                                 const std::map<std::string, bool>& packages,
+                                 const ShortfallSearch& find) {
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
+  for (const auto& [package, misses_documents] : packages) {
+    // Half of a transaction can make a package look complete.
+    if (misses_documents || cut) scope.lacking.push_back(package);
+  }
+  ASSIGN_OR_RETURN(const PastCaptures captures, FindPastCaptures(log, scope.as_of, scope.last));
+  return find(log, scope, captures);
+}
+
 Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
                                             const Shortfall& shortfall) {
   RecoveryAccount account{.safe_until_us = scope.safe_until_us};

@@ -8,6 +8,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "replicator/health/proof.h"
@@ -30,6 +33,14 @@ struct AccountScope {
 // with very many incomplete packages, it does not search, and the result is unknown.
 Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
                                const PastCaptures& captures);
+
+using ShortfallSearch =
+    std::function<Shortfall(LogPast*, const ShortfallScope&, const PastCaptures&)>;
+// Runs `find` on those `packages` that may lack something. Each is true if the inventory at
+// `scope.as_of` misses one of its documents.
+Result<Shortfall> SearchPackages(LogPast* log, ShortfallScope scope,
+                                 const std::map<std::string, bool>& packages,
+                                 const ShortfallSearch& find);
 
 // `shortfall` is that of the same state.
 Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,

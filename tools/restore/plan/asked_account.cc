@@ -2,7 +2,7 @@
 #include "tools/restore/plan/asked_account.h"
 
 #include <algorithm>
-#include <functional>
+#include <map>
 #include <utility>
 
 #include "replicator/plan/find_account.h"
@@ -13,24 +13,20 @@
 namespace kembar::admin {
 namespace {
 
-using ShortfallSearch =
-    std::function<Shortfall(LogPast*, const ShortfallScope&, const PastCaptures&)>;
-
 Result<RecoveryAccount> AskForAccount(const client::LogHandle& handle, AccountScope scope,
                                       const ShortfallSearch& find) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   AskedPast past(handle, node);
   scope.captures = MakeLogView(handle.cluster()->nodes(), handle.log()).captures;
-  ShortfallScope search{scope.as_of, scope.last, scope.safe_until_us};
-  ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(&past, scope.as_of));
-  ASSIGN_OR_RETURN(const auto packages, past.items()->Packages(restore::AtIndex(scope.as_of)));
-  for (const v1::Package& one : packages) {
-    // Half of a transaction can make a package look complete.
-    if (one.missing_documents() > 0 || cut) search.lacking.push_back(one.package());
+  ASSIGN_OR_RETURN(const auto listed, past.items()->Packages(restore::AtIndex(scope.as_of)));
+  std::map<std::string, bool> packages;
+  for (const v1::Package& one : listed) {
+    packages[one.package()] = one.missing_documents() > 0;
     if (!one.unassigned_documents().empty()) scope.has_unassigned = true;
   }
-  ASSIGN_OR_RETURN(const PastCaptures captures, FindPastCaptures(&past, scope.as_of, scope.last));
-  return FindRecoveryAccount(&past, scope, find(&past, search, captures));
+  const ShortfallScope search{scope.as_of, scope.last, scope.safe_until_us};
+  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(&past, search, packages, find));
+  return FindRecoveryAccount(&past, scope, shortfall);
 }
 
 RecoveryAccount AccountOrWarning(const client::LogHandle& handle, Result<RecoveryAccount> found,
