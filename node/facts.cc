@@ -165,6 +165,7 @@ NodeSnapshot Parts::Snapshot() const {
   snapshot.exchange = runner->counters();
   for (const auto& [log, facts] : snapshot.logs) snapshot.documents[log] = ledgers->Documents(log);
   snapshot.delays = delays.get();
+  snapshot.recording = recording.get();
   return snapshot;
 }
 

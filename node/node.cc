@@ -385,7 +385,8 @@ void Parts::Watch() {
   CheckDisk();
   SettleEnds();
   if (watches % kCertificatesEveryWatches == 0) LookAtCertificates();
-  if (watches++ % kDelaysEveryWatches == 0) NoteDelays(engine.get(), *sources, delays.get());
+  if (watches++ % kDelaysEveryWatches == 0)
+    NoteDelays(engine.get(), *store, *sources, recording.get(), delays.get());
   std::string error = engine->stats().store_error;
   if (!error.empty()) {
     error = Msg("the store is closed after a failed write: {}", {error}).English();

@@ -23,6 +23,7 @@
 #include "node/view/follower.h"
 #include "node/view/moments.h"
 #include "node/view/package_counts.h"
+#include "node/view/recording.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/watch/data_directory.h"
@@ -108,6 +109,7 @@ struct Parts {
   std::unique_ptr<SpotChecks> spot_checks;
   std::unique_ptr<Sources> sources;
   std::unique_ptr<Moments> moments;
+  std::unique_ptr<Recording> recording = std::make_unique<Recording>();
   std::unique_ptr<RefusedWriters> refused_writers;
   std::unique_ptr<PackageCounter> package_counter;
   std::unique_ptr<Notary> notary;

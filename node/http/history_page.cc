@@ -8,8 +8,11 @@
 #include <vector>
 
 #include "node/view/disturbance.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
+#include "replicator/health/reports.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -21,13 +24,14 @@ constexpr int64_t kLineLateMs = 60'000;
 constexpr int64_t kSourceLateMs = 600'000;  // where the configuration sets no limit
 constexpr int64_t kQuarterHourUs = kOneDay.slot_s * 1'000'000;
 
-// One of the two delays of SlotDelays.
+// One of the delays of SlotDelays.
 struct DelayKind {
   int64_t Delays::*longest_ms;
   uint32_t SlotDelays::*quarters;
 };
 constexpr DelayKind kLinkDelay{&Delays::other_site_ms, &SlotDelays::other_site_quarters};
 constexpr DelayKind kSourceDelay{&Delays::source_ms, &SlotDelays::source_quarters};
+constexpr DelayKind kBacklogDelay{&Delays::backlog_ms, &SlotDelays::source_quarters};
 
 struct MeasuredSlot {
   int64_t begin_us = 0;
@@ -133,8 +137,54 @@ class DayStrip {
   int64_t fine_us_ = 0, troubled_us_ = 0;
 };
 
+// What a row says beside its measurements. The verdict does not wait for the thresholds of the
+// history, so a row begins with the present if that is not fine.
+struct RowRemarks {
+  std::string present = {};
+  bool troubled = false;  // the present is trouble
+  std::string past = {};
+};
+
+RowRemarks LinkRemarks(const NodeSnapshot& node, const std::string& log, const HtmlPage& page) {
+  const std::vector<SiteContact> sites = SiteContacts(node, node.logs.at(log));
+  if (sites.empty() || std::ranges::any_of(sites, &SiteContact::responds)) return {};
+  return {page.Say(Words("no contact now")), true};
+}
+
+RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, const HtmlPage& page) {
+  using enum RecordingState;
+  const auto worst = std::ranges::max_element(log.proof.captures, {}, [](const PartProof& one) {
+    return std::pair(RecordingStateOf(one), -one.time_us);
+  });
+  if (worst == log.proof.captures.end()) return {};
+  const RecordingState state = RecordingStateOf(*worst);
+  if (state == kInterrupted)
+    return {page.Say(Words("confirmed only up to {}"), {page.Moment(worst->time_us)}), true};
+  if (state == kNoRecoveryPoint) return {page.Say(Words("no recovery point is known"))};
+  if (!TakesRecords(log.state)) return {page.Say(Words("nothing is confirmed now")), true};
+  const auto is_fault = [](const Alarm& alarm) {
+    return MeansDataIsLacking(alarm.condition) && !IsBacklog(alarm.cause);
+  };
+  if (std::ranges::any_of(verdict.reasons, is_fault))
+    return {page.Say(Words("an alarm is open")), true};
+  return {state == kBacklog ? page.Say(Words("uploads have a backlog now")) : ""};
+}
+
+RowRemarks RecordingRemarks(const NodeSnapshot& node, const std::string& log,
+                            const LogVerdict& verdict, int64_t late_ms, const HtmlPage& page) {
+  RowRemarks remarks = PresentRecording(node.logs.at(log), verdict, page);
+  if (!remarks.present.empty()) return remarks;
+  const std::vector<MeasuredSlot> slots = MeasuredSlots(node, log, kOneMonth, kBacklogDelay);
+  for (const MeasuredSlot& slot : slots) {
+    if (slot.longest_ms <= late_ms) continue;
+    const int64_t time_us = page.now_us - (slots.back().begin_us - slot.begin_us);
+    remarks.past = page.Say(Words("last backlog of uploads on {}"), {page.Day(time_us)});
+  }
+  return remarks;
+}
+
 void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, const Words& name,
-                   HtmlPage* page) {
+                   const RowRemarks& remarks, HtmlPage* page) {
   DayStrip strip(page);
   int64_t first_us = 0, missing_us = 0, last_missing_us = 0;
   for (const MeasuredSlot& slot : slots) {
@@ -148,8 +198,10 @@ void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, cons
     last_missing_us = slot.last_missing_us;
   }
   // A log without a source or without a second site never has this delay.
-  if (first_us == 0) return DayStrip(page).Write(name, page->Say(Words("nothing is known")));
+  if (first_us == 0 && remarks.present.empty())
+    return DayStrip(page).Write(name, page->Say(Words("nothing is known")));
   std::vector<std::string> findings;
+  if (!remarks.present.empty()) findings.push_back(remarks.present);
   if (strip.troubled_us() != 0) {
     findings.push_back(page->Say(Words("last trouble on {}"), {page->Day(strip.troubled_us())}));
   }
@@ -162,6 +214,8 @@ void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, cons
                            ? page->Say(Words("no trouble"))
                            : page->Say(Words("no trouble since {}"), {page->Day(first_us)}));
   }
+  if (!remarks.past.empty()) findings.push_back(remarks.past);
+  if (remarks.troubled) strip.Note(page->now_us, /*fine=*/false);
   strip.Write(name, Join(findings, "; "));
 }
 
@@ -187,17 +241,18 @@ void StripOfChecks(const LogAccess& access, const char* prefix, const Words& nam
 
 }  // namespace
 
-void MonthSection(const NodeSnapshot& node, const std::string& log, const LogAccess* access,
-                  HtmlPage* page) {
+void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVerdict& verdict,
+                  const LogAccess* access, HtmlPage* page) {
   if (node.delays == nullptr) return;
   page->Section(Words("Last 30 days"),
                 page->Say(Words("One bar is one day. A high bar means trouble.")) + " " +
                     page->Say(Words("An outline means missing data.")));
   const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLineLateMs,
-                Words("Network between the sites"), page);
+                Words("Network between the sites"), LinkRemarks(node, log, *page), page);
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kSourceDelay), late_ms,
-                Words("Recording of SPSE"), page);
+                Words("Recording of SPSE"), RecordingRemarks(node, log, verdict, late_ms, *page),
+                page);
   if (access != nullptr && access->reader.SeesAll()) {
     StripOfChecks(*access, kAuditPrefix, Words("Audit of the content"), page);
     StripOfChecks(*access, kDrillPrefix, Words("Restore drill"), page);

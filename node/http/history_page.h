@@ -13,8 +13,8 @@
 namespace kembar {
 
 // `access` may be null.
-void MonthSection(const NodeSnapshot& node, const std::string& log, const LogAccess* access,
-                  HtmlPage* page);
+void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVerdict& verdict,
+                  const LogAccess* access, HtmlPage* page);
 void DaySection(const NodeSnapshot& node, const std::string& log, HtmlPage* page);
 
 // Whether MonthSection shows trouble or missing data for the link after this time.

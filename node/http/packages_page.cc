@@ -9,6 +9,7 @@
 
 #include "node/http/log_pages.h"
 #include "replicator/base/decimal.h"
+#include "replicator/health/site_contacts.h"
 
 namespace kembar {
 namespace {
@@ -234,17 +235,26 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
                             const Wording& wording) {
   CountAndValue all;
   uint64_t complete = 0;
+  bool unconfirmed = false;
   for (const TenderInfo* tender : seen.tenders) {
     if (!tender->deleted) all.Add(*tender);
-    if (tender->state == PackageState::kComplete || tender->whole_here) ++complete;
+    if (tender->state == PackageState::kComplete || tender->whole_here) {
+      ++complete;
+    } else if (tender->state == PackageState::kAtRisk || tender->state == PackageState::kUnproven) {
+      unconfirmed = true;
+    }
+  }
+  std::string count = wording.Say(
+      access.sight.others.empty() ? Words("{} complete at this site") : Words("{} complete"),
+      {wording.Packages(complete)});
+  const std::string unheard = UnheardSite(*access.node, access.node->logs.at(access.log()));
+  if (!unheard.empty() && unconfirmed) {
+    count = wording.Say(Words("how many are complete is not known until {} responds"),
+                        {SiteName(unheard)});
   }
   std::string text = wording.SayWorth(Words("{} worth {} in all;"), Words("{} in all;"),
                                       wording.Packages(all.packages), all) +
-                     " " +
-                     wording.Say(access.sight.others.empty() ? Words("{} complete at this site")
-                                                             : Words("{} complete"),
-                                 {wording.Packages(complete)}) +
-                     ".";
+                     " " + count + ".";
   if (access.stale_us) {
     text += *access.stale_us == 0 ? wording.Say(Words(" That covers only what was recorded."))
                                   : wording.Say(Words(" That covers only the data up to {}."),

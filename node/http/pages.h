@@ -42,6 +42,7 @@ struct NodeSnapshot : NodeFacts {
   blob::ExchangeCounters exchange;
   std::map<std::string, DocumentsHere> documents;  // by log
   const DelayHistory* delays = nullptr;            // null: the page shows no delays
+  Recording* recording = nullptr;                  // may be null
 };
 
 // Where the pages read packages, and who reads them.

@@ -177,11 +177,15 @@ class StatementWriter : Wording {
 
   // ---- About a disturbance ---------------------------------------------------------------------
 
+  Result<std::optional<Outage>> LatestOutage(int64_t since_us = 0) const {
+    return FindLatestOutage(*access_.sight.store, *access_.node, access_.log(), since_us,
+                            access_.node->recording);
+  }
+
   Result<std::optional<Outage>> FindOutage() const {
     const Store& store = *access_.sight.store;
     if (wish_.from_us == 0) {
-      ASSIGN_OR_RETURN(auto latest,
-                       FindLatestOutage(store, *access_.node, access_.log(), /*since_us=*/0));
+      ASSIGN_OR_RETURN(auto latest, LatestOutage());
       if (wish_.to_us == 0) return latest;
       if (latest && latest->start_us < wish_.to_us && wish_.to_us <= now_us) {
         latest->end_us = wish_.to_us;
@@ -199,7 +203,7 @@ class StatementWriter : Wording {
     // Records that only this site holds prove nothing about the other one.
     outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
     if (verdict_.safe_until_us == 0) {
-      ASSIGN_OR_RETURN(const auto latest, FindLatestOutage(store, *access_.node, access_.log(), 0));
+      ASSIGN_OR_RETURN(const auto latest, LatestOutage());
       if (latest && latest->cause == OutageCause::kFailover && latest->as_of <= outage.as_of) {
         outage.safe_until_us = latest->safe_until_us;
         outage.successor = latest->successor;
@@ -258,8 +262,7 @@ class StatementWriter : Wording {
     facts_["shortfall"] = nullptr;
     std::optional<Outage> recorded = found;
     if (outage.cause == OutageCause::kStated) {
-      ASSIGN_OR_RETURN(recorded, FindLatestOutage(*access_.sight.store, *access_.node,
-                                                  access_.log(), outage.start_us));
+      ASSIGN_OR_RETURN(recorded, LatestOutage(outage.start_us));
     }
     if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
       RETURN_IF_ERROR(ShortfallPart(*recorded));
@@ -350,8 +353,8 @@ class StatementWriter : Wording {
     switch (outage.cause) {
       case OutageCause::kNotRecorded:
         return Say(
-            Words("In this time Kembar received nothing from SPSE. It cannot tell whether SPSE "
-                  "itself was working."));
+            Words("In this time Kembar could not confirm that it was recording all of SPSE's data. "
+                  "It cannot tell whether SPSE itself was working."));
       case OutageCause::kMirrorSilent:
         return Say(Words("The mirror site {} does not answer."), {site});
       case OutageCause::kPrimarySilent:
@@ -467,6 +470,8 @@ class StatementWriter : Wording {
         part.paragraphs.push_back(Say(Words("The operator has accepted that data may be lost.")));
       }
     }
+    if (const Msg backlog = BacklogMsg(BacklogOf(log_.proof.captures)); !backlog.empty())
+      part.paragraphs.push_back(TextIn(language, backlog));
     out_.parts.push_back(std::move(part));
     return {};
   }

@@ -13,6 +13,7 @@
 #include "node/view/disturbance.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -33,16 +34,16 @@ struct Site {
 };
 
 // The primary comes first.
-std::vector<Site> SitesOf(const std::string& self, const ReplicaStatus& status) {
+std::vector<Site> SitesOf(const NodeFacts& node, const LogFacts& log) {
   constexpr Words kPrimary = Words("primary site");
   constexpr Words kMirror = Words("mirror site");
-  if (status.role != Role::kPrimary) {
-    if (status.primary.empty()) return {{self, kMirror}};
-    return {{status.primary, kPrimary, status.state == LogState::kNoPrimary}, {self, kMirror}};
-  }
-  std::vector<Site> sites = {{self, kPrimary}};
-  for (const PeerStatus& peer : status.peers) {
-    sites.push_back({peer.name, peer.member ? kMirror : Words("left out"), !peer.connected});
+  std::vector<Site> sites = {{node.node, IsPrimarySite(node, log) ? kPrimary : kMirror}};
+  for (const SiteContact& site : SiteContacts(node, log)) {
+    if (site.primary) {
+      sites.insert(sites.begin(), {site.name, kPrimary, !site.responds});
+    } else {
+      sites.push_back({site.name, site.member ? kMirror : Words("left out"), !site.responds});
+    }
   }
   return sites;
 }
@@ -115,7 +116,7 @@ class StatusPage : HtmlPage {
   void MonthAndChecks() {
     const LogAccess* const access = access_.ok() ? &*access_ : nullptr;
     Html("<div class=two>");
-    MonthSection(node_, log_, access, this);
+    MonthSection(node_, log_, verdict_, access, this);
     ChecksSection(node_, log_, access, /*with_disk=*/reader_.SeesAll(), this);
     Html("</div>\n");
   }
@@ -187,7 +188,10 @@ class StatusPage : HtmlPage {
       return EndSection();
     }
     if (LeadsWithPackages()) IncompletePackages();
-    Paragraph(MomentSentence(verdict_, now_us, language));
+    const std::string unheard = UnheardSite(node_, facts_);
+    Paragraph(verdict_.safe_until_us == 0 && !unheard.empty() && IsPrimarySite(node_, facts_)
+                  ? TextIn(language, UnknownRecoveryPointMsg(unheard))
+                  : MomentSentence(verdict_, now_us, language));
     AccountBeforeTakeover();
     if (!LeadsWithPackages()) OpenTenders();
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
@@ -303,7 +307,8 @@ class StatusPage : HtmlPage {
   std::string Undisturbed() const {
     if (!access_.ok() || verdict_.captures_nothing) return {};
     const int64_t first_us = now_us - kUndisturbedUs;
-    const auto outage = FindLatestOutage(*access_->sight.store, node_, log_, first_us);
+    const auto outage =
+        FindLatestOutage(*access_->sight.store, node_, log_, first_us, node_.recording);
     if (!outage.ok()) return Say(FailureWords(outage.status())) + " ";
     const int64_t since_us = outage->has_value() ? (*outage)->end_us : facts_.drills.log_begun_us;
     if (since_us == kOutageLasts || since_us == 0) return {};
@@ -364,7 +369,7 @@ class StatusPage : HtmlPage {
 
   // Shows the primary, then the line, then the mirrors.
   void SitesSection() {
-    const std::vector<Site> sites = SitesOf(node_.node, facts_);
+    const std::vector<Site> sites = SitesOf(node_, facts_);
     const auto is_stale = [](const Evidence& one) { return !one.ok && one.name == "sites"; };
     const bool fine = std::ranges::none_of(sites, &Site::silent) &&
                       std::ranges::none_of(verdict_.evidence, is_stale);
@@ -388,7 +393,9 @@ class StatusPage : HtmlPage {
     Section(Words("Packages"));
     if (facts_.packages && reader_.SeesAll()) {
       const PackageCounts& counts = *facts_.packages;
-      std::string line = Say(Words("{} complete"), {Packages(counts.complete)});
+      std::string line = counts.complete == 0 && !UnheardSite(node_, facts_).empty()
+                             ? Say(Words("not known"))
+                             : Say(Words("{} complete"), {Packages(counts.complete)});
       const std::pair<uint64_t, Words> others[] = {
           {counts.incomplete, Words("{} incomplete")},
           {counts.at_risk, Words("{} perhaps at one site only")},
@@ -407,7 +414,7 @@ class StatusPage : HtmlPage {
   // A report stays fresh for a while. But once a site is silent, nothing that it has reported
   // proves the present.
   bool StillHolds(const Evidence& evidence) const {
-    const std::vector<Site> sites = SitesOf(node_.node, facts_);
+    const std::vector<Site> sites = SitesOf(node_, facts_);
     if (!evidence.ok || verdict_.safe) return evidence.ok;
     if (evidence.name == "sites") return std::ranges::none_of(sites, &Site::silent);
     const bool through_primary =

@@ -7,9 +7,8 @@
 #include <utility>
 
 #include "node/view/moments.h"
-#include "node/view/newest_report.h"
-#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/health/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
@@ -54,12 +53,9 @@ class OutageFinder {
     gap_us_ = (late_ms > 0 ? std::min(late_ms, kOutageGapMs) : kOutageGapMs) * 1'000;
   }
 
-  Result<std::optional<Outage>> Run() {
+  Result<std::optional<Outage>> Run(Recording* recording) {
     RETURN_IF_ERROR(FindFailovers());
-    const std::vector<Outage> failovers = found_;
-    for (const PartProof& capture : facts_.proof.captures) {
-      RETURN_IF_ERROR(FindGap(capture, failovers));
-    }
+    RETURN_IF_ERROR(FindGaps(recording));
     RETURN_IF_ERROR(FindIncidents());
     RETURN_IF_ERROR(FindSilentSite());
     std::erase_if(found_, [this](const Outage& one) { return one.end_us < since_us_; });
@@ -197,64 +193,20 @@ class OutageFinder {
     return {};
   }
 
-  // Adds the latest gap between two reports that is long, or that has a failover in it. An agent
-  // ends a gap with a capture's own report, but the report before the gap may be a carried one.
-  Status FindGap(const PartProof& capture, const std::vector<Outage>& failovers) {
-    int64_t next_us = kOutageLasts;
-    uint64_t next_index = UINT64_MAX;
-    const bool has_stopped =
-        !capture.fresh && capture.time_us != 0 && !IsBacklog(capture.backlog.cause);
-    const auto is_gap = [&](uint64_t index, int64_t time_us) {
-      const bool is_long = next_us == kOutageLasts ? has_stopped : next_us - time_us > gap_us_;
-      return is_long || FailoverBetween(failovers, index, next_index) != nullptr;
-    };
-    const std::string item = kProgressPrefix + capture.name;
-    while (next_index > 1) {
-      const ItemRange range{.package = kNoPackage,
-                            .item_prefix = item,
-                            .as_of = std::min(facts_.commit_index, next_index - 1),
-                            .brief = true};
-      std::optional<Outage> own;  // the stretch after an own report, if it looks like a gap
-      RETURN_IF_ERROR(store_.VisitItems(log_, range, [&](const ItemVersion& report) {
-        if (report.item != item || next_us < since_us_) return Visit::kStop;
-        if (is_gap(report.index, report.time_us)) {
-          own = Outage{.start_us = report.time_us, .end_us = next_us, .as_of = report.index};
-          return Visit::kStop;
-        }
-        next_us = report.time_us;
-        next_index = report.index;
-        return Visit::kNext;
-      }));
-      if (!own) break;
-      const Outage* const failover = FailoverBetween(failovers, own->as_of, next_index);
-      const uint64_t to = failover != nullptr ? failover->as_of : next_index - 1;
-      ASSIGN_OR_RETURN(const Outage gap, WithoutCarried(*own, capture.name, to));
-      if (is_gap(gap.as_of, gap.start_us)) {
-        found_.push_back(gap);
-        break;
-      }
-      next_us = own->start_us;
-      next_index = own->as_of;
+  // Adds the latest gap of each capture. Only the failovers have been found before.
+  Status FindGaps(Recording* recording) {
+    GapQuery query{.since_us = since_us_, .threshold_us = gap_us_};
+    for (const Outage& failover : found_) query.failovers.push_back(failover.as_of);
+    std::set<std::string> sources;
+    for (const PartProof& capture : facts_.proof.captures) sources.insert(capture.name);
+    for (const SourceSeen& source : facts_.sources) sources.insert(source.source);
+    for (const std::string& source : sources) {
+      query.source = source;
+      ASSIGN_OR_RETURN(const auto gap, recording->LatestGap(store_, log_, facts_, query));
+      if (!gap) continue;
+      found_.push_back({.start_us = gap->start_us, .end_us = gap->end_us, .as_of = gap->as_of});
     }
     return {};
-  }
-
-  static const Outage* FailoverBetween(const std::vector<Outage>& failovers, uint64_t from,
-                                       uint64_t to) {
-    const auto found = std::ranges::find_if(
-        failovers, [&](const Outage& one) { return from <= one.as_of && one.as_of < to; });
-    return found == failovers.end() ? nullptr : &*found;
-  }
-
-  // Moves the start of a gap to the capture's last report up to the record `to`.
-  Result<Outage> WithoutCarried(Outage gap, const std::string& source, uint64_t to) const {
-    ASSIGN_OR_RETURN(const uint64_t last,
-                     NewestReportOf(store_, log_, source, std::min(to, facts_.commit_index)));
-    if (last <= gap.as_of) return gap;
-    ASSIGN_OR_RETURN(const Record carrier, ReadRecord(store_, log_, last));
-    gap.start_us = carrier.time_us;
-    gap.as_of = last;
-    return gap;
   }
 
   Status FindIncidents() {
@@ -280,17 +232,12 @@ class OutageFinder {
   Status FindSilentSite() {
     Outage outage{.as_of = facts_.commit_index};
     int64_t silent_ms = -1;
-    if (facts_.role == Role::kMirror && facts_.state == LogState::kNoPrimary) {
-      outage.cause = OutageCause::kPrimarySilent;
-      outage.site = facts_.primary.empty() ? facts_.control.primary : facts_.primary;
-      outage.left_at = facts_.commit_index;
-      silent_ms = facts_.primary_contact_ms_ago;
-    }
-    for (const PeerStatus& peer : facts_.peers) {
-      if (!peer.member || peer.connected) continue;
-      outage.cause = OutageCause::kMirrorSilent;
-      outage.site = peer.name;
-      silent_ms = peer.contact_ms_ago;
+    for (const SiteContact& site : SiteContacts(node_, facts_)) {
+      if (!site.member || site.responds) continue;
+      outage.cause = site.primary ? OutageCause::kPrimarySilent : OutageCause::kMirrorSilent;
+      outage.site = site.name;
+      if (site.primary) outage.left_at = facts_.commit_index;
+      silent_ms = site.contact_ms_ago;
     }
     if (outage.site.empty() || facts_.commit_index == 0) return {};
     ASSIGN_OR_RETURN(const Record last, ReadRecord(store_, log_, facts_.commit_index));
@@ -311,8 +258,10 @@ class OutageFinder {
 }  // namespace
 
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
-                                               const std::string& log, int64_t since_us) {
-  return OutageFinder(store, node, log, since_us).Run();
+                                               const std::string& log, int64_t since_us,
+                                               Recording* recording) {
+  Recording unread;
+  return OutageFinder(store, node, log, since_us).Run(recording != nullptr ? recording : &unread);
 }
 
 Result<TakeoverBook> ReadTakeovers(const Store& store, const std::string& log, uint64_t as_of) {

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "node/view/recording.h"
 #include "replicator/health/alarms.h"
 #include "replicator/health/takeovers.h"
 #include "replicator/log/store.h"
@@ -18,15 +19,13 @@ namespace kembar {
 
 // Where disturbances overlap, they are one, and the later cause of this list names it.
 enum class OutageCause : uint8_t {
-  kNotRecorded,    // a capture made no progress
+  kNotRecorded,    // a capture's recovery point was held back (recording.h)
   kMirrorSilent,   // the primary hears too few mirrors
   kPrimarySilent,  // this mirror hears no primary
   kFailover,       // another site took over without the primary
   kIncident,       // the source lost much at once
   kStated,         // a person has given the times
 };
-
-inline constexpr int64_t kOutageLasts = INT64_MAX;
 
 struct Outage {
   OutageCause cause = OutageCause::kNotRecorded;
@@ -42,8 +41,10 @@ struct Outage {
 };
 
 // Nothing: no disturbance has ended after `since_us`. `node` has the facts of `log`.
+// Without `recording`, all reports are searched again.
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
-                                               const std::string& log, int64_t since_us);
+                                               const std::string& log, int64_t since_us,
+                                               Recording* recording = nullptr);
 // The disturbance between two times that a person has given.
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
                             int64_t start_us, int64_t end_us);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/view/newest_report.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
@@ -363,7 +364,7 @@ class Moments::Prover {
     if (!source.source.starts_with(kDocumentsSources) ||
         !SamePrimary(epochs.EpochOf(source.index), epochs.LastEpoch()))
       return;
-    const bool flows = facts_->state != LogState::kNoPrimary && facts_->state != LogState::kStalled;
+    const bool flows = TakesRecords(facts_->state);
     capture->backlog = report.backlog.Aged(source.silent_ms, flows);
     capture->stalled = !capture->backlog.moving && (!capture->fresh || report.backlog.bytes != 0);
     if (flows) capture->waits_for = report.waits_for;

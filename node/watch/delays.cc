@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
 
 namespace kembar {
 namespace {
@@ -33,7 +34,8 @@ int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
   return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history) {
+void NoteDelays(Engine* engine, const Store& store, const Sources& sources, Recording* recording,
+                DelayHistory* history) {
   const auto logs = engine->ReadStatus({});
   if (!logs.ok()) return;
   std::map<std::string, Delays> now;
@@ -41,7 +43,15 @@ void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history) {
     Delays& delays = now[log];
     delays.other_site_ms = DelayToMirrorMs(status);
     for (const SourceSeen& source : sources.Of(log)) {
-      if (!source.retired) delays.source_ms = std::max(delays.source_ms, source.silent_ms);
+      if (source.retired) continue;
+      const Result<RecordingDelay> delay = recording->DelayNow(store, log, source);
+      if (!delay.ok()) {  // the history has no data then, and the status has the alarm
+        LogDebug("delay_unknown log={} error=\"{}\"", log, delay.status().ToString());
+        delays.source_ms = -1;
+        break;
+      }
+      delays.source_ms = std::max(delays.source_ms, delay->unrecorded_ms);
+      delays.backlog_ms = std::max(delays.backlog_ms, delay->backlog_ms);
     }
   }
   history->Note(WallUs(), now);

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "node/engine/engine.h"
+#include "node/view/recording.h"
 #include "node/view/sources.h"
 #include "node/watch/watch.h"
 
@@ -19,6 +20,7 @@ int64_t MirrorLagMs(const ReplicaStatus& mirror);
 int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
 
 // Records the current delays of all logs, for the plots of the status page.
-void NoteDelays(Engine* engine, const Sources& sources, DelayHistory* history);
+void NoteDelays(Engine* engine, const Store& store, const Sources& sources, Recording* recording,
+                DelayHistory* history);
 
 }  // namespace kembar

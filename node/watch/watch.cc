@@ -152,7 +152,9 @@ DiskUse DiskWatch::Space() const {
 }
 
 DelayHistory::DelayHistory(const std::string& dir)
-    : file_(dir + "/delays"), quarters_file_(dir + "/delays-measured") {
+    : file_(dir + "/delays"),
+      quarters_file_(dir + "/delays-measured"),
+      backlog_file_(dir + "/delays-backlog") {
   std::istringstream in = ReadHistory(file_);
   std::string log;
   Slot slot;
@@ -170,6 +172,11 @@ DelayHistory::DelayHistory(const std::string& dir)
     if (known == logs_[log].end()) continue;
     known->second.other_site_quarters &= other_site;
     known->second.source_quarters &= source;
+  }
+  in = ReadHistory(backlog_file_);
+  while (in >> std::quoted(log) >> slot.first >> slot.second >> delays.backlog_ms) {
+    const auto known = logs_[log].find(slot);
+    if (known != logs_[log].end()) known->second.backlog_ms = delays.backlog_ms;
   }
 }
 
@@ -190,6 +197,7 @@ void DelayHistory::Note(int64_t wall_us, const std::map<std::string, Delays>& no
       SlotDelays& longest = slot->second;
       longest.other_site_ms = std::max(longest.other_site_ms, delays.other_site_ms);
       longest.source_ms = std::max(longest.source_ms, delays.source_ms);
+      longest.backlog_ms = std::max(longest.backlog_ms, delays.backlog_ms);
       const uint32_t quarter = uint32_t{1} << (wall_us / 1'000'000 % span.slot_s / kOneDay.slot_s);
       if (delays.other_site_ms >= 0) longest.other_site_quarters |= quarter;
       if (delays.source_ms >= 0) longest.source_quarters |= quarter;
@@ -217,7 +225,7 @@ std::vector<SlotDelays> DelayHistory::Of(const std::string& log, const DelaySpan
 }
 
 void DelayHistory::Write() const {
-  std::ostringstream out, quarters;
+  std::ostringstream out, quarters, backlogs;
   for (const auto& [log, slots] : logs_) {
     for (const auto& [slot, delays] : slots) {
       out << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
@@ -225,8 +233,12 @@ void DelayHistory::Write() const {
       if (slot.first != kOneMonth.slot_s) continue;
       quarters << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
                << delays.other_site_quarters << ' ' << delays.source_quarters << '\n';
+      if (delays.backlog_ms < 0) continue;
+      backlogs << std::quoted(log) << ' ' << slot.first << ' ' << slot.second << ' '
+               << delays.backlog_ms << '\n';
     }
   }
+  WriteHistory(backlog_file_, backlogs.str());
   WriteHistory(quarters_file_, quarters.str());
   WriteHistory(file_, out.str());
 }

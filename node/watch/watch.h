@@ -72,7 +72,8 @@ class DiskWatch {
 // In milliseconds; -1: not known.
 struct Delays {
   int64_t other_site_ms = -1;  // the age of the newest data that the other site is known to hold
-  int64_t source_ms = -1;      // the longest time since any source was last heard
+  int64_t source_ms = -1;      // the longest time for which a source is not recorded
+  int64_t backlog_ms = -1;     // the age of the recovery point during an ordinary backlog
 };
 
 struct DelaySpan {
@@ -103,8 +104,8 @@ class DelayHistory {
   using Slot = std::pair<int64_t, int64_t>;  // slot_s, and the number of such slots since 1970
   void Write() const REQUIRES(mutex_);
 
-  // The quarters have a file of their own, because older releases read no further columns.
-  const std::string file_, quarters_file_;
+  // The quarters and the backlogs have their own files: older releases read no further columns.
+  const std::string file_, quarters_file_, backlog_file_;
   mutable Mutex mutex_;
   std::map<std::string, std::map<Slot, SlotDelays>> logs_ GUARDED_BY(mutex_);
 };

@@ -7,6 +7,7 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/health/causes.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/health/situation_sites.h"
 #include "replicator/health/steps.h"
 
@@ -155,12 +156,9 @@ SituationFacts SituationAtNode(const NodeFacts& node, const std::string& log,
       .office = known.office,
       .captures = !known.sources.empty() || !known.followed,
       .names_log = node.logs.size() > 1};
-  if (is_primary) {
-    for (const PeerStatus& peer : known.peers) {
-      facts.sites.push_back({peer.name, peer.connected, !peer.member});
-    }
-  } else if (!known.primary.empty() && known.primary != node.node) {
-    facts.sites.push_back({known.primary, known.state != LogState::kNoPrimary});
+  for (const SiteContact& site : SiteContacts(node, known)) {
+    facts.sites.push_back({site.name, site.responds, !site.member});
+    if (site.primary) facts.primary = site.name;
   }
   for (const SourceSeen& source : known.sources) facts.places[source.source] = source.place;
   for (const Alarm& alarm : reasons) facts.alarms.push_back({alarm, {node.node}});

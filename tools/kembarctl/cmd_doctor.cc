@@ -100,7 +100,8 @@ std::vector<NextStep> NextAction(const Result<LogView>& view, const std::string&
 }
 
 // The first lines of `doctor` for a server without faults. It may still protect nothing.
-std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
+std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& moment,
+                           size_t passed) {
   const Language language = ReaderLanguage();
   const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
   if (!asked.ok()) {
@@ -109,7 +110,6 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, size_t passed) {
   }
   std::string text = SeverityWord(asked->severity, language) + ": " +
                      Printable(VerdictSentence(*asked, WallUs(), language)) + ".\n";
-  const std::string moment = MomentSentence(*asked, WallUs(), language);
   if (!asked->safe && !moment.empty()) text += Printable(moment) + "\n";
   return text + checks + "\n";
 }
@@ -123,16 +123,21 @@ Answer WithVerdict(Context* context, const std::vector<Check>& checks) {
   const bool faultless = answer.code == kExitOk;
   verdict.safe = verdict.safe && faultless;
   answer.json.update(VerdictJson(verdict));
-  const std::string moment = MomentSentence(verdict, WallUs(), ReaderLanguage());
+  const std::string moment =
+      view.ok() ? RecoveryPointSentence(*view, WallUs(), ReaderLanguage()) : "";
   std::string head = moment.empty() ? "" : Printable(moment) + "\n";
-  if (faultless) head = DoctorHeadline(asked, answer.json["passed"].get<size_t>());
+  if (faultless) head = DoctorHeadline(asked, moment, answer.json["passed"].get<size_t>());
+  // A fault is a warning at least, and the first word is never milder than that of `status`.
+  const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
   const std::vector<NextStep> steps = NextAction(view, context->globals.here, checks);
   answer.json["next"] = StepsJson(steps);
   const std::string next = steps.empty() ? "" : "\n" + Say(StepsText(steps));
   answer.layout = [=, faults = answer.layout](const Json& json) {
     const std::string text = faults(json);
     const size_t second_line = text.find('\n') + 1;
-    return (faultless ? "" : text.substr(0, second_line)) + head + text.substr(second_line) + next;
+    const std::string count =
+        verdict.severity == Severity::kCritical ? critical(json) : text.substr(0, second_line);
+    return (faultless ? "" : count) + head + text.substr(second_line) + next;
   };
   return answer;
 }

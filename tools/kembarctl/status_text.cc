@@ -55,7 +55,7 @@ Summary ExplainSafe(const LogView& view) {
 
 // Adds the moment up to which the other site has everything, if one is known.
 Summary WithMoment(const LogView& view, Summary summary) {
-  const std::string moment = MomentSentence(view.verdict, WallUs(), ReaderLanguage());
+  const std::string moment = RecoveryPointSentence(view, WallUs(), ReaderLanguage());
   if (!moment.empty()) summary.lines.insert(summary.lines.begin(), Printable(moment));
   return summary;
 }
@@ -85,10 +85,9 @@ Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
                   .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
                               Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
                               Condition::kFarBehind, Condition::kLeftOut}};
-  if (mirror.data_to_us) {
-    summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
-                         {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
-  }
+  if (!mirror.data_to_us) return WithMoment(view, std::move(summary));
+  summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
+                       {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
   return summary;
 }
 
@@ -271,6 +270,9 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
     table->push_back(PackageCountCells(title, count, view.state != v1::LOG_STATE_NO_PRIMARY));
     if (view.state == v1::LOG_STATE_SOLO && count.at_risk() > 0)
       table->back()[1] = Say("{} at two sites", {CountMsg(count.complete())});
+    if (UnheardSite(view) != nullptr && count.complete() == 0 &&
+        count.at_risk() + count.unproven() > 0)
+      table->back()[1] = Say("not known");
     if (count.outdated()) {
       table->push_back({"", "", Say("this count is out of date"), ""});
     } else if (view.verdict.safe && count.at_risk() > 0) {  // that site may not know it yet
@@ -285,6 +287,13 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
   }
 }
 
+// A restarted primary has the role of a mirror until its mirrors confirm it.
+NodeRole RoleOfSite(const LogView& view, const NodeRow& row) {
+  const bool resumes = row.role == NodeRole::kMirror && row.name == view.primary &&
+                       view.state != v1::LOG_STATE_NO_PRIMARY;
+  return resumes ? NodeRole::kPrimary : row.role;
+}
+
 // The sites, the captures, the packages and the last drill, in four columns.
 std::vector<Cells> Facts(const LogView& view) {
   static constexpr Words kRoles[] = {Words("unknown"), Words("primary site"), Words("mirror site"),
@@ -293,7 +302,7 @@ std::vector<Cells> Facts(const LogView& view) {
   for (const NodeRow& row : view.nodes) {
     const Msg silent = row.linked ? Msg("does not answer here") : Msg("does not answer");
     table.push_back(
-        {SiteName(row.name), Say(kRoles[static_cast<size_t>(row.role)]),
+        {SiteName(row.name), Say(kRoles[static_cast<size_t>(RoleOfSite(view, row))]),
          row.data_to_us ? Say("data up to {}", {MomentMsg(*row.data_to_us)}) : "",
          row.reachable ? "" : Say(row.versions_differ ? Msg("has another version") : silent)});
   }

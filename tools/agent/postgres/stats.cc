@@ -32,7 +32,7 @@ bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t no
 
 // A capture may lack a moment after its first copy, too, because a table cannot be captured.
 bool MakesFirstCopy(const SourceStats& s) {
-  return s.caught_up_us == 0 && (s.earlier_us == 0 || s.state == "copying");
+  return s.caught_up_us == 0 && ((s.earlier_us == 0 && !s.log_unread) || s.state == "copying");
 }
 
 void AddTablesLeftOut(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
@@ -80,7 +80,8 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
       add(stuck ? Condition::kNotCopied : Condition::kFirstCopy, {}, s.trouble_cause);
     } else {
       add(stuck ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
-          {WholeSeconds(AgeSeconds(s.earlier_us, now_us))}, s.trouble_cause);
+          {WholeSeconds(AgeSeconds(s.log_unread ? s.started_us : s.earlier_us, now_us))},
+          s.trouble_cause);
     }
   } else if (lag >= static_cast<double>(config.lag_warn_s)) {
     add(lag >= critical_lag && !copies ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,

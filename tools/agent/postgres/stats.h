@@ -45,6 +45,7 @@ struct SourceStats {
   // Times are microseconds since 1970 UTC; 0: never.
   int64_t started_us = 0;
   int64_t earlier_us = 0;        // when an earlier process has recorded its last whole transaction
+  bool log_unread = false;       // the log has not responded yet, so `earlier_us` is not known
   int64_t progress_us = 0;       // when the lag last shrank, or the log was last in sync
   int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time

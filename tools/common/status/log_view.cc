@@ -15,6 +15,7 @@
 #include "replicator/base/json.h"
 #include "replicator/health/alarms.h"
 #include "replicator/health/full_site.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/released_phrases.h"
 #include "tools/common/status/verdict_facts.h"
@@ -391,8 +392,7 @@ void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
   if (best == reports.end()) return;
   view->captures = FromProto(best->log->proof()).captures;
   // A node up to 0.7.0 passes a backlog on as it was reported.
-  const bool flows =
-      view->state != v1::LOG_STATE_NO_PRIMARY && view->state != v1::LOG_STATE_STALLED;
+  const bool flows = TakesRecords(FromProtoEnum<LogState>(view->state));
   for (PartProof& capture : view->captures) {
     const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
     const int64_t age_ms = source == view->sources.end() ? INT64_MAX : source->silent_ms();
@@ -470,6 +470,20 @@ const NodeRow* BestMirror(const LogView& view) {
     if (best == nullptr || rank(row) > rank(*best)) best = &row;
   }
   return best;
+}
+
+const NodeRow* UnheardSite(const LogView& view) {
+  const auto unheard = std::ranges::find_if(view.nodes, [](const NodeRow& row) {
+    return row.counts && !row.answers() && !row.versions_differ && !row.contact_ms_ago;
+  });
+  return unheard == view.nodes.end() ? nullptr : &*unheard;
+}
+
+std::string RecoveryPointSentence(const LogView& view, int64_t now_us, Language language) {
+  const NodeRow* const unheard = UnheardSite(view);
+  if (view.verdict.safe_until_us == 0 && unheard != nullptr && unheard->name != view.primary)
+    return TextIn(language, UnknownRecoveryPointMsg(unheard->name));
+  return MomentSentence(view.verdict, now_us, language);
 }
 
 Releases ReleasesOf(const LogView& view) {

@@ -134,6 +134,11 @@ LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::strin
                     const Limits& limits = {});
 // The reachable mirror with the most records, or null. Of two equal ones, it is not the hub.
 const NodeRow* BestMirror(const LogView& view);
+// A member that no responding node has heard since its own start, or null. Nobody knows what it
+// has.
+const NodeRow* UnheardSite(const LogView& view);
+// MomentSentence, or else which mirror must respond before the recovery point is known.
+std::string RecoveryPointSentence(const LogView& view, int64_t now_us, Language language);
 // The releases of all nodes that count or will count again. They decide which features are on.
 Releases ReleasesOf(const LogView& view);
 // kOk: the log is safe.

@@ -264,6 +264,17 @@ TEST(StatusPage, DrawsTheDelaysOfTheLastDayAndMonth) {
   EXPECT_TRUE(Shows(page, "<path class=warn d=\"M290 20V0"));
 }
 
+TEST(StatusPage, TellsABacklogFromTroubleInTheHistory) {
+  NodeSnapshot snapshot = Node(LogState::kProtected);
+  DelayHistory history("/nowhere");
+  history.Note(snapshot.wall_us, {{"lpse-tebo", {.source_ms = 1, .backlog_ms = 900'000}}});
+  snapshot.delays = &history;
+  EXPECT_TRUE(Shows(Page(snapshot, "en"), "no trouble since 17 Aug 2019; last backlog of uploads"));
+  snapshot.logs["lpse-tebo"].proof.captures = {{"documents/f", snapshot.wall_us - 100'000'000}};
+  EXPECT_TRUE(
+      Shows(Page(snapshot, "en"), "Recording of SPSE<small class=warn>confirmed only up to"));
+}
+
 constexpr int64_t kPageMinuteUs = 60'000'000, kPageHourUs = 60 * kPageMinuteUs;
 
 // The page of a node that has measured short delays for `ran_us`, except while it was off.

@@ -169,7 +169,7 @@ TEST_F(MomentsTest, ACarriedReportGivesItsOwnMoment) {
   EXPECT_EQ(Captured(), 208);
 }
 
-TEST_F(MomentsTest, AnOutageBeginsWithTheLastCarriedReport) {
+TEST_F(MomentsTest, AnOutageBeginsAtTheLastCarriedRecoveryPoint) {
   const auto outage = [this] {
     NodeFacts node{.node = "tebo", .source_silence_ms = 1'800'000};
     node.logs[kLog].commit_index = last_;
@@ -186,7 +186,7 @@ TEST_F(MomentsTest, AnOutageBeginsWithTheLastCarriedReport) {
   while (last_ < 1'699) AddBoth(1, 1);
   AddMoment(kRows, 1);
   ASSERT_TRUE(outage().has_value());
-  EXPECT_EQ(outage()->start_us, 700 * kSecond);
+  EXPECT_EQ(outage()->start_us, 699 * kSecond);
   EXPECT_EQ(outage()->end_us, 1'100 * kSecond);
 }
 

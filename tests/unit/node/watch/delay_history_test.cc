@@ -68,6 +68,13 @@ TEST_F(DelayHistoryTest, KeepsTheMeasuredQuartersAcrossARestart) {
   EXPECT_EQ(slot.source_quarters, 0b1001U);
 }
 
+TEST_F(DelayHistoryTest, KeepsABacklogAcrossARestart) {
+  DelayHistory(dir_).Note(kNowUs, {{"tebo", {.source_ms = 1, .backlog_ms = 7}}});
+  const SlotDelays slot = DelayHistory(dir_).Of("tebo", kOneMonth, kNowUs).back();
+  EXPECT_EQ(slot.source_ms, 1);
+  EXPECT_EQ(slot.backlog_ms, 7);
+}
+
 TEST_F(DelayHistoryTest, CountsADelayOfAnOlderReleaseForItsWholeSlot) {
   std::ofstream(dir_ + "/delays") << "\"tebo\" 21600 " << kNowUs / 21'600'000'000 << " 5 -1\n";
   const SlotDelays slot = DelayHistory(dir_).Of("tebo", kOneMonth, kNowUs).back();
