@@ -37,6 +37,7 @@ bool Recall(SessionContext* context) {
   if (!known.ok()) return false;
   context->watch.Recall(known->standby_names);
   context->stats.earlier_us = known->transaction_us;
+  context->stats.log_unread = false;
   return true;
 }
 
@@ -100,6 +101,7 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
                          .writer = std::make_shared<WriterWatch>(config, config.postgres->Source(),
                                                                  first.accept_new_database),
                          .stats = {.started_us = WallUs()}});
+  context->stats.log_unread = true;
   context->Publish();
   const auto report = [context](MetricsPage* page) {
     ServerWatch::Seen seen = context->watch.seen();
