@@ -4,6 +4,7 @@
 Work that begins without an alarm follows a section of the guide.
 """
 import datetime
+import heapq
 import os
 import re
 import time
@@ -12,6 +13,7 @@ import unittest
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER
 from chaos_faults import FAKETIME
 from cluster import say, wait_for
+from deadline_load import plan_bids, small_uploads
 from hardware import SECOND_DISK
 from office import DebianPostgres
 from person import FILLER, SCREEN_LINES, Person, flat
@@ -20,7 +22,8 @@ from printed import INSTALL, MOVE, RUNBOOK, printed
 from sites import OFFLINE
 from roots import POSTGRES
 from spse import Settings, Spse, install_spse, psql_for, read_bids
-from verdict import differences, wrongs
+from verdict import differences, named_packages, wrongs
+from views import ViewJudge
 
 NEXT_POSTGRES = "18"
 DAYS = {}
@@ -34,7 +37,7 @@ def bad_day(function):
 class Day:
     def __init__(self, province):
         self.province, self.network, self.person, self.spse = province, province.network, Person(province), None
-        self.destroyed = None
+        self.destroyed, self.views = None, ViewJudge()
 
     tebo = property(lambda self: self.province.servers["tebo"])
     jambi = property(lambda self: self.province.servers["jambi"])
@@ -49,6 +52,10 @@ class Day:
         for _ in range(2):  # so that even the last good moment is one of today
             self.safe_with_a_new_bid()
         self.person.typed.clear()
+        self.person.before_new_steps = self.judge_views
+
+    def judge_views(self):
+        self.views.inspect(self.person.desks())
 
     def safe_with_a_new_bid(self):
         self.spse.start()
@@ -114,7 +121,11 @@ class Day:
         self.person.work()
         self.person.spse_ran = True
         self.judge_safe()
-        return wrongs(self.spse, self.spse.bids(), self.person.typed, self.person.moments, self.destroyed)
+        self.judge_views()
+        there, accepted, named = self.spse.bids(), self.spse.accepted, named_packages(self.person.typed)
+        unnamed = [bid for bid in accepted if bid not in there and bid.package not in named]
+        return (wrongs(self.spse, there, self.person.typed, self.person.moments, self.destroyed)
+                + self.views.wrongs(there.intersection(accepted), unnamed, self.destroyed))
 
 
 @bad_day
@@ -137,6 +148,48 @@ def line_down(day):
     day.alarm("only the line or the power is cut", "that takes days, and the Head of LPSE agrees", until="failover")
     day.bids(3)
     day.network.mend(day.jambi)
+
+
+@bad_day
+def power_returns_before_the_link(day):
+    """Neither node has heard the other since its start."""
+    day.morning()
+    day.spse.stop()
+    day.network.cut(day.jambi)
+    for server in (day.tebo, day.jambi):
+        server.shut_down()
+        server.power_on()
+    day.spse.start()
+    day.wait_for_alarm("stalled")
+    day.judge_views()
+    shown = flat(day.tebo.try_shell("kembarctl status").out)
+    day.network.mend(day.jambi)
+    assert "not known until Jambi responds" in shown and " 0 complete" not in shown, shown
+
+
+def begin_deadline(day):
+    """Bids come faster than the link carries them, and small uploads never pause."""
+    day.morning()
+    day.network.make_thin(day.jambi, "2mbit")
+    bids = plan_bids(seed=1, count=8, seconds=20, median_bytes=500_000, large_bytes=28_000_000)
+    day.spse.run_on(day.tebo, heapq.merge(bids, small_uploads(seed=1), key=lambda one: one.due_s))
+    wait_for("a backlog", lambda: day.tebo.try_shell("kembarctl --output json status").json()["backlog"], 120, poll_s=3)
+
+
+@bad_day
+def backlog_at_a_deadline(day):
+    begin_deadline(day)
+    day.alarm()
+
+
+@bad_day
+def server_lost_at_a_deadline(day):
+    begin_deadline(day)
+    day.network.cut(day.tebo)
+    day.disk_loses_data()
+    day.tebo.power_off()
+    day.network.make_thin(day.jambi, "100mbit")
+    day.alarm("the server is lost", "the server is new", until="takeover")
 
 
 @bad_day

@@ -72,7 +72,7 @@ def live_all(disks, names, logs, jobs):
             changing = [one for one in typed if not ONLY_READS.search(one.line)]
             print(f"| {name} | {verdict} | {sum(not one.spse_ran for one in changing)} | {len(changing)} |",
                   max((len(one.shown.splitlines()) for one in typed), default=0), "|",
-                  *(f"\n    {why[:1000]}" for why in wrongs[:3]), flush=True)
+                  *(f"\n    {why[:1000]}" for why in wrongs[:8]), flush=True)
             verdicts.append(verdict)
     return verdicts
 

@@ -64,6 +64,7 @@ class Person:
         self.typed, self.moments, self.unplugged, self.old_server, self.spse_ran = [], [], set(), None, False
         self.new_address = None  # of a server that he buys
         self.misread = lambda text: text
+        self.before_new_steps = lambda: None  # the judge looks at a failure before he repairs it
         self.truths, self.chores = [], self._usual_chores()
         self.places = {}  # a step with these words is meant for this server, which is no site
         self._deeds, self._lasts, self._consulted = 0, False, []
@@ -330,7 +331,7 @@ class Person:
         """Until `status` says Safe at each site, or until he has typed a command with these words. He needs some
         seconds to read, and gives a step time to take effect. If it has none, the other desk has its turn."""
         seen, since, followed, gives_up = None, 0, collections.Counter(), time.monotonic() + GIVES_UP_S
-        first = len(self.typed)
+        first, judged = len(self.typed), set()
         while not (until and any(until in one.line for one in self.typed[first:])):
             desk, steps = self.look()
             if not steps and not until:
@@ -339,6 +340,13 @@ class Person:
                 seen, since, due, in_vain = (desk, steps), time.monotonic(), time.monotonic() + READS_S, False
             if time.monotonic() > gives_up:
                 raise AssertionError("the steps lead nowhere: " + flat(self._status(desk or self.desks()[0])))
+            commands = tuple(step["command"] for step in steps)
+            if steps and time.monotonic() >= due and commands not in judged:
+                judged.add(commands)
+                began = time.monotonic()
+                self.before_new_steps()
+                since, gives_up = (moment + time.monotonic() - began for moment in (since, gives_up))
+                continue  # the steps may have changed meanwhile
             if steps and time.monotonic() >= due:
                 done = in_vain and self._follow_another_desk(desk, steps, followed)
                 if not done and self._follow(desk, steps, time.monotonic() - since > LASTS_S):

@@ -5,6 +5,7 @@ The ledger is outside the servers, and uses nothing of Kembar. The application d
 """
 import dataclasses
 import hashlib
+import re
 import threading
 import time
 
@@ -62,12 +63,17 @@ def read_bids(server, settings, user=USER):
 
 
 class Bidders:
-    """They call `send` until they are stopped."""
+    """They call `send` with a size until they are stopped. `load` has submissions of deadline_load.py."""
 
-    def __init__(self, send):
+    def __init__(self, send, load=()):
         def work():
+            began = time.monotonic()
+            for submission in load:
+                if self._stop.wait(began + submission.due_s - time.monotonic()):
+                    return
+                send(submission.size)
             while not self._stop.wait(EVERY_S):
-                send()
+                send(None)
 
         self._stop, self._thread = threading.Event(), threading.Thread(target=work)
         self._thread.start()
@@ -97,24 +103,27 @@ class Spse:
     def bids(self):
         return read_bids(self.server, self.settings())
 
-    def bid(self, server=None):
-        """Returns the bid, if it was accepted."""
+    def bid(self, server=None, size=None):
+        """Returns the bid, if it was accepted. With a size, its file has random bytes."""
         with self._turn:
             number, settings = len(self.accepted) + len(self.refused), self.settings(server)
             content = f"bid {number} " * 500
             bid = Bid(FIRST_PACKAGE + number % PACKAGES, f"{self.folder}/b{number}.pdf", 7000 + number,
                       hashlib.sha256(content.encode()).hexdigest())
-            rows = BID.format(size=len(content), **vars(bid))
+            rows = BID.format(size=size or len(content), **vars(bid))
+            write = (f"head -c {size} /dev/urandom >{bid.path}; sha256sum <{bid.path}" if size
+                     else f"printf %s '{content}' >{bid.path}")
             done = (server or self.server).try_shell(
                 f"{settings.psql} -c 'TABLE nomor'; umask 077; cd {settings.uploads}; mkdir -p {self.folder};"
-                f"printf %s '{content}' >{bid.path}; {settings.psql} -c \"{rows}\"", USER)
-            bid = dataclasses.replace(bid, accepted=time.time())
+                f"{write}; {settings.psql} -c \"{rows}\"", USER)
+            digest = re.search(r"[0-9a-f]{64}", done.out)
+            bid = dataclasses.replace(bid, accepted=time.time(), digest=digest[0] if digest else bid.digest)
             (self.refused if done.code else self.accepted).append(bid)
             return None if done.code else bid
 
-    def run_on(self, server):
+    def run_on(self, server, load=()):
         self.stop(server)
-        self.running[server] = Bidders(lambda: server.machine is not None and self.bid(server))
+        self.running[server] = Bidders(lambda size: server.machine is not None and self.bid(server, size), load)
 
     def start(self, server=None):
         self.stop()
