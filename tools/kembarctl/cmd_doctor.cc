@@ -19,6 +19,7 @@
 #include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/first_copy.h"
 #include "tools/office/site/mappings.h"
@@ -88,11 +89,10 @@ LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
 }
 
 std::vector<NextStep> NextAction(const Result<LogView>& view, const std::string& here,
-                                 const std::vector<Check>& checks) {
+                                 const std::vector<Check>& checks, std::vector<LocalFault> faults) {
   SituationFacts facts =
       view.ok() ? FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
   if (view.ok() && view->verdict.safe) facts.alarms.clear();
-  std::vector<LocalFault> faults;
   for (const Check& check : checks) {
     if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
   }
@@ -114,10 +114,27 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& m
   return text + checks + "\n";
 }
 
+// Returns the evidence of each alarm `source-in-doubt` as text, and adds it to the list `json`.
+std::string ExplainDoubts(const Context& context, const LogView& view, const std::string& dir,
+                          Json* json, std::vector<NextStep>* steps) {
+  // `protect` moves only the installed agent. The checks report a file that cannot be read.
+  const Result<AgentFile> file = ReadAgentFile(dir + "/agent.toml");
+  const agent::PostgresConfig* const own =
+      dir == kConfigDir && file.ok() && file->config.postgres ? &*file->config.postgres : nullptr;
+  const client::LogHandle handle = context.handle.OfLog(view.log);
+  std::string text;
+  for (const DoubtEvidence& evidence : GatherDoubtEvidence(handle, view, own)) {
+    json->push_back(DoubtEvidenceJson(evidence));
+    text += "\n" + Say(DoubtEvidenceText(evidence));
+    AddLikelyDatabases(evidence, steps);
+  }
+  return text;
+}
+
 // The exit code stays that of the checks, because `check` is the command that tests the verdict.
-Answer WithVerdict(Context* context, const std::vector<Check>& checks) {
+Answer WithVerdict(const Result<LogView>& view, const std::vector<Check>& checks,
+                   const std::string& doubts, const std::vector<NextStep>& steps) {
   Answer answer = FaultsOf(checks);
-  const Result<LogView> view = AskForView(context);
   const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
   const bool faultless = answer.code == kExitOk;
@@ -129,9 +146,8 @@ Answer WithVerdict(Context* context, const std::vector<Check>& checks) {
   if (faultless) head = DoctorHeadline(asked, moment, answer.json["passed"].get<size_t>());
   // A fault is a warning at least, and the first word is never milder than that of `status`.
   const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
-  const std::vector<NextStep> steps = NextAction(view, context->globals.here, checks);
   answer.json["next"] = StepsJson(steps);
-  const std::string next = steps.empty() ? "" : "\n" + Say(StepsText(steps));
+  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(StepsText(steps)));
   answer.layout = [=, faults = answer.layout](const Json& json) {
     const std::string text = faults(json);
     const size_t second_line = text.find('\n') + 1;
@@ -158,6 +174,24 @@ Check CheckOfDeparture(const Departure& departure) {
             {first.host})};
   }
   return check;
+}
+
+// A long transaction or a busy PostgreSQL is no fault while everything works.
+bool HasTrouble(const Result<LogView>& view, const std::vector<Check>& checks) {
+  return !view.ok() || !view->verdict.safe ||
+         std::ranges::any_of(checks, [](const Check& check) { return !check.result.ok(); });
+}
+
+// Its steps become its hint, unless they are printed as the next steps.
+Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
+  const bool are_next = std::ranges::all_of(fault.steps, [&next](const NextStep& own) {
+    return std::ranges::any_of(next, [&own](const NextStep& step) {
+      return step.text == own.text && step.command == own.command;
+    });
+  });
+  return {.what = "PostgreSQL",
+          .result = are_next ? fault.found : fault.found.WithHint(AdviceOf(fault.steps)),
+          .program = "kembar-agent"};
 }
 
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
@@ -187,7 +221,18 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
   AddAddressChecks(options.dir, &checks);
-  return WithVerdict(context, checks);
+  const Result<LogView> view = AskForView(context);
+  std::vector<LocalFault> in_postgres;
+  if (!departed && HasTrouble(view, checks))
+    in_postgres = DiagnosePostgres(options.dir + "/agent.toml", checks);
+  std::vector<NextStep> steps = NextAction(view, context->globals.here, checks, in_postgres);
+  for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
+  Json in_doubt = Json::array();
+  const std::string doubts =
+      view.ok() ? ExplainDoubts(*context, *view, options.dir, &in_doubt, &steps) : "";
+  Answer answer = WithVerdict(view, checks, doubts, steps);
+  answer.json["in_doubt"] = std::move(in_doubt);
+  return answer;
 }
 
 }  // namespace
