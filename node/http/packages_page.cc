@@ -234,21 +234,20 @@ class PackageList {
 std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen,
                             const Wording& wording) {
   CountAndValue all;
-  uint64_t complete = 0;
-  bool unconfirmed = false;
+  uint64_t complete = 0, unconfirmed = 0;
   for (const TenderInfo* tender : seen.tenders) {
     if (!tender->deleted) all.Add(*tender);
     if (tender->state == PackageState::kComplete || tender->whole_here) {
       ++complete;
     } else if (tender->state == PackageState::kAtRisk || tender->state == PackageState::kUnproven) {
-      unconfirmed = true;
+      ++unconfirmed;
     }
   }
   std::string count = wording.Say(
       access.sight.others.empty() ? Words("{} complete at this site") : Words("{} complete"),
       {wording.Packages(complete)});
   const std::string unheard = UnheardSite(*access.node, access.node->logs.at(access.log()));
-  if (!unheard.empty() && unconfirmed) {
+  if (IsCountUnknown(!unheard.empty(), complete, unconfirmed)) {
     count = wording.Say(Words("how many are complete is not known until {} responds"),
                         {SiteName(unheard)});
   }

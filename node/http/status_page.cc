@@ -393,7 +393,8 @@ class StatusPage : HtmlPage {
     Section(Words("Packages"));
     if (facts_.packages && reader_.SeesAll()) {
       const PackageCounts& counts = *facts_.packages;
-      std::string line = counts.complete == 0 && !UnheardSite(node_, facts_).empty()
+      std::string line = IsCountUnknown(!UnheardSite(node_, facts_).empty(), counts.complete,
+                                        counts.at_risk + counts.unproven)
                              ? Say(Words("not known"))
                              : Say(Words("{} complete"), {Packages(counts.complete)});
       const std::pair<uint64_t, Words> others[] = {

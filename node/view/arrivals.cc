@@ -7,6 +7,7 @@
 #include <optional>
 #include <vector>
 
+#include "node/view/newest_report.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
@@ -17,7 +18,6 @@ namespace {
 
 constexpr uint64_t kNothingArrives = UINT64_MAX;
 constexpr int64_t kPrimaryLostMs = 30'000;
-constexpr int64_t kReportTravelsUs = 10'000'000;
 constexpr int64_t kCommitOverdueUs = 10'000'000;
 constexpr size_t kWaitingTailBytesMax = size_t{4} << 20;
 
@@ -50,8 +50,7 @@ std::optional<int64_t> MomentOfLivingCapture(const Record& record, int64_t now_u
   const std::optional<CaptureReport> report = DecodeCaptureReport(record.payload);
   if (!report || std::abs(now_us - taken_us) > kCaptureStoppedMs * 1'000) return std::nullopt;
   if (report->until_us == 0) return 0;
-  const int64_t latest_us = taken_us - report->behind_ms * 1'000;
-  return std::clamp(report->until_us, latest_us - kReportTravelsUs, latest_us);
+  return RecoveryPointIn(*report, taken_us);
 }
 
 }  // namespace

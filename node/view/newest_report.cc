@@ -69,4 +69,11 @@ Result<uint64_t> NewestReportOf(const Store& store, const std::string& log,
   return index;
 }
 
+// The agent's own time is more exact, as long as the clocks agree.
+int64_t RecoveryPointIn(const CaptureReport& report, int64_t taken_us) {
+  constexpr int64_t kReportTravelsUs = 10'000'000;
+  const int64_t latest_us = taken_us - report.behind_ms * 1'000;
+  return std::clamp(report.until_us, latest_us - kReportTravelsUs, latest_us);
+}
+
 }  // namespace kembar

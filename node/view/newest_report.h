@@ -17,4 +17,7 @@ namespace kembar {
 Result<uint64_t> NewestReportOf(const Store& store, const std::string& log,
                                 const std::string& source, uint64_t as_of);
 
+// The recovery point that a report names, by the clock of the primary that took it at `taken_us`.
+int64_t RecoveryPointIn(const CaptureReport& report, int64_t taken_us);
+
 }  // namespace kembar

@@ -14,20 +14,12 @@ namespace kembar {
 namespace {
 
 constexpr int64_t kUsualDelayMaxUs = kCaptureStoppedMs * 1'000;
-constexpr int64_t kReportTravelsUs = 10'000'000;
 // A doubt sets the recovery point back, so a search that skips reports can miss an alarm that was
 // shorter than the threshold. It skips none of the newest ones.
 constexpr size_t kReportsNeverSkipped = 3'000;
 
 bool IsDoubted(const Doubt& doubt) {
   return doubt.level == Doubt::Level::kAlarm || doubt.ended_us != 0;
-}
-
-// By the primary's clock. The agent's own time is more exact, as long as the clocks agree.
-int64_t RecoveryPointIn(const CaptureReport& report, int64_t appended_us) {
-  const int64_t point_us = appended_us - report.behind_ms * 1'000;
-  const bool clocks_agree = report.until_us > point_us - kReportTravelsUs;
-  return std::max<int64_t>(clocks_agree ? std::min(point_us, report.until_us) : point_us, 1);
 }
 
 }  // namespace

@@ -28,6 +28,10 @@ bool IsPrimarySite(const NodeFacts& node, const LogFacts& log);
 std::vector<SiteContact> SiteContacts(const NodeFacts& node, const LogFacts& log);
 // A member that has not responded since this node started; empty: there is none.
 std::string UnheardSite(const NodeFacts& node, const LogFacts& log);
+// Whether "0 complete" would only mean that such a site has not confirmed any package yet.
+constexpr bool IsCountUnknown(bool site_unheard, uint64_t complete, uint64_t unconfirmed) {
+  return site_unheard && complete == 0 && unconfirmed > 0;
+}
 
 constexpr bool TakesRecords(LogState state) {
   return state != LogState::kNoPrimary && state != LogState::kStalled;

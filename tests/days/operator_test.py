@@ -8,11 +8,13 @@ import unittest
 from unittest import mock
 
 import person
+import views
 from cells import can
 from cluster import main
 from days import DAYS
 from matrix import CELLS, EVENTS, rows
 from person import Person, hint_in
+from spse import Bid
 
 DOCTOR = "kembarctl doctor"
 
@@ -113,6 +115,29 @@ class OperatorTest(unittest.TestCase):
                         'runuser -u postgres -- psql -p 5432 -c "SELECT pg_reload_conf();"', "kembarctl doctor"):
             self.assertEqual(hint_in(f"error: it is bad (hint: if that is so: {command})"), command)
         self.assertIsNone(hint_in("error: it is bad (hint: type the command with sudo)"))
+
+
+class ViewsTest(unittest.TestCase):
+    @staticmethod
+    def reading(verdict, **others):
+        status = {"safe": verdict == "Safe", "state": "protected", "evidence": [], "nodes": []}
+        return views.Views("tebo", status, f"{verdict}: so it is.", views.EXIT_CODES[verdict], **others)
+
+    @mock.patch.object(views, "PAUSE_S", 0)
+    def test_only_a_lasting_contradiction_counts(self):
+        mild, right = (self.reading("Critical", doctor=f"{word}: 1 fault.") for word in ("Warning", "Critical"))
+        for last, count in ((right, 0), (mild, 1)):
+            judge = views.ViewJudge()
+            with mock.patch.object(views, "read_views", side_effect=[mild] * (views.READINGS - 1) + [last]):
+                judge.inspect([Desk("tebo")])
+            self.assertEqual(len(judge.wrongs([], [], None)), count)
+
+    def test_the_report_must_fit_the_receipts(self):
+        early, late = Bid(7, "a.pdf", 1, "sum", 99), Bid(7, "b.pdf", 1, "sum", 101)
+        report = {"safe_until": "1970-01-01T00:01:40Z", "recovery": {"missing": [{"files": ["b.pdf"]}]}}
+        for whole, lost, count in ((early, late, 0), (late, early, 2)):
+            found = views.against_receipts(self.reading("Safe", report=report), [whole], [lost], 110)
+            self.assertEqual(len(list(found)), count)
 
 
 if __name__ == "__main__":

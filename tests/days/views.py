@@ -103,13 +103,13 @@ def judge_commands(views):
     for name, view in (("doctor", doctor), ("the page", views.page), ("the report", views.report)):
         if verdict == "Safe" and not view:
             yield f"{name} is absent", f"{said}, but {name} cannot be read"
-    primary = (views.status["primary"] or "").title()
-    if views.status["state"] == "stalled" and re.search(rf"(?m)^ *{primary} +mirror site", views.status_text):
-        yield "role", f"the primary site is {primary}, but the table of status calls it a mirror site"
+    mirrors = re.findall(r"(?m)^ *(\w+)  +mirror site", views.status_text)
+    if views.page and len(mirrors) > 1 and not all(node["reachable"] for node in views.status["nodes"]):
+        yield "role", f"only one site responds, but status calls both {mirrors} a mirror site"
     captures = [one["time"] for one in views.status["evidence"] if one["name"].startswith("capture/")]
     if views.status["state"] == "stalled" and captures and all(captures) and "initial sync is not" in views.doctor \
             and "initial sync" not in views.status_text:
-        yield "initial sync", f"status has the recovery points {captures}, but doctor says the initial sync is unfinished"
+        yield "initial sync", f"status has the recovery points {captures}, but doctor speaks of an initial sync"
 
 
 def judge_page(views):
@@ -183,7 +183,7 @@ def against_receipts(views, whole, unnamed, destroyed):
                     for bid in unnamed if bid.accepted < seconds(point))
     for name, view in (("status", views.status), ("the report", views.report)):
         account = view.get("recovery") or {}
-        if views.status.get("safe") and account:
+        if destroyed and views.status.get("safe"):  # a server that has survived may bring the file later
             yield from (f"in {views.site}, {name} lists {bid.path} as missing, but SPSE has that bid whole"
                         for bid in whole if f"'{bid.path}'" in str(account))
 

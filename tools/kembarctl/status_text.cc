@@ -12,6 +12,7 @@
 #include "node/service/fold_text.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/recovery_text.h"
+#include "replicator/health/site_contacts.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
 #include "tools/common/status/log_view.h"
@@ -270,8 +271,8 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
     table->push_back(PackageCountCells(title, count, view.state != v1::LOG_STATE_NO_PRIMARY));
     if (view.state == v1::LOG_STATE_SOLO && count.at_risk() > 0)
       table->back()[1] = Say("{} at two sites", {CountMsg(count.complete())});
-    if (UnheardSite(view) != nullptr && count.complete() == 0 &&
-        count.at_risk() + count.unproven() > 0)
+    if (IsCountUnknown(UnheardSite(view) != nullptr, count.complete(),
+                       count.at_risk() + count.unproven()))
       table->back()[1] = Say("not known");
     if (count.outdated()) {
       table->push_back({"", "", Say("this count is out of date"), ""});

@@ -55,6 +55,12 @@ void Describe(const std::vector<NodeReport>& reports, LogView* view) {
   });
   view->config = latest.log->control().config();
   if (IsPrimary(best)) return;
+  // A mirror that has restarted alone knows its primary only from the log.
+  const std::string& logged = latest.log->control().primary();
+  const auto is_logged = [&logged](const NodeReport& one) { return one.node->name == logged; };
+  if (view->primary.empty() && latest.log->hard().promised_epoch() <= latest.log->epoch() &&
+      std::ranges::none_of(reports, is_logged))
+    view->primary = logged;
   for (const auto& [node, log] : reports) {
     view->last_index = std::max({view->last_index, log->last_index(), log->primary_last_index()});
   }

@@ -28,7 +28,8 @@ class BacklogTest(BacklogCase):
             for text in advised:
                 self.assertRegex(text, r"[Ww]ait\. .* link_limit")
             self.assertEqual(status["backlog"]["cause"], "link-limit")
-            self.assertNotIn("received nothing", self.page(node, "/report?lang=en"))
+            self.assertIn("has recorded no outage", self.page(node, "/report?lang=en"))
+            self.assertRegex(self.page(node, "/?lang=en"), r"Recording of SPSE(<small>|\s*)uploads have a backlog now")
         self.assertIn("Unggahan sedang dikirim", self.text(1, "id"))
 
         self.limit_link("0")

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "replicator/base/cause.h"
 #include "replicator/health/reports.h"
 #include "replicator/schema/items.h"
@@ -116,6 +118,24 @@ TEST_F(RecordingTest, WaitingForTheNextScanIsNoGap) {
   EXPECT_EQ(Delay().unrecorded_ms, 2'000);
   ReportUpTo(910);
   EXPECT_EQ(Gap(), Seconds());
+}
+
+// Each long gap is followed by so many short ones that the search skips reports before it is found.
+TEST_F(RecordingTest, SkippingReportsNeitherMissesNorInventsAGap) {
+  for (uint32_t seed = 1; seed <= 6; ++seed) {
+    std::mt19937 random(seed);
+    const auto hold = [&](uint64_t seconds) {
+      ReportUpTo(last_ + 3 + random() % 200);
+      const uint64_t start = last_ - 1, end = start + seconds;
+      SilenceUpTo(start + random() % seconds);
+      ReportUpTo(end - 1, static_cast<int64_t>(start));
+      ReportUpTo(end);
+      return Seconds(start, end);
+    };
+    const Seconds expected = hold(361 + random() % 20);
+    for (int i = 0; i < 18; ++i) hold(360 - random() % 100);
+    EXPECT_EQ(Gap(), expected) << "seed " << seed;
+  }
 }
 
 TEST_F(RecordingTest, RetiringASourceEndsItsGap) {
