@@ -6,6 +6,7 @@
 
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/site_contacts.h"
 
 namespace kembar {
 namespace {
@@ -50,9 +51,8 @@ HttpAnswer AskLog(const NodeSnapshot& snapshot, const HttpQuery& query,
           .type = "application/json"};
 }
 
-bool TakesRecords(const ReplicaStatus& status) {
-  return status.role == Role::kPrimary && !status.paused && status.state != LogState::kStalled &&
-         status.state != LogState::kNoPrimary;
+bool IsWritablePrimary(const ReplicaStatus& status) {
+  return status.role == Role::kPrimary && !status.paused && TakesRecords(status.state);
 }
 
 // A mirror that hears its primary and is at most `?max_lag=` seconds behind.
@@ -114,7 +114,8 @@ HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const Package
        [=](const HttpQuery&) {
          return HttpAnswer{.body = RenderMetrics(snapshot()), .type = kMetricsType};
        }},
-      {"/primary", [=](const HttpQuery& query) { return AskLog(snapshot(), query, TakesRecords); }},
+      {"/primary",
+       [=](const HttpQuery& query) { return AskLog(snapshot(), query, IsWritablePrimary); }},
       {"/mirror", [=](const HttpQuery& query) { return MirrorPage(snapshot(), query); }},
   };
 }
