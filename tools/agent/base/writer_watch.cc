@@ -250,7 +250,7 @@ Status WriterWatch::Look(const std::function<void()>& wake) {
   if (ours && flush_open && items_.flush_index != shared_.flush_index) {
     shared_.flush_index = items_.flush_index;
     shared_.flush_us = WallUs();
-    shared_.left = UINT32_MAX;
+    shared_.left = client::kLeftNotCounted;
     changed = true;
   }
   const Shared now = shared_;

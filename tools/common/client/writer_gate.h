@@ -16,6 +16,9 @@
 
 namespace kembar::client {
 
+// WriterReply::left while the agent has read an order to flush, but its capture has not.
+inline constexpr uint64_t kLeftNotCounted = UINT32_MAX;
+
 class WriterGate {
  public:
   virtual ~WriterGate() = default;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "tools/common/client/writer_gate.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/handover.h"
 #include "tools/office/site/first_copy.h"
@@ -17,7 +18,6 @@ namespace kembar::admin {
 namespace {
 
 constexpr client::Millis kOwnAgentWait{120'000}, kOwnAgentAbsence{10'000};
-constexpr uint64_t kLeftNotCounted = UINT32_MAX;  // WriterReply::left, until the capture has run
 
 // Returns the first items that satisfy `done`.
 Result<WriterItems> AwaitOwnWriter(const client::LogHandle& handle, const std::string& source,
@@ -71,9 +71,11 @@ Status AwaitCapturing(const MovePlan& plan, const PlannedSource& source) {
   const auto captures = [&](const WriterItems& now) {
     const auto before = std::exchange(amount, AmountCaptured(plan, source));
     if (HasFlushed(now, order) || (before && amount > before)) return true;
-    if (now.reply.flush < order || now.reply.left == kLeftNotCounted) return false;
+    if (now.reply.flush < order || now.reply.left == client::kLeftNotCounted) return false;
     // A single unreadable file keeps a folder from catching up, and has an alarm of its own.
-    return !source.is_database() || now.reply.left < std::exchange(left, now.reply.left);
+    if (!source.is_database()) return true;
+    // At 1, the stream has caught up, and only readings such as that of large objects are left.
+    return now.reply.left == 1 || now.reply.left < std::exchange(left, now.reply.left);
   };
   return AwaitOwnWriter(plan.handle, source.source, captures,
                         Msg("the agent is not recording {}", {source.source}))

@@ -13,6 +13,7 @@
 #include "replicator/log/record.h"
 #include "tools/common/past/captured.h"
 #include "tools/common/target/database.h"
+#include "tools/common/target/evidence.h"
 #include "tools/office/site/local_postgres.h"
 
 namespace kembar::admin {
@@ -35,6 +36,12 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
     evidence->whole_bids_again = evidence->whole_bids_again || doubt.whole_bids_again;
     for (const uint64_t index : doubt.file_records)
       RETURN_IF_ERROR(log->Read(index, index, take_file));
+    if (doubt.file_records.empty() || doubt.unmatched <= doubt.file_records.size()) continue;
+    ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(log, witness.name));
+    if (!writer.claim || !writer.claim->instance.place.starts_with('/')) continue;
+    evidence->listings.push_back("find -H " + ShellWord(writer.claim->instance.place) +
+                                 " -type f -newerct @" +
+                                 std::to_string(doubt.since_us / 1'000'000 - 1));
   }
   return {};
 }
@@ -43,6 +50,7 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
 Status ExamineLocalDatabase(restore::LogReader* log, const std::set<TableName>& recorded,
                             const std::string& agent_name, DatabaseInUse* one) {
   ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(one->database));
+  RETURN_IF_ERROR(connection->Execute("SET statement_timeout = '10s'"));
   ASSIGN_OR_RETURN(
       const postgres::Rows sessions,
       connection->Query(
@@ -110,6 +118,9 @@ Msg UnmatchedText(const DoubtEvidence& evidence) {
     text += "  " + Msg::Plain(PlainLine(PercentToBytes(file))) + "\n";
   if (evidence.unmatched > evidence.files.size())
     text += "  " + Msg("and {} more", {evidence.unmatched - evidence.files.size()}) + "\n";
+  if (!evidence.listings.empty())
+    text += Msg("To list all uploads since the first of them, type on SPSE's server:") + "\n";
+  for (const std::string& command : evidence.listings) text += "  " + Msg::Plain(command) + "\n";
   return text;
 }
 

@@ -29,9 +29,10 @@ struct DatabaseInUse {
 };
 
 struct DoubtEvidence {
-  std::string source;                   // the one in doubt
-  uint64_t unmatched = 0;               // as in Doubt; 0: the agent does not report it
-  std::vector<std::string> files = {};  // the first of them, percent-encoded
+  std::string source;                      // the one in doubt
+  uint64_t unmatched = 0;                  // as in Doubt; 0: the agent does not report it
+  std::vector<std::string> files = {};     // the first of them, percent-encoded
+  std::vector<std::string> listings = {};  // commands whose output includes the other files
   bool whole_bids_again = false;
   std::vector<DatabaseInUse> databases = {};
   std::vector<Msg> unknown = {};  // why a part of the evidence could not be read
