@@ -37,7 +37,8 @@ class SpseIsHere(unittest.TestCase):
         steps.take(self.offices, step)
 
     def here(self, options="", code=0):
-        ended, said = self.tebo.begin(f"{COMMAND} {options}").end()
+        # An agent that this command starts would inherit PGUSER, and log in as a superuser.
+        ended, said = self.tebo.begin(f"env -u PGUSER {COMMAND} {options}").end()
         say(f"tebo# {COMMAND} {options}\n{said}")
         self.assertEqual(ended, code, said + self.offices.logs())
         return said
@@ -157,7 +158,7 @@ class SpseIsHere(unittest.TestCase):
         self.here(f"--documents {NAS}", 1)
         assert_commits()
         self.tebo.type(f"umount {AGENT}")
-        [release] = re.findall(r"runuser -u postgres -- psql .*", self.here("--database baru", 1))
+        [release] = re.findall(r"runuser -u postgres -- psql .*'", self.here("--database baru", 1))
         self.assertEqual(self.tebo.sql(SLOTS), ["epns_prod"])
         assert_commits()
         self.tebo.type(release)
