@@ -26,7 +26,10 @@ class NeedsFinder {
  public:
   NeedsFinder(const ItemLister& list, const v1::AsOf& as_of,
               const std::vector<std::string>& packages)
-      : list_(list), as_of_(as_of), only_(packages) {}
+      : list_(list),
+        as_of_(as_of),
+        all_rows_(packages == AllRows()),
+        only_(all_rows_ ? std::vector<std::string>() : packages) {}
 
   Result<Needs> Run() {
     // For all packages, the node searches its whole index. The walk goes on meanwhile.
@@ -35,6 +38,7 @@ class NeedsFinder {
     for (const std::string& package : Scopes()) RETURN_IF_ERROR(ReadPackage(package));
     RETURN_IF_ERROR(walk_.Run([this](const auto& holders) { return ReadRound(holders); },
                               [this](const Way& way) { Lose(way, Flaw::kNoRow); }));
+    if (all_rows_ && all_) AddRowsOutsidePackages(*all_);
     RETURN_IF_ERROR(ReadFolders());
     ASSIGN_OR_RETURN(const std::vector<NamedDocument> documents, named.get());
     std::for_each(documents.rbegin(), documents.rend(),
@@ -187,6 +191,20 @@ class NeedsFinder {
     }
   }
 
+  void AddRowsOutsidePackages(std::span<const Listed> listed) {
+    for (const Listed& one : listed) {
+      if (!one.name.ByNumber()) continue;
+      const Result<Attachment> row = DecodeAttachment(one.payload);
+      if (!row.ok() || !needs_.PackagesOf(row->row).empty()) continue;
+      if (!row->folder.empty()) {
+        const Way way{kNoPackage, {"", "", /*optional=*/true}};
+        folders_[row->folder].ways.push_back({way, one.name, one.index});
+      } else if (row->document && !row->document->empty()) {
+        AddDocument(*row->document, kNoPackage, row->stated);
+      }
+    }
+  }
+
   Status ReadRound(const std::vector<NameId>& holders) {
     if (!all_ && holders.size() > kHoldersAskedMax) {
       ASSIGN_OR_RETURN(all_, List(kAttachmentPrefix));
@@ -271,7 +289,8 @@ class NeedsFinder {
 
   const ItemLister& list_;
   const v1::AsOf& as_of_;
-  const std::vector<std::string>& only_;
+  const bool all_rows_;
+  const std::vector<std::string> only_;
   Needs needs_;
   FileWalk<Way> walk_;
   std::optional<std::vector<Listed>> all_;  // all attachments, which are listed at most once

@@ -47,6 +47,11 @@ struct Needs {
   const std::vector<std::string>& PackagesOf(std::string_view item) const;
 };
 
+// As `packages`: all packages, and every row of a table of files that no package leads to, such as
+// that of a vendor's licence. The document of such a row is needed by kNoPackage. The row is never
+// listed in `lost`.
+inline std::vector<std::string> AllRows() { return {""}; }
+
 // If `packages` is empty, all packages count, and `rows` stays empty.
 Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
                         const std::vector<std::string>& packages);
