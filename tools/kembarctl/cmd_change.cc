@@ -3,6 +3,7 @@
 // undo it while all later work stays (docs/more/undo.md).
 #include <algorithm>
 
+#include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
@@ -11,6 +12,7 @@
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
+#include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/restore/changes/change_list.h"
 #include "tools/restore/changes/undo.h"
@@ -82,16 +84,19 @@ std::string ListedChangeText(const changes::ListedChange& change,
   for (const auto& [name, table] : change.tables) {
     std::vector<std::string> parts;
     const std::string columns = Join({table.columns.begin(), table.columns.end()}, ", ");
-    if (table.deleted != 0)
-      parts.push_back(Say("{} {row|rows} deleted", {CountMsg(table.deleted)}));
-    if (table.inserted != 0)
-      parts.push_back(Say("{} {row|rows} inserted", {CountMsg(table.inserted)}));
+    if (table.deleted != table.reinserted)
+      parts.push_back(Say("{} {row|rows} deleted", {CountMsg(table.deleted - table.reinserted)}));
+    if (table.inserted != table.reinserted)
+      parts.push_back(Say("{} {row|rows} inserted", {CountMsg(table.inserted - table.reinserted)}));
+    if (table.reinserted != 0)
+      parts.push_back(Say("{} {row|rows} saved again", {CountMsg(table.reinserted)}));
     if (table.updated != 0) {
       parts.push_back(Say("{} {row|rows} updated ({})",
                           {CountMsg(table.updated),
                            columns.empty() ? Msg("the same values") : Msg::Plain(columns)}));
     }
-    by_rows.emplace(std::pair(asked.contains(name), table.updated + table.deleted),
+    by_rows.emplace(std::pair(asked.contains(name), (columns.empty() ? 0 : table.updated) +
+                                                        table.deleted - table.reinserted),
                     Printable(name.Display()) + ": " + Join(parts, ", "));
   }
   std::string tables;
@@ -211,6 +216,7 @@ Json UndoJson(const changes::UndoReport& report) {
       {"unchecked_files", report.files.unchecked},
       {"deleted_later", ListOf(report.deleted_later, NamedRowJson)},
       {"inserted", ListOf(report.inserted, NamedRowJson)},
+      {"reinserted", ListOf(report.reinserted, NamedRowJson)},
       {"dropped_columns", report.dropped},
       {"lacking_objects", report.lacking_objects},
       {"raised_sequences", RaisedSequencesJson(report.sequences)},
@@ -238,6 +244,7 @@ Layout ShowUndoPlan(const changes::UndoReport& report) {
        If("files", Line("{files:size} deleted {file comes|files come} back."))});
 }
 
+// A table would cut a reason to the width of the terminal, so reasons are in lines.
 Layout ShowWhatStays() {
   constexpr size_t kValuesShown = 10, kRowsShown = 5;
   const auto rows = [](const std::string& path) {
@@ -251,11 +258,13 @@ Layout ShowWhatStays() {
        If("deleted_later", Line("These rows were deleted later, so they stay away:")),
        rows("deleted_later"),
        If("inserted", Line("These rows were inserted. The undo does not delete them:")),
-       rows("inserted"), If("held_back", Line("These rows are held back. Check them in SPSE:")),
+       rows("inserted"),
+       If("reinserted", Line("These rows were only saved again under new keys, so they stay:")),
+       rows("reinserted"), If("held_back", Line("These rows are held back. Check them in SPSE:")),
        FirstRows("held_back", kValuesShown,
-                 Rows("held_back", "PACKAGE {package} | TABLE {table} | KEY {key} | WHY {why}")),
+                 Each("held_back", Line("  {table} {key} ({package}): {why}"))),
        If("missing_files", Line("Warning: these files of the deleted rows are still missing:")),
-       FirstRows("missing_files", kRowsShown, Rows("missing_files", "FILE {path} | WHY {why}"))});
+       FirstRows("missing_files", kRowsShown, Each("missing_files", Line("  {path}: {why}")))});
 }
 
 Layout ShowUndoWarnings() {
@@ -284,13 +293,6 @@ Status ConfirmUndo(Context* context, const changes::UndoReport& report) {
   return context->terminal.Confirm(Msg("Type {} to go on:", {"undo"}), "undo");
 }
 
-std::string UndoCommand(const Context& context, const std::set<uint64_t>& numbers) {
-  std::string words = "change undo";
-  for (const uint64_t number : numbers) words += " " + std::to_string(number);
-  const std::string& log = context.handle.options().log;
-  return ApplicationCommand(words) + (log.empty() ? "" : " --log " + ShellWord(log));
-}
-
 // The one command for all files that the log has and that are still missing; empty: there are none.
 // A restore of their paths needs neither the database nor its agent, but a second run fits any
 // files.
@@ -300,11 +302,50 @@ std::string CommandForFiles(const Context& context, const changes::UndoOptions& 
   if (files.restorable.empty() && files.unchecked == 0) return "";
   if (files.as_of == 0 || files.restorable.size() > kPathsMax)
     return UndoCommand(context, undo.changes);
-  std::string words = "restore documents --as-of " + std::to_string(files.as_of);
-  for (const std::string& path : files.restorable)
-    words += " --path " + ShellWord(EncodePath(path));
-  return "sudo " + CommandForLog(context, words + " --to " +
-                                              (files.dir.empty() ? "DIR" : ShellWord(files.dir)));
+  std::set<std::string> items;
+  for (const std::string& path : files.restorable) items.insert(DocumentItem(EncodePath(path)));
+  return RestoreFilesCommand(context, items, files.as_of, files.dir);
+}
+
+// With --as-of, `restore package` brings only what the rows name then, and no withdrawn bid.
+Json IncompleteJson(const Context& context, const changes::UndoReport& report,
+                    const std::string& dir) {
+  if (!report.incomplete.ok()) return {};
+  return ListOf(*report.incomplete, [&](const auto& one) -> Json {
+    const auto& [package, lacks] = one;
+    const std::string& log = context.handle.options().log;
+    std::string command = ApplicationCommand("restore package " + ShellWord(package) + " --as-of " +
+                                             std::to_string(report.checked_at) + " --keep-newer") +
+                          (log.empty() ? "" : " --log " + ShellWord(log));
+    if (!lacks.differing.empty())
+      command = CommandForLog(context, "package show " + ShellWord(package));
+    if (package == kNoPackage) command = RestoreFilesCommand(context, lacks.missing, 0, dir);
+    std::set<std::string> files = lacks.numbers;
+    for (const auto* items : {&lacks.missing, &lacks.differing}) {
+      for (const std::string& item : *items) files.insert(JsonPath(documents::PathOfItem(item)));
+    }
+    return {{"package", package}, {"files", files}, {"command", command}};
+  });
+}
+
+Layout ShowIncomplete(const changes::UndoReport& report) {
+  constexpr size_t kPackagesShown = 20;
+  if (!report.incomplete.ok()) {
+    return Fixed(Msg("Warning: it is not known whether the packages are complete now: {}",
+                     {report.incomplete.status().what()}) +
+                 "\n");
+  }
+  const Layout package = [](const Json& one) {
+    std::vector<std::string> names;
+    for (const Json& file : one["files"]) names.push_back(PercentToBytes(file.get<std::string>()));
+    const Msg line =
+        one["package"] == Json(kNoPackage)
+            ? Msg("Warning: rows outside the packages name missing files: {}", {Join(names, ", ")})
+            : Msg("Warning: {} is incomplete now. It lacks: {}",
+                  {one["package"].get<std::string>(), Join(names, ", ")});
+    return Fixed(line + "\n")(one) + "  " + Printable(one["command"].get<std::string>()) + "\n";
+  };
+  return FirstRows("incomplete", kPackagesShown, Each("incomplete", package));
 }
 
 // What a person can do about the things that stay.
@@ -361,6 +402,7 @@ Layout ShowUndo(const changes::UndoReport& report, bool dry_run, const Layout& h
           Line("Undone: {values} {value|values} and {returned} deleted {row|rows} are back. "
                "SPSE waited up to {locked_seconds} s.")),
        If("files", Line("{files:size} deleted {file is|files are} back.")), CountWhatStays(), hints,
+       ShowIncomplete(report),
        NextLine(Msg("tell the committees, so that they check what was computed meanwhile."))});
 }
 
@@ -388,6 +430,8 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
   ASSIGN_OR_RETURN(const changes::UndoReport report, changes::Undo(context->handle, undo));
   Json json = UndoJson(report);
   json["changes"] = undo.changes;
+  json["incomplete"] =
+      options.dry_run ? Json() : IncompleteJson(*context, report, undo.uploads.dir);
   json["dry_run"] = options.dry_run;
   json["seconds"] = SecondsSince(start_ns);
   const std::string for_files = CommandForFiles(*context, undo, report.files);

@@ -26,6 +26,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
@@ -416,7 +417,7 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
           Rows(
               "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
               "STORED IN {sites}")(files);
-  text += EarlierFilesText(json["earlier_files"]);
+  text += FormerDocumentsText(json);
   if (!deleted.is_null()) {
     if (deleted["standing"] == true)
       return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
@@ -455,6 +456,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   const bool lacks = shown.package().missing_documents() > 0;
   json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
+  AddFormerDocuments(*context, request.package(), request.as_of(), &json);
   const UploadsState uploads = UploadsStateOf(context->handle);
   json["backlog"] = BacklogJson(uploads.backlog);
   const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown),

@@ -24,6 +24,7 @@
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/package_needs.h"
 #include "tools/kembarctl/planned.h"
+#include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/files/staged.h"
@@ -119,6 +120,7 @@ class PackageRestorer {
     if (!wanted_.rows.empty() && connection_ == nullptr) {
       return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
     }
+    FindRemoved();
     if (found_.documents.empty()) return {};
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
@@ -128,6 +130,18 @@ class PackageRestorer {
     FindReplaced(wish);
     ownership_.places = wanted_.plan.files.places;
     return {};
+  }
+
+  // Finds the former documents that this restore does not bring back.
+  void FindRemoved() {
+    const Json all = RemovedDocumentsJson(*context_, package_, request_.as_of, options_.dir);
+    if (all.is_null()) return;
+    std::set<std::string> wanted;
+    for (const std::string& path : PathsOf(wanted_)) wanted.insert(JsonPath(path));
+    removed_ = Json::array();
+    for (const Json& one : all) {
+      if (!wanted.contains(one["path"].get<std::string>())) removed_.push_back(one);
+    }
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
@@ -346,6 +360,7 @@ class PackageRestorer {
             {"missing", missing},
             {"earlier", earlier_},
             {"replaced_files", replaced_},
+            {"removed_documents", removed_},
             {"released", ReleasedJson(found_.released)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
@@ -369,7 +384,7 @@ class PackageRestorer {
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
-                       !rows_.tied.empty() || !files_.taken.empty();
+                       !rows_.tied.empty() || !files_.taken.empty() || removed_ != Json::array();
     const Layout summary =
         nothing && lacks ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
@@ -383,6 +398,7 @@ class PackageRestorer {
                                  Rows("released", "RELEASED {path} | ORDER {order}"),
                                  RepairNotes(rows_),
                                  Fixed(ReplacedFilesText(replaced_)),
+                                 Fixed(RemovedDocumentsText(removed_)),
                                  summary};
     if (nothing) {
       NoteDeletions(*context_, {package_});
@@ -432,7 +448,7 @@ class PackageRestorer {
   WantedPackage wanted_;
   DocumentsOfMoment& found_ = wanted_.plan.files.found;
   std::vector<documents::Trouble>& lost_ = found_.referenced.dangling;
-  Json earlier_, replaced_ = Json::array();
+  Json earlier_, removed_, replaced_ = Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;

@@ -8,6 +8,8 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/row.h"
+#include "tools/restore/changes/needs_history.h"
+#include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::changes {
 namespace {
@@ -38,59 +40,117 @@ Status AddChangedColumns(const Version& before, const Version& after, TableChang
   return {};
 }
 
-Result<ListedChange> Describe(LogReader* log, const Transaction& change) {
+// Counts the pairs among the deleted and the inserted rows of one change, by their fingerprints.
+class PairCounter {
+ public:
+  void Take(size_t fingerprint, bool deleted) {
+    if (fingerprint != 0) ++(deleted ? rows_[fingerprint].first : rows_[fingerprint].second);
+  }
+  uint64_t pairs() const {
+    uint64_t sum = 0;
+    for (const auto& [fingerprint, count] : rows_)
+      sum += count.first == count.second ? count.first : 0;
+    return sum;
+  }
+
+ private:
+  std::map<size_t, std::pair<uint64_t, uint64_t>> rows_;
+};
+
+// What the parts of one listing share.
+struct ChangeListing {
+  LogReader* log;
+  restore::ReinsertedRows reinserted;
+  // For each package of the query: NeedsHistory::NumberedRows.
+  std::map<std::string, std::multimap<std::string, proof::Period>> numbered = {};
+
+  // The packages of the query that this row has led to a file.
+  std::set<std::string> UsersOf(const Version& row) const {
+    std::set<std::string> users;
+    for (const auto& [package, rows] : numbered) {
+      for (auto [at, end] = rows.equal_range(row.item); at != end; ++at) {
+        if (row.index > at->second.from && row.index < at->second.to) users.insert(package);
+      }
+    }
+    return users;
+  }
+};
+
+Result<ListedChange> Describe(ChangeListing* listing, const Transaction& change) {
   ListedChange listed{change.end};
-  RETURN_IF_ERROR(ForEachChangedKey(log, change, [&listed](const ChangedKey& key) {
+  std::map<TableName, PairCounter> pairs;
+  RETURN_IF_ERROR(ForEachChangedKey(listing->log, change, [&](const ChangedKey& key) -> Status {
     ++listed.rows;
     listed.packages.insert(key.last->package);
+    listed.packages.merge(listing->UsersOf(*key.last));
     if (key.before != nullptr) listed.packages.insert(key.before->package);
-    TableChange& table = listed.tables[ParseItem(key.last->item).table];
+    const TableName name = ParseItem(key.last->item).table;
+    TableChange& table = listed.tables[name];
     ++(key.after == nullptr    ? table.deleted
        : key.before == nullptr ? table.inserted
                                : table.updated);
-    if (key.before == nullptr || key.after == nullptr) return Status();
-    return AddChangedColumns(*key.before, *key.after, &table);
+    if (key.before != nullptr && key.after != nullptr)
+      return AddChangedColumns(*key.before, *key.after, &table);
+    const Version* const row = key.before != nullptr ? key.before : key.after;
+    if (row == nullptr || change.updates_keys || !change.mixed_tables.contains(name)) return {};
+    ASSIGN_OR_RETURN(const size_t fingerprint, listing->reinserted.Fingerprint(*row));
+    pairs[name].Take(fingerprint, row == key.before);
+    return {};
   }));
+  for (const auto& [name, counter] : pairs) listed.tables[name].reinserted = counter.pairs();
   listed.packages.erase(kNoPackage);
   return listed;
 }
 
 using RowFilter = std::function<bool(const Version&)>;
 
-// Counts the rows that each change has overwritten or deleted. A record does not say whether its
-// row was there before. So the first writes of a stretch of the log are looked up together, at its
+// Counts the rows whose values each change has overwritten or deleted. A record does not say what
+// its row was before. So the first writes of a stretch of the log are looked up together, at its
 // beginning, and each later write follows from the one before it.
 class HarmCounter {
  public:
-  HarmCounter(LogReader* log, uint64_t after, size_t top) : log_(log), after_(after), top_(top) {}
+  HarmCounter(ChangeListing* listing, uint64_t after, size_t top)
+      : listing_(listing), after_(after), top_(top) {}
 
-  void TakeRow(const Version& row) {
-    const auto [known, is_first] = rows_.try_emplace(row.item);
-    RowState& state = known->second;
-    if (is_first || state.last_change != changes_.size()) {
-      if (is_first ? row.deleted : state.exists) ++open_harm_;
-      if (is_first && !row.deleted) unknown_[row.item] = row.package;
-      if (is_first) state.first_change = changes_.size();
+  Status TakeRow(const Version& row) {
+    const size_t next = writes_.size();
+    const auto [known, is_first] = rows_.try_emplace(row.item, RowWrites{next, next});
+    size_t& last = known->second.last;
+    if (is_first) {
+      writes_.push_back({.before = {.values = row.deleted ? kUnread : 0}});
+      (row.deleted ? open_deletions_ : unknown_)[row.item] = row.package;
+    } else if (last < open_from_) {
+      writes_.push_back({.before = writes_[std::exchange(last, next)].after});
     }
-    state.last_change = changes_.size();
-    state.exists = !row.deleted;
-    has_rows_ = true;
+    ASSIGN_OR_RETURN(writes_[last].after, StateOf(row));
+    return {};
   }
 
   Status TakeEnd(const Transaction& one) {
-    constexpr size_t kRowsInMemory = 300'000;
-    if (std::exchange(has_rows_, false)) changes_.push_back({one, std::exchange(open_harm_, 0)});
-    if (!one.has_skipped_rows && rows_.size() < kRowsInMemory) return {};
+    constexpr size_t kRowsInMemory = 300'000, kWritesInMemory = 1'000'000;
+    // The values of a deleted row matter only if the change may have inserted it again.
+    for (const auto& row : std::exchange(open_deletions_, {})) {
+      if (one.is_change && one.mixed_tables.contains(ParseItem(row.first).table))
+        unknown_.insert(row);
+    }
+    if (std::exchange(open_from_, writes_.size()) < writes_.size())
+      changes_.emplace_back(one, writes_.size());
+    if (!one.has_skipped_rows && rows_.size() < kRowsInMemory && writes_.size() < kWritesInMemory)
+      return {};
     RETURN_IF_ERROR(EndStretch());
     after_ = one.end.index;
     return {};
   }
 
   Status EndStretch() {
-    RETURN_IF_ERROR(ForEachRowThatWas(log_, after_, unknown_, [this](const std::string& item) {
-      ++changes_[rows_.at(item).first_change].second;
-    }));
-    for (const auto& [change, harm] : changes_) {
+    RETURN_IF_ERROR(
+        ForEachRowThatWas(listing_->log, after_, unknown_, [this](const Version& row) -> Status {
+          ASSIGN_OR_RETURN(writes_[rows_.at(row.item).first].before, StateOf(row));
+          return {};
+        }));
+    size_t from = 0;
+    for (const auto& [change, to] : changes_) {
+      const uint64_t harm = HarmOf(change, std::exchange(from, to), to);
       if (!change.is_change || harm == 0) continue;
       ++found;
       worst.emplace(std::pair(harm, change.end.index), change);
@@ -99,6 +159,8 @@ class HarmCounter {
     rows_.clear();
     unknown_.clear();
     changes_.clear();
+    writes_.clear();
+    open_from_ = 0;
     return {};
   }
 
@@ -106,41 +168,68 @@ class HarmCounter {
   uint64_t found = 0;
 
  private:
+  static constexpr size_t kUnread = 1;  // as `values`
   struct RowState {
-    size_t first_change = 0, last_change = 0;  // places in `changes_`
-    bool exists = false;
+    size_t values = 0;  // a hash; 0: there is no such row
+    size_t fingerprint = 0;
+  };
+  struct Write {  // of one row by one change
+    RowState before = {}, after = {};
+  };
+  struct RowWrites {
+    size_t first = 0, last = 0;  // places in `writes_`
   };
 
-  LogReader* const log_;
+  Result<RowState> StateOf(const Version& row) {
+    if (row.deleted) return RowState();
+    ASSIGN_OR_RETURN(const size_t fingerprint, listing_->reinserted.Fingerprint(row));
+    return RowState{std::hash<std::string>()(row.payload), fingerprint};
+  }
+
+  uint64_t HarmOf(const Transaction& change, size_t from, size_t to) const {
+    uint64_t harm = 0;
+    PairCounter reinserted;
+    for (; from < to; ++from) {
+      const auto& [before, after] = writes_[from];
+      if (before.values != 0 && before.values != after.values) ++harm;
+      if (change.updates_keys || change.mixed_tables.empty()) continue;
+      if (after.values == 0) reinserted.Take(before.fingerprint, /*deleted=*/true);
+      if (before.values == 0) reinserted.Take(after.fingerprint, /*deleted=*/false);
+    }
+    return harm - reinserted.pairs();
+  }
+
+  ChangeListing* const listing_;
   uint64_t after_;
   const size_t top_;
-  std::unordered_map<std::string, RowState> rows_;
-  std::map<std::string, std::string> unknown_;  // as ForEachRowThatWas takes them
-  std::vector<std::pair<Transaction, uint64_t>> changes_;
-  uint64_t open_harm_ = 0;
-  bool has_rows_ = false;
+  std::unordered_map<std::string, RowWrites> rows_;
+  std::map<std::string, std::string> unknown_, open_deletions_;  // as ForEachRowThatWas takes them
+  std::vector<Write> writes_;
+  size_t open_from_ = 0;                                 // the first write of the open transaction
+  std::vector<std::pair<Transaction, size_t>> changes_;  // each with the end of its writes
 };
 
-Status ListByHarm(LogReader* log, TransactionScan scan, const RowFilter& fits, size_t top,
+Status ListByHarm(ChangeListing* listing, TransactionScan scan, const RowFilter& fits, size_t top,
                   ChangeList* list) {
-  HarmCounter counter(log, scan.after.index, top);
+  HarmCounter counter(listing, scan.after.index, top);
+  Status taken;
   scan.on_row = [&](const Version& row) {
-    if (fits(row)) counter.TakeRow(row);
+    if (taken.ok() && fits(row)) taken = counter.TakeRow(row);
   };
-  scan.on_end = [&counter](const Transaction& one) { return counter.TakeEnd(one); };
-  RETURN_IF_ERROR(ScanTransactions(log, scan));
+  scan.on_end = [&](const Transaction& one) { return taken.ok() ? counter.TakeEnd(one) : taken; };
+  RETURN_IF_ERROR(ScanTransactions(listing->log, scan));
   RETURN_IF_ERROR(counter.EndStretch());
   list->found = counter.found;
   for (const auto& [rank, change] : counter.worst) {
-    ASSIGN_OR_RETURN(ListedChange one, Describe(log, change));
+    ASSIGN_OR_RETURN(ListedChange one, Describe(listing, change));
     if (one.rows == 0) --list->found;  // the agent has only moved rows to other packages
     if (one.rows != 0) list->largest.push_back(std::move(one));
   }
   return {};
 }
 
-Status ListBySize(LogReader* log, TransactionScan scan, const RowFilter& is_asked, size_t top,
-                  ChangeList* list) {
+Status ListBySize(ChangeListing* listing, TransactionScan scan, const RowFilter& is_asked,
+                  size_t top, ChangeList* list) {
   constexpr size_t kSpareCandidates = 10'000;
   std::multimap<size_t, Transaction> largest;  // by the number of their keys
   std::vector<size_t> keys;                    // hashes, of the open transaction
@@ -160,12 +249,12 @@ Status ListBySize(LogReader* log, TransactionScan scan, const RowFilter& is_aske
     keys.clear();
     return Status();
   };
-  RETURN_IF_ERROR(ScanTransactions(log, scan));
+  RETURN_IF_ERROR(ScanTransactions(listing->log, scan));
   // A change may have fewer rows than keys, because ForEachChangedKey leaves some out.
   std::map<std::pair<uint64_t, uint64_t>, ListedChange, std::greater<>> shown;  // by rows and index
   for (auto next = largest.rbegin(); next != largest.rend(); ++next) {
     if (shown.size() == top && shown.rbegin()->second.rows >= next->first) break;
-    ASSIGN_OR_RETURN(ListedChange one, Describe(log, next->second));
+    ASSIGN_OR_RETURN(ListedChange one, Describe(listing, next->second));
     const std::pair rank(one.rows, one.end.index);
     if (rank.first == 0) --list->found;
     if (rank.first != 0) shown.emplace(rank, std::move(one));
@@ -185,11 +274,18 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   }
   TransactionScan scan{.until = newest.index, .skips_copies = true};
   ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, std::min(query.after, newest.index)));
+  ChangeListing listing{log, {log, {}}};
+  for (const std::string& package : query.packages) {
+    ASSIGN_OR_RETURN(const NeedsHistory history, NeedsHistory::Read(log, package, {}));
+    listing.numbered[package] = history.NumberedRows();
+  }
   const RowFilter fits = [&](const Version& row) {
-    return (query.packages.empty() || query.packages.contains(row.package)) &&
+    return (query.packages.empty() || query.packages.contains(row.package) ||
+            !listing.UsersOf(row).empty()) &&
            (list.tables.empty() || list.tables.contains(ParseItem(row.item).table));
   };
-  RETURN_IF_ERROR((query.by_harm ? ListByHarm : ListBySize)(log, scan, fits, query.top, &list));
+  RETURN_IF_ERROR(
+      (query.by_harm ? ListByHarm : ListBySize)(&listing, scan, fits, query.top, &list));
   return list;
 }
 

@@ -19,16 +19,19 @@ namespace kembar::changes {
 struct ChangeQuery {
   uint64_t after = 0;  // only changes that end after this record
   // Only changes that wrote a row of this table in one of these packages. Each is described whole.
+  // A package has also the rows that have led it to its files.
   std::optional<TableName> table = {};
   std::set<std::string> packages = {};
   size_t top = 1;  // at least 1
   // Ranks by the overwritten and deleted rows of that table and those packages, and leaves out the
-  // changes that have none. Otherwise all rows count.
+  // changes that have none. A row that has kept its values is not counted, even under a new key.
+  // Otherwise all rows count.
   bool by_harm = false;
 };
 
 struct TableChange {
   uint64_t inserted = 0, updated = 0, deleted = 0;
+  uint64_t reinserted = 0;  // so many of the deleted rows are among the inserted, under new keys
   std::set<std::string> columns = {};  // those in which an updated row got another value
 };
 struct ListedChange {

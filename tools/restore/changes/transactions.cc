@@ -24,6 +24,46 @@ Result<Boundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t unt
   return next;
 }
 
+std::string TablePrefixOf(const std::string& item) {
+  return item.substr(0, item.find('/', sizeof kRowPrefix) + 1);
+}
+
+// The log holds an update of a key as a deletion that is followed by a put. But the marker counts
+// it as one change, which tells it from a DELETE and an INSERT.
+class RowTally {
+ public:
+  void Take(const Version& row) {
+    const std::string table = TablePrefixOf(row.item);
+    const bool moves = !row.deleted && just_deleted_ == row.item;  // to another package
+    if (moves) {
+      --writes_;
+      --tables_[table].deletions;
+    } else {
+      ++writes_;
+      ++(row.deleted ? tables_[table].deletions : tables_[table].puts);
+      put_follows_ = put_follows_ || (!row.deleted && just_deleted_.starts_with(table));
+    }
+    just_deleted_ = row.deleted ? row.item : std::string();
+  }
+
+  void Describe(Transaction* one) const {
+    one->updates_keys = put_follows_ && writes_ > one->end.marker.changes;
+    for (const auto& [prefix, count] : tables_) {
+      if (count.deletions != 0 && count.puts != 0)
+        one->mixed_tables.insert(ParseItem(prefix + "0").table);
+    }
+  }
+
+ private:
+  struct Count {
+    uint64_t deletions = 0, puts = 0;
+  };
+  std::map<std::string, Count> tables_;  // by the prefix of their rows
+  std::string just_deleted_;
+  uint64_t writes_ = 0;
+  bool put_follows_ = false;
+};
+
 class Scanner {
  public:
   Scanner(LogReader* log, const TransactionScan& scan)
@@ -49,8 +89,10 @@ class Scanner {
   // Returns whether to read on.
   Result<bool> Take(const Version& record) {
     if (record.item.starts_with(kRowPrefix)) {
-      if (record.source.starts_with(kDatabaseSources) && !record.item.starts_with("row/kembar."))
+      if (record.source.starts_with(kDatabaseSources) && !record.item.starts_with("row/kembar.")) {
+        tally_.Take(record);
         scan_.on_row(record);
+      }
     } else if (!record.deleted && (record.item.starts_with(kTransactionPrefix) ||
                                    record.item.starts_with(kTransactionPartPrefix))) {
       ASSIGN_OR_RETURN(const Boundary batch, restore::DecodeBoundary(record));
@@ -71,7 +113,8 @@ class Scanner {
     const capture::Marker first = *std::exchange(first_, std::nullopt);
     const bool is_change = first.xid != 0 && first.xid == end.marker.xid && first.part == 1 &&
                            end.marker != last_.marker;
-    const Transaction ended{std::exchange(last_, end), end, is_change, has_skipped_rows};
+    Transaction ended{std::exchange(last_, end), end, is_change, has_skipped_rows};
+    std::exchange(tally_, {}).Describe(&ended);
     return scan_.on_end ? scan_.on_end(ended) : Status();
   }
 
@@ -79,6 +122,7 @@ class Scanner {
   const TransactionScan& scan_;
   Boundary last_;
   std::optional<capture::Marker> first_;  // of the open transaction
+  RowTally tally_;
   uint64_t part_of_copy_ = 0;
 };
 
@@ -89,10 +133,6 @@ struct WrittenKey {
   Version last = {};
 };
 using WrittenKeys = std::unordered_map<std::string, WrittenKey>;  // by item
-
-std::string TablePrefixOf(const std::string& item) {
-  return item.substr(0, item.find('/', sizeof kRowPrefix) + 1);
-}
 
 // To read a whole table is much faster for each row than to ask for it. The size of the table is
 // not known, so the reading is given up when it has cost as much as the questions would.
@@ -145,6 +185,23 @@ Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index) {
   return found;
 }
 
+Result<Transaction> TransactionAround(LogReader* log, uint64_t index) {
+  constexpr uint64_t kRecordsAhead = 20;  // most transactions end within these
+  Transaction found;
+  ASSIGN_OR_RETURN(found.before, BoundaryUpTo(log, index));
+  RETURN_IF_ERROR(log->Read(index, index + kRecordsAhead, [&](const Version& one) -> Result<bool> {
+    if (one.deleted || !one.item.starts_with(kTransactionPrefix)) return true;
+    ASSIGN_OR_RETURN(found.end, restore::DecodeBoundary(one));
+    return false;
+  }));
+  if (found.end.index == 0) {
+    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log, {}, ""));
+    ASSIGN_OR_RETURN(found.end, FirstBoundaryAfter(log, index, newest.index));
+  }
+  found.is_change = found.end.marker.xid != 0 && found.end.marker != found.before.marker;
+  return found;
+}
+
 Result<Transaction> FindChange(LogReader* log, uint64_t index) {
   ASSIGN_OR_RETURN(Boundary end, restore::FindBoundary(log, {}, ""));
   if (index < end.index) {
@@ -189,18 +246,15 @@ Status ForEachChangedKey(LogReader* log, const Transaction& change,
 
 Status ForEachRowThatWas(LogReader* log, uint64_t index,
                          const std::map<std::string, std::string>& rows,
-                         const std::function<void(const std::string& item)>& each) {
+                         const std::function<Status(const Version&)>& each) {
   if (index == 0) return {};
   std::map<std::string, WrittenKeys> tables;
   // A row that ends as deleted is left out unless it was there before.
   for (const auto& [item, package] : rows)
     tables[TablePrefixOf(item)][item] = {package, false, {.item = item, .deleted = true}};
   for (auto& [prefix, keys] : tables) {
-    RETURN_IF_ERROR(
-        LookUpEarlier(log, index, prefix, std::move(keys), [&each](const ChangedKey& key) {
-          each(key.last->item);
-          return Status();
-        }));
+    RETURN_IF_ERROR(LookUpEarlier(log, index, prefix, std::move(keys),
+                                  [&each](const ChangedKey& key) { return each(*key.before); }));
   }
   return {};
 }

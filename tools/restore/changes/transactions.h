@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "tools/common/past/captured.h"
@@ -22,7 +23,9 @@ using restore::Boundary, restore::LogReader, restore::Version;
 struct Transaction {
   Boundary before, end;
   bool is_change = false;
-  bool has_skipped_rows = false;  // see TransactionScan::skips_copies
+  bool has_skipped_rows = false;          // see TransactionScan::skips_copies
+  std::set<TableName> mixed_tables = {};  // those in which it both deletes and writes rows
+  bool updates_keys = false;              // an UPDATE has probably changed a primary key
 };
 
 struct TransactionScan {
@@ -36,6 +39,9 @@ Status ScanTransactions(LogReader* log, const TransactionScan& scan);
 
 // The newest boundary up to this record. Its index is 0 if there is none.
 Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index);
+// Finds only the boundaries around a record of the capture, and `is_change`. If the transaction has
+// not ended in the log, it is no change.
+Result<Transaction> TransactionAround(LogReader* log, uint64_t index);
 // kNotFound: no change has this number.
 Result<Transaction> FindChange(LogReader* log, uint64_t index);
 
@@ -53,7 +59,7 @@ Status ForEachChangedKey(LogReader* log, const Transaction& change,
 // Calls `each` for those rows that the log had at this record. `rows` leads from item to package.
 Status ForEachRowThatWas(LogReader* log, uint64_t index,
                          const std::map<std::string, std::string>& rows,
-                         const std::function<void(const std::string& item)>& each);
+                         const std::function<Status(const Version&)>& each);
 
 // Whether the capture itself has appended this version. A person may have resubmitted it.
 Result<bool> IsCaptured(LogReader* log, const Version& version);

@@ -80,7 +80,38 @@ class Undoer {
     return SecondsSince(locked_ns_);
   }
 
+  // Follows Commit. It waits until the log has the undo, unless no written row can lead to a file.
+  Status FindIncomplete(UndoReport* report) {
+    if (written_.packages.empty() && written_.numbered_rows.empty() &&
+        !written_.names_files_outside)
+      return {};
+    RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
+    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log_.get(), {}, ""));
+    written_.before = present_.boundary.index;
+    written_.after = report->checked_at = newest.index;
+    written_.brought = {report->files.brought.begin(), report->files.brought.end()};
+    ASSIGN_OR_RETURN(report->incomplete,
+                     FindIncompletePackages(log_.get(), files_->Folder(), std::move(written_)));
+    return {};
+  }
+
  private:
+  Status NoteWritten(const std::vector<restore::PlannedRow>& rows) {
+    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(present_.mapping, "mapping"));
+    written_ = {};
+    if (mapping.document_columns().empty() && !mapping.attachments().LeadToFiles()) return {};
+    for (const restore::PlannedRow& row : rows) {
+      const TableName& table = mapping.RuleTable(*row.table);
+      if (mapping.attachments().Find(table) != nullptr) written_.numbered_rows.push_back(row.item);
+      if (row.package != kNoPackage) {
+        written_.packages.insert(row.package);
+      } else if (!mapping.DocumentsOf(table, row.row).empty()) {
+        written_.names_files_outside = true;
+      }
+    }
+    return {};
+  }
+
   // Inside a transaction, the setting ends with a rollback.
   Status SetMillis(const std::string& setting, int64_t ms) {
     return connection_->Execute("SET " + setting + " = " +
@@ -129,7 +160,8 @@ class Undoer {
     ASSIGN_OR_RETURN(restore::Lineage lineage, restore::Lineage::Read(log_.get()));
     history_.emplace(log_.get(), std::move(lineage), present_.tables, *floats_);
     RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
-    for (const Transaction& change : changes_) RETURN_IF_ERROR(history_->Add(change));
+    ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection_.get()));
+    for (const Transaction& change : changes_) RETURN_IF_ERROR(history_->Add(change, keys));
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     return FollowLog();
   }
@@ -192,6 +224,7 @@ class Undoer {
     for (const auto& [name, table] : plan.report.tables) {
       if (!locked_tables_.contains(name)) return ChangedMeanwhile(name);
     }
+    RETURN_IF_ERROR(NoteWritten(plan.rows));
     RETURN_IF_ERROR(restore::WritePlanned(connection_.get(), plan.rows));
     std::vector<uint64_t> moments = {present_.boundary.index};
     for (auto one = changes_.rbegin(); one != changes_.rend(); ++one)
@@ -228,6 +261,7 @@ class Undoer {
   std::optional<UndoFiles> files_;
   std::vector<restore::TableLock> locks_;
   std::set<TableName> locked_tables_;  // those that the first plan writes
+  WrittenByUndo written_;
   std::string standbys_;
   int64_t locked_ns_ = 0;
 };
@@ -243,6 +277,9 @@ Result<UndoReport> Undo(const client::LogHandle& handle, const UndoOptions& opti
   report = undoer.Write();
   if (!report.ok()) return NothingWritten(report.status());
   ASSIGN_OR_RETURN(report->locked_s, undoer.Commit());
+  // The undo is written, so a failed check is no error of the command.
+  if (const Status checked = undoer.FindIncomplete(&*report); !checked.ok())
+    report->incomplete = checked;
   return report;
 }
 

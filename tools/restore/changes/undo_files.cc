@@ -112,6 +112,11 @@ void UndoFiles::OpenFolder() {
   tree_.emplace(usable.ok() ? documents::Tree::Open(folder_.dir) : Result<documents::Tree>(usable));
 }
 
+const documents::Tree* UndoFiles::Folder() {
+  OpenFolder();
+  return tree_ && tree_->ok() ? &**tree_ : nullptr;
+}
+
 Status UndoFiles::CheckFolder() {
   if (!folder_.named) return {};
   OpenFolder();

@@ -86,6 +86,8 @@ class UndoFiles {
   Result<FilesReport> Place();
   void Keep();
 
+  // Null: the folder cannot be used.
+  const documents::Tree* Folder();
   bool empty() const { return documents_.empty() && numbers_.empty(); }
   // Makes the next Find read the log again.
   void ForgetLog();

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "tools/common/sql/row_item.h"
+#include "tools/restore/changes/saved_form.h"
 #include "tools/restore/plan/item_versions.h"
 #include "tools/restore/repair/old_rows.h"
 
@@ -257,9 +258,18 @@ Status UndoHistory::TakeChanged(const ChangedKey& key, const Transaction& change
   return {};
 }
 
-Status UndoHistory::Add(const Transaction& change) {
+Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::ForeignKey>& keys) {
   RETURN_IF_ERROR(Follow(change.before.index));
   read_ = change.before;
+  std::set<std::string> paired;
+  if (!change.mixed_tables.empty()) {
+    ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log_, change, keys, ""));
+    for (const restore::ReinsertedRow& pair : form.reinserted) {
+      paired.insert({pair.deleted.item, pair.inserted.item});
+      const ItemName name = ParseItem(pair.inserted.item);
+      reinserted_.push_back({pair.inserted.package, name.table, name.key});
+    }
+  }
   std::map<TableName, TableName> heads;
   std::set<TableName> adds, removes;
   const auto take = [&](const ChangedKey& key) -> Status {
@@ -268,6 +278,7 @@ Status UndoHistory::Add(const Transaction& change) {
       RETURN_IF_ERROR(CheckCopied(table, change));
       heads[table] = HeadOfFamily(*lineage_.history().LastCopy(table, read_.index)->shape);
     }
+    if (paired.contains(key.last->item)) return {};
     RETURN_IF_ERROR(TakeChanged(key, change));
     const TableName& head = heads.at(table);
     if (key.before == nullptr) adds.insert(head);

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "tools/common/postgres/foreign_keys.h"
 #include "tools/restore/changes/exact_fit.h"
 #include "tools/restore/changes/row_undo.h"
 #include "tools/restore/changes/transactions.h"
@@ -63,12 +64,14 @@ class UndoHistory {
       : log_(log), lineage_(std::move(lineage)), present_(present), floats_(floats) {}
 
   // The changes must come in the order of the log. kUnavailable: a table awaits its copy.
-  Status Add(const Transaction& change);
+  Status Add(const Transaction& change, const std::vector<postgres::ForeignKey>& keys);
   // Takes the other transactions up to the boundary with this index.
   Status Follow(uint64_t until);
 
   const std::map<TableName, TableHistory>& tables() const { return tables_; }
   const std::vector<NamedRow>& inserted() const { return inserted_; }
+  // The rows that were only inserted again, under their new keys (saved_form.h).
+  const std::vector<NamedRow>& reinserted() const { return reinserted_; }
   // Columns whose earlier values have no place any more, as SCHEMA.TABLE.COLUMN.
   const std::set<std::string>& dropped() const { return dropped_; }
 
@@ -107,7 +110,7 @@ class UndoHistory {
   std::set<const ExactFit*> checked_;
   std::map<TableName, std::set<TableName>> names_;  // today's tables that have had each name
   std::map<TableName, TableHistory> tables_;
-  std::vector<NamedRow> inserted_;
+  std::vector<NamedRow> inserted_, reinserted_;
   std::set<std::string> dropped_;
   std::map<std::pair<TableName, Digest>, EqualRowsHistory*> equal_rows_;  // as the log names them
   std::unordered_set<size_t> ended_;  // the hashes of all items that other changes have deleted

@@ -211,8 +211,10 @@ Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captu
   UndoReport& report = plan.report;
   report.files = files->Choose(plan.with_files);
   report.inserted = history->inserted();
+  report.reinserted = history->reinserted();
   report.dropped = history->dropped();
-  for (auto* rows : {&report.staying, &report.deleted_later, &report.inserted}) {
+  for (auto* rows :
+       {&report.staying, &report.deleted_later, &report.inserted, &report.reinserted}) {
     std::ranges::sort(
         *rows, {}, [](const NamedRow& one) { return std::tie(one.package, one.table, one.key); });
   }

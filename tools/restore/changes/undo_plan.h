@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "tools/restore/changes/references.h"
+#include "tools/restore/changes/undo_check.h"
 #include "tools/restore/changes/undo_files.h"
 #include "tools/restore/changes/undo_history.h"
 #include "tools/restore/repair/repair_plan.h"
@@ -37,13 +38,17 @@ struct UndoReport {
   std::map<uint64_t, uint64_t> overtaken;  // of how many of these rows, by each later change
   std::vector<HeldRow> held_back;
   std::vector<NamedRow> deleted_later;
-  std::vector<NamedRow> inserted;
+  std::vector<NamedRow> inserted, reinserted;
   std::set<std::string> dropped;  // see UndoHistory
   FilesReport files;
   // These are known only after the write.
   std::vector<restore::LowSequence> sequences;  // those that were raised
   std::vector<std::string> lacking_objects;     // see AddLargeObjects
   double locked_s = 0;
+  // The packages that the undo has touched, and that are incomplete at the record `checked_at`.
+  Result<std::map<std::string, IncompletePackage>> incomplete =
+      std::map<std::string, IncompletePackage>();
+  uint64_t checked_at = 0;
 };
 
 struct UndoPlan {

@@ -24,6 +24,7 @@
 #include "tools/restore/repair/deletion.h"
 #include "tools/restore/repair/dependents.h"
 #include "tools/restore/repair/package_history.h"
+#include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::admin {
 namespace {
@@ -101,6 +102,9 @@ class PastReader {
         if (!version.deleted) changes.push_back({item, version.index, version.time_us, false});
       }
     }
+    ASSIGN_OR_RETURN(const auto successors, restore::FindSuccessors(&log_, package_, items, as_of));
+    std::erase_if(deleted, [&](const auto& one) { return successors.contains(one.second); });
+    std::erase_if(changes, [&](const auto& one) { return successors.contains(one.item); });
     if (deleted.empty()) return std::optional<restore::Deletion>();
     ASSIGN_OR_RETURN(const auto moves, FindMoves(deleted));
     ASSIGN_OR_RETURN(const auto rewrites, ReadRewrites(node_.get(), name_, package_, as_of));
@@ -269,6 +273,7 @@ class WantedFinder {
       wanted_.before_rows =
           wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
       RETURN_IF_ERROR(AddDependents(wish));
+      if (!wish.with_deleted) RETURN_IF_ERROR(FollowReinserted());
       RETURN_IF_ERROR(AddLeft(wish.also));
       RETURN_IF_ERROR(NoteTakenNumbers());
     }
@@ -309,6 +314,21 @@ class WantedFinder {
       if (version.index > put->index) wanted_.rules.changed_later.insert(item);
       row.digests.insert(version.sha256);
     }
+  }
+
+  // A row that was reinserted since is wanted under its new key, so that it is not doubled.
+  Status FollowReinserted() {
+    ASSIGN_OR_RETURN(const auto successors,
+                     restore::FindSuccessors(past_->log(), package_, own_, {}));
+    for (const auto& [item, successor] : successors) {
+      if (!wanted_.rows.contains(item) || own_.at(successor.item).front().deleted) continue;
+      restore::RowHistory row = std::move(wanted_.rows.extract(item).mapped());
+      row.put = restore::WithKeyOf(successor, std::move(row.put));
+      row.digests = {row.put.sha256};
+      wanted_.rules.changed_later.insert(successor.item);
+      wanted_.rows.try_emplace(successor.item, std::move(row));
+    }
+    return {};
   }
 
   Status AddOutsideRow(const std::string& item, const HeldUntil& held) {

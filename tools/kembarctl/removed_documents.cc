@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/removed_documents.h"
+
+#include <algorithm>
+
+#include "replicator/base/bytes.h"
+#include "replicator/base/escape.h"
+#include "tools/common/files/fetch.h"
+#include "tools/common/settings/application.h"
+#include "tools/kembarctl/next_step.h"
+#include "tools/kembarctl/replaced_files.h"
+#include "tools/restore/changes/former_documents.h"
+
+namespace kembar::admin {
+namespace {
+
+bool IsPartOfDeletion(const changes::RemovedDocument& document, const Json& deleted) {
+  if (deleted.is_null() || document.index <= deleted["as_of"].get<uint64_t>()) return false;
+  // After later work, that command would also bring back all that was deleted since.
+  if (deleted["standing"] == false && !document.changes.empty()) return false;
+  const auto items = deleted["items"].get<std::set<std::string>>();
+  if (document.rows.empty()) return items.contains(document.item);
+  return std::ranges::any_of(document.rows, [&](const auto& row) { return items.contains(row); });
+}
+
+Result<changes::FormerDocuments> AskForFormerDocuments(const client::LogHandle& handle,
+                                                       const std::string& package,
+                                                       const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  return changes::FindFormerDocuments(log.get(), package, as_of);
+}
+
+struct FormerDocumentsView {
+  Json removed;
+  std::set<std::string> rewritten;  // the paths of present files that have several versions
+};
+
+FormerDocumentsView ViewFormerDocuments(const Context& context, const std::string& package,
+                                        const v1::AsOf& as_of, const std::string& dir,
+                                        const Json& deleted) {
+  const auto former = AskForFormerDocuments(context.handle, package, as_of);
+  FormerDocumentsView view;
+  if (!former.ok()) {
+    Note(
+        Msg("warning: it is not known which documents were removed: {}", {former.status().what()}));
+    return view;
+  }
+  for (const auto& item : former->rewritten) view.rewritten.insert(documents::PathOfItem(item));
+  view.removed = ListOf(former->removed, [&](const changes::RemovedDocument& one) -> Json {
+    std::vector<std::string> commands;
+    if (one.needs_file || one.changes.empty())
+      commands.push_back(RestoreFilesCommand(context, {one.item}, one.put, dir));
+    if (!one.changes.empty()) commands.push_back(UndoCommand(context, one.changes));
+    const bool with_deletion = IsPartOfDeletion(one, deleted);
+    if (with_deletion) commands = {deleted["command"].get<std::string>()};
+    const std::string path = documents::PathOfItem(one.item);
+    return {{"path", JsonPath(path)},
+            {"name", OwnFileName(one.name.empty() ? path.substr(path.rfind('/') + 1) : one.name)},
+            {"time", JsonTime(one.time_us)},
+            {"replaced", one.replaced},
+            {"as_of", one.put},
+            {"file_only", !with_deletion && !one.rows.empty() && one.changes.empty()},
+            {"commands", commands}};
+  });
+  return view;
+}
+
+}  // namespace
+
+std::string UndoCommand(const Context& context, const std::set<uint64_t>& numbers) {
+  std::string words = "change undo";
+  for (const uint64_t number : numbers) words += " " + std::to_string(number);
+  const std::string& log = context.handle.options().log;
+  return ApplicationCommand(words) + (log.empty() ? "" : " --log " + ShellWord(log));
+}
+
+std::string RestoreFilesCommand(const Context& context, const std::set<std::string>& items,
+                                uint64_t as_of, const std::string& dir) {
+  std::string words = "restore documents";
+  if (as_of != 0) words += " --as-of " + std::to_string(as_of);
+  for (const std::string& item : items) {
+    // A path must not look like an option, and --path takes the name of an item too.
+    const std::string path = ParseItem(item).key;
+    words += " --path " + ShellWord(path.starts_with('-') || IsDocument(path) ? item : path);
+  }
+  return "sudo " +
+         CommandForLog(context, words + " --to " + (dir.empty() ? "DIR" : ShellWord(dir)));
+}
+
+Json RemovedDocumentsJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
+                          const std::string& dir) {
+  return ViewFormerDocuments(context, package, as_of, dir, {}).removed;
+}
+
+void AddFormerDocuments(const Context& context, const std::string& package, const v1::AsOf& as_of,
+                        Json* shown) {
+  // A reader may lack the right to read agent.toml. Then the commands say DIR.
+  const Result<Application> here = CompleteApplication({});
+  const std::string dir = here.ok() ? here->dir : "";
+  const FormerDocumentsView view =
+      ViewFormerDocuments(context, package, as_of, dir, shown->at("deleted"));
+  (*shown)["removed_documents"] = view.removed;
+  // Since an earlier point, another package may have taken a path that the command would overwrite.
+  const bool lists = !view.rewritten.empty() && as_of.at_case() == v1::AsOf::AT_NOT_SET;
+  const auto is_foreign = [&view](const std::string& path) {
+    return !view.rewritten.contains(path);
+  };
+  (*shown)["replaced_files"] =
+      lists ? ReplacedFilesJson(context, package, as_of, dir, is_foreign) : Json::array();
+}
+
+std::string FormerDocumentsText(const Json& shown) {
+  const Json& fitting = shown["earlier_files"];
+  return (fitting.empty() ? ReplacedFilesText(shown["replaced_files"])
+                          : EarlierFilesText(fitting)) +
+         RemovedDocumentsText(shown["removed_documents"], shown["deleted"]);
+}
+
+std::string RemovedDocumentsText(const Json& removed, const Json& deleted) {
+  constexpr size_t kShown = 10;
+  if (removed.empty()) return {};
+  std::string text = "\n" +
+                     Say("The log has documents that this package no longer has. Ask the committee "
+                         "before you bring one back: it may be a withdrawn bid.") +
+                     "\n";
+  const size_t shown = std::min(removed.size(), kShown);
+  for (size_t i = 0; i < shown; ++i) {
+    Json one = removed[i];
+    const std::string path = PercentToBytes(one["path"].get<std::string>()), name = one["name"];
+    one["name"] = Printable(path.ends_with(name) ? path : name + " (" + path + ")");
+    text += (one["replaced"] == true ? Line("{name} was replaced at {time:time}.")
+                                     : Line("{name} was removed at {time:time}."))(one);
+    if (i + 1 < shown && removed[i + 1]["commands"] == one["commands"]) continue;
+    if (!deleted.is_null() && one["commands"][0] == deleted["command"]) {
+      text += "  " + Say("See the command for the deletion below.") + "\n";
+      continue;
+    }
+    for (const Json& command : one["commands"])
+      text += "  " + Printable(command.get<std::string>()) + "\n";
+    if (one["file_only"] == true)
+      text += "  " + Say("This restores only the file. Then upload it again in SPSE.") + "\n";
+  }
+  if (removed.size() == shown) return text;
+  return text + Say("… and {} more. --output json lists all.", {CountMsg(removed.size() - shown)}) +
+         "\n";
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/changes/former_documents.h"
+
+#include <algorithm>
+#include <map>
+#include <tuple>
+#include <utility>
+
+#include "tools/restore/changes/concurrent_calls.h"
+#include "tools/restore/changes/needs_history.h"
+#include "tools/restore/changes/saved_form.h"
+#include "tools/restore/repair/deletion.h"
+
+namespace kembar::changes {
+namespace {
+
+// The transaction that has broken a reference.
+struct BreakingChange {
+  uint64_t end = 0;
+  bool is_change = false, can_undo = false;
+  std::set<std::string> deleted = {};  // rows; not read for a large transaction
+};
+
+// A large transaction is not read. The undo itself says if it must refuse it.
+Result<BreakingChange> ReadBreakingChange(LogReader* log, const std::string& package,
+                                          uint64_t index) {
+  constexpr uint64_t kRecordsRead = 200;
+  ASSIGN_OR_RETURN(const Transaction around, TransactionAround(log, index));
+  BreakingChange found{around.end.index, around.is_change, around.is_change};
+  if (!around.is_change || around.end.index - around.before.index > kRecordsRead) return found;
+  ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log, around, {}, package));
+  found.can_undo = !form.replaces_keys;
+  found.deleted = form.deleted;
+  return found;
+}
+
+class FormerDocumentFinder {
+ public:
+  FormerDocumentFinder(LogReader* log, const std::string& package, const v1::AsOf& as_of,
+                       const NeedsHistory& history)
+      : log_(log), package_(package), as_of_(as_of), history_(history) {}
+
+  Result<FormerDocuments> Run() {
+    for (const auto& [item, links] : history_.links().documents) {
+      // A reference by a row says more than the package of the file's own record.
+      const auto rank = [](const proof::Link& one) {
+        return std::tuple(one.period.to == proof::kNoEnd, one.way != proof::Way::kOwn,
+                          one.period.to);
+      };
+      files_[item].link = std::ranges::max(links, {}, rank);
+      const auto from = [](const proof::Link& one) { return one.period.from; };
+      arrivals_.emplace(history_.TimeOf(from(std::ranges::min(links, {}, from))), item);
+    }
+    RETURN_IF_ERROR(FillConcurrently(
+        &files_, [this](const std::string& item, File* file) { return ReadFile(item, file); }));
+    FormerDocuments former;
+    for (const auto& [item, file] : files_) {
+      if (!file.has_left() && std::ranges::count(file.versions, false, &Version::deleted) > 1)
+        former.rewritten.insert(item);
+      if (!file.has_left() || IsRenamed(item, file)) continue;
+      for (const auto& one : file.breaks) changes_[history_.TimeOf(one.index)][one.index] = {};
+    }
+    RETURN_IF_ERROR(FillConcurrently(&changes_, [this](int64_t, auto* batch) -> Status {
+      BreakingChange last;
+      for (auto& [index, change] : *batch) {
+        if (index > last.end) {
+          ASSIGN_OR_RETURN(last, ReadBreakingChange(log_, package_, index));
+        }
+        change = last;
+      }
+      return {};
+    }));
+    for (const auto& [item, file] : files_) {
+      if (file.has_left() && !IsRenamed(item, file)) AddRemoved(item, file, &former.removed);
+    }
+    std::ranges::stable_sort(former.removed, std::greater(), &RemovedDocument::index);
+    return former;
+  }
+
+ private:
+  struct File {
+    proof::Link link;  // the last one
+    admin::ItemVersions versions;
+    uint64_t put = 0;  // the package's last version; 0: the log has none
+    Digest sha256{};
+    std::vector<NeedsHistory::BrokenReference> breaks;
+
+    bool has_left() const { return link.period.to != proof::kNoEnd; }
+  };
+
+  // A search of all packages is slow, so it comes last.
+  Status ReadFile(const std::string& item, File* file) const {
+    const bool own = std::ranges::count(history_.links().documents.at(item), proof::Way::kOwn,
+                                        &proof::Link::way) != 0;
+    for (const std::string& package : {own ? package_ : kNoPackage, std::string()}) {
+      ASSIGN_OR_RETURN(auto listed, admin::ListVersions(log_, package, item, as_of_, true));
+      file->versions = std::move(listed[item]);
+      if (!file->versions.empty() && !(own && file->versions[0].deleted)) break;
+    }
+    const uint64_t end = file->link.period.to;
+    const admin::HeldUntil held =
+        file->has_left() ? admin::HeldUntil{end - 1, history_.TimeOf(end)} : admin::HeldUntil();
+    const auto chosen = admin::ChooseDocument(file->versions, {file->link.stated}, {}, held);
+    if (!chosen || chosen->doubtful) return {};
+    file->put = chosen->placed.index;
+    file->sha256 = chosen->placed.document.sha256;
+    if (!file->has_left()) return {};
+    file->breaks = history_.BreaksOf(file->link);
+    std::erase_if(file->breaks, [&](const auto& one) {
+      return history_.TimeOf(one.index) - held.time_us > restore::kDeletionGapUs;
+    });
+    return {};
+  }
+
+  // The documents that the package got in the transaction in which it lost this one.
+  std::vector<const File*> Replacements(const std::string& item, const File& file) const {
+    std::vector<const File*> found;
+    for (auto [at, end] = arrivals_.equal_range(history_.TimeOf(file.link.period.to)); at != end;
+         ++at) {
+      if (at->second != item) found.push_back(&files_.at(at->second));
+    }
+    return found;
+  }
+
+  bool IsRenamed(const std::string& item, const File& file) const {
+    const auto continues = [&file](const File* other) {
+      return other->sha256 == file.sha256 && other->link.period.to > file.link.period.to;
+    };
+    if (file.link.way != proof::Way::kOwn)
+      return std::ranges::any_of(Replacements(item, file), continues);
+    return std::ranges::any_of(files_, [&](const auto& one) { return continues(&one.second); });
+  }
+
+  void AddRemoved(const std::string& item, const File& file,
+                  std::vector<RemovedDocument>* all) const {
+    if (file.put == 0) return;
+    const proof::Link& link = file.link;
+    RemovedDocument removed{item, history_.NameOf(link), file.put, link.period.to,
+                            history_.TimeOf(link.period.to)};
+    removed.replaced = link.way != proof::Way::kOwn && !Replacements(item, file).empty();
+    bool by_change = false, can_undo = true, brings_file = false;
+    for (const auto& one : file.breaks) {
+      const BreakingChange& change = changes_.at(history_.TimeOf(one.index)).at(one.index);
+      const bool deletes = change.deleted.contains(one.row);
+      // A bid that was withdrawn afterwards must not return with its document.
+      if (deletes && one.row == link.row && history_.TimeOf(one.index) != removed.time_us) continue;
+      removed.rows.insert(one.row);
+      removed.changes.insert(change.end);
+      by_change = by_change || change.is_change;
+      can_undo = can_undo && change.can_undo;
+      brings_file = brings_file || deletes;
+    }
+    // A new mapping also ends links, but deletes no file.
+    if (!by_change && !file.versions[0].deleted) return;
+    if (!can_undo) removed.changes.clear();
+    removed.needs_file = file.versions[0].deleted && !(can_undo && brings_file);
+    all->push_back(std::move(removed));
+  }
+
+  LogReader* const log_;
+  const std::string& package_;
+  const v1::AsOf& as_of_;
+  const NeedsHistory& history_;
+  std::map<std::string, File> files_;
+  std::multimap<int64_t, std::string> arrivals_;  // when the package got each document
+  std::map<int64_t, std::map<uint64_t, BreakingChange>> changes_;  // by time and record
+};
+
+}  // namespace
+
+Result<FormerDocuments> FindFormerDocuments(LogReader* log, const std::string& package,
+                                            const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(const NeedsHistory history, NeedsHistory::Read(log, package, as_of));
+  return FormerDocumentFinder(log, package, as_of, history).Run();
+}
+
+}  // namespace kembar::changes

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/repair/reinserted_rows.h"
+
+#include <algorithm>
+#include <iterator>
+#include <set>
+
+#include "replicator/schema/other_data.h"
+#include "tools/restore/plan/item_versions.h"
+
+namespace kembar::restore {
+namespace {
+
+bool LeadsToFiles(const capture::Mapping& mapping, const TableName& table,
+                  const std::string& column) {
+  const auto uses = [&column](const capture::RowTemplate& value) {
+    return std::ranges::count(value.Columns(), column) != 0;
+  };
+  const capture::NumberedTable* const numbered = mapping.attachments().Find(table);
+  if (numbered != nullptr && (uses(numbered->number) || uses(numbered->path))) return true;
+  return std::ranges::any_of(
+             mapping.attachments().columns(),
+             [&](const auto& rule) { return rule.table == table && uses(rule.column); }) ||
+         std::ranges::any_of(mapping.document_columns(), [&](const auto& rule) {
+           return rule.table == table && rule.column == column;
+         });
+}
+
+// An identity column has no default, so only the name of its sequence shows it.
+Result<bool> HasGeneratedKey(LogReader* log, const capture::TableShape& table,
+                             const v1::AsOf& as_of) {
+  if (table.key.size() != 1 ||
+      std::ranges::count(table.columns, false, &capture::Column::generated) < 2)
+    return false;
+  const auto key = std::ranges::find(table.columns, table.key[0], &capture::Column::name);
+  const std::set<std::string> types = {"smallint", "integer", "bigint", "numeric", "uuid"};
+  if (key == table.columns.end() || !types.contains(key->type.substr(0, key->type.find('('))))
+    return false;
+  const auto at = static_cast<size_t>(key - table.columns.begin());
+  if (at < table.identity.columns.size() && table.identity.columns[at].default_id != 0) return true;
+  const TableName sequence{table.root.schema, table.root.table + "_" + key->name + "_seq"};
+  ASSIGN_OR_RETURN(const auto found, log->Get(kNoPackage, SequenceItem(sequence), as_of));
+  return found.has_value();
+}
+
+// A payload is canonical JSON, and a generated key has no character that needs an escape. A payload
+// without that column stays as it is.
+std::string ReplaceKey(std::string payload, const std::string& column, const std::string& value) {
+  for (const char* const before : {"{\"", ",\""}) {
+    const std::string label = before + column + "\":\"";
+    const size_t at = payload.find(label);
+    if (at == std::string::npos) continue;
+    const size_t from = at + label.size();
+    return payload.replace(from, payload.find('"', from) - from, value);
+  }
+  return payload;
+}
+
+using ColumnsByTable = std::map<TableName, std::set<std::string>>;
+
+ColumnsByTable ColumnsReferringTo(const capture::TableShape& table,
+                                  const std::vector<postgres::ForeignKey>& keys) {
+  ColumnsByTable columns;
+  for (const postgres::ForeignKey& key : keys) {
+    if (key.parent != table.name && key.parent != table.root) continue;
+    for (size_t i = 0; i < key.parent_columns.size(); ++i) {
+      if (key.parent_columns[i] == table.key[0]) columns[key.child].insert(key.child_columns[i]);
+    }
+  }
+  return columns;
+}
+
+// The rows that one transaction has deleted from a table for good, and those that it has inserted.
+struct RowTurnover {
+  std::vector<Version> deleted, inserted;
+};
+
+// By table and by the time of the transaction. Only transactions that did both are listed.
+std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
+    const std::map<std::string, std::vector<Version>>& items) {
+  std::map<std::pair<TableName, int64_t>, RowTurnover> found;
+  for (const auto& [item, versions] : items) {
+    if (!IsRowItem(item) || versions.back().deleted) continue;
+    const TableName table = ParseItem(item).table;
+    found[{table, versions.back().time_us}].inserted.push_back(versions.back());
+    if (versions[0].deleted && !versions[1].deleted)
+      found[{table, versions[0].time_us}].deleted.push_back(versions[1]);
+  }
+  std::erase_if(found, [](const auto& one) {
+    return one.second.deleted.empty() || one.second.inserted.empty();
+  });
+  return found;
+}
+
+}  // namespace
+
+Result<const ReinsertedRows::Table*> ReinsertedRows::Find(const TableName& name) {
+  if (const auto known = tables_.find(name); known != tables_.end()) return &known->second;
+  if (!mapping_) {
+    ASSIGN_OR_RETURN(const auto all, ReadItems(log_, kMappingPrefix, as_of_));
+    Version newest;
+    for (const Version& one : all) {
+      if (ParseItem(one.item).key.starts_with(kDatabaseSources) && one.index > newest.index)
+        newest = one;
+    }
+    Result<capture::Mapping> parsed = capture::Mapping::Parse(newest.payload, "mapping");
+    if (!parsed.ok()) return &tables_[name];  // a newer agent has written it, so nothing is paired
+    mapping_ = *std::move(parsed);
+  }
+  ASSIGN_OR_RETURN(const auto record, log_->Get(kNoPackage, TableItem(name), as_of_));
+  if (!record) return &tables_[name];
+  Table table;
+  ASSIGN_OR_RETURN(table.shape, capture::DecodeTable(record->payload).Prepend(record->Which()));
+  const TableName& ruled = mapping_->RuleTable(table.shape);
+  if (mapping_->FindPackage(ruled) != nullptr || mapping_->IsUnitTable(ruled))
+    return &tables_[name];
+  ASSIGN_OR_RETURN(const bool generated, HasGeneratedKey(log_, table.shape, as_of_));
+  if (generated && !LeadsToFiles(*mapping_, ruled, table.shape.key[0]))
+    table.key = table.shape.key[0];
+  table.is_parent = mapping_->IsParent(table.shape);
+  return &(tables_[name] = std::move(table));
+}
+
+Result<std::string> ReinsertedRows::GeneratedKey(const TableName& table) {
+  ASSIGN_OR_RETURN(const Table* const found, Find(table));
+  return found->key;
+}
+
+Result<size_t> ReinsertedRows::Fingerprint(const Version& row) {
+  ASSIGN_OR_RETURN(const Table* const table, Find(ParseItem(row.item).table));
+  if (table->key.empty() || table->is_parent) return size_t{0};
+  return std::hash<std::string>()(table->shape.name.Display() +
+                                  ReplaceKey(row.payload, table->key, ""));
+}
+
+Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(const std::vector<Version>& deleted,
+                                                        const std::vector<Version>& inserted) {
+  std::map<std::pair<TableName, std::string>, RowTurnover> equal;
+  for (const std::vector<Version>* const rows : {&deleted, &inserted}) {
+    for (const Version& row : *rows) {
+      const TableName table = ParseItem(row.item).table;
+      ASSIGN_OR_RETURN(const std::string key, GeneratedKey(table));
+      if (key.empty()) continue;
+      RowTurnover& group = equal[{table, ReplaceKey(row.payload, key, "")}];
+      (rows == &deleted ? group.deleted : group.inserted).push_back(row);
+    }
+  }
+  std::vector<ReinsertedRow> pairs;
+  for (auto& [values, group] : equal) {
+    if (group.deleted.size() != group.inserted.size()) continue;
+    std::ranges::sort(group.deleted, {}, &Version::index);
+    std::ranges::sort(group.inserted, {}, &Version::index);
+    for (size_t i = 0; i < group.deleted.size(); ++i) {
+      if (group.deleted[i].index < group.inserted[i].index)
+        pairs.push_back({std::move(group.deleted[i]), std::move(group.inserted[i])});
+    }
+  }
+  return pairs;
+}
+
+Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& keys,
+                                      ListQuery scope, std::vector<ReinsertedRow>* pairs) {
+  if (!mapping_) return {};
+  const capture::Mapping& mapping = *mapping_;
+  std::map<TableName, std::set<std::string>> unreferenced;  // the old keys
+  for (const ReinsertedRow& pair : *pairs) {
+    const ItemName name = ParseItem(pair.deleted.item);
+    unreferenced[name.table].insert(name.key);
+  }
+  for (auto& parent : unreferenced) {
+    const capture::TableShape& shape = tables_.at(parent.first).shape;
+    ColumnsByTable children = ColumnsReferringTo(shape, keys);
+    for (const capture::MemberTable& rule : mapping.members()) {
+      if (rule.parent == mapping.RuleTable(shape)) children.try_emplace(rule.table);
+    }
+    for (const auto& child : children) {
+      scope.item_prefix = RowPrefix(child.first);
+      RETURN_IF_ERROR(log_->List(scope, [&](const Version& version) -> Status {
+        ASSIGN_OR_RETURN(const auto row,
+                         capture::DecodeRow(version.payload).Prepend(version.Which()));
+        for (const capture::MemberTable& rule : mapping.members()) {
+          if (rule.table == child.first && rule.parent == mapping.RuleTable(shape))
+            parent.second.erase(rule.KeyIn(row).value_or(""));
+        }
+        for (const std::string& column : child.second) {
+          if (row.Find(column) == nullptr) parent.second.clear();  // it had another name then
+          parent.second.erase(std::string(row.Text(column).value_or("")));
+        }
+        return {};
+      }));
+    }
+  }
+  std::erase_if(*pairs, [&unreferenced](const ReinsertedRow& pair) {
+    const ItemName name = ParseItem(pair.deleted.item);
+    return !unreferenced.at(name.table).contains(name.key);
+  });
+  return {};
+}
+
+Result<std::map<std::string, Successor>> FindSuccessors(
+    LogReader* log, const std::string& package,
+    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of) {
+  ReinsertedRows reinserted(log, as_of);
+  std::map<TableName, std::string> keys;
+  std::vector<ReinsertedRow> pairs;
+  for (const auto& candidate : FindTurnovers(items)) {
+    const TableName& table = candidate.first.first;
+    ASSIGN_OR_RETURN(const std::string key, reinserted.GeneratedKey(table));
+    if (key.empty() || !keys.try_emplace(table, key).second) continue;
+    ASSIGN_OR_RETURN(const auto rows,
+                     admin::ListVersions(log, package, RowPrefix(table), as_of, true));
+    for (const auto& one : FindTurnovers(rows)) {
+      ASSIGN_OR_RETURN(auto found, reinserted.Pair(one.second.deleted, one.second.inserted));
+      std::ranges::move(found, std::back_inserter(pairs));
+    }
+  }
+  RETURN_IF_ERROR(reinserted.DropReferenced(
+      {}, {.package = package, .as_of = as_of, .versions_max = kAllVersions, .with_payload = true},
+      &pairs));
+  // A form may have been saved many times. Each row leads to the last of its successors.
+  std::ranges::sort(pairs, std::greater(), [](const auto& one) { return one.inserted.index; });
+  std::map<std::string, Successor> successors;
+  for (const ReinsertedRow& pair : pairs) {
+    const std::string& next = pair.inserted.item;
+    successors[pair.deleted.item] = successors.contains(next)
+                                        ? successors.at(next)
+                                        : Successor{next, keys.at(ParseItem(next).table)};
+  }
+  return successors;
+}
+
+Version WithKeyOf(const Successor& successor, Version row) {
+  row.item = successor.item;
+  row.payload = ReplaceKey(std::move(row.payload), successor.key_column, ParseItem(row.item).key);
+  row.sha256 = capture::StoredDigest(row.payload);
+  return row;
+}
+
+}  // namespace kembar::restore

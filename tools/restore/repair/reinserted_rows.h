@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// reinserted_rows.h — recognises a row that one transaction deletes and inserts again under a new
+// key, as an ORM does with the child rows of a form. Such a row is not lost, and restoring it would
+// double it. The undo, `change list`, `package show` and `restore package` all ask here.
+//
+// The key must be one generated column that names no package and no file. The table must have
+// further columns, in which the rows are equal one to one. No row may refer to the old key.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tools/common/mapping/mapping.h"
+#include "tools/common/past/captured.h"
+#include "tools/common/postgres/foreign_keys.h"
+
+namespace kembar::restore {
+
+struct ReinsertedRow {
+  Version deleted, inserted;  // the last version under the old key, and the first under the new
+};
+
+class ReinsertedRows {
+ public:
+  // Reads the mapping and each table's shape as of `as_of`, when it first needs them.
+  ReinsertedRows(LogReader* log, v1::AsOf as_of) : log_(log), as_of_(std::move(as_of)) {}
+
+  // Both lists are rows of one transaction, with payloads. DropReferenced must follow.
+  Result<std::vector<ReinsertedRow>> Pair(const std::vector<Version>& deleted,
+                                          const std::vector<Version>& inserted);
+  // Drops each pair whose old key a row within `scope` refers to, by the mapping or by `keys`.
+  Status DropReferenced(const std::vector<postgres::ForeignKey>& keys, ListQuery scope,
+                        std::vector<ReinsertedRow>* pairs);
+  // The key column of a table whose rows can be paired; otherwise empty.
+  Result<std::string> GeneratedKey(const TableName& table);
+  // For callers that only count: a hash that both rows of a pair have. It is 0 if the row cannot be
+  // paired, or if the mapping lets other rows refer to it.
+  Result<size_t> Fingerprint(const Version& row);
+
+ private:
+  struct Table {
+    std::string key = {};
+    capture::TableShape shape = {};
+    bool is_parent = false;
+  };
+  Result<const Table*> Find(const TableName& name);
+
+  LogReader* const log_;
+  const v1::AsOf as_of_;
+  std::optional<capture::Mapping> mapping_;
+  std::map<TableName, Table> tables_;
+};
+
+// The row that has taken the place of a reinserted one.
+struct Successor {
+  std::string item, key_column;
+};
+// Finds the successors of a package's deleted rows, by item. `items` has all versions of the
+// package's items up to `as_of`, the newest first. They need no payloads.
+Result<std::map<std::string, Successor>> FindSuccessors(
+    LogReader* log, const std::string& package,
+    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of);
+// Returns the row with the key of its successor.
+Version WithKeyOf(const Successor& successor, Version row);
+
+}  // namespace kembar::restore
