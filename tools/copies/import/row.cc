@@ -245,13 +245,21 @@ Result<bool> ReadRupiah(const Row& row, const std::string& path, const RowSource
   return false;
 }
 
+// INAPROC's downloads of plans and of purchases both have "Total Nilai (Rp)". Only that of plans
+// has "Cara Pengadaan". Empty: the row has no budget.
+std::string_view BudgetColumn(const Row& row) {
+  constexpr std::string_view kTotal = "/total_nilai";
+  const std::string_view named = row.FirstOf(kRupValues);
+  return named.empty() && row.Has(kTotal) && row.Has("/cara_pengadaan") ? kTotal : named;
+}
+
 Status MapRup(const Row& row, const RowSource& source, MappedRow* mapped) {
   RowDraft* const draft = &mapped->draft;
   const bool is_older = row.Has("/id") && (row.Has(kRupTitles[0]) || row.Has(kRupValues[0]));
   const std::string_view code = is_older ? "" : row.FirstOf(kRupCodes);
   ASSIGN_OR_RETURN(const std::string id, ReadCode(row, code.empty() ? "/id" : code, source));
   const std::string_view title = row.FirstOf(kRupTitles);
-  const std::string_view value = row.FirstOf(kRupValues);
+  const std::string_view value = BudgetColumn(row);
   if (title.empty() && value.empty()) {
     return {Code::kInvalid,
             Msg("has no title (nama or nama_paket) and no value (total_pagu or pagu)")};
