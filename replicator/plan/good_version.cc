@@ -25,13 +25,28 @@ bool IsProvenByHash(const PastContent& content, const std::vector<StatedFile>& s
          });
 }
 
+bool IsCompleteUpload(const PastContent& content) {
+  return !content.document.open && content.document.size > 0;
+}
+
+bool IsFromCapturedFolder(const PastContent& content) {
+  const std::string& source = content.document.source;
+  return source.empty() || source.starts_with(kDocumentsSources);
+}
+
+// When the next version of its path was recorded.
+int64_t SupersededUs(const PastContent& content, const std::vector<PastVersion>& versions) {
+  const auto next = std::ranges::find(versions, content.until + 1, &PastVersion::index);
+  return next == versions.end() ? INT64_MAX : next->time_us;
+}
+
 // The upload as it first reached the log whole. If it never did, the newest part of it that fits.
 const PastContent* FirstWholeContent(const PastContents& contents, uint64_t after,
                                      const std::vector<StatedFile>& stated) {
   const PastContent* first = nullptr;
   for (const PastContent& one : contents) {
     if (one.index <= after || MismatchOf(one, stated) != Flaw::kNone) continue;
-    if (first == nullptr || (!one.document.open && one.document.size > 0)) first = &one;
+    if (first == nullptr || IsCompleteUpload(one)) first = &one;
   }
   return first;
 }
@@ -45,8 +60,7 @@ std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
   const PastContents contents = ContentsOf(versions);
   const auto is_later = [&rule](const auto& one) { return one.index > rule.last_good; };
   if (contents.empty() || std::ranges::none_of(versions, is_later)) return std::nullopt;
-  const std::string& source = contents.front().document.source;
-  if (!source.empty() && !source.starts_with(kDocumentsSources)) return std::nullopt;
+  if (!IsFromCapturedFolder(contents.front())) return std::nullopt;
 
   const PastContent* const before = ContentLivingAt(contents, versions, rule.last_good);
   const PastContent* const logged = ContentLivingAt(contents, versions, rule.as_of);
@@ -67,6 +81,36 @@ std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
   if (chosen != nullptr) good.content = *chosen;
   if (logged != nullptr) good.logged = *logged;
   return good;
+}
+
+std::optional<PastContent> VersionBeforeSuspectChange(const std::vector<PastVersion>& versions,
+                                                      uint64_t restored,
+                                                      const std::vector<StatedFile>& stated,
+                                                      const SuspectPeriod& period) {
+  const PastContents contents = ContentsOf(versions);
+  const auto taken = std::ranges::find(contents, restored, &PastContent::index);
+  const bool is_deleted = taken == contents.end();
+  if (!is_deleted && IsProvenByHash(*taken, stated)) return std::nullopt;
+  PastContents lost;
+  for (const PastContent& one : contents) {
+    if (!IsCompleteUpload(one) || !IsFromCapturedFolder(one)) continue;
+    if (!is_deleted && one.document.sha256 == taken->document.sha256) {
+      // The file has got an earlier content back, so somebody has repaired it.
+      if (!lost.empty() && MismatchOf(one, stated) == Flaw::kNone) return std::nullopt;
+    } else if (one.until < period.last_good && SupersededUs(one, versions) >= period.since_us) {
+      lost.push_back(one);
+    }
+  }
+  if (lost.empty()) return std::nullopt;
+  // Ransomware renames a file right after it has encrypted it.
+  constexpr int64_t kRenamedWithinUs = 60'000'000;
+  if (is_deleted && SupersededUs(lost[0], versions) - lost[0].time_us < kRenamedWithinUs)
+    std::rotate(lost.begin(), lost.begin() + 1, lost.end());
+  const auto fitting = std::ranges::find_if(
+      lost, [&stated](const PastContent& one) { return MismatchOf(one, stated) == Flaw::kNone; });
+  // If the restored version fits its row, the row says nothing about the earlier ones.
+  const bool row_decides = is_deleted || MismatchOf(*taken, stated) != Flaw::kNone;
+  return row_decides && fitting != lost.end() ? *fitting : lost.front();
 }
 
 }  // namespace kembar

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // good_version.h — which version of a file `--as-of last-good-files` takes (docs/more/incidents.md,
 // "Only the files go back"). The plan of a restore asks here, and so does the agent that expects
-// the result of a takeover.
+// the result of a takeover. It also says which files may have been damaged even earlier.
 //
 // Pure.
 #pragma once
@@ -34,5 +34,19 @@ struct GoodVersion {
 std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
                                              const std::vector<StatedFile>& stated,
                                              const GoodFilesRule& rule);
+
+// The time before the last good record in which the damage may already have begun.
+struct SuspectPeriod {
+  int64_t since_us = 0;
+  uint64_t last_good = 0;
+};
+
+// Returns the content that the file lost in that period. `restored` is the record of the version
+// that the restore writes; 0: it writes none. Nothing: the file lost no complete content then, or
+// the restored version is known to be good.
+std::optional<PastContent> VersionBeforeSuspectChange(const std::vector<PastVersion>& versions,
+                                                      uint64_t restored,
+                                                      const std::vector<StatedFile>& stated,
+                                                      const SuspectPeriod& period);
 
 }  // namespace kembar

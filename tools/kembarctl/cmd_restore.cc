@@ -444,7 +444,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
                  {"seconds", SecondsSince(start_ns)}},
                 Stack({ShowDocuments(), next}),
                 report->missing.empty() && report->refused.empty() ? kExitOk : kExitFailed};
-  return WithPlan(plan, {.dir = options.dir, .keeps = rules.keeps}, std::move(answer));
+  return WithPlan(plan, FolderTarget(*context, options.dir, rules), std::move(answer));
 }
 
 // ---- sink promote ------------------------------------------------------------------------------

@@ -2,9 +2,12 @@
 #include "tools/kembarctl/planned.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
 
+#include "replicator/base/escape.h"
 #include "tools/common/files/tree.h"
+#include "tools/kembarctl/next_step.h"
 #include "tools/office/takeover/old_places.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/moment.h"
@@ -47,6 +50,16 @@ void AcceptFilesInPlace(const std::string& dir, RestorePlan* plan) {
   plan->notes.push_back(Msg(
       "These files are not in the log yet, but the folder has them, and they fit their rows: {}.",
       {FirstNames(files.staying)}));
+}
+
+TargetFacts FolderTarget(const Context& context, const std::string& dir,
+                         const documents::RestoreRules& rules) {
+  std::string words = "restore documents --to " + ShellWord(dir);
+  if (rules.owner && rules.owner_takes_all) words += " --owner " + ShellWord(rules.owner->Text());
+  if (!context.selected.at.empty()) words += " --at " + ShellWord(context.selected.at);
+  const std::string sudo = std::getenv("SUDO_USER") != nullptr ? "sudo " : "";
+  return {
+      .dir = dir, .keeps = rules.keeps, .restore_command = sudo + CommandForLog(context, words)};
 }
 
 Answer WithPlan(const RestorePlan& plan, const TargetFacts& target, Answer answer) {

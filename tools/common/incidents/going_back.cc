@@ -89,12 +89,13 @@ Result<FileHistories> ReadUndoneFiles(restore::LogReader* log, const TakeoverRec
 }
 
 // If the record cuts a transaction, the rows before it count too.
-Result<client::Needs> NeedsOfTakeover(restore::LogReader* log, uint64_t as_of) {
-  ASSIGN_OR_RETURN(client::Needs needs, log->NeedsOf(restore::AtIndex(as_of), {}));
+Result<client::Needs> NeedsOfTakeover(restore::LogReader* log, uint64_t as_of,
+                                      const std::vector<std::string>& packages) {
+  ASSIGN_OR_RETURN(client::Needs needs, log->NeedsOf(restore::AtIndex(as_of), packages));
   const auto boundary = restore::FindBoundary(log, restore::AtIndex(as_of), "");
   if (boundary.status().code() == Code::kNotFound) return needs;
   RETURN_IF_ERROR(boundary.status());
-  ASSIGN_OR_RETURN(client::Needs before, log->NeedsOf(restore::AtIndex(boundary->index), {}));
+  ASSIGN_OR_RETURN(client::Needs before, log->NeedsOf(restore::AtIndex(boundary->index), packages));
   before.documents.merge(needs.documents);
   return before;
 }
@@ -139,7 +140,8 @@ Result<GoingBack> ReadGoingBack(const GoingBackReader& reader, const restore::Ve
   const uint64_t as_of = takeover->as_of;
   ASSIGN_OR_RETURN(back.as_of, reader.moment_of(OldestRestored(*takeover)));
   back.stopped_at = takeover->stopped_at;
-  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of));
+  const auto rows = takeover->good_files != 0 ? client::AllRows() : std::vector<std::string>();
+  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of, rows));
   ASSIGN_OR_RETURN(const ReleasedPuts released, reader.released());
   ASSIGN_OR_RETURN(const capture::Exclusion excluded, ExclusionAt(reader, as_of));
   for (const auto& [item, versions] : undone) {

@@ -12,6 +12,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/catalog.h"
+#include "tools/common/settings/saved_sites.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/folder.h"
 #include "tools/office/rebuild/directory_builder.h"
@@ -451,6 +452,14 @@ Status ProbeValues(restore::LogReader* log, Preflight* preflight) {
   return {};
 }
 
+std::string RepairCommand(const TakeoverSetting& setting, const std::string& words) {
+  const bool installed = setting.options.config_dir == kConfigDir;
+  std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + words;
+  if (setting.owner) command += " --owner " + ShellWord(setting.options.owner);
+  if (!setting.handle.options().log.empty()) command += " --log " + ShellWord(setting.handle.log());
+  return command;
+}
+
 Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan, bool resumed) {
   const client::LogHandle& handle = setting.handle;
   Preflight preflight{std::move(plan)};
@@ -465,6 +474,10 @@ Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan,
     ASSIGN_OR_RETURN(facts.directory, PreflightDirectory(log.get(), setting, files, resumed,
                                                          &preflight.target.keeps));
     preflight.target.dir = facts.directory->dir;
+    if (!preflight.target.dir.empty()) {
+      preflight.target.restore_command =
+          RepairCommand(setting, "restore documents --to " + ShellWord(preflight.target.dir));
+    }
     if (preflight.plan.database && !preflight.target.dir.empty())
       preflight.target.bases = ProbeBases(*preflight.plan.database, preflight.target.dir);
   }

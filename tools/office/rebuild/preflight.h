@@ -61,6 +61,8 @@ struct Preflight {
   const TargetStateReport* LookOf(const std::string& source) const;
   Losses AllLosses() const { return FitPlan(plan, target); }
 };
+// The command of kembarctl with these words, as it is typed on this server after the takeover.
+std::string RepairCommand(const TakeoverSetting& setting, const std::string& words);
 // Looks at this server. `resumed`: an earlier run has chosen the
 // database and the directory, and what is there now is its work.
 Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan, bool resumed);

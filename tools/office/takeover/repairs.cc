@@ -20,7 +20,7 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Preflight
   const bool installed = setting.options.config_dir == kConfigDir;
   const std::string dir =
       facts.directory && !facts.directory->dir.empty() ? ShellWord(facts.directory->dir) : "DIR";
-  std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + spoiled.Command();
+  std::string command = spoiled.Command();
   if (!spoiled.IsOfRows()) {
     command += " --to " + dir;
   } else if (!installed) {
@@ -29,9 +29,7 @@ std::string CommandAfterTakeover(const TakeoverSetting& setting, const Preflight
         " --dsn " + (known ? DsnToType(preflight.server->AgentDsn(facts.database->name)) : "DSN");
     if (facts.directory) command += " --dir " + dir;
   }
-  if (setting.owner) command += " --owner " + ShellWord(setting.options.owner);
-  if (!setting.handle.options().log.empty()) command += " --log " + ShellWord(setting.handle.log());
-  return command;
+  return RepairCommand(setting, command);
 }
 
 std::string RepairsPath(const std::string& config_dir) {

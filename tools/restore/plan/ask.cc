@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/restore/plan/ask.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -87,9 +88,13 @@ Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string
   if (const auto typed = ParseAsOf(as_of, WallUs());
       scope.IsOffice() && typed.ok() && typed->has_time_us())
     RETURN_IF_ERROR(CheckOfficeExisted(handle, moment));
+  const bool is_last_good =
+      as_of == kLastGood ||
+      std::ranges::count(open, moment.index(), &Incident::last_good_index) > 0;
   return RequestAtSite(handle, {.as_of = moment,
                                 .scope = std::move(scope),
-                                .later_is_suspect = as_of == kLastGood || !open.empty()});
+                                .later_is_suspect = as_of == kLastGood || !open.empty(),
+                                .is_last_good = is_last_good});
 }
 
 Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,

@@ -59,9 +59,10 @@ RecoveryAccount AccountAtSite(const client::LogHandle& handle, int64_t safe_unti
 
 RecoveryAccount AccountWithLosses(RecoveryAccount account, const Losses& losses) {
   using enum LossKind;
-  for (const LossKind kind : {kGap, kAwaitsCopy, kUnknownValues, kFilesLeftOut, kFilesSetBack,
-                              kUnprovenFiles, kUncheckedRows, kNotKnown, kEmptiedValues,
-                              kRefusedRows, kDamagedRecords, kRowsDiffer, kFilesDiffer}) {
+  for (const LossKind kind :
+       {kGap, kAwaitsCopy, kUnknownValues, kFilesLeftOut, kFilesSetBack, kUnprovenFiles,
+        kUncheckedRows, kSuspectFiles, kNotKnown, kEmptiedValues, kRefusedRows, kDamagedRecords,
+        kRowsDiffer, kFilesDiffer}) {
     if (FindLoss(losses, kind) != nullptr) account.proof = FileProof::kNone;
   }
   return account;

@@ -6,6 +6,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "tools/restore/plan/log_losses.h"
+#include "tools/restore/plan/suspect_files.h"
 #include "tools/restore/rows/objects.h"
 
 namespace kembar::admin {
@@ -169,6 +170,8 @@ Msg TrustHint(const std::string& command) {
 
 Losses FitPlan(const RestorePlan& plan, const TargetFacts& target) {
   Losses losses = plan.losses;
+  if (!plan.files.suspects.empty())
+    losses.push_back(LossOfSuspectFiles(plan.files.suspects, target.restore_command));
   if (plan.database) {
     FitServer(*plan.database, target, &losses);
     FitRights(plan.database->captured, target, &losses);

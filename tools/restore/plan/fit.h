@@ -45,6 +45,8 @@ struct TargetFacts {
   std::string dir = {};
   documents::DiskKeeps keeps = {};
   std::vector<BaseFacts> bases = {};
+  // The beginning of a command that writes files into `dir`.
+  std::string restore_command = "kembarctl restore documents --to DIR";
 };
 
 // Returns the losses of the plan, and then those of the target.

@@ -6,16 +6,15 @@
 #include <utility>
 
 #include "node/service/language.h"
+#include "replicator/log/record.h"
 #include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 
 namespace kembar::admin {
 namespace {
 
-using ChangedFiles = std::map<std::string, std::vector<PastVersion>>;  // by item
-
-Result<ChangedFiles> FilesChangedAfter(PlanPast* past, const GoodFilesRule& rule) {
-  ChangedFiles files;
+Result<VersionsByItem> FilesChangedAfter(PlanPast* past, const GoodFilesRule& rule) {
+  VersionsByItem files;
   RETURN_IF_ERROR(past->Versions({"", kDocumentPrefix, rule.as_of}, [&](const PastVersion& one) {
     if (one.index > rule.last_good && !documents::IsOwnFile(documents::PathOfItem(one.item)))
       files.try_emplace(one.item);
@@ -40,15 +39,36 @@ void DropFromList(const std::set<std::string>& encoded, DocumentsOfMoment* found
     std::erase_if(*list, [&](const auto& one) { return encoded.contains(JsonPath(one.path)); });
 }
 
+// Ransomware may rename an upload before the agent has read it. The list names such files only for
+// packages, so this adds those that later rows outside the packages name.
+Status NoteUnrecordedUploads(PlanPast* past, const client::Needs& needs, DocumentsOfMoment* found) {
+  std::map<std::string, std::string> absent;  // items, by path
+  for (const auto& [item, need] : needs.documents) {
+    if (need.package == kNoPackage) absent[documents::PathOfItem(item)] = item;
+  }
+  Referenced& referenced = found->referenced;
+  for (const documents::PlacedDocument& one : found->documents) absent.erase(one.document.path);
+  for (const documents::Trouble& one : referenced.dangling) absent.erase(one.path);
+  if (absent.empty()) return {};
+  ASSIGN_OR_RETURN(
+      const client::Needs before,
+      past->items()->NeedsOf(restore::AtIndex(found->good.last_good), client::AllRows()));
+  for (const auto& [path, item] : absent) {
+    if (before.documents.contains(item)) continue;
+    referenced.dangling.push_back({kNoPackage, path, Msg("no version of it fits its row")});
+    referenced.stated_of_dangling[path] = needs.documents.at(item).stated;
+  }
+  return {};
+}
+
 }  // namespace
 
 Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, uint64_t last_good,
                      DocumentsOfMoment* found) {
   GoodFiles& good = found->good = {.last_good = last_good};
   GoodFilesRule rule{last_good, found->as_of.has_index() ? found->as_of.index() : kNewestRecord};
-  ASSIGN_OR_RETURN(ChangedFiles changed, FilesChangedAfter(past, rule));
-  if (changed.empty()) return {};
-  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfRestoredRows(past, {}, *found));
+  ASSIGN_OR_RETURN(VersionsByItem changed, FilesChangedAfter(past, rule));
+  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfRestoredRows(past, client::AllRows(), *found));
   rule.rows_name_files = !needs.documents.empty();
   const auto is_asked = [&packages](const std::string& package) {
     return packages.empty() || std::ranges::count(packages, package) > 0;
@@ -82,7 +102,7 @@ Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, u
   std::ranges::move(taken, std::back_inserter(found->documents));
   std::ranges::move(amiss.differing, std::back_inserter(found->referenced.differing));
   std::ranges::move(amiss.dangling, std::back_inserter(found->referenced.dangling));
-  return {};
+  return packages.empty() ? NoteUnrecordedUploads(past, needs, found) : Status();
 }
 
 void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {

@@ -13,6 +13,7 @@
 #include "replicator/schema/other_data.h"
 #include "tools/common/sql/sql.h"
 #include "tools/restore/plan/good_files.h"
+#include "tools/restore/plan/suspect_files.h"
 #include "tools/restore/plan/unrecorded.h"
 #include "tools/restore/plan/whole_moment.h"
 
@@ -20,9 +21,10 @@ namespace kembar::admin {
 namespace {
 
 // Mere lag only moves the moment.
-bool NeedsPerson(Condition condition) {
+bool NeedsPerson(const Alarm& alarm) {
   using enum Condition;
-  return condition == kCaptureBlocked || condition == kFilesNotRecorded ||
+  const Condition condition = alarm.condition;
+  return BlocksRecording(alarm) || condition == kFilesNotRecorded ||
          condition == kTablesNotCaptured || condition == kSchemaNotCaptured;
 }
 
@@ -100,7 +102,8 @@ class LossFinder {
     for (const auto step :
          {&LossFinder::FindInitialSyncs, &LossFinder::LeaveToFirstCopy, &LossFinder::FindGaps,
           &LossFinder::FindExcluded, &LossFinder::FindMigration, &LossFinder::FindKeptRows,
-          &LossFinder::FindLaterWork, &LossFinder::FindMoment, &LossFinder::FindRepairs}) {
+          &LossFinder::FindLaterWork, &LossFinder::FindMoment, &LossFinder::FindRepairs,
+          &LossFinder::FindSuspects}) {
       const Status found = (this->*step)();
       if (found.code() != Code::kCorrupt && step != &LossFinder::FindLaterWork)
         RETURN_IF_ERROR(found);
@@ -231,7 +234,7 @@ class LossFinder {
     std::vector<Alarm> gaps;
     RETURN_IF_ERROR(ForEachSource(kTroublePrefix, [&](const auto& source, const auto& payload) {
       for (Alarm& alarm : DecodeTrouble(payload, source)) {
-        if (NeedsPerson(alarm.condition)) gaps.push_back(std::move(alarm));
+        if (NeedsPerson(alarm)) gaps.push_back(std::move(alarm));
       }
     }));
     if (gaps.empty()) return {};
@@ -417,6 +420,11 @@ class LossFinder {
     for (const Spoiled& file : late_.known) {
       if (!request_.later_is_suspect && !taken.contains(file.as_of)) own.spoiled.push_back(file);
     }
+    return {};
+  }
+
+  Status FindSuspects() {
+    ASSIGN_OR_RETURN(plan_->files.suspects, FindSuspectFiles(past_, request_, found_));
     return {};
   }
 

@@ -41,6 +41,7 @@ constexpr auto PolicyTable() {
     {kFilesSetBack,   "files-set-back",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kUnprovenFiles,  "unproven-files",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kUncheckedRows,  "unchecked-rows",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
+    {kSuspectFiles,   "suspect-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
     {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
     {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -103,6 +104,21 @@ LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
   const bool is_half =
       kind == kMissingFiles || kind == kMismatch || kind == kPassedOver || kind == kSpoiled;
   return more_may_come && is_half ? LossHeading::kOnItsWay : LossHeading::kLost;
+}
+
+Msg CommandLinesOfLoss(const std::vector<std::string>& commands) {
+  constexpr size_t kShownBytes = 4'000;
+  Msg lines;
+  size_t shown = 0;
+  for (size_t bytes = 0; shown < commands.size() && bytes < kShownBytes; ++shown) {
+    lines += "  " + Msg::Plain(commands[shown]) + "\n";
+    bytes += commands[shown].size();
+  }
+  if (shown == commands.size()) return lines;
+  return lines +
+         Msg("These are {} of {} commands. --output json lists all.",
+             {CountMsg(shown), CountMsg(commands.size())}) +
+         "\n";
 }
 
 Json CostJson(const Cost& cost) {
@@ -215,6 +231,7 @@ Msg LossesText(const Losses& losses, bool more_may_come) {
       lines += "- " + LossText(loss) + "\n";
       if (const Msg hint = LossError(loss).advice(); !hint.empty())
         lines += Msg("hint: {}", {hint}) + "\n";
+      lines += CommandLinesOfLoss(loss.commands);
     }
     if (!lines.empty()) text += Msg(words) + "\n" + lines;
   }
@@ -246,6 +263,7 @@ Json LossesJson(const Losses& losses) {
     Json json = {{"kind", PolicyRowOf(loss.kind).id}, {"subjects", loss.subjects}};
     json.update(CostJson(loss.cost));
     json.update({{"what", loss.what}, {"hint", loss.hint}, {"instead", nullptr}});
+    if (!loss.commands.empty()) json["commands"] = loss.commands;
     if (!loss.instead) return json;
     json["instead"] = {{"as_of", loss.instead->as_of}, {"time", JsonTime(loss.instead->time_us)}};
     json["instead"].update(CostJson(loss.instead->cost));
@@ -261,6 +279,7 @@ Losses LossesFrom(const Json& json) {
     losses.push_back({row == kPolicies.end() ? LossKind::kNotKnown : row->kind,
                       MsgOf(one.at("what")), one.at("subjects").get<std::set<std::string>>(),
                       CostFrom(one), MsgOf(one.at("hint"))});
+    losses.back().commands = one.value("commands", std::vector<std::string>());
     const Json& earlier = one.at("instead");
     if (earlier.is_null()) continue;
     const Result<int64_t> time_us = ParseTime(earlier.at("time").get<std::string>());

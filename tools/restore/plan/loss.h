@@ -31,6 +31,7 @@ enum class LossKind : uint8_t {
   kFilesSetBack,
   kUnprovenFiles,
   kUncheckedRows,
+  kSuspectFiles,
   kReleased,
   kMissingFiles,
   kMismatch,
@@ -106,6 +107,7 @@ struct Loss {
   Cost cost = {};
   Msg hint = {};
   std::optional<EarlierChoice> instead = {};
+  std::vector<std::string> commands = {};  // those that the hint announces
 };
 using Losses = std::vector<Loss>;
 const Loss* FindLoss(const Losses& losses, LossKind kind);  // null: there is none

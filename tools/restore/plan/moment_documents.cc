@@ -16,28 +16,6 @@ namespace kembar::admin {
 
 namespace {
 
-using VersionsByItem = std::map<std::string, std::vector<PastVersion>>;
-
-// A few documents are asked for by their names, because the log may have half a million.
-Result<VersionsByItem> VersionsOfNeeded(PlanPast* past, const client::Needs& needs) {
-  constexpr size_t kAskedByNameMax = 1'000;
-  VersionsByItem versions;
-  if (needs.documents.size() > kAskedByNameMax) {
-    RETURN_IF_ERROR(past->FileVersions(kDocumentPrefix, [&](const PastVersion& one) {
-      if (needs.documents.contains(one.item)) versions[one.item].push_back(one);
-      return true;
-    }));
-    return versions;
-  }
-  for (const auto& need : needs.documents) {
-    RETURN_IF_ERROR(past->FileVersions(need.first, [&](const PastVersion& one) {
-      if (one.item == need.first) versions[one.item].push_back(one);
-      return true;
-    }));
-  }
-  return versions;
-}
-
 Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
                   DocumentsOfMoment* found) {
   Referenced& referenced = found->referenced;
@@ -54,7 +32,9 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
       misfits[need->first] = at;
     }
   }
-  ASSIGN_OR_RETURN(VersionsByItem versions, VersionsOfNeeded(past, needs));
+  std::set<std::string> items;
+  for (const auto& need : needs.documents) items.insert(need.first);
+  ASSIGN_OR_RETURN(VersionsByItem versions, VersionsOfFiles(past, items));
   for (const auto& [item, need] : needs.documents) {
     const PastContents contents = ContentsOf(versions[item]);
     const PastContent* const chosen = ChooseVersion(contents, need.stated, transit);
@@ -87,6 +67,26 @@ Status FollowRows(PlanPast* past, client::Needs needs, const Transit& transit,
 }
 
 }  // namespace
+
+// A few documents are asked for by their names, because the log may have half a million.
+Result<VersionsByItem> VersionsOfFiles(PlanPast* past, const std::set<std::string>& items) {
+  constexpr size_t kAskedByNameMax = 1'000;
+  VersionsByItem versions;
+  if (items.size() > kAskedByNameMax) {
+    RETURN_IF_ERROR(past->FileVersions(kDocumentPrefix, [&](const PastVersion& one) {
+      if (items.contains(one.item)) versions[one.item].push_back(one);
+      return true;
+    }));
+    return versions;
+  }
+  for (const std::string& item : items) {
+    RETURN_IF_ERROR(past->FileVersions(item, [&](const PastVersion& one) {
+      if (one.item == item) versions[one.item].push_back(one);
+      return true;
+    }));
+  }
+  return versions;
+}
 
 Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
                                           const DocumentsOfMoment& found) {

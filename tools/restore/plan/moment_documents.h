@@ -68,6 +68,9 @@ struct DocumentsOfMoment {
   GoodFiles good = {};
 };
 
+// Returns all versions of these documents, in any order.
+using VersionsByItem = std::map<std::string, std::vector<PastVersion>>;
+Result<VersionsByItem> VersionsOfFiles(PlanPast* past, const std::set<std::string>& items);
 // If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
 Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
                                           const DocumentsOfMoment& found);

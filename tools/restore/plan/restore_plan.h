@@ -33,10 +33,18 @@ struct DatabaseCopy {
   const std::string& source() const { return captured.boundary.source; }
 };
 
+// A file that may have been damaged before the estimated start of an incident (suspect_files.h).
+struct SuspectFile {
+  std::string path;
+  uint64_t index = 0,
+           until = 0;  // the first and the last record at which it had its earlier content
+};
+
 struct FilesCopy {
   DocumentsOfMoment found = {};
   documents::Places places = {};
   uint64_t newer = 0;  // how many files of the log are too new for the plan's record
+  std::vector<SuspectFile> suspects = {};
   // The rest is only for a whole office.
   // The captured directories that are not retired. The one with the most files is the first.
   std::vector<std::string> sources = {};
@@ -78,7 +86,8 @@ struct PlanRequest {
   RestoreScope scope = {};
   bool later_is_suspect = false;  // an incident may have spoiled the files after that record
   bool seeks_repairs = false;     // no further row or file will come, so `shortfall` is judged
-  uint64_t good_files = 0;  // damaged files go back to this record (good_files.h); 0: none does
+  uint64_t good_files = 0;    // damaged files go back to this record (good_files.h); 0: none does
+  bool is_last_good = false;  // `as_of` is the last good record of an incident
   // What the site says of itself.
   uint64_t last = 0;
   int64_t safe_until_us = 0;

@@ -38,10 +38,10 @@ Result<std::map<std::string, int64_t>> ReadRecordedUntil(LogPast* past, uint64_t
   return until_us;
 }
 
-// Whether an item with this prefix has had one of these alarms at any time after `since_us`. A
+// Whether an item with this prefix has had an alarm that `counts` at any time after `since_us`. A
 // takeover stops the agent, which then says something else.
 Result<bool> HadAlarmSince(LogPast* past, const std::string& prefix, uint64_t last,
-                           int64_t since_us, const std::set<Condition>& conditions) {
+                           int64_t since_us, bool (*counts)(const Alarm&)) {
   std::vector<std::string> items;
   RETURN_IF_ERROR(past->Versions({kNoPackage, prefix, last}, [&](const PastVersion& one) {
     if (prefix.ends_with('/') || one.item == prefix) items.push_back(one.item);
@@ -53,8 +53,7 @@ Result<bool> HadAlarmSince(LogPast* past, const std::string& prefix, uint64_t la
     RETURN_IF_ERROR(past->Versions(query, [&](const PastVersion& one) {
       if (one.item != item || one.time_us <= since_us) return false;
       if (one.deleted) return true;
-      for (const Alarm& alarm : DecodeTrouble(one.payload, ""))
-        had = had || conditions.contains(alarm.condition);
+      for (const Alarm& alarm : DecodeTrouble(one.payload, "")) had = had || counts(alarm);
       return !had;
     }));
   }
@@ -63,24 +62,28 @@ Result<bool> HadAlarmSince(LogPast* past, const std::string& prefix, uint64_t la
 
 }  // namespace
 
+bool BlocksRecording(const Alarm& alarm) {
+  return alarm.condition == Condition::kCaptureBlocked && alarm.cause != Cause::kDeletionsHeld;
+}
+
 Result<std::set<std::string>> FindUnrecordedSources(PlanPast* past, uint64_t last) {
   ASSIGN_OR_RETURN(const auto recorded, ReadRecordedUntil(past, last));
   ASSIGN_OR_RETURN(const IncidentBook book,
                    restore::ReadIncidents(past->items(), restore::AtIndex(last)));
+  const auto stops = [](const Alarm& one) {
+    return one.condition == Condition::kCaptureFails || BlocksRecording(one);
+  };
+  const auto refuses = [](const Alarm& one) { return one.condition == Condition::kWriterRefused; };
   std::set<std::string> sources;
   for (const auto& [source, until_us] : recorded) {
-    std::set<Condition> stopping = {Condition::kCaptureFails, Condition::kCaptureBlocked};
     for (const Incident& one : book.All(source)) {
       if (one.end && one.end->time_us <= until_us) continue;
       if (StopsCapture(one.kind)) sources.insert(source);
-      // Held deletions raise that alarm too, but new files are still recorded.
-      if (one.kind == IncidentKind::kFilesLost && one.held > 0)
-        stopping.erase(Condition::kCaptureBlocked);
     }
     ASSIGN_OR_RETURN(const bool fails,
-                     HadAlarmSince(past, kTroublePrefix + source, last, until_us, stopping));
-    ASSIGN_OR_RETURN(const bool refused, HadAlarmSince(past, kRefusedPrefix + source + "/", last,
-                                                       until_us, {Condition::kWriterRefused}));
+                     HadAlarmSince(past, kTroublePrefix + source, last, until_us, stops));
+    ASSIGN_OR_RETURN(const bool refused,
+                     HadAlarmSince(past, kRefusedPrefix + source + "/", last, until_us, refuses));
     if (fails || refused) sources.insert(source);
   }
   return sources;

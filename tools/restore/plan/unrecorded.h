@@ -8,9 +8,14 @@
 #include <set>
 #include <string>
 
+#include "replicator/health/conditions.h"
 #include "tools/restore/plan/plan_past.h"
 
 namespace kembar::admin {
+
+// Whether the source's new data is not recorded until a person acts. An agent that only holds
+// deletions back raises the same alarm, but it still records new files.
+bool BlocksRecording(const Alarm& alarm);
 
 // At the record `last`, an incident stops their capture, or their agent fails or is refused.
 Result<std::set<std::string>> FindUnrecordedSources(PlanPast* past, uint64_t last);
