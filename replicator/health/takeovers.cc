@@ -45,6 +45,7 @@ TakeoverRecord TakeoverRecordIn(const BookJson& json) {
   const Result<int64_t> until_us = ParseTime(json.value("until", ""));
   if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
   if (json.contains("good_files")) record.good_files = CountInBook(json, "good_files");
+  record.all_rows = json.value("all_rows", false);
   if (json.contains("recovery")) record.recovery = RecoveryFromJson(json.at("recovery"));
   for (const BookJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
   return record;
@@ -96,6 +97,7 @@ std::string TakeoverRecord::Encode() const {
                    {"losses", BookJson::array()}};
   if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
   if (good_files != 0) json["good_files"] = good_files;
+  if (all_rows) json["all_rows"] = true;
   if (std::optional<RecoveryAccount> account = recovery) {
     account->LimitNames(kRecordedMissingNamesMax);
     json["recovery"] = BookJson(RecoveryJson(*account));

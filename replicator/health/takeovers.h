@@ -49,6 +49,8 @@ struct TakeoverRecord {
   // Damaged files have gone back to this record, by the rule of good_version.h. 0: none has.
   uint64_t good_files = 0;
   std::optional<RecoveryAccount> recovery = {};  // unset without `until_us`, and up to 0.7.0
+  // For `good_files`, the rows outside the packages have counted too. Up to 0.7.0 they did not.
+  bool all_rows = false;
 
   RecoveryAccount Account() const {
     return recovery.value_or(RecoveryAccount{.safe_until_us = until_us.value_or(0)});

@@ -140,7 +140,7 @@ Result<GoingBack> ReadGoingBack(const GoingBackReader& reader, const restore::Ve
   const uint64_t as_of = takeover->as_of;
   ASSIGN_OR_RETURN(back.as_of, reader.moment_of(OldestRestored(*takeover)));
   back.stopped_at = takeover->stopped_at;
-  const auto rows = takeover->good_files != 0 ? client::AllRows() : std::vector<std::string>();
+  const auto rows = takeover->all_rows ? client::AllRows() : std::vector<std::string>();
   ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfTakeover(reader.log, as_of, rows));
   ASSIGN_OR_RETURN(const ReleasedPuts released, reader.released());
   ASSIGN_OR_RETURN(const capture::Exclusion excluded, ExclusionAt(reader, as_of));

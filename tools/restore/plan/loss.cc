@@ -106,17 +106,17 @@ LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
   return more_may_come && is_half ? LossHeading::kOnItsWay : LossHeading::kLost;
 }
 
-Msg CommandLinesOfLoss(const std::vector<std::string>& commands) {
-  constexpr size_t kShownBytes = 4'000;
+Msg CommandLinesOfLoss(const std::vector<std::string>& commands, bool all) {
+  const size_t bytes_max = all ? SIZE_MAX : 500;
   Msg lines;
   size_t shown = 0;
-  for (size_t bytes = 0; shown < commands.size() && bytes < kShownBytes; ++shown) {
+  for (size_t bytes = 0; shown < commands.size() && bytes < bytes_max; ++shown) {
     lines += "  " + Msg::Plain(commands[shown]) + "\n";
     bytes += commands[shown].size();
   }
   if (shown == commands.size()) return lines;
   return lines +
-         Msg("These are {} of {} commands. --output json lists all.",
+         Msg("These are {} of {} commands. The takeover prints all of them when it ends.",
              {CountMsg(shown), CountMsg(commands.size())}) +
          "\n";
 }
@@ -218,7 +218,7 @@ Status LossError(const Loss& loss) {
 
 Msg LossText(const Loss& loss) { return Capitalised(LossError(loss).what()) + "."; }
 
-Msg LossesText(const Losses& losses, bool more_may_come) {
+Msg LossesText(const Losses& losses, bool more_may_come, bool all_commands) {
   constexpr std::pair<LossHeading, Words> kHeadings[] = {
       {LossHeading::kLost, Words("Not everything comes back:")},
       {LossHeading::kOnItsWay, Words("This does not come back, unless it is still on its way:")},
@@ -231,7 +231,7 @@ Msg LossesText(const Losses& losses, bool more_may_come) {
       lines += "- " + LossText(loss) + "\n";
       if (const Msg hint = LossError(loss).advice(); !hint.empty())
         lines += Msg("hint: {}", {hint}) + "\n";
-      lines += CommandLinesOfLoss(loss.commands);
+      lines += CommandLinesOfLoss(loss.commands, all_commands);
     }
     if (!lines.empty()) text += Msg(words) + "\n" + lines;
   }

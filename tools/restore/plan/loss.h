@@ -141,7 +141,8 @@ Status LossError(const Loss& loss);
 Msg LossText(const Loss& loss);
 // One line for each loss, under the heading of its kind; empty: there is none.
 // `more_may_come`: the takeover plans again when it has the last records of the other site.
-Msg LossesText(const Losses& losses, bool more_may_come = false);
+// Without `all_commands`, it shows only the first commands of a loss, as a takeover's preview does.
+Msg LossesText(const Losses& losses, bool more_may_come = false, bool all_commands = false);
 // One line that points to that text from the end of a long answer.
 Msg LossesAboveText(const Losses& losses);
 

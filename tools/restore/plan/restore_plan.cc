@@ -172,7 +172,7 @@ Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, Rest
 Msg PlanText(const std::vector<Msg>& notes, const Losses& losses) {
   Msg text;
   for (const Msg& note : notes) text += Msg("Note: {}", {note}) + "\n";
-  return text + LossesText(losses);
+  return text + LossesText(losses, /*more_may_come=*/false, /*all_commands=*/true);
 }
 
 Json UnknownsJson(const RestorePlan& plan) {

@@ -36,8 +36,8 @@ struct DatabaseCopy {
 // A file that may have been damaged before the estimated start of an incident (suspect_files.h).
 struct SuspectFile {
   std::string path;
-  uint64_t index = 0,
-           until = 0;  // the first and the last record at which it had its earlier content
+  // The first and the last record at which it had its earlier content.
+  uint64_t index = 0, until = 0;
 };
 
 struct FilesCopy {
