@@ -20,6 +20,18 @@
 namespace kembar::incidents {
 namespace {
 
+// A bid names the file "same1", and a row outside the packages names "later1".
+class LogWithLicence : public restore::FakeLog {
+ public:
+  Result<client::Needs> NeedsOf(const v1::AsOf&,
+                                const std::vector<std::string>& packages) override {
+    client::Needs named = needs;
+    named.documents["document/same1"] = {"paket/1", {StatedFile()}};
+    if (packages == client::AllRows()) named.documents["document/later1"] = {"-", {StatedFile()}};
+    return named;
+  }
+};
+
 // After the good record, five files are overwritten, five are deleted, and five are added.
 class GoingBackTest : public testing::Test {
  protected:
@@ -105,10 +117,24 @@ class GoingBackTest : public testing::Test {
 
   const std::string source_ = "documents/a";
   const std::string move_ = WriterItemName(source_, WriterItem::kMove);
-  restore::FakeLog log_;
+  LogWithLicence log_;
   ReleasedPuts released_;
   uint64_t good_ = 0, order_ = 0;
 };
+
+TEST_F(GoingBackTest, ALicenceIsExpectedOnlyIfTheTakeoverHasAskedAllRows) {
+  for (const bool all_rows : {false, true}) {
+    const TakeoverRecord record{.stopped_at = log_.last(),
+                                .site = "jambi",
+                                .as_of = log_.last(),
+                                .good_files = good_,
+                                .all_rows = all_rows};
+    log_.source = "kembarctl/siti@jambi";
+    log_.Put("-", record.Item(), record.Encode());
+    order_ = log_.Put("-", move_, WithTakeoverNote(EncodeWriterOrder({}), {"jambi"}));
+    EXPECT_EQ(Read(order_)->LeftOut().size(), all_rows ? 4U : 5U);
+  }
+}
 
 TEST_F(GoingBackTest, TheFirstComparisonIsNoLossWhereverAJudgeBegins) {
   EXPECT_EQ(Read()->LeftOut().size(), 5U);

@@ -502,6 +502,18 @@ TEST(ImportFileForm, HasLimits) {
             "file.json: has more than 1048576 rows");
 }
 
+TEST(ImportFileForm, TheTotalIsTheBudgetOnlyInADownloadOfPlans) {
+  const auto value = [](const std::string& column) {
+    const ImportFile file =
+        Parse(Format::kRup, "Kode RUP,Nama Paket,Total Nilai (Rp)," + column + "\n7,Jalan,900,5\n");
+    EXPECT_EQ(file.drafts.at(0).is_plan, !file.drafts.at(0).value.empty());
+    return file.drafts.at(0).value;
+  };
+  EXPECT_EQ(value("Cara Pengadaan"), "900");
+  EXPECT_EQ(value("Kode Paket"), "");
+  EXPECT_EQ(value("Pagu"), "5");
+}
+
 TEST(ImportFileForm, OnlyAListOfPlansReplacesAPlan) {
   const auto import = [](const char* bytes, bool is_known) {
     const std::vector<ImportFile> files = {Parse(Format::kRup, bytes)};

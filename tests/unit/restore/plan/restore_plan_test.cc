@@ -67,6 +67,21 @@ TEST_F(RestorePlanTest, ARowTakesALaterVersionOnlyIfThatWasInTransit) {
   EXPECT_EQ(Brought({then}), "1 later-work mismatch ");
 }
 
+TEST_F(RestorePlanTest, HeldDeletionsAreNoLossButABlockedCaptureIs) {
+  const auto kinds = [this](const std::vector<Alarm>& alarms) {
+    past_.Put(kNoPackage, kTroublePrefix + std::string("documents/a"), EncodeTrouble(alarms));
+    return KindsOfLosses(Plan().losses);
+  };
+  const Alarm held{
+      .condition = Condition::kCaptureBlocked, .values = {"held"}, .cause = Cause::kDeletionsHeld};
+  EXPECT_EQ(kinds({held}), "");
+  // An agent of 0.6.0 sends no cause.
+  EXPECT_EQ(kinds({{Condition::kCaptureBlocked,
+                    {"gone; 200 deletions are held; to confirm them: touch x"}}}),
+            "");
+  EXPECT_EQ(kinds({held, {Condition::kCaptureBlocked, {"no disk space"}}}), "gap ");
+}
+
 TEST_F(RestorePlanTest, WorkThatTheLogCannotGetIsNotCountedAsNone) {
   const v1::AsOf then = restore::AtIndex(Commit());
   past_.Write("a", 1);

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+// suspect_files_test.cc — which changes from before an incident's estimated start a plan names.
+#include "tools/restore/plan/suspect_files.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "replicator/base/join.h"
+#include "replicator/plan/good_version.h"
+#include "tests/unit/restore/plan/fake_past.h"
+#include "tools/restore/plan/fit.h"
+
+namespace kembar::admin {
+namespace {
+
+class SuspectFilesTest : public ::testing::Test {
+ protected:
+  std::string CommandsOf(PlanRequest request) {
+    request.scope.rows = false;
+    request.last = past_.last();
+    const Losses losses = FitPlan(*PlanRestore(&past_, request), {.restore_command = "restore"});
+    const Losses read = LossesFrom(LossesJson(losses));
+    const Loss* const loss = FindLoss(read, LossKind::kSuspectFiles);
+    return loss == nullptr ? "" : Join(loss->commands, "; ");
+  }
+  // The incident begins after the last record. Both values of --as-of must agree.
+  std::string Commands() {
+    const v1::AsOf as_of = restore::AtIndex(past_.last());
+    EXPECT_EQ(CommandsOf({as_of}), "");
+    std::string commands = CommandsOf({.good_files = past_.last()});
+    EXPECT_EQ(CommandsOf({.as_of = as_of, .is_last_good = true}), commands);
+    return commands;
+  }
+  static StatedFile HashOf(uint64_t size) {
+    return {.algorithm = HashKind::kSha256, .hash = ToHex(Sha256({std::to_string(size)}))};
+  }
+
+  FakePast past_;
+};
+
+TEST_F(SuspectFilesTest, OnlyAHashClearsAnOverwrittenFile) {
+  for (const uint64_t size : {1U, 2U, 3U}) past_.Write("a", size);
+  past_.needs.documents["document/a"] = {"paket/1", {{.size = 3}}};
+  EXPECT_EQ(Commands(), "restore --overwrite --as-of 2 --path a");
+  past_.needs.documents["document/a"].stated = {HashOf(1)};
+  EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
+  past_.needs.documents["document/a"].stated = {HashOf(3)};
+  EXPECT_EQ(Commands(), "");
+}
+
+TEST_F(SuspectFilesTest, UploadsRepairsAndWithdrawalsAreNotSuspect) {
+  for (const uint64_t size : {0U, 5U, 5U}) past_.Write("uploaded", size);
+  for (const uint64_t size : {1U, 2U, 1U}) past_.Write("repaired", size);
+  for (const uint64_t size : {1U, 2U}) past_.Write(kCanaryFile, size);
+  past_.Write("withdrawn", 1);
+  past_.Delete("paket/1", "document/withdrawn");
+  EXPECT_EQ(Commands(), "");
+}
+
+TEST_F(SuspectFilesTest, AFileThatArrivedDuringTheAttackGetsItsOwnCommand) {
+  for (const uint64_t size : {1U, 0U}) {
+    past_.Write("a", size);
+    past_.Write("-b", size);
+  }
+  for (const uint64_t size : {1U, 2U}) past_.Write("c", size);
+  EXPECT_EQ(Commands(),
+            "restore --overwrite --as-of 5 --path c; "
+            "restore --overwrite --as-of 2 --path a --path document/-b");
+}
+
+TEST_F(SuspectFilesTest, ARenamedFileGetsTheVersionBeforeItsEncryptionWithinThePeriod) {
+  for (const uint64_t size : {1U, 2U}) past_.Write("a", size);
+  past_.Delete("paket/1", "document/a");
+  const std::vector<PastVersion> versions =
+      VersionsOfFiles(&past_, {"document/a"})->at("document/a");
+  const auto earlier = [&versions](uint64_t restored, const SuspectPeriod& period) {
+    return VersionBeforeSuspectChange(versions, restored, {}, period).value_or(PastContent()).index;
+  };
+  EXPECT_EQ(earlier(0, {0, 3}), 1U);
+  EXPECT_EQ(earlier(2, {2'000'000, 3}), 1U);
+  EXPECT_EQ(earlier(2, {2'000'001, 3}), 0U);
+  EXPECT_EQ(earlier(1, {0, 1}), 0U);
+}
+
+TEST(SuspectFiles, OnlyAPreviewShortensTheCommands) {
+  std::vector<SuspectFile> files(500);
+  for (size_t at = 0; at < files.size(); ++at) files[at] = {std::to_string(at) + " a.pdf", 1, 2};
+  const Losses losses = {LossOfSuspectFiles(files, "restore")};
+  EXPECT_THAT(LossesText(losses).English(), ::testing::HasSubstr("1 of 10 commands"));
+  const std::string text = PlanText({}, losses).English();
+  for (const SuspectFile& file : files)
+    EXPECT_THAT(text, ::testing::HasSubstr("--path '" + file.path + "'"));
+}
+
+}  // namespace
+}  // namespace kembar::admin
