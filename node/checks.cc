@@ -13,10 +13,11 @@
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/certificate_files.h"
 #include "node/chunk_bucket.h"
+#include "node/config/access_rules.h"
 #include "node/http/https_server.h"
-#include "node/rpc/access.h"
 #include "node/service/clock.h"
 #include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/listener.h"
 #include "node/service/own_address.h"
 #include "node/service/program.h"
@@ -159,8 +160,24 @@ Status CheckData(const NodeConfig& config) {
       .Because(Cause::kNoSpace);
 }
 
+// `kembar-certificates distrust` leaves a comment in the place of a CA. Nobody must be advised to
+// trust that CA again.
+bool IsPeerDistrusted(const PeerConfig& peer, const std::string& authorities) {
+  return authorities.find(" of " + peer.institution + "\n", authorities.find("# distrusted ")) !=
+             authorities.npos &&
+         std::ranges::count(ListCas(authorities), peer.institution, &TrustedCa::institution) == 0;
+}
+
 // A peer without an address dials this node, so it cannot be asked.
-Status CheckPeer(const PeerConfig& peer) {
+Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
+  if (IsPeerDistrusted(peer, authorities)) {
+    return {Code::kPrecondition,
+            Msg("{} is a peer, but its institution {} is distrusted here",
+                {peer.name, peer.institution}),
+            Msg("if it has left, delete its [[peer]] section from kembard.toml. To admit its new "
+                "server: sudo kembarctl invite {}",
+                {peer.name})};
+  }
   const int64_t asked_us = WallUs();
   const Result<v1::StatusResponse> answer = Ask(peer.address);
   if (!answer.ok()) {
@@ -240,8 +257,10 @@ std::vector<Check> CheckNode(const NodeConfig& config) {
   if (Status bucket = CheckChunkBucket(config); config.blobs.store == "s3" || !bucket.ok()) {
     checks.push_back({"bucket", std::move(bucket)});
   }
+  const std::string authorities = ContentOrNothing(config.tls.authorities);
   for (const PeerConfig& peer : config.peers) {
-    if (!peer.address.empty()) checks.push_back({"node " + peer.name, CheckPeer(peer)});
+    if (!peer.address.empty())
+      checks.push_back({"node " + peer.name, CheckPeer(peer, authorities)});
   }
   if (OwnIdentity() != nullptr)
     checks.push_back({Msg("other certificates").English(), CheckRenewals(config)});

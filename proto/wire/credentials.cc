@@ -218,12 +218,30 @@ class Tls {
         pair_.path(), pair_.path(), authorities_.path(), kReloadSeconds);
   }
 
+  // Whatever is wrong with this program's own certificate, it must still refuse the others.
   Status Load() {
+    const Result<std::string> authorities = ReadPem(files_.authorities);
+    if (authorities.ok()) NoteRevocations(*authorities);
+    Status own = LoadPair(authorities);
+    if (!authorities.ok() || certificate_.empty()) return own;
+    if (own.ok() || !IssuerKeyId(certificate_, *authorities).empty()) {
+      whole_authorities_ = *authorities;
+      trust->SetAuthorities(whole_authorities_);
+      RETURN_IF_ERROR(authorities_.Put(whole_authorities_));
+    } else {
+      // A file without this program's CA may be half written. Its revocations count even so.
+      trust->SetAuthorities(whole_authorities_ + "\n" + *authorities);
+    }
+    const Result<Identity> in_use = trust->Recognise(certificate_);  // for AuthorityEnds
+    return own.ok() ? in_use.status() : own;
+  }
+
+  Status LoadPair(const Result<std::string>& read_authorities) {
     const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
     ASSIGN_OR_RETURN(const std::string certificate, ReadPem(files_.certificate));
     ASSIGN_OR_RETURN(const std::string key, ReadPem(key_file));
-    ASSIGN_OR_RETURN(const std::string authorities, ReadPem(files_.authorities));
-    NoteRevocations(authorities);
+    RETURN_IF_ERROR(read_authorities.status());
+    const std::string& authorities = *read_authorities;
     const Msg which = Msg("certificate {}", {files_.certificate});
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));
@@ -246,10 +264,8 @@ class Tls {
                  Msg(kRenewAuthority))
           .Because(Cause::kCertificateExpired);
     }
-    trust->SetAuthorities(authorities);
-    RETURN_IF_ERROR(trust->Recognise(certificate).status());  // so its authority is in use
-    RETURN_IF_ERROR(authorities_.Put(authorities));
     RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
+    certificate_ = certificate;
     valid_until_s = std::time(nullptr) + valid_s;
     return {};
   }
@@ -277,6 +293,7 @@ class Tls {
 
   const TlsFiles files_;
   MemoryFile pair_, authorities_;
+  std::string certificate_, whole_authorities_;  // those in use; only Load touches them
   std::mutex mutex_;
   Provider of_server_;
   Status revocation_mistake_;

@@ -19,6 +19,7 @@
 
 #include "proto/wire/revocations.h"
 #include "replicator/base/cause.h"
+#include "replicator/base/digest.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/renewal.h"
@@ -143,18 +144,31 @@ bool IsRevoked(X509* leaf, const Identity& who, const Revocations& revocations) 
   if (digits == nullptr) return true;
   const bool revoked = revocations.Has(who, digits);
   OPENSSL_free(digits);
-  return revoked;
+  return revoked || revocations.HasName(who, CertificateTimeUs(X509_get0_notBefore(leaf)));
+}
+
+Result<Identity> IdentityIn(X509* leaf) {
+  const std::vector<std::string> uris = UrisOf(leaf);
+  if (uris.size() == 1) return ParseIdentity(uris.front());
+  return Status(Code::kInvalid, Msg("it has {} URIs and must have exactly one", {uris.size()}));
+}
+
+// Empty: the key cannot be read, so it verifies no signature either.
+std::string KeyIdOfCa(X509* authority) {
+  constexpr size_t kDigits = 24;
+  const Input out(BIO_new(BIO_s_mem()));
+  EVP_PKEY* const key = X509_get0_pubkey(authority);
+  if (!out || key == nullptr || PEM_write_bio_PUBKEY(out.get(), key) != 1) return {};
+  char* pem = nullptr;
+  const auto size = static_cast<size_t>(BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &pem));
+  return ToHex(Sha256({std::string_view(pem, size)})).substr(0, kDigits);
 }
 
 }  // namespace
 
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities) {
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
-  const std::vector<std::string> uris = UrisOf(leaf.get());
-  if (uris.size() != 1) {
-    return Status(Code::kInvalid, Msg("it has {} URIs and must have exactly one", {uris.size()}));
-  }
-  ASSIGN_OR_RETURN(Identity identity, ParseIdentity(uris.front()));
+  ASSIGN_OR_RETURN(Identity identity, IdentityIn(leaf.get()));
   const auto parsed = ParseAuthorities(authorities);
   if (IsRevoked(leaf.get(), identity, parsed->revocations)) {
     return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
@@ -167,6 +181,46 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
 
 Status CheckRevocations(std::string_view authorities) {
   return ParseAuthorities(authorities)->revocations.mistake();
+}
+
+Result<Identity> ClaimedIdentity(std::string_view certificate) {
+  ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
+  return IdentityIn(leaf.get());
+}
+
+std::vector<TrustedCa> ListCas(std::string_view authorities) {
+  const auto parsed = ParseAuthorities(authorities);
+  std::vector<TrustedCa> cas;
+  for (const auto& [uris, one] : parsed->by_uris) {
+    if (uris.size() != 1 || !uris.front().starts_with(kIdentityScheme)) continue;
+    const TrustedCa ca{uris.front().substr(kIdentityScheme.size()), KeyIdOfCa(one.get()),
+                       CertificateTimeUs(X509_get0_notBefore(one.get())), NotAfterUs(one.get())};
+    if (ca.key_id.empty() || !IsPlainName(ca.institution, kIdentityPartBytesMax)) continue;
+    const auto same = std::ranges::find_if(cas, [&ca](const TrustedCa& other) {
+      return other.key_id == ca.key_id && other.institution == ca.institution;
+    });
+    if (same == cas.end()) {
+      cas.push_back(ca);
+      continue;
+    }
+    same->created_us = std::min(same->created_us, ca.created_us);
+    same->expires_us = std::max(same->expires_us, ca.expires_us);
+  }
+  return cas;
+}
+
+std::string IssuerKeyId(std::string_view certificate, std::string_view authorities) {
+  const Result<Certificate> leaf = ReadCertificate(certificate);
+  const Result<Identity> who = leaf.ok() ? IdentityIn(leaf->get()) : leaf.status();
+  if (!who.ok()) return {};
+  const auto parsed = ParseAuthorities(authorities);
+  const auto [first, end] =
+      parsed->by_uris.equal_range({std::string(kIdentityScheme) + who->institution});
+  for (auto one = first; one != end; ++one) {
+    X509* const authority = one->second.get();
+    if (X509_verify(leaf->get(), X509_get0_pubkey(authority)) == 1) return KeyIdOfCa(authority);
+  }
+  return {};
 }
 
 Result<std::string> InstitutionOf(std::string_view authority) {

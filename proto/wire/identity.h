@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "replicator/base/status.h"
 #include "replicator/schema/identity.h"
@@ -19,11 +20,24 @@
 namespace kembar {
 
 // Returns the identity in `certificate`, if an authority of its institution among `authorities` has
-// signed it. Both are PEM. A line "revoked URI SERIAL" in `authorities` refuses one certificate.
+// signed it. Both are PEM. It must not be revoked in `authorities` (revocations.h).
 // This function does not check whether it is valid today. kInvalid says what is wrong.
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
 // kInvalid: a revocation among the authorities cannot be read (revocations.h).
 Status CheckRevocations(std::string_view authorities);
+
+// The name in a certificate. It proves nothing, because no signature is checked.
+Result<Identity> ClaimedIdentity(std::string_view certificate);
+
+struct TrustedCa {
+  std::string institution;
+  std::string key_id;  // as kembar-certificates computes it; a renewal does not change it
+  int64_t created_us = 0, expires_us = 0;
+};
+// The CAs in a PEM text, by institution. A renewed CA is listed once.
+std::vector<TrustedCa> ListCas(std::string_view authorities);
+// The key ID of the CA that has issued a certificate, even a revoked one. Empty: none of these has.
+std::string IssuerKeyId(std::string_view certificate, std::string_view authorities);
 
 // The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is not an authority.
 Result<std::string> InstitutionOf(std::string_view authority);

@@ -2,6 +2,9 @@
 #include "proto/wire/revocations.h"
 
 #include <algorithm>
+#include <optional>
+
+#include "replicator/base/time.h"
 
 namespace kembar {
 namespace {
@@ -81,12 +84,33 @@ std::vector<std::string> SerialsAt(const std::vector<TypedWord>& words, size_t a
   return serials;
 }
 
+// Reads "NAME issued-until TIME".
+std::optional<Revocation> RevokedNameAt(const std::vector<TypedWord>& words, size_t at) {
+  if (at + 2 >= words.size() || words[at + 1].text != "issued-until") return std::nullopt;
+  std::string time = words[at + 2].text;
+  std::ranges::replace(time, 't', 'T');
+  std::ranges::replace(time, 'z', 'Z');
+  const Result<int64_t> until_us = ParseTime(time);
+  if (!time.ends_with('Z') || !until_us.ok() || !ParseIdentity(words[at].text).ok())
+    return std::nullopt;
+  return Revocation{words[at].text, "", *until_us};
+}
+
 }  // namespace
 
 Revocations::Revocations(std::string_view text, const std::set<std::string>& institutions) {
   const std::vector<TypedWord> words = TypedWords(text);
   for (size_t i = 0; i < words.size(); ++i) {
     const TypedWord& word = words[i];
+    if (word.text == "revoked-name") {
+      if (const std::optional<Revocation> name = RevokedNameAt(words, i + 1)) {
+        list_.push_back(*name);
+        ++i;
+      } else {
+        NoteMistake(word.line, Msg("it is not \"revoked-name NAME issued-until TIME\""));
+      }
+      continue;
+    }
     if (!SaysRevoked(word.text) && !LooksLikeName(word.text)) continue;
     const bool named = SaysRevoked(word.text) && i + 1 < words.size();
     const Result<Identity> who = ParseIdentity(named ? words[i + 1].text : "");
@@ -97,6 +121,7 @@ Revocations::Revocations(std::string_view text, const std::set<std::string>& ins
       continue;
     }
     ++i;
+    list_.push_back({who->ToString(), serials.back()});
     for (const std::string& serial : serials)
       entries_.push_back({who->institution, who->ToString(), WithoutLeadingZeros(serial)});
     const auto is_its = [&who](const std::string& one) {
@@ -124,6 +149,13 @@ bool Revocations::Has(const Identity& who, std::string_view serial) const {
     return number.size() >= kRandomSerialDigits
                ? entry.institution == InSmallLetters(who.institution)
                : entry.uri == InSmallLetters(who.ToString());
+  });
+}
+
+bool Revocations::HasName(const Identity& who, int64_t issued_us) const {
+  const std::string uri = InSmallLetters(who.ToString());
+  return std::ranges::any_of(list_, [&](const Revocation& one) {
+    return one.serial.empty() && one.who == uri && issued_us <= one.issued_until_us;
   });
 }
 

@@ -4,6 +4,9 @@
 // People copy such a line from a mail, or type it from a letter. So letter case, blanks, line
 // breaks, quotes and the colons of a serial number do not count.
 //
+// A line "# revoked-name NAME issued-until 2027-01-03T02:50:00Z" refuses every certificate of that
+// name that was issued up to and including that second. Releases up to 0.7.0 take it for a comment.
+//
 // Pure.
 #pragma once
 
@@ -17,6 +20,12 @@
 
 namespace kembar {
 
+struct Revocation {
+  std::string who;              // a URI in small letters
+  std::string serial;           // empty: the name is revoked
+  int64_t issued_until_us = 0;  // of a revoked name
+};
+
 class Revocations {
  public:
   Revocations() = default;
@@ -25,6 +34,9 @@ class Revocations {
 
   // `serial` is hexadecimal.
   bool Has(const Identity& who, std::string_view serial) const;
+  bool HasName(const Identity& who, int64_t issued_us) const;
+  // In the order of the file.
+  const std::vector<Revocation>& list() const { return list_; }
   // The first line that seems meant to revoke, and may have no effect. The other lines count.
   const Status& mistake() const { return mistake_; }
 
@@ -35,6 +47,7 @@ class Revocations {
   void NoteMistake(size_t line, const Msg& what);
 
   std::vector<Entry> entries_;
+  std::vector<Revocation> list_;
   Status mistake_;
 };
 

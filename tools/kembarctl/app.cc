@@ -13,6 +13,7 @@
 #include "replicator/base/join.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/status/log_view.h"
+#include "tools/kembarctl/access.h"
 #include "tools/kembarctl/cmd_archive.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/examples.h"
@@ -35,7 +36,7 @@ struct CommandGroup {
   std::string_view names;
 };
 constexpr CommandGroup kCommandGroups[] = {
-    {Words("Set up:"), "init invite protect unprotect doctor mapping completion"},
+    {Words("Set up:"), "init invite protect unprotect doctor access mapping completion"},
     {Words("Every day:"),
      "status report account package page check space audit verify acknowledge"},
     {Words("A bad day:"),
@@ -497,6 +498,8 @@ int Main(int argc, char** argv) {
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);
   if (argc > 2 && std::string_view(argv[1]) == "--trial")
     return RunTrialStep(std::vector<std::string>(argv + 2, argv + argc));
+  if (argc > 2 && std::string_view(argv[1]) == "--certificates")
+    return RunCertificateStep(std::vector<std::string>(argv + 2, argv + argc));
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
   Globals globals;
   Selection selected;

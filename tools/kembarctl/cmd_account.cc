@@ -17,6 +17,7 @@
 #include "tools/common/past/log_reader.h"
 #include "tools/copies/import/mailed.h"
 #include "tools/copies/import/text.h"
+#include "tools/kembarctl/access.h"
 #include "tools/kembarctl/page.h"
 #include "tools/office/site/this_server.h"
 #include "tools/restore/plan/cut.h"
@@ -26,10 +27,10 @@ namespace {
 
 // The newest version that a person has appended of each item with this prefix, unless it is a
 // deletion.
-Result<std::map<std::string, Record>> ItemsOfPersons(Context* context, const std::string& prefix) {
-  ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  v1::ListItemsRequest request =
-      client::ItemsRequest(context->handle.log(), {}, kNoPackage, prefix);
+Result<std::map<std::string, Record>> ItemsOfPersons(const client::LogHandle& handle,
+                                                     const std::string& prefix) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  v1::ListItemsRequest request = client::ItemsRequest(handle.log(), {}, kNoPackage, prefix);
   request.set_versions_max(UINT32_MAX);
   request.set_as_records(true);
   ASSIGN_OR_RETURN(const auto answer,
@@ -138,7 +139,7 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
   RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
   const std::string item = kAccountPrefix + account.name;
-  ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context, item));
+  ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context->handle, item));
   if (accounts.contains(item) && !options.replace) {
     return Status(Code::kExists, Msg("there is an account {} already", {account.name}),
                   Msg("--replace gives it these packages and a new password"));
@@ -166,7 +167,7 @@ Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options)
   ASSIGN_OR_RETURN(const std::string name, AccountName(options.name));
   RETURN_IF_ERROR(context->handle.Open());
   RETURN_IF_ERROR(RequirePerson());
-  ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context, kAccountPrefix + name));
+  ASSIGN_OR_RETURN(const auto accounts, ItemsOfPersons(context->handle, kAccountPrefix + name));
   if (!accounts.contains(kAccountPrefix + name)) {
     return Status(Code::kNotFound, Msg("there is no account {}", {name}),
                   Msg("kembarctl account list"));
@@ -180,31 +181,7 @@ Result<Answer> RunAccountRemove(Context* context, const AccountOptions& options)
                 Line("{name} cannot log in any more, and is logged out.")};
 }
 
-Result<Answer> RunAccountList(Context* context) {
-  RETURN_IF_ERROR(context->handle.Open());
-  ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(context, kAccountPrefix));
-  Json list = Json::array();
-  Status trouble;
-  for (const auto& [item, record] : items) {
-    const auto account = DecodeAccount(item.substr(sizeof kAccountPrefix - 1), record.payload);
-    if (!account.ok()) {
-      trouble = account.status().WithHint(Msg("kembarctl account remove"));
-      continue;
-    }
-    list.push_back({{"name", account->name},
-                    {"all", account->all},
-                    {"units", account->units},
-                    {"time", JsonTime(RecordTime(record))},
-                    {"by", record.source.substr(sizeof kPersonSource - 1)}});
-  }
-  const Layout table = [](Json accounts) {
-    for (Json& account : accounts) {
-      if (account["all"] == true) account["units"] = Say("all packages");
-    }
-    return Rows("ACCOUNT {name} | SEES {units} | MADE {time:time}")(accounts);
-  };
-  return Answer{list, Stack({table, Line("{:size} {account|accounts}")}), kExitOk, trouble};
-}
+Result<Answer> RunAccountList(Context* context) { return ListPageAccounts(context->handle); }
 
 // ---- page --------------------------------------------------------------------------------------
 
@@ -215,7 +192,7 @@ struct PageOptions {
 };
 
 Result<PageSettings> SettingsOfPage(Context* context) {
-  ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(context, kPageSettingsItem));
+  ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(context->handle, kPageSettingsItem));
   const auto found = items.find(kPageSettingsItem);
   if (found == items.end()) return PageSettings();
   return DecodePageSettings(found->second.payload);
@@ -311,6 +288,32 @@ Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
 }
 
 }  // namespace
+
+Result<Answer> ListPageAccounts(const client::LogHandle& handle) {
+  RETURN_IF_ERROR(handle.Open());
+  ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(handle, kAccountPrefix));
+  Json list = Json::array();
+  Status trouble;
+  for (const auto& [item, record] : items) {
+    const auto account = DecodeAccount(item.substr(sizeof kAccountPrefix - 1), record.payload);
+    if (!account.ok()) {
+      trouble = account.status().WithHint(Msg("kembarctl account remove"));
+      continue;
+    }
+    list.push_back({{"name", account->name},
+                    {"all", account->all},
+                    {"units", account->units},
+                    {"time", JsonTime(RecordTime(record))},
+                    {"by", record.source.substr(sizeof kPersonSource - 1)}});
+  }
+  const Layout table = [](Json accounts) {
+    for (Json& account : accounts) {
+      if (account["all"] == true) account["units"] = Say("all packages");
+    }
+    return Rows("ACCOUNT {name} | SEES {units} | MADE {time:time}")(accounts);
+  };
+  return Answer{list, Stack({table, Line("{:size} {account|accounts}")}), kExitOk, trouble};
+}
 
 void AddAccountCommands(CommandLine* line) {
   const auto a = std::make_shared<AccountOptions>();

@@ -6,6 +6,8 @@
 #include "tools/copies/import_contents.h"
 #include "tools/copies/import_copy.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/office/site/leftover_access.h"
+#include "tools/office/site/running_site.h"
 
 namespace kembar::admin {
 namespace {
@@ -62,9 +64,21 @@ Result<Answer> RunExport(Context* context, const CopyOptions& options) {
   return AnswerOf(exported);
 }
 
+// The sites with which this server shares the log no more, once --at has deleted it.
+Result<std::vector<std::string>> SitesPartedByRemoval(const Context& context) {
+  ASSIGN_OR_RETURN(const client::NodeView* const at, context.handle.Site(context.selected.at));
+  const v1::LogStatus* const log = at->Log(context.handle.log());
+  if (log == nullptr || at->name != context.globals.here) return std::vector{at->name};
+  std::vector<std::string> others = SitesOf(*log);
+  std::erase(others, at->name);
+  return others;
+}
+
 Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> parted, SitesPartedByRemoval(*context));
   ASSIGN_OR_RETURN(const Exported exported,
                    RemoveLog(context->handle, options.dir, options.incomplete));
+  for (const Msg& line : AdviceAfterRemoval(kConfigDir, context->handle.log(), parted)) Note(line);
   Answer answer = AnswerOf(exported);
   answer.json["removed_from"] = context->selected.at;
   answer.layout = Stack({answer.layout, Line("Log {log} is deleted from {removed_from}.")});

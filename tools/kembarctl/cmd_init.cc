@@ -14,6 +14,7 @@
 #include "node/service/host.h"
 #include "node/service/own_address.h"
 #include "replicator/base/config_text.h"
+#include "tools/kembarctl/access.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/office/site/join.h"
@@ -265,6 +266,7 @@ void AddInitCommands(CommandLine* line) {
   AddInviteCommand(line);
   AddProtectCommand(line);
   AddDoctorCommand(line);
+  AddAccessCommand(line);
   AddSupportCommand(line);
 }
 

@@ -16,6 +16,7 @@
 #include "tools/office/site/disk_advice.h"
 #include "tools/office/site/invitation.h"
 #include "tools/office/site/join.h"
+#include "tools/office/site/leftover_access.h"
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/site_look.h"
 
@@ -115,6 +116,27 @@ void TellOfNewcomer(const client::LogHandle& own, const v1::StatusResponse& here
   }
 }
 
+// `before` has the files as they were before `other` joined.
+void TellOfOldAccess(const std::string& dir, const SiteFiles& before, const v1::Site& other,
+                     bool is_new_server) {
+  const auto peer = before.peers.find(other.name());
+  if (peer == before.peers.end()) return;
+  const std::string& institution = peer->second.institution;
+  for (const Msg& line : AdviceAfterReplacement(dir, other.name(), other.authority(), institution))
+    Note(line);
+  const auto is_kept = [&other](const std::string& ca) {
+    return HaveSameKey(ca, other.authority());
+  };
+  if (!is_new_server ||
+      std::ranges::none_of(AuthoritiesOf(before.authorities, institution), is_kept))
+    return;
+  Note(
+      Msg("Warning: {} has kept its CA, so the keys of its old server still work. To revoke them, "
+          "run there:",
+          {SiteName(other.name())}));
+  Note(Msg::Plain("  sudo kembar-certificates renew --revoke-old /DISK/authority.key"));
+}
+
 Status CheckInviteOptions(const InviteOptions& options) {
   for (const Status& checked : {kValidName.check(options.name), CheckMailReceivers(options.mail)}) {
     if (!checked.ok()) return WrongUsage(checked.what(), checked.advice());
@@ -154,6 +176,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   RETURN_IF_ERROR(succession.Agree());
   Invitation settled;
   std::set<std::string> office_leads;
+  bool is_new_server = false;
   JoinHost host{.self = site.Describe(site.name), .code = code};
   host.on_listening = [&] {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
@@ -176,6 +199,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
       Note(Msg("{} has come, but cannot join. The invitation stays.", {other.name()}));
     if (!taken.ok()) PrintError(taken.status());
     ASSIGN_OR_RETURN(settled, taken);
+    is_new_server = !candidacy.set_up();
     if (binding && welcome->hub())
       office_leads = {candidacy.logs().begin(), candidacy.logs().end()};
     return settled.logs.front();
@@ -191,6 +215,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   const Status entered = EnterNewcomer(own, settled, other, office_leads);
   RETURN_IF_ERROR(by_hand.empty() ? entered : entered.WithHint(by_hand + "; " + entered.advice()));
   TellOfNewcomer(own, here, settled, other);
+  TellOfOldAccess(options.dir, site, other, is_new_server);
   if (succession.failed_over()) {
     Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
     return Answer{};
@@ -265,6 +290,7 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
     RETURN_IF_ERROR(PutMember(own, joined.log, site.Describe(site.name)));
     RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
   }
+  TellOfOldAccess(dir, site, joined.site, /*is_new_server=*/false);
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
   return Answer{{{"site", site.name},
                  {"other", other},

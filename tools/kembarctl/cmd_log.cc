@@ -10,6 +10,7 @@
 #include "tools/copies/import/amount.h"
 #include "tools/copies/import/import.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/office/site/leftover_access.h"
 #include "tools/office/site/members.h"
 
 namespace kembar::admin {
@@ -155,7 +156,9 @@ Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
     RETURN_IF_ERROR(WarnBeforeRemoval(context->handle, WithoutSite(config, name), name));
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
   ASSIGN_OR_RETURN(config, PresentConfig(context));  // a new site may have begun to count meanwhile
-  return Change(context, WithoutSite(config, name), "remove " + name);
+  ASSIGN_OR_RETURN(Answer answer, Change(context, WithoutSite(config, name), "remove " + name));
+  for (const Msg& line : AdviceAfterRemoval(kConfigDir, context->handle.log(), {name})) Note(line);
+  return answer;
 }
 
 // ---- append, log read --------------------------------------------------------------------------

@@ -8,6 +8,7 @@ namespace {
 
 // clang-format off
 constexpr std::string_view kExamples[] = {
+    "access",
     "account add siti --all",
     "account list",
     "account remove siti",

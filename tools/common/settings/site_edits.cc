@@ -231,6 +231,29 @@ std::string WithAccessForNow(const std::string& text, const std::string& institu
                              {{of_hub, PeopleEntryForNow(institution, log)}});
 }
 
+std::string WithoutAccess(const std::string& text, const std::string& institution) {
+  TomlLines lines = absl::StrSplit(text, '\n');
+  const auto is_blank = [&lines](size_t at) {
+    return absl::StripAsciiWhitespace(lines[at]).empty();
+  };
+  const std::vector<TomlBlock> callers = BlocksOf(lines, "caller");
+  std::vector<bool> removed(lines.size());
+  for (const TomlBlock& caller : callers) {
+    if (!caller.values.Texts()["who"].starts_with("spiffe://" + institution + "/")) continue;
+    size_t begin = caller.begin, end = caller.end;
+    while (is_blank(end - 1) || LineBegins(lines[end - 1], '#')) --end;
+    while (begin > 0 && LineBegins(lines[begin - 1], '#')) --begin;
+    // A comment that no blank line precedes may be about the file, or about the previous entry.
+    begin = begin > 0 && is_blank(begin - 1) ? begin - 1 : caller.begin;
+    for (size_t i = begin; i < end; ++i) removed[i] = true;
+  }
+  TomlLines kept;
+  for (size_t i = 0; i < lines.size(); ++i) {
+    if (!removed[i]) kept.push_back(std::move(lines[i]));
+  }
+  return absl::StrJoin(kept, "\n");
+}
+
 bool HasEntryOfHub(const std::string& text, const std::string& institution) {
   const TomlLines lines = absl::StrSplit(text, '\n');
   bool found = false;

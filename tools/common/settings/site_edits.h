@@ -42,6 +42,8 @@ std::string WithAccess(const std::string& text, const std::string& institution,
 // WithAccess is called for it.
 std::string WithAccessForNow(const std::string& text, const std::string& institution,
                              const std::string& log);
+// access.toml without the [[caller]] sections of this institution, and the comments on them.
+std::string WithoutAccess(const std::string& text, const std::string& institution);
 // Whether access.toml has taken this institution in as a hub, and nobody has let it administer
 // since.
 bool HasEntryOfHub(const std::string& text, const std::string& institution);

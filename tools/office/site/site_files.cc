@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdlib>
 #include <filesystem>
 
 #include "node/config/config.h"
@@ -50,8 +49,8 @@ Status WriteAccess(const NewSite& site, const std::string& institution, const st
   std::string text = Fill(
       "# Written by kembarctl init. Who may do what at this site: docs/auditor/security.md\n"
       "# A change counts from the next call on. Nothing has to be restarted.\n#\n"
-      "# Has somebody left, or is a laptop lost? Write that person above all others:\n"
-      "#   [[caller]]\n#   who = \"spiffe://{}/person/agus\"\n#   may = []\n",
+      "# To see what is in effect: sudo kembarctl access\n"
+      "# When somebody leaves: sudo kembar-certificates revoke {}/person/NAME\n",
       {site.institution});
   text += OwnDrillEntry(site.institution);
   if (institution != site.institution)
@@ -174,14 +173,7 @@ std::string HttpListenOf(const std::string& address) {
                       PortBesideNode(ParseHostPort(address)->port, kHttpPortAfterNode));
 }
 
-std::string PersonName() {
-  const char* const name = std::getenv("SUDO_USER");
-  return name == nullptr ? "admin" : name;
-}
-
-std::vector<std::string> FirstPeople() {
-  return {PersonName(), PersonName() == "colleague" ? "admin" : "colleague"};
-}
+std::vector<std::string> FirstPeople() { return {"operator", "colleague"}; }
 
 Result<std::string> MakeCertificates(const NewSite& site, const std::string& draft) {
   Certificates certificates(draft, site.institution);
@@ -216,7 +208,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   RETURN_IF_ERROR(WriteNotifyFiles(site, other, draft));
   RETURN_IF_ERROR(WriteAccess(site, institution, draft));
   RETURN_IF_ERROR(WriteSavedSites(
-      draft, {AddressesOf(site, other), site.site, site.dir + "/person-" + PersonName() + ".pem",
+      draft, {AddressesOf(site, other), site.site, site.dir + "/person-operator.pem",
               site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
   return WriteNode(site, other, institution, draft);
 }

@@ -49,9 +49,8 @@ std::string PageListenOf(const std::string& address);
 // Where its status page and its metrics listen. Port 7401 gives 127.0.0.1:7481.
 std::string HttpListenOf(const std::string& address);
 
-// The name in the certificate of the person who types the command.
-std::string PersonName();
-// This person and a colleague. Only a second person can approve of a loss.
+// The server's operator, whoever that is, and a colleague. Only a second person can approve of a
+// loss.
 std::vector<std::string> FirstPeople();
 
 // Creates in the folder `draft` the institution's authority, and certificates for the node, the

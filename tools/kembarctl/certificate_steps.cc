@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+// certificate_steps.cc — what kembar-certificates needs from the node's own code before it ends
+// somebody's access. The steps only print, and are no public interface.
+//
+//   files DIR                        the paths of the node's CAs and of its rights, one on each
+//   line members DIR INSTITUTION FILE     NAME|INSTITUTION|EFFECT for each other member. EFFECT
+//   says what
+//                                    the CAs in FILE would do to it: accepted, refused or unknown
+//   without-rights DIR INSTITUTION   access.toml without that institution
+//   accepts FILE CERTIFICATE         "accepted" or "refused"
+#include "node/service/files.h"
+#include "tools/common/settings/site_edits.h"
+#include "tools/kembarctl/access.h"
+#include "tools/office/site/site_access.h"
+
+namespace kembar::admin {
+namespace {
+
+std::string EffectOnCertificate(const std::string& certificate, const std::string& authorities) {
+  if (certificate.empty()) return "unknown\n";
+  return kembar::Identify(certificate, authorities).ok() ? "accepted\n" : "refused\n";
+}
+
+Result<std::string> EffectOnMembers(const SiteAccess& site, const std::string& institution,
+                                    const std::string& file) {
+  ASSIGN_OR_RETURN(const std::string authorities, ReadFile(file));
+  const Status tls = UseTls(site.saved.certificate.empty()
+                                ? site.node.tls
+                                : TlsFiles{site.saved.certificate, "", site.node.tls.authorities});
+  const MemberSites members = FindMemberSites(site, institution);
+  if (const Status& doubt = tls.ok() ? members.doubt : tls; !doubt.ok()) {
+    Note(Msg("Warning: {}.",
+             {doubt.Prepend(Msg("the node could not be asked, so each peer counts as a member"))
+                  .what()}));
+  }
+  std::string lines;
+  for (const MemberSite& member : members.sites) {
+    if (member.name == site.node.name) continue;
+    lines += member.name + "|" + member.institution + "|" +
+             EffectOnCertificate(member.certificate, authorities);
+  }
+  return lines;
+}
+
+Result<std::string> RightsWithout(const SiteAccess& site, const std::string& institution) {
+  RETURN_IF_ERROR(site.rules.status());
+  ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(site.node.access));
+  std::string after = WithoutAccess(before, institution);
+  const Result<AccessRules> rules = AccessRules::Parse(after, site.node.access);
+  if (rules.ok() && !rules->NamesInstitution(institution)) return after;
+  return Status(Code::kInvalid,
+                Msg("the rights of {} cannot be removed from {} automatically",
+                    {institution, site.node.access}),
+                Msg("write each entry as a [[caller]] section"));
+}
+
+Result<std::string> OutputOfCertificateStep(const std::vector<std::string>& words) {
+  const auto is = [&words](std::string_view step, size_t values) {
+    return words.size() == values + 1 && words[0] == step;
+  };
+  if (is("accepts", 2)) {
+    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(words[1]));
+    ASSIGN_OR_RETURN(const std::string certificate, ReadFile(words[2]));
+    return EffectOnCertificate(certificate, authorities);
+  }
+  if (!is("files", 1) && !is("members", 3) && !is("without-rights", 2))
+    return Status(Code::kInvalid,
+                  Msg("kembar-certificates and kembarctl are of different releases"));
+  ASSIGN_OR_RETURN(const SiteAccess site, ReadSiteAccess(words[1]));
+  if (is("files", 1)) return site.node.tls.authorities + "\n" + site.node.access + "\n";
+  return is("members", 3) ? EffectOnMembers(site, words[2], words[3])
+                          : RightsWithout(site, words[2]);
+}
+
+}  // namespace
+
+int RunCertificateStep(const std::vector<std::string>& words) {
+  const Result<std::string> text = OutputOfCertificateStep(words);
+  if (!text.ok()) {
+    PrintError(text.status());
+    return kExitFailed;
+  }
+  const bool written = std::fwrite(text->data(), 1, text->size(), stdout) == text->size() &&
+                       std::fflush(stdout) == 0;
+  return written ? kExitOk : kExitFailed;
+}
+
+}  // namespace kembar::admin

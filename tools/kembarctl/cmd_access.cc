@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_access.cc — `access`: shows who can get in at this server.
+#include "proto/wire/revocations.h"
+#include "tools/kembarctl/access.h"
+#include "tools/office/site/site_access.h"
+
+namespace kembar::admin {
+namespace {
+
+struct AccessOptions {
+  std::string dir = kConfigDir;
+};
+
+Json CaUseJson(const CaUse& use) {
+  return {{"institution", use.ca.institution},
+          {"key_id", use.ca.key_id},
+          {"created", JsonTime(use.ca.created_us)},
+          {"expires", JsonTime(use.ca.expires_us)},
+          {"used_by", use.used_by},
+          {"perhaps_used_by", use.perhaps_used_by},
+          {"command", OrNull(!use.distrust_command.empty(), use.distrust_command)}};
+}
+
+Json RevocationJson(const Revocation& one) {
+  return {{"who", one.who},
+          {"serial", OrNull(!one.serial.empty(), one.serial)},
+          {"issued_until", TimeOrNull(one.issued_until_us)}};
+}
+
+Json EffectiveRightsJson(const SiteAccess& site, const std::set<std::string>& institutions) {
+  Json rights = Json::array();
+  for (const std::string& institution : institutions) {
+    for (const EffectiveRights& one : site.rules->RightsOf(institution, site.institution, WallUs()))
+      rights.push_back({{"who", one.who}, {"log", one.log}, {"may", one.may}});
+  }
+  return rights;
+}
+
+// The accounts are items of the logs, so only a running node can tell them.
+Result<Json> AccountsOfAllLogs(const Context& context, const MemberSites& members) {
+  RETURN_IF_ERROR(members.doubt);
+  const MemberSite& self = members.sites.front();
+  Json accounts = Json::array();
+  for (const std::string& log : self.logs) {
+    ASSIGN_OR_RETURN(Answer listed,
+                     ListPageAccounts(context.handle.OfLog(log).OfOnlyNode(self.address)));
+    RETURN_IF_ERROR(listed.trouble);
+    for (Json& account : listed.json) {
+      account["log"] = log;
+      accounts.push_back(std::move(account));
+    }
+  }
+  return accounts;
+}
+
+// A table would be cut to the terminal's width, and hide a right or a part of a key ID.
+std::string AccessText(Json json) {
+  for (Json& right : json["rights"]) {
+    if (right["may"].empty()) right["may"] = Say("no rights");
+  }
+  for (Json& account : json["accounts"]) {
+    if (account["all"] == true) account["units"] = Say("all packages");
+  }
+  const auto section = [&json](const Layout& title, const char* key, const Layout& item) {
+    if (json[key].is_null()) return Stack({title, Line("  (unknown)")});
+    return Stack({title, json[key].empty() ? Line("  (none)") : Each(key, item)});
+  };
+  return Stack(
+      {section(Line("CAs that {site} trusts:"), "authorities",
+               Stack({Line("  {institution}, key ID {key_id}"),
+                      Line("    created {created:time}, expires {expires:time}"),
+                      If("used_by", Line("    used by {used_by}")),
+                      If("perhaps_used_by",
+                         Line("    perhaps used by {perhaps_used_by}, which could not be asked")),
+                      If("command",
+                         Line("    used by no member; to end its access:\n      {command}"))})),
+       section(Line("\nRights of certificates that are not revoked (* is any other name):"),
+               "rights", Line("  {who}, log {log}:\n    {may}")),
+       section(Line("\nRevoked:"), "revoked",
+               Stack({If("serial", Line("  {who}, serial number {serial}")),
+                      If("issued_until", Line("  {who}, all issued until {issued_until:time}"))})),
+       section(Line("\nAccounts of the committee's page:"), "accounts",
+               Line("  {name}, log {log}: {units}")),
+       Each("warnings", Line("\nWarning: {warning}."))})(json);
+}
+
+Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
+  ASSIGN_OR_RETURN(const SiteAccess site, ReadSiteAccess(options.dir));
+  Json warnings = Json::array();
+  const auto warn = [&warnings](const Status& found) {
+    if (!found.ok()) warnings.push_back({{"warning", found.what()}});
+  };
+  if (OwnIdentity() == nullptr || options.dir != kConfigDir)
+    warn(UseTls({site.saved.certificate, "", site.saved.authorities}));
+  std::set<std::string> institutions;
+  for (const TrustedCa& ca : site.cas) institutions.insert(ca.institution);
+  const Revocations revoked(site.authorities, institutions);
+  const MemberSites members = FindMemberSites(site);
+  const Result<Json> accounts = AccountsOfAllLogs(*context, members);
+  if (IssuerKeyId(members.sites.front().certificate, site.authorities).empty()) {
+    warn({Code::kInvalid,
+          Msg("{} lacks the node's own CA, so a running node still trusts the earlier CAs",
+              {site.node.tls.authorities})});
+  }
+  warn(revoked.mistake());
+  if (site.rules.ok()) warn(site.rules->mistake());
+  warn(members.doubt.ok() ? accounts.status()
+                          : members.doubt.Prepend(Msg(
+                                "the node could not be asked, so each peer counts as a member")));
+  return Answer{
+      {{"site", site.node.name},
+       {"institution", site.institution},
+       {"authorities", ListOf(UsesOfCas(site.cas, members.sites), CaUseJson)},
+       {"rights", site.rules.ok() ? EffectiveRightsJson(site, institutions) : Json()},
+       {"revoked", ListOf(revoked.list(), RevocationJson)},
+       {"accounts", accounts.ok() ? *accounts : Json()},
+       {"warnings", warnings}},
+      AccessText,
+      kExitOk,
+      site.rules.status().Prepend(Msg("a running node still applies the earlier rights"))};
+}
+
+}  // namespace
+
+void AddAccessCommand(CommandLine* line) {
+  const auto o = std::make_shared<AccessOptions>();
+  line->Add("access",
+            Msg("Show who can get in at this server: CAs, rights, revocations and accounts"),
+            RunAccess, o)
+      .Is({.despite_settings = true})
+      .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
+}
+
+}  // namespace kembar::admin

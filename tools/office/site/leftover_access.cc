@@ -1,0 +1,192 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/leftover_access.h"
+
+#include <absl/strings/str_join.h>
+#include <absl/strings/str_split.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "node/service/files.h"
+#include "tools/office/site/site_access.h"
+
+namespace kembar::admin {
+namespace {
+
+// OK: a member uses it.
+Status CheckCaIsUsed(const CaUse& use) {
+  if (!use.used_by.empty()) return {};
+  if (use.distrust_command.empty()) {
+    return {Code::kPrecondition,
+            Msg("the CA {} of {} may be unused, but {} could not be asked",
+                {use.ca.key_id, use.ca.institution, absl::StrJoin(use.perhaps_used_by, ", ")}),
+            Msg("run kembarctl access there, and compare the key IDs")};
+  }
+  return {Code::kPrecondition,
+          Msg("no member uses the CA {} of {}, but its certificates still work here",
+              {use.ca.key_id, use.ca.institution}),
+          Msg("unless it is new, or somebody still needs it: {}", {use.distrust_command})};
+}
+
+// Keys are recognised by their content, so that a renamed copy is found too.
+std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
+  namespace fs = std::filesystem;
+  constexpr size_t kKeyFileBytesMax = 65'536;
+  std::set<std::string> files;
+  std::error_code error, ignored;
+  for (fs::directory_iterator at(site.dir, error), end; !error && at != end; at.increment(error)) {
+    if (at->is_regular_file(ignored) && at->file_size(ignored) <= kKeyFileBytesMax)
+      files.insert(at->path());
+  }
+  if (error) return {FileError(Msg("cannot use {}", {site.dir}), error)};
+  const std::string ca = ContentOrNothing(site.dir + "/authority.pem");
+  Result<Identity> first_person = ClaimedIdentity(ContentOrNothing(site.saved.certificate));
+  std::vector<Status> found;
+  for (const std::string& file : files) {
+    const std::string text = ContentOrNothing(file);
+    if (IsKeyOf(text, ca)) {
+      found.emplace_back(
+          Code::kPrecondition,
+          Msg("the CA's key {} is on this server, so an intruder could issue certificates", {file}),
+          Msg("move it to an offline disk"));
+    }
+    const Result<Identity> who = kembar::Identify(text, site.authorities);
+    if (!who.ok() || who->kind != Identity::Kind::kPerson || !IsKeyOf(text, text) ||
+        !SecondsValid(text).ok())
+      continue;
+    if (!first_person.ok()) first_person = who;
+    if (*who == *first_person) continue;
+    found.emplace_back(
+        Code::kPrecondition,
+        Msg("a second person's key {} is on this server, so root can act as two people", {file}),
+        Msg("give the file to its owner, and delete it here"));
+  }
+  return found;
+}
+
+// A refusal in the TLS handshake gives no reason. It shows when a site answers this server's node,
+// but repeatedly hangs up on kembarctl.
+Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
+  const auto is_refusal = [answers_node](const Status& answer) {
+    return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable);
+  };
+  if (!is_refusal(CheckNodeAnswers(address))) return {};
+  const Status answer = CheckNodeAnswers(address);
+  if (!is_refusal(answer)) return {};
+  return {Code::kDenied,
+          Msg("the node at {} refuses {}, the certificate of kembarctl: {}",
+              {address, OwnIdentity()->ToString(), answer.what()}),
+          Msg("kembarctl access at that site shows why. Give the name its rights back in "
+              "access.toml there. "
+              "If it is revoked, or is a person who has left, run here: {}",
+              {"sudo kembar-certificates renew --revoke-old /DISK/authority.key"})};
+}
+
+// The node's own check of the peer at this address. Null: there is none.
+const Check* NodesCheckOfPeer(const Result<SiteAccess>& site, const std::string& address,
+                              const std::vector<Check>& done) {
+  if (!site.ok()) return nullptr;
+  const auto peer = std::ranges::find(site->node.peers, address, &PeerConfig::address);
+  if (peer == site->node.peers.end()) return nullptr;
+  const auto check = std::ranges::find_if(done, [&peer](const Check& one) {
+    return one.program == "kembard" && one.what == "node " + peer->name;
+  });
+  return check == done.end() ? nullptr : &*check;
+}
+
+// `institutions` has "" if one of them is not known.
+std::vector<Msg> AdviceOnUnusedCas(const SiteAccess& site, const std::vector<MemberSite>& members,
+                                   const std::set<std::string>& institutions) {
+  std::vector<Msg> lines;
+  std::set<std::string> commands;
+  for (const CaUse& use : UsesOfCas(site.cas, members)) {
+    const Status used = CheckCaIsUsed(use);
+    if (used.ok() || !(institutions.contains(use.ca.institution) || institutions.contains("")))
+      continue;
+    lines.push_back(Msg("Warning: {}.", {used.what()}));
+    if (use.distrust_command.empty()) {
+      lines.push_back(Msg("hint: {}", {used.advice()}));
+    } else {
+      commands.insert(use.distrust_command);
+    }
+  }
+  if (!commands.empty())
+    lines.push_back(Msg("To end that access, run here and at each remaining site:"));
+  for (const std::string& command : commands) lines.push_back(Msg::Plain("  " + command));
+  return lines;
+}
+
+Msg AdviceToReviewAccess() {
+  return Msg("This ends nobody's access. To see what is left, run at each site: {}",
+             {"sudo kembarctl access"});
+}
+
+}  // namespace
+
+std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
+                                const std::vector<Check>& done) {
+  const Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
+  std::vector<Check> checks;
+  const std::vector<std::string> addresses = absl::StrSplit(nodes, ',', absl::SkipEmpty());
+  for (const std::string& address : addresses) {
+    const Check* const of_node = NodesCheckOfPeer(site, address, done);
+    if (OwnIdentity() == nullptr || (of_node != nullptr && !of_node->result.ok())) continue;
+    if (Status accepted = CheckOperatorAccepted(address, of_node != nullptr); !accepted.ok())
+      checks.push_back(
+          {.what = "certificate", .result = std::move(accepted), .program = "kembarctl"});
+  }
+  if (!site.ok()) return checks;
+  std::vector<Status> notes = FindMisplacedKeys(*site);
+  for (const CaUse& use : UsesOfCas(site->cas, FindMemberSites(*site).sites))
+    notes.push_back(CheckCaIsUsed(use));
+  for (const Status& note : notes) {
+    if (!note.ok()) checks.push_back({.what = "access", .warning = note, .program = "kembarctl"});
+  }
+  return checks;
+}
+
+std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
+                                        const std::string& authorities,
+                                        const std::string& former_institution) {
+  const Result<SiteAccess> site = ReadSiteAccess(dir);
+  if (!site.ok()) return {AdviceToReviewAccess()};
+  std::vector<MemberSite> members = FindMemberSites(*site).sites;
+  auto joined = std::ranges::find(members, name, &MemberSite::name);
+  if (joined == members.end()) joined = members.insert(joined, {name, "", ""});
+  if (joined->key_ids.empty()) {  // its node may not have started yet
+    for (const TrustedCa& ca : ListCas(authorities)) {
+      joined->institution = ca.institution;
+      joined->key_ids.insert(ca.key_id);
+    }
+  }
+  return AdviceOnUnusedCas(*site, members, {joined->institution, former_institution});
+}
+
+std::vector<Msg> AdviceAfterRemoval(const std::string& dir, const std::string& log,
+                                    const std::vector<std::string>& names) {
+  if (OwnIdentity() == nullptr) return {};
+  const Result<SiteAccess> site = ReadSiteAccess(dir);
+  if (!site.ok() || std::ranges::count(names, site->node.name) > 0) return {AdviceToReviewAccess()};
+  std::vector<MemberSite> members = FindMemberSites(*site).sites;
+  std::erase_if(members, [&](const MemberSite& member) {  // a mirror may not know of it yet
+    return std::ranges::count(names, member.name) > 0 && member.logs == std::set{log};
+  });
+  std::set<std::string> institutions;
+  std::vector<std::string> nodes;
+  for (const std::string& name : names) {
+    const auto peer = std::ranges::find(site->node.peers, name, &PeerConfig::name);
+    const std::string institution = peer == site->node.peers.end() ? "" : peer->institution;
+    institutions.insert(institution);
+    if (!institution.empty() && std::ranges::count(members, name, &MemberSite::name) == 0)
+      nodes.push_back(institution + "/node/" + name);
+  }
+  std::vector<Msg> lines = AdviceOnUnusedCas(*site, members, institutions);
+  if (!lines.empty()) return lines;
+  lines.push_back(AdviceToReviewAccess());
+  for (const std::string& node : nodes)
+    lines.push_back(
+        Msg("To refuse only that node: {}", {"sudo kembar-certificates revoke " + node}));
+  return lines;
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// leftover_access.h — notices access that has outlived its purpose, and names the command that ends
+// it. Nothing here ends any: a CA may also serve people of whom Kembar knows nothing.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "replicator/base/msg.h"
+
+namespace kembar::admin {
+
+// For `doctor`: unused CAs, keys that belong elsewhere, and sites that refuse kembarctl's own
+// certificate. `nodes` are the addresses that kembarctl asks. `done` has the checks of the daemons.
+std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
+                                const std::vector<Check>& done);
+
+// Lines to print after a server with the CAs `authorities` has joined in the place of the site
+// `name`, which belonged to `former_institution`.
+std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
+                                        const std::string& authorities,
+                                        const std::string& former_institution);
+// Lines to print after the sites `names` have stopped sharing `log` with the node in `dir`.
+std::vector<Msg> AdviceAfterRemoval(const std::string& dir, const std::string& log,
+                                    const std::vector<std::string>& names);
+
+}  // namespace kembar::admin

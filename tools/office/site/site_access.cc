@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/site_access.h"
+
+#include <grpc/grpc_security_constants.h>
+
+#include <algorithm>
+#include <future>
+#include <map>
+
+#include "node/service/clock.h"
+#include "node/service/files.h"
+#include "node/service/own_address.h"
+#include "proto/wire/rpc_status.h"
+#include "tools/office/site/running_site.h"
+#include "tools/office/site/site_look.h"
+
+namespace kembar::admin {
+namespace {
+
+constexpr client::Millis kMemberProbeWait{8'000};
+
+// A node that denies the request has still shown its `certificate`.
+Result<v1::StatusResponse> ProbeMember(const std::string& address,
+                                       std::string* certificate = nullptr) {
+  client::ChannelPool channels;
+  grpc::ClientContext call;
+  client::Deadline::After(kMemberProbeWait).ApplyTo(&call);
+  v1::StatusResponse response;
+  const grpc::Status status = channels.Get(address)->admin->Status(&call, {}, &response);
+  const auto connection = call.auth_context();
+  if (certificate != nullptr && connection != nullptr) {
+    for (const grpc::string_ref& pem :
+         connection->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME))
+      certificate->assign(pem.data(), pem.size());
+  }
+  if (!status.ok()) return FromGrpc(status, call);
+  return response;
+}
+
+// A node's status omits the logs that the caller may not see.
+Result<v1::StatusResponse> StatusOfAllLogs(const SiteAccess& site) {
+  RETURN_IF_ERROR(site.rules.status());
+  const Identity* const self = OwnIdentity();
+  const auto sees = [&](const std::string& log) {
+    const Verdict verdict = site.rules->Judge(*self, {.log = log}, site.institution, WallUs());
+    return verdict.allowed && !verdict.if_shared;
+  };
+  if (self == nullptr || !sees("*") ||
+      !std::ranges::all_of(site.rules->RightsOf(self->institution, site.institution, WallUs()),
+                           sees, &EffectiveRights::log))
+    return Status(Code::kDenied, Msg("kembarctl has no certificate that may see all logs here"));
+  return ProbeMember(LocalAddressOf(site.node.listen));
+}
+
+void AskForCertificate(const SiteAccess& site, MemberSite* member) {
+  std::string shown;
+  const bool answered = ProbeMember(member->address, &shown).ok();
+  if (!answered && shown.empty()) return;
+  const Result<Identity> who = kembar::Identify(shown, site.authorities);
+  if (!who.ok() || who->name != member->name) return;
+  if (!member->institution.empty() && member->institution != who->institution) return;
+  member->institution = who->institution;
+  member->key_ids = {IssuerKeyId(shown, site.authorities)};
+  member->certificate = std::move(shown);
+}
+
+MemberSite ThisMemberSite(const SiteAccess& site) {
+  MemberSite self{site.node.name, LocalAddressOf(site.node.listen), site.institution};
+  self.certificate = ContentOrNothing(site.node.tls.certificate);
+  for (const std::string& file :
+       {site.node.tls.certificate, site.saved.certificate, site.saved.drill_certificate}) {
+    const std::string key_id = IssuerKeyId(ContentOrNothing(file), site.authorities);
+    if (!key_id.empty()) self.key_ids.insert(key_id);
+  }
+  return self;
+}
+
+}  // namespace
+
+Result<SiteAccess> ReadSiteAccess(const std::string& dir) {
+  if (!IsConfigured(dir)) {
+    return Status(Code::kNotFound, Msg("no node is set up in {}", {dir}),
+                  Msg("run the command with sudo on the server of a node"));
+  }
+  SiteAccess site;
+  site.dir = dir;
+  ASSIGN_OR_RETURN(site.node, LoadConfig(dir + "/kembard.toml"));
+  if (site.node.tls.certificate.empty()) {
+    return Status(Code::kPrecondition,
+                  Msg("this node has no TLS, so every user of this server has all rights"),
+                  Msg("see {}", {"docs/auditor/security.md"}));
+  }
+  ASSIGN_OR_RETURN(site.saved, ReadSavedSites(dir));
+  ASSIGN_OR_RETURN(site.authorities, ReadFile(site.node.tls.authorities));
+  ASSIGN_OR_RETURN(const std::string certificate, ReadFile(site.node.tls.certificate));
+  ASSIGN_OR_RETURN(const Identity self,
+                   ClaimedIdentity(certificate).Prepend(Msg::Plain(site.node.tls.certificate)));
+  site.institution = self.institution;
+  site.cas = ListCas(site.authorities);
+  if (!site.node.access.empty()) site.rules = AccessRules::Load(site.node.access);
+  return site;
+}
+
+MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest) {
+  const Result<v1::StatusResponse> status = StatusOfAllLogs(site);
+  MemberSites members{{ThisMemberSite(site)}, status.status()};
+  std::map<std::string, std::set<std::string>> logs_by_site;
+  if (status.ok()) {
+    for (const v1::LogStatus& log : status->logs()) {
+      members.sites.front().logs.insert(log.log());
+      for (const std::string& name : SitesOf(log)) logs_by_site[name].insert(log.log());
+      logs_by_site[log.primary()].insert(log.log());  // an empty log has no members yet
+    }
+  }
+  for (const PeerConfig& peer : site.node.peers) {
+    if (status.ok() && !logs_by_site.contains(peer.name)) continue;
+    members.sites.push_back({peer.name, peer.address, peer.institution, logs_by_site[peer.name]});
+  }
+  std::vector<std::future<void>> probes;
+  for (MemberSite& member : members.sites) {
+    if (OwnIdentity() == nullptr || member.name == site.node.name || member.address.empty())
+      continue;
+    if (member.institution.empty() || member.institution == of_interest ||
+        std::ranges::count(site.cas, member.institution, &TrustedCa::institution) > 1)
+      probes.push_back(std::async(std::launch::async, AskForCertificate, std::cref(site), &member));
+  }
+  for (std::future<void>& probe : probes) probe.get();
+  return members;
+}
+
+Status CheckNodeAnswers(const std::string& address) { return ProbeMember(address).status(); }
+
+std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
+                             const std::vector<MemberSite>& members) {
+  std::vector<CaUse> uses;
+  for (const TrustedCa& ca : cas) {
+    CaUse use{ca};
+    const bool is_only = std::ranges::count(cas, ca.institution, &TrustedCa::institution) == 1;
+    bool has_member = false;
+    for (const MemberSite& member : members) {
+      const bool is_its = member.institution == ca.institution;
+      has_member = has_member || is_its;
+      if (member.key_ids.contains(ca.key_id) || (is_its && is_only)) {
+        use.used_by.push_back(member.name);
+      } else if (member.key_ids.empty() && (is_its || member.institution.empty())) {
+        use.perhaps_used_by.push_back(member.name);
+      }
+    }
+    if (use.used_by.empty() && use.perhaps_used_by.empty())
+      use.distrust_command =
+          "sudo kembar-certificates distrust " + (has_member ? ca.key_id : ca.institution);
+    uses.push_back(std::move(use));
+  }
+  return uses;
+}
+
+}  // namespace kembar::admin

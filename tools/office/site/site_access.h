@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+// site_access.h — whom this server's node lets in, and which sites depend on that. It changes
+// nothing.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <set>
+#include <string>
+#include <vector>
+
+#include "node/config/access_rules.h"
+#include "node/config/config.h"
+#include "proto/wire/identity.h"
+#include "tools/common/settings/saved_sites.h"
+
+namespace kembar::admin {
+
+// The files of a site. They can be read even if the node's own certificate is revoked.
+struct SiteAccess {
+  std::string dir;
+  NodeConfig node;
+  SavedSites saved;
+  std::string institution;
+  std::string authorities;  // as PEM
+  std::vector<TrustedCa> cas;
+  Result<AccessRules> rules = AccessRules();
+};
+// kNotFound: `dir` has no node. kPrecondition: the node has no TLS.
+Result<SiteAccess> ReadSiteAccess(const std::string& dir);
+
+// A site that belongs to a log of this node, or this node itself.
+struct MemberSite {
+  std::string name, address;
+  std::string institution;             // empty: not known
+  std::set<std::string> logs = {};     // empty: not known
+  std::string certificate = {};        // the one that it uses now; empty: not known
+  std::set<std::string> key_ids = {};  // the CAs that it uses; empty: not known
+};
+struct MemberSites {
+  std::vector<MemberSite> sites;  // this node comes first
+  Status doubt;                   // why the node could not tell; then every peer is listed
+};
+// Asks the node for its members. A member is asked for its certificate if it is of the institution
+// `of_interest`, or if the files do not tell which CA it uses.
+MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest = "");
+
+// Whether the node at `address` answers a request for its status with this program's certificate.
+Status CheckNodeAnswers(const std::string& address);
+
+struct CaUse {
+  TrustedCa ca;
+  std::vector<std::string> used_by = {};
+  std::vector<std::string> perhaps_used_by = {};  // members that could not be asked
+  std::string distrust_command = {};              // set if certainly no member uses it
+};
+// Pure.
+std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
+                             const std::vector<MemberSite>& members);
+
+}  // namespace kembar::admin
