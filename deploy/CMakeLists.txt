@@ -11,6 +11,7 @@ else()
   # The programs find these beside themselves (node/service/host.h), also in the build directory.
   configure_file(certificates.sh ${KEMBAR_BIN}/kembar-certificates COPYONLY)
   configure_file(new_authority.sh ${KEMBAR_BIN}/../share/kembar/new_authority.sh COPYONLY)
+  configure_file(end_access.sh ${KEMBAR_BIN}/../share/kembar/end_access.sh COPYONLY)
   configure_file(config/spse-mapping.toml ${KEMBAR_BIN}/../share/kembar/spse-mapping.toml COPYONLY)
   configure_file(notify/notify.toml ${KEMBAR_BIN}/../share/kembar/notify.toml COPYONLY)
 endif()
@@ -82,7 +83,7 @@ kembar_install_program(tools kembarctl ${KEMBAR_BIN}/kembarctl 1 "the tool for o
 configure_file(certificates.sh kembar-certificates COPYONLY)
 kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kembar-certificates 1
   "makes the certificates of Kembar")
-install(FILES new_authority.sh DESTINATION share/kembar COMPONENT tools)
+install(FILES new_authority.sh end_access.sh DESTINATION share/kembar COMPONENT tools)
 kembar_install_program(tools kembar-try ${here}/try.sh 1 "tries Kembar on a copy of your own data")
 install(DIRECTORY try DESTINATION share/kembar COMPONENT tools)
 install(FILES sample/office.py sample/office-mapping.toml sample/make_sample.py sample/inventory.py

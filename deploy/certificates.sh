@@ -7,24 +7,30 @@ umask 077
 # How this script is typed: installed, it is kembar-certificates.
 self=$0
 [ "${0##*/}" != kembar-certificates ] || self=kembar-certificates
+here=$(dirname "$(readlink -f "$0")")
 # The portable package brings its own openssl, because that of an old system is too old.
-program=$(dirname "$(readlink -f "$0")")/../libexec/kembar/openssl
+program=$here/../libexec/kembar/openssl
 [ -x "$program" ] || program=openssl
 
 usage() {
   cat <<TEXT
 Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
        $self renew [KEY]                       all certificates of this server, with authority.key
+       $self renew --revoke-old [KEY]          the same, and revokes all their predecessors
        $self renew --new-authority [RECEIPT]   the same with a new CA, if authority.key is lost for good
        $self trust FILE                        the CA of the other site
        $self trust [--receipt] --base64 TEXT   its new CA, as renew --new-authority prints it
        $self distrust KEY-ID                   a CA that was replaced
+       $self distrust KEY-ID --stolen          the CA of a stolen server, even if that is a member
+       $self distrust INSTITUTION              all its CAs and rights, after it has left
+       $self revoke [INSTITUTION/]KIND/NAME... all their certificates so far, or --issued-until TIME
        $self revoke FILE                       one certificate whose key was stolen
        $self authority INSTITUTION
        $self node|agent|person INSTITUTION NAME [DAYS]
        $self page HOST...                      for the committee's page, under these names or addresses
 
-INSTITUTION is a domain name, such as tebo.go.id. Files are made in the current directory:
+INSTITUTION is a domain name, such as tebo.go.id. The commands work in /etc/kembar, unless the current
+directory has a site's files. Only site and authority always use the current directory. The files are:
   authority.pem, authority.key    keep the key offline; give authority.pem to the other institution
   authorities.pem                 all CAs that are trusted here
   KIND-NAME.pem                   key and certificate in one file, for that machine or person alone
@@ -41,12 +47,13 @@ The section [tls] of a node or an agent:
 kembarctl: --tls-cert person-siti.pem --tls-ca authorities.pem, or KEMBAR_TLS_CERT and KEMBAR_TLS_CA.
 
 Once a year: sudo $self renew /DISK/authority.key
-It works in /etc/kembar, unless the current directory has an authorities.pem. Programs take the new files
-within seconds. It also renews the CA in its last two years.
+Programs take the new files within seconds. It also renews the CA in its last two years.
 
 renew --new-authority installs nothing until every other site trusts the new CA. Until then it says what is
-missing and exits with 1; type it again afterwards. It asks first, as trust --base64 and distrust do.
-A script answers with --yes.
+missing and exits with 1; type it again afterwards.
+
+A command that grants or ends access asks first, and a script answers with --yes. But trust FILE asks only
+at a terminal, and revoke FILE never. To see who has access: sudo kembarctl access
 TEXT
 }
 
@@ -57,6 +64,62 @@ day=86400
 if_key_is_lost="if the key is lost for good: sudo $self renew --new-authority"
 
 fail() { echo "error: $*" >&2; exit 1; }
+
+work='' new='' staged='' draft=''  # temporary files
+trap 'rm -rf "$work" "$new" "$staged" "$draft"' EXIT
+
+make_work_folder() {
+  [ -n "$work" ] || work=$(mktemp -d)
+}
+
+confirm() {  # question
+  [ -z "$yes" ] || return 0
+  [ -t 0 ] || fail "nothing was changed, because nobody can answer (hint: type it at a terminal, or add --yes)"
+  local answer
+  read -rp "$1 Type yes or no: " answer || answer=
+  [ "$answer" = yes ] || fail "nothing was changed, because the answer was not yes"
+}
+
+# The sync of an old system ignores its arguments, and syncs everything.
+flush() {  # files...
+  sync "$@" || fail "$1 could not be written to the disk"
+}
+
+require_unchanged() {  # file, its earlier copy
+  cmp -s "$1" "$2" || fail "$1 has changed meanwhile, and was not replaced (hint: repeat the command)"
+}
+
+# Replaces a file atomically with standard input, and keeps its owner and mode.
+replace_file() {  # file, the copy that it must still equal (optional)
+  local file lock
+  file=$(readlink -f "$1")
+  draft=$(mktemp "${file%/*}/.kembar-new-XXXXXXXX")
+  { { [ ! -e "$file" ] || cp --preserve=mode,ownership "$file" "$draft"; } && cat >"$draft"; } ||
+    fail "$file was not changed (hint: check the free space, and run the command with sudo)"
+  flush "$draft"
+  exec {lock}<"${file%/*}"
+  flock "$lock"
+  [ $# -eq 1 ] || [ ! -e "$file" ] || require_unchanged "$file" "$2"
+  mv "$draft" "$file"
+  exec {lock}<&-
+  flush "${file%/*}"
+}
+
+# Every change to authorities.pem is drafted as $work/next.
+begin_draft() {
+  make_work_folder
+  if [ -e authorities.pem ]; then cat authorities.pem; fi >"$work/before"
+  cp "$work/before" "$work/next"
+  [ -z "$(tail -c 1 "$work/next" | tr '\0' 0)" ] || echo >>"$work/next"
+}
+
+draft_line() {
+  grep -qxF "$1" "$work/next" || echo "$1" >>"$work/next"
+}
+
+install_draft() {
+  replace_file authorities.pem "$work/before" <"$work/next"
+}
 
 # Runs openssl, without the system's configuration. What it says on standard error is shown only if it fails.
 ssl() {
@@ -71,6 +134,31 @@ new_key() {
 
 names_in() {  # file
   ssl x509 -in "$1" -noout -ext subjectAltName
+}
+
+uri_of() {  # file
+  [ -e "$1" ] && names_in "$1" 2>/dev/null | grep -o 'spiffe://[^, ]*'
+}
+
+serial_of() {  # file
+  ssl x509 -in "$1" -noout -serial | cut -d= -f2
+}
+
+# Such times can be compared as texts.
+utc_time() {
+  date -u -d "$1" +%Y-%m-%dT%H:%M:%SZ
+}
+
+issue_time_of() {  # file
+  utc_time "$(ssl x509 -in "$1" -noout -startdate | cut -d= -f2)"
+}
+
+# proto/wire/revocations.h describes the lines.
+is_revoked() {  # file, the file of CAs (optional)
+  local list=${2:-authorities.pem}
+  grep -qsi revo "$list" || return 1
+  grep -qi "$(serial_of "$1")" "$list" || awk -v who="$(uri_of "$1")" -v issued="$(issue_time_of "$1")" '
+    sub(/.*revoked-name/, "") && tolower($1) == tolower(who) && $3 >= issued { found = 1 } END { exit !found }' "$list"
 }
 
 institution_of() {  # authority
@@ -99,7 +187,7 @@ keep_copy() {  # file
   local number=1
   while [ -e "$1.before-$number" ] || [ -L "$1.before-$number" ]; do number=$((number + 1)); done
   cp -p "$1" "$1.before-$number" 2>/dev/null || fail "$1 cannot be kept, and was not replaced (hint: do it as root)"
-  sync "$1.before-$number" . 2>/dev/null || sync
+  flush "$1.before-$number" .
   echo "A file was in the way, and is kept as $1.before-$number." >&2
 }
 
@@ -113,9 +201,9 @@ add_authority() {  # file
   local text
   text=$(ssl x509 -in "$1")
   if [ -e authorities.pem ] && [[ $(<authorities.pem) == *"$text"* ]]; then return; fi
-  [ -z "$(tail -c 1 authorities.pem 2>/dev/null)" ] || text=$'\n'$text
-  echo "$text" >>authorities.pem
-  sync authorities.pem 2>/dev/null || sync
+  begin_draft
+  echo "$text" >>"$work/next"
+  install_draft
 }
 
 # Finds the certificate that belongs to the key. The offline disk may hold the key alone.
@@ -137,11 +225,10 @@ make_authority() {  # institution, further parts of its name (optional)
   [ ! -e authority.pem ] ||
     fail "authority.pem is there already (hint: to renew it, give renew the key on the offline disk; $if_key_is_lost)"
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
-  trap 'rm -rf "$new"' EXIT
   new_key -x509 -days 3650 -subj "/O=$1${2:-}/CN=$1 authority" -addext "subjectKeyIdentifier=hash" \
     -addext "subjectAltName=URI:spiffe://$1" -addext "basicConstraints=critical,CA:TRUE,pathlen:0" \
     -addext "keyUsage=critical,keyCertSign,cRLSign" -keyout "$new/key" -out "$new/certificate"
-  sync "$new/key" "$new/certificate" 2>/dev/null || sync
+  flush "$new/key" "$new/certificate"
   mv "$new/key" authority.key
   mv "$new/certificate" authority.pem
   rmdir "$new"
@@ -150,38 +237,70 @@ make_authority() {  # institution, further parts of its name (optional)
   echo "made authority.pem for $1"
 }
 
-trust() {  # file
-  names_in "$1" | grep "URI:spiffe://[^/]*$" >/dev/null ||
-    fail "$1 is not the authority.pem of an institution"
-  add_authority "$1"
-  echo "authorities.pem now also trusts $(ssl x509 -in "$1" -noout -subject -nameopt sep_comma_plus)"
-  echo "Compare this by telephone: $(fingerprint_of "$1")"
+# Prints the full path of a file that is named from the current directory, or else from the site's folder.
+path_of() {
+  if [[ $1 == /* ]]; then
+    echo "$1"
+  elif [[ ! -e $1 && ! -e authorities.pem && -e $site_folder/$1 ]]; then
+    echo "$site_folder/$1"
+  else
+    echo "$PWD/$1"
+  fi
 }
 
-revoke() {  # file
-  local name serial
+trust() {  # file
+  local file
+  make_work_folder
+  file=$work/offered.pem  # what is added must be what was shown
+  ssl x509 -in "$(path_of "$1")" -out "$file"
+  names_in "$file" | grep "URI:spiffe://[^/]*$" >/dev/null ||
+    fail "$1 is not the authority.pem of an institution"
+  # A machine without a site, such as a laptop, begins its file in the current directory.
+  if [[ -e authorities.pem || -e $site_folder/authorities.pem || -d $site_folder && ! -x $site_folder ]]; then
+    enter_site_folder
+  fi
+  echo "The owner of this CA can act as any server or person of $(institution_of "$file")."
+  ! grep -qs "# distrusted $(key_id_of "$file")" authorities.pem ||
+    echo "Warning: this CA was distrusted here. Its old certificates would work again."
+  echo "Compare this by telephone: $(fingerprint_of "$file")"
+  [ ! -t 0 ] || confirm "Is it the same?"
+  add_authority "$file"
+  echo "$PWD/authorities.pem now also trusts $(ssl x509 -in "$file" -noout -subject -nameopt sep_comma_plus)"
+}
+
+revoke_file() {
+  local name line
   name=$(names_in "$1" | grep -o "spiffe://[^/]*/[^, ]*") ||
     fail "$1 is not the certificate of a node, an agent or a person"
-  serial=$(ssl x509 -in "$1" -noout -serial)
-  [ -w authorities.pem ] || fail "authorities.pem is not here (hint: do it as root in /etc/kembar)"
+  line="revoked $name $(serial_of "$1")"
+  enter_site_folder
+  begin_draft
+  draft_line "$line"
+  install_draft
   echo "Add this line to authorities.pem on every other machine, too:" >&2
-  echo "revoked $name ${serial#serial=}" | tee -a authorities.pem
+  echo "$line"
 }
 
-make_certificate() {  # kind, institution, name, days (optional)
-  local file=$1-$3.pem names="URI:spiffe://$2/$1/$3" days=365
-  [ "$1" != person ] || days=90
-  days=${4:-$days}
+# Leaves the key and the certificate in $new.
+issue_certificate() {  # kind, institution, name, days
+  local names="URI:spiffe://$2/$1/$3" days=$4
   [ "$1" != node ] || names+=",DNS:node.kembar"
-  if [ -e "$file" ] && [ "$(institution_of "$authority")" != "$2" ]; then
-    fail "$file was not replaced, because the CA here is not that of $2 (hint: type $(institution_of "$authority"))"
-  fi
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
-  trap 'rm -rf "$new"' EXIT
   new_key -new -subj "/O=$2/CN=$3" -keyout "$new/key" -out "$new/request"
   ssl x509 -req -in "$new/request" -CA "$authority" -CAkey "$authority_key" -days "$days" -out "$new/certificate" \
     -extfile <(printf '%s\n' "subjectAltName=$names" "basicConstraints=critical,CA:FALSE" \
       "keyUsage=critical,digitalSignature" "extendedKeyUsage=serverAuth,clientAuth")
+  ! is_revoked "$new/certificate" || fail "$1/$3 is revoked until a time in the future (hint: check the clock)"
+}
+
+make_certificate() {  # kind, institution, name, days (optional)
+  local file=$1-$3.pem days=365
+  [ "$1" != person ] || days=90
+  days=${4:-$days}
+  if [ -e "$file" ] && [ "$(institution_of "$authority")" != "$2" ]; then
+    fail "$file was not replaced, because the CA here is not that of $2 (hint: type $(institution_of "$authority"))"
+  fi
+  issue_certificate "$1" "$2" "$3" "$days"
   [ ! -e "$file" ] || is_signed_here "$file" || keep_copy "$file"
   put_in_place "$file"
   [ "$1" != person ] || [ ! -e "person-$3.crt" ] || put_public_part "$file" "person-$3.crt"
@@ -195,7 +314,6 @@ make_page_certificate() {  # host...
     if [[ $host =~ ^[0-9.]+$ || $host == *:* ]]; then names+=",IP:$host"; else names+=",DNS:$host"; fi
   done
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
-  trap 'rm -rf "$new"' EXIT
   new_key -x509 -days 825 -subj "/O=Kembar/CN=${1:0:64}" -addext "subjectAltName=${names#,}" \
     -addext "basicConstraints=critical,CA:FALSE" -addext "extendedKeyUsage=serverAuth" \
     -keyout "$new/key" -out "$new/certificate"
@@ -212,21 +330,20 @@ put_in_place() {  # file; the key and the certificate are in $new
   if [ -e "$file" ] && ! { chown --reference="$file" "$new/pair" && chmod --reference="$file" "$new/pair"; }; then
     fail "$file belongs to somebody else, and was not replaced (hint: do it as root)"
   fi
-  sync "$new/pair" 2>/dev/null || sync
+  flush "$new/pair"
   mv "$new/pair" "$file"
   rm -r "$new"
-  sync . 2>/dev/null || sync
+  flush .
 }
 
 put_public_part() {  # from, to, options of openssl x509...
   new=$(mktemp -d ./.kembar-new-XXXXXXXX)
-  trap 'rm -rf "$new"' EXIT
   ssl x509 -in "$1" -out "$new/certificate" "${@:3}"
   chmod 644 "$new/certificate"
-  sync "$new/certificate" 2>/dev/null || sync
+  flush "$new/certificate"
   mv "$new/certificate" "$2"
   rmdir "$new"
-  sync . 2>/dev/null || sync
+  flush .
 }
 
 # The key stays the same, so all certificates stay valid, and no site has to join again.
@@ -237,15 +354,17 @@ renew_authority() {  # institution
   local until
   until=$(ssl x509 -in authority.pem -noout -enddate)
   afterwards+=("The CA of $1 is renewed until ${until#*=}. Send $PWD/authority.pem to the other sites."
-    "There, and on each other machine, type in the folder with authorities.pem: sudo $self trust FILE"
+    "There, and on each other machine, type: sudo $self trust FILE"
     "They compare this by telephone: $(fingerprint_of authority.pem)")
 }
 
 # Browsers must accept a new one again, so it stays while it outlasts the next renewal.
 renew_page() {
-  if [ ! -e page.pem ] || outlasts page.pem 400; then return; fi
+  if [ ! -e page.pem ] || { [ -z "$revoke_old" ] && outlasts page.pem 400; }; then return; fi
   if ! is_own_page; then
-    afterwards+=("page.pem was not made by Kembar, and was not renewed. Its issuer must renew it within 400 days.")
+    local when="within 400 days"
+    [ -z "$revoke_old" ] || when="with a new key"
+    afterwards+=("page.pem was not made by Kembar, and was not renewed. Its issuer must renew it $when.")
     return
   fi
   local hosts
@@ -257,6 +376,17 @@ enter_site_folder() {
   [ -e authorities.pem ] || cd "$site_folder" 2>/dev/null || true
   [ -e authorities.pem ] || fail "no authorities.pem is here or in $site_folder (hint: type the command on the server)"
   [ -w . ] && [ -w authorities.pem ] || fail "$PWD cannot be changed (hint: type the command with sudo)"
+  [[ ! -e $site_folder/authorities.pem || authorities.pem -ef $site_folder/authorities.pem ]] ||
+    echo "Warning: this works in $PWD, and does not affect the site in $site_folder." >&2
+}
+
+# Certificates may also be issued beside the CA's files on the offline disk, or before there is a site.
+enter_issuing_folder() {
+  local file
+  for file in authorities.pem authority.pem authority.key kembard.toml page.pem; do [ ! -e $file ] || return 0; done
+  [ -w "$site_folder/authorities.pem" ] || return 0
+  enter_site_folder
+  echo "working in $PWD" >&2
 }
 
 # Adds KIND/NAME of each certificate that can be renewed to `own`, and what people must know to `afterwards`.
@@ -264,13 +394,14 @@ find_own_certificates() {  # institution
   local file uri kind name
   for file in {node,agent,person}-*.pem person-*.crt; do
     [ -e "$file" ] || continue
+    [ "$(readlink "$file")" != person-operator.pem ] || continue  # init's link for older scripts
     [[ $file == *.pem ]] || [ ! -e "${file%.crt}.pem" ] || continue
     kind=${file%%-*} name=${file#*-} name=${name%.*}
     [ -r "$file" ] || fail "$file cannot be read (hint: type the command with sudo)"
-    uri=$(names_in "$file" 2>/dev/null | grep -o 'spiffe://[^, ]*') || uri=
+    uri=$(uri_of "$file") || uri=
     if [ "$uri" != "spiffe://$1/$kind/$name" ] || ! is_signed_here "$file"; then
       afterwards+=("$file was not renewed, because it is not $kind/$name of this CA.")
-    elif [ "$kind" = person ] && grep -qi "$(ssl x509 -in "$file" -noout -serial | cut -d= -f2)" authorities.pem; then
+    elif [ "$kind" = person ] && is_revoked "$file"; then
       afterwards+=("$file was not renewed, because it is revoked.")
     else
       own+=("$kind/$name")
@@ -291,6 +422,7 @@ renew() {  # key
   institution=$(institution_of "$authority")
   find_own_certificates "$institution"
   [ ${#own[@]} -gt 0 ] || fail "$PWD has no certificate that $1 has signed (hint: is this the disk of another site?)"
+  if [ -n "$revoke_old" ]; then load_parts; reissue_and_revoke; return; fi
   echo "renewing the certificates of $institution in $PWD"
   renew_authority "$institution"
   for name in "${own[@]}"; do make_certificate "${name%/*}" "$institution" "${name#*/}" 365; done
@@ -298,20 +430,26 @@ renew() {  # key
   printf '%s\n' ${afterwards[@]+"${afterwards[@]}"} "Nothing has to be restarted. Keep authority.key offline."
 }
 
-# It lies beside this script in the source tree.
-load_new_authority() {
-  local here
-  here=$(dirname "$(readlink -f "$0")")
-  [ -e "$here/new_authority.sh" ] || here+=/../share/kembar
+# They lie beside this script in the source tree.
+load_parts() {
+  local parts=$here
+  [ -e "$parts/new_authority.sh" ] || parts+=/../share/kembar
   # shellcheck source=deploy/new_authority.sh
-  . "$here/new_authority.sh"
+  . "$parts/new_authority.sh"
+  # shellcheck source=deploy/end_access.sh
+  . "$parts/end_access.sh"
 }
 
 plain='^[A-Za-z0-9._-]+$'
-yes='' receipt='' new_authority='' base64='' words=()
+yes='' receipt='' new_authority='' base64='' revoke_old='' stolen='' issued_until='' words=()
 for word; do
+  if [ "$issued_until" = --issued-until ]; then issued_until=${word:-nothing}; continue; fi
   case ${1:-}/$word in
-    renew/--yes | trust/--yes | distrust/--yes) yes=1 ;;
+    renew/--yes | trust/--yes | distrust/--yes | revoke/--yes) yes=1 ;;
+    renew/--revoke-old) revoke_old=1 ;;
+    distrust/--stolen) stolen=1 ;;
+    revoke/--issued-until) issued_until=$word ;;
+    revoke/-* | distrust/-*) usage >&2; exit 2 ;;
     renew/--new-authority) new_authority=1 ;;
     trust/--base64) base64=1 ;;
     trust/--receipt) receipt=1 ;;
@@ -331,22 +469,34 @@ case ${1:-} in
     make_authority "$2"
     for who in "${@:3}"; do make_certificate "${who%/*}" "$2" "${who#*/}"; done ;;
   renew)
-    if [ -n "$new_authority" ]; then load_new_authority; renew_with_new_authority "$pasted"; exit; fi
+    [[ -z $new_authority || -z $revoke_old ]] || { usage >&2; exit 2; }
+    if [ -n "$new_authority" ]; then load_parts; renew_with_new_authority "$pasted"; exit; fi
     [ $# -le 2 ] || { usage >&2; exit 2; }
     renew "${2:-authority.key}" ;;
-  trust | revoke)
-    if [ -n "$base64" ]; then load_new_authority; trust_new_authority "$pasted"; exit; fi
+  trust)
+    if [ -n "$base64" ]; then load_parts; trust_new_authority "$pasted"; exit; fi
     [ $# -eq 2 ] && [ -z "$receipt" ] || { usage >&2; exit 2; }
-    "$1" "$2" ;;
+    trust "$2" ;;
+  revoke)
+    [ $# -ge 2 ] || { usage >&2; exit 2; }
+    for word in "${@:2}"; do
+      [[ -e $(path_of "$word") && ! -d $(path_of "$word") ]] || continue
+      [[ $# -eq 2 && -z $issued_until ]] || { usage >&2; exit 2; }
+      revoke_file "$(path_of "$word")"
+      exit
+    done
+    load_parts
+    revoke_names "${@:2}" ;;
   distrust)
-    [ $# -eq 2 ] && [[ $2 =~ ^[0-9a-f]{24}$ ]] || { usage >&2; exit 2; }
-    load_new_authority
-    distrust "$2" ;;
+    [ $# -eq 2 ] && [[ ${2#spiffe://} =~ $plain ]] || { usage >&2; exit 2; }
+    load_parts
+    distrust "${2#spiffe://}" ;;
   authority)
     [ $# -eq 2 ] && [[ $2 =~ $plain ]] || { usage >&2; exit 2; }
     make_authority "$2" ;;
   node | agent | person)
     [ $# -ge 3 ] && [ $# -le 4 ] && [[ $2 =~ $plain && $3 =~ $plain ]] || { usage >&2; exit 2; }
+    enter_issuing_folder
     if [ ! -r authority.key ]; then
       [ ! -e authority.pem ] || fail "authority.key is not here (hint: copy it from the offline disk; $if_key_is_lost)"
       fail "authority.key is not here (hint: $self authority $2)"
@@ -356,6 +506,7 @@ case ${1:-} in
   page)
     [ $# -ge 2 ] || { usage >&2; exit 2; }
     for host in "${@:2}"; do [[ $host =~ ^[A-Za-z0-9.:_-]+$ ]] || fail "$host is not the name or the address of a server"; done
+    enter_issuing_folder
     make_page_certificate "${@:2}" ;;
   *) usage >&2; exit 2 ;;
 esac

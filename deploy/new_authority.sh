@@ -1,24 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # shellcheck shell=bash disable=SC2154,SC2034,SC2015
-# The part of certificates.sh that replaces a CA whose key is lost (docs/auditor/security.md, "Replace a lost CA key").
+# The part of certificates.sh that replaces a CA whose key is lost (docs/guide/11-answer-an-alarm.md).
 #
 # The new CA waits in a folder, and nothing else changes, until each peer in kembard.toml trusts it. A peer proves that
 # by accepting a connection with a new certificate. One that cannot be dialled signs a receipt with its node's key.
 
 pending="new-authority"  # the folder
-
-confirm() {  # question
-  [ -z "$yes" ] || return 0
-  [ -t 0 ] || fail "nothing was changed, because nobody can answer (hint: type it at a terminal, or add --yes)"
-  local answer
-  read -rp "$1 Type yes or no: " answer || answer=
-  [ "$answer" = yes ] || fail "nothing was changed, because the answer was not yes"
-}
-
-make_work_folder() {
-  work=$(mktemp -d)
-  trap 'rm -rf "$work"' EXIT
-}
 
 # Writes the certificates of authorities.pem to $work/N.crt, and each institution's to $work/INSTITUTION.ca.
 split_authorities() {
@@ -46,7 +33,7 @@ sections_of_node() {  # node or peer, the key of its address (optional)
 # Whether a CA of its own institution has signed the certificate for that node. Its dates do not count.
 is_of_node() {  # file, name, institution (empty: any)
   local uri
-  uri=$(names_in "$1" 2>/dev/null | grep -o 'spiffe://[^, ]*') || return 1
+  uri=$(uri_of "$1") || return 1
   [[ $uri =~ ^spiffe://([A-Za-z0-9._-]+)/node/"$2"$ && ${3:-${BASH_REMATCH[1]}} == "${BASH_REMATCH[1]}" ]] || return 1
   (ssl verify -no_check_time -trusted "$work/${BASH_REMATCH[1]}.ca" "$1") >/dev/null 2>&1
 }
@@ -159,7 +146,7 @@ TEXT
   mkdir "$pending.draft"
   cp authority.pem "$pending.draft/former.pem"
   (cd "$pending.draft" && make_authority "$1" "/OU=$(date -u +%Y%m%dT%H%M%SZ)" >/dev/null)
-  sync "$pending.draft"/* "$pending.draft" 2>/dev/null || sync
+  flush "$pending.draft"/* "$pending.draft"
   mv "$pending.draft" "$pending"
   echo "made a new CA in $PWD/$pending; to give it up, delete that folder"
 }
@@ -178,10 +165,10 @@ install_new_authority() {  # institution
     cmp -s "$file" "$pending/$file" && continue
     [ ! -e "$file" ] || keep_copy "$file" 2>/dev/null
     cp -p "$pending/$file" "$pending/next"
-    sync "$pending/next" 2>/dev/null || sync
+    flush "$pending/next"
     mv "$pending/next" "$file"
   done
-  sync . 2>/dev/null || sync
+  flush .
   mv "$pending" "$pending.draft"
   rm -r "$pending.draft"
 }
@@ -243,7 +230,6 @@ renew_with_new_authority() {  # receipt (optional)
     [ -z "$1" ] || take_receipt "$1"
     ask_peers || exit 1
     touch "$pending/agreed"
-    rm -r "$work"
   fi
   install_new_authority "$institution"
   authority=authority.pem former_authority=
@@ -283,37 +269,4 @@ trust_new_authority() {  # text
   echo "Send this receipt to their administrator, who types it on their server:"
   print_command "renew --new-authority" "$(ssl x509 -in "$node" -outform DER | base64 -w 0):$(
     receipt_text "$file" | ssl dgst -sha256 -sign "$node" | base64 -w 0)"
-}
-
-# Takes each certificate with this key out of authorities.pem. All other lines stay, such as the revocations.
-distrust() {  # key id
-  local file institution='' kept=' ' text
-  enter_site_folder
-  make_work_folder
-  split_authorities
-  text=$(tr -d '\r\0' <authorities.pem)
-  for file in "$work"/*.crt; do
-    if [ "$(key_id_of "$file" 2>/dev/null)" = "$1" ]; then
-      institution=$(institution_of "$file") authority=$file text=${text//"$(<"$file")"/"# distrusted $1"$'\n'}
-    else
-      kept+="$(institution_of "$file" 2>/dev/null || true) "
-    fi
-  done
-  if [ -z "$institution" ]; then
-    grep -q "# distrusted $1" authorities.pem || fail "no CA in $PWD/authorities.pem has the key $1"
-    echo "That CA is already distrusted here."
-    return
-  fi
-  [[ $kept == *" $institution "* ]] || fail "it is the only CA of $institution here (hint: trust the new one first)"
-  for file in {node,agent}-*.pem; do
-    ! is_signed_here "$file" || fail "that CA has signed $file, which would stop working (hint: replace that file first)"
-  done
-  echo "This machine will refuse every certificate that this CA of $institution has signed, also on open connections."
-  confirm "Do all servers, agents and people of $institution have their new certificates?"
-  cp -p authorities.pem authorities.pem.draft
-  printf '%s\n' "$text" >authorities.pem.draft
-  sync authorities.pem.draft 2>/dev/null || sync
-  mv authorities.pem.draft authorities.pem
-  sync . 2>/dev/null || sync
-  echo "$PWD/authorities.pem no longer trusts that CA of $institution. Nothing has to be restarted."
 }

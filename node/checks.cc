@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <sstream>
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/certificate_files.h"
@@ -163,9 +164,13 @@ Status CheckData(const NodeConfig& config) {
 // `kembar-certificates distrust` leaves a comment in the place of a CA. Nobody must be advised to
 // trust that CA again.
 bool IsPeerDistrusted(const PeerConfig& peer, const std::string& authorities) {
-  return authorities.find(" of " + peer.institution + "\n", authorities.find("# distrusted ")) !=
-             authorities.npos &&
-         std::ranges::count(ListCas(authorities), peer.institution, &TrustedCa::institution) == 0;
+  std::istringstream lines(authorities);
+  for (std::string line; std::getline(lines, line);) {
+    if (line.starts_with("# distrusted ") && line.ends_with(" of " + peer.institution))
+      return std::ranges::count(ListCas(authorities), peer.institution, &TrustedCa::institution) ==
+             0;
+  }
+  return false;
 }
 
 // A peer without an address dials this node, so it cannot be asked.

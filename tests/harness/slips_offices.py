@@ -219,7 +219,8 @@ class Offices:
         (self.mnt / "bin").mkdir(parents=True)
         for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates", "kembar-notify"):
             shutil.copy(os.path.join(BIN, name), self.mnt / "bin")
-        shutil.copy(os.path.join(BIN, "../share/kembar/new_authority.sh"), self.mnt / "bin")
+        for part in pathlib.Path(BIN, "../share/kembar").glob("*.sh"):
+            shutil.copy(part, self.mnt / "bin")
         (self.mnt / "bin/systemctl").write_text(SYSTEMCTL, encoding="utf-8")
         (self.mnt / "bin/systemctl").chmod(0o755)
 

@@ -465,7 +465,7 @@ CERTIFICATES = [
     *(Row(f"kembar-certificates {kind}", "tebo.go.id {}", done(f"made {kind}-"), done(f"made {kind}-"),
           f"{name} in /etc/kembar", [Slip("other", f"{theirs} in /mnt/bungo/etc", refused("was not replaced"))],
           how=steps.in_folder, replaces=[f"tebo/etc/{kind}-{name}.*"])
-      for kind, name, theirs in (("node", "tebo", "bungo"), ("agent", "spse", "spse"), ("person", "admin", "admin"))),
+      for kind, name, theirs in (("node", "tebo", "bungo"), ("agent", "spse", "spse"), ("person", "operator", "operator"))),
     on_keys("renew", "/etc/kembar/authority.key", done("renewing"), done("renewing"), refused("is not the key of"),
             replaces=[f"tebo/etc/{kind}-*" for kind in ("node", "agent", "person")]),
     # These three name no institution, so they are as right in one site's folder as in another's.

@@ -2,12 +2,11 @@
 // certificate_steps.cc — what kembar-certificates needs from the node's own code before it ends
 // somebody's access. The steps only print, and are no public interface.
 //
-//   files DIR                        the paths of the node's CAs and of its rights, one on each
-//   line members DIR INSTITUTION FILE     NAME|INSTITUTION|EFFECT for each other member. EFFECT
-//   says what
-//                                    the CAs in FILE would do to it: accepted, refused or unknown
-//   without-rights DIR INSTITUTION   access.toml without that institution
-//   accepts FILE CERTIFICATE         "accepted" or "refused"
+// - files DIR: the paths of the node's CAs and of its rights, one on each line.
+// - members DIR INSTITUTION FILE: a line NAME|INSTITUTION|EFFECT for each other member. EFFECT
+//   is what the CAs in FILE would do to it: accepted, refused or unknown.
+// - without-rights DIR INSTITUTION: access.toml without that institution.
+// - accepts FILE CERTIFICATE: accepted or refused.
 #include "node/service/files.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/kembarctl/access.h"

@@ -6,8 +6,11 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 
 #include "node/service/files.h"
+#include "node/service/own_address.h"
+#include "replicator/base/cause.h"
 #include "tools/office/site/site_access.h"
 
 namespace kembar::admin {
@@ -68,7 +71,8 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
 // but repeatedly hangs up on kembarctl.
 Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
   const auto is_refusal = [answers_node](const Status& answer) {
-    return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable);
+    return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable &&
+                                              answer.cause() != Cause::kNodeUnreachable);
   };
   if (!is_refusal(CheckNodeAnswers(address))) return {};
   const Status answer = CheckNodeAnswers(address);
@@ -82,16 +86,23 @@ Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
               {"sudo kembar-certificates renew --revoke-old /DISK/authority.key"})};
 }
 
-// The node's own check of the peer at this address. Null: there is none.
-const Check* NodesCheckOfPeer(const Result<SiteAccess>& site, const std::string& address,
-                              const std::vector<Check>& done) {
-  if (!site.ok()) return nullptr;
-  const auto peer = std::ranges::find(site->node.peers, address, &PeerConfig::address);
-  if (peer == site->node.peers.end()) return nullptr;
-  const auto check = std::ranges::find_if(done, [&peer](const Check& one) {
-    return one.program == "kembard" && one.what == "node " + peer->name;
-  });
-  return check == done.end() ? nullptr : &*check;
+// Whether the daemons' own checks have reached each address. Nobody waits twice for a silent one.
+std::map<std::string, bool> ReachedByDaemons(const Result<SiteAccess>& site,
+                                             const std::vector<Check>& done) {
+  constexpr std::string_view kOfNode = "node ";  // an agent adds the address, and a node the name
+  std::map<std::string, bool> reached;
+  for (const Check& check : done) {
+    if (site.ok() && check.program == "kembard" && check.what == "port" && !check.result.ok())
+      reached.emplace(LocalAddressOf(site->node.listen), false);
+    if (!check.what.starts_with(kOfNode)) continue;
+    std::string address = check.what.substr(kOfNode.size());
+    if (site.ok()) {
+      const auto peer = std::ranges::find(site->node.peers, address, &PeerConfig::name);
+      if (peer != site->node.peers.end()) address = peer->address;
+    }
+    reached.emplace(address, check.result.ok() && check.warning.ok());
+  }
+  return reached;
 }
 
 // `institutions` has "" if one of them is not known.
@@ -125,17 +136,23 @@ Msg AdviceToReviewAccess() {
 
 std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
                                 const std::vector<Check>& done) {
-  const Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
+  Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
+  const std::map<std::string, bool> reached = ReachedByDaemons(site, done);
+  const auto is_silent = [&reached](const std::string& address) {
+    return reached.contains(address) && !reached.at(address);
+  };
   std::vector<Check> checks;
   const std::vector<std::string> addresses = absl::StrSplit(nodes, ',', absl::SkipEmpty());
   for (const std::string& address : addresses) {
-    const Check* const of_node = NodesCheckOfPeer(site, address, done);
-    if (OwnIdentity() == nullptr || (of_node != nullptr && !of_node->result.ok())) continue;
-    if (Status accepted = CheckOperatorAccepted(address, of_node != nullptr); !accepted.ok())
+    if (OwnIdentity() == nullptr || is_silent(address)) continue;
+    if (Status accepted = CheckOperatorAccepted(address, reached.contains(address)); !accepted.ok())
       checks.push_back(
           {.what = "certificate", .result = std::move(accepted), .program = "kembarctl"});
   }
-  if (!site.ok()) return checks;
+  if (!site.ok() || is_silent(LocalAddressOf(site->node.listen))) return checks;
+  for (PeerConfig& peer : site->node.peers) {
+    if (is_silent(peer.address)) peer.address.clear();
+  }
   std::vector<Status> notes = FindMisplacedKeys(*site);
   for (const CaUse& use : UsesOfCas(site->cas, FindMemberSites(*site).sites))
     notes.push_back(CheckCaIsUsed(use));

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/set_up.h"
 
+#include <unistd.h>
+
 #include <filesystem>
 
 #include "node/service/config_file.h"
+#include "node/service/files.h"
 #include "node/service/own_address.h"
 #include "proto/wire/credentials.h"
+#include "replicator/base/utf8.h"
 #include "tools/office/site/invitation.h"
 #include "tools/office/site/join.h"
 #include "tools/office/site/members.h"
@@ -113,6 +117,16 @@ Status DraftAndMeet(const SetUp& site, SiteDraft* draft, Meeting* meeting, Audie
   return {};
 }
 
+// Scripts for releases up to 0.7.0 expect the operator's file under the name of the installer.
+Status LinkInstallersFile(const std::string& dir) {
+  const char* const user = std::getenv("SUDO_USER");
+  const std::string name = user == nullptr ? "admin" : user;
+  if (!IsPlainName(name, kIdentityPartBytesMax)) return {};
+  const std::string link = dir + "/person-" + name + ".pem";
+  if (::symlink("person-operator.pem", link.c_str()) == 0) return SyncParentDirectory(link);
+  return errno == EEXIST ? Status() : SystemError(Msg("cannot use {}", {link}));
+}
+
 Status InstallSite(const SetUp& site, const SiteDraft& draft, const Meeting& meeting,
                    Audience* audience) {
   RETURN_IF_ERROR(WriteConfiguration(site, meeting.self, meeting.joined.site, draft.path()));
@@ -127,7 +141,9 @@ Status InstallSite(const SetUp& site, const SiteDraft& draft, const Meeting& mee
         Msg("This site also trusts {}, of the institution {}.", {third.name(), institution}));
   }
   RETURN_IF_ERROR(changes.Write());
-  return draft.Install(site, audience);
+  RETURN_IF_ERROR(draft.Install(site, audience));
+  if (const Status linked = LinkInstallersFile(site.dir); !linked.ok()) audience->Warn(linked);
+  return {};
 }
 
 // Tries again until the node has started.

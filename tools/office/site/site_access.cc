@@ -4,6 +4,7 @@
 #include <grpc/grpc_security_constants.h>
 
 #include <algorithm>
+#include <deque>
 #include <future>
 #include <map>
 
@@ -18,6 +19,7 @@ namespace kembar::admin {
 namespace {
 
 constexpr client::Millis kMemberProbeWait{8'000};
+constexpr size_t kMemberProbesAtOnce = 16;
 
 // A node that denies the request has still shown its `certificate`.
 Result<v1::StatusResponse> ProbeMember(const std::string& address,
@@ -116,10 +118,14 @@ MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_intere
     if (status.ok() && !logs_by_site.contains(peer.name)) continue;
     members.sites.push_back({peer.name, peer.address, peer.institution, logs_by_site[peer.name]});
   }
-  std::vector<std::future<void>> probes;
+  std::deque<std::future<void>> probes;
   for (MemberSite& member : members.sites) {
     if (OwnIdentity() == nullptr || member.name == site.node.name || member.address.empty())
       continue;
+    if (probes.size() == kMemberProbesAtOnce) {
+      probes.front().get();
+      probes.pop_front();
+    }
     if (member.institution.empty() || member.institution == of_interest ||
         std::ranges::count(site.cas, member.institution, &TrustedCa::institution) > 1)
       probes.push_back(std::async(std::launch::async, AskForCertificate, std::cref(site), &member));

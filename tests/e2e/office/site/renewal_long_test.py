@@ -57,7 +57,7 @@ class RenewalTest(InitCase):
 
     def test_each_certificate_is_announced_and_renewed(self):
         jambi = self.jambi
-        names = ["agent-drill.pem", "agent-spse.pem", "page.pem", "person-admin.pem", "person-colleague.pem"]
+        names = ["agent-drill.pem", "agent-spse.pem", "page.pem", "person-colleague.pem", "person-operator.pem"]
         self.shell(jambi, f"""cp {jambi.disk}/authority.key .
             for name in drill spse; do {MAKER} agent jambi.go.id $name 20; done
             for name in admin colleague guest; do {MAKER} person jambi.go.id $name 20; done
