@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 
+#include "replicator/health/reports.h"
 #include "replicator/log/store.h"
 
 namespace kembar {
