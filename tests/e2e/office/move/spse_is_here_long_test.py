@@ -12,6 +12,7 @@ import unittest
 import slips_steps as steps
 from cluster import main, say, wait_for
 from pg_server import bin_dir
+from printed import MOVE, printed
 from slips_judge import assert_safe
 from slips_offices import ADDRESS, PG_CTL, UPLOADS, offices_of_test
 
@@ -108,7 +109,8 @@ class SpseIsHere(unittest.TestCase):
             for number in range(first, first + 6):
                 self.bid(self.tebo, number, number % 3 + 1, "baru")
             status = self.wait_doubt()
-            self.assertLess(datetime.datetime.fromisoformat(status["safe_until"]), moved)
+            wait_for("both sites to take the recovery point back",
+                     lambda: datetime.datetime.fromisoformat(self.wait_doubt()["safe_until"]) < moved, poll_s=1)
             self.assertNotIn("10.pdf", json.dumps(status["alarms"]))
             for said in (self.doctor(), self.here(options)):
                 self.assertRegex(said, r"(?s)paket/2/10.pdf.*baru .*: 1 session of epns.*records: no session")
@@ -120,15 +122,18 @@ class SpseIsHere(unittest.TestCase):
 
     def test_whole_bids_follow_a_false_alarm(self):
         self.show_what_bids_look_like()
-        for number in (10, 11, 12):
+        for number in range(100, 122):
             self.upload(self.tebo, number, 1)
         self.wait_doubt("keep arriving")
         for number in range(20, 24):
             self.bid(self.tebo, number, 2)
-        self.wait_doubt("whole bids arrive again, but this database still has no rows for 3 files")
-        self.assertNotIn("--database baru", self.doctor())
+        self.wait_doubt("whole bids arrive again, but this database still has no rows for 22 files")
+        said, files = self.doctor(), {f"paket/1/{number}.pdf" for number in range(100, 122)}
+        self.assertNotIn("--database baru", said)
         [evidence] = self.tebo.ask("doctor")["in_doubt"]
-        self.assertCountEqual(evidence["files"], [f"paket/1/{number}.pdf" for number in (10, 11, 12)])
+        self.assertEqual(len(files.intersection(evidence["files"])), 20)
+        [listing] = re.findall(r"(?m)^  (find .*)", said)
+        self.assertLessEqual({f"{UPLOADS}/{file}" for file in files}, set(self.tebo.type(listing).split()))
         self.here()
         assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc))
 
@@ -185,7 +190,7 @@ class SpseIsHere(unittest.TestCase):
     def test_a_place_that_lacks_a_bid_opens_an_incident(self):
         self.tebo.type(f"cp -a {UPLOADS} {NAS}; rm {NAS}/paket/2/penawaran.pdf")
         self.assertIn("may be only a copy", " ".join(self.here(f"--documents {NAS}", 1).split()))
-        self.tebo.type("kembarctl --yes source move documents/file_prod")
+        self.tebo.type(printed(MOVE, "kembarctl source move *", SOURCE="documents/file_prod") + " --yes")
         self.assertIn("paket/2", self.here(f"--documents {NAS}"))
         [incident] = wait_for("an incident", lambda: self.tebo.ask("incident list"), poll_s=0.5)
         self.assertEqual(incident["kind"], "files-lost")
