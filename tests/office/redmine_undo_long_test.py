@@ -9,6 +9,7 @@ their times and secrets.
 """
 import concurrent.futures
 import itertools
+import json
 import re
 import threading
 
@@ -117,6 +118,33 @@ class RedmineUndoTest(RedmineRunbookTest):
         self.assertIn(b"Pembangunan jalan desa", office.api("GET", f"/issues/{issue}.json"))
         self.assertEqual(office.downloads(), office.bids)
         self.wait_safe(self.tebo)
+
+    def test_a_removed_attachment_comes_back(self):
+        self.open_redmine()
+        office = self.application
+        office.stop()
+        issue = office.add_issue([5000, 70_000, 300_000])
+        self.follow_the_guide()
+        self.get_ready("jambi")
+        self.wait_safe(self.tebo)
+        path = office.path_of(issue)
+        office.api("DELETE", f"/attachments/{min(office.bids[issue])}.json")
+        office.api("PUT", f"/issues/{issue}.json", {"issue": {"subject": "Jembatan"}})
+        self.tebo.shell(f"test ! -e {path}")
+
+        show = f"kembarctl package show issues/{issue}"
+        wait_for("the later work in the log", lambda: "Jembatan" in self.tebo.shell(show), poll_s=1)
+        shown = self.type("tebo", show)
+        say(shown)
+        self.assertIn("Complete: 2 of 2", shown)
+        self.assertIn(path.rpartition("/")[2], shown)
+        command = re.search(r"was\s+removed\s+at\s.*?(kembarctl [^\n]*)", shown, re.S)[1]
+        terminal = self.type_in("en", "tebo", command)
+        terminal.answer("Type undo .*: ", "undo\n")
+        self.assertNotIn("incomplete", terminal.finish())
+        self.assertEqual(office.downloads(), office.bids)
+        served = json.loads(office.api("GET", f"/issues/{issue}.json?include=attachments"))["issue"]
+        self.assertEqual((served["subject"], len(served["attachments"])), ("Jembatan", 3))
 
 
 if __name__ == "__main__":
