@@ -32,7 +32,8 @@ std::string DeletionAdvice(const Json& deleted) {
   if (deleted["standing"] == true) {
     return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
   }
-  return Say("The work on the package went on after that. To bring it back all the same, type:") +
+  return Say("If SPSE has newer rows in its place, it will have both after a restore.") + "\n" +
+         Say("The work on the package went on after that. To bring it back all the same, type:") +
          "\n  " + command + "\n";
 }
 

@@ -10,6 +10,7 @@
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/changes/former_documents.h"
+#include "tools/restore/plan/asked_past.h"
 
 namespace kembar::admin {
 namespace {
@@ -27,7 +28,12 @@ Result<changes::FormerDocuments> AskForFormerDocuments(const client::LogHandle& 
                                                        const std::string& package,
                                                        const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  return changes::FindFormerDocuments(log.get(), package, as_of);
+  ASSIGN_OR_RETURN(auto former, changes::FindFormerDocuments(log.get(), package, as_of));
+  if (former.removed.empty()) return former;
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  const auto erased = AskedPast(handle, std::move(node)).Released();
+  std::erase_if(former.removed, [&erased](const auto& one) { return erased.contains(one.put); });
+  return former;
 }
 
 struct FormerDocumentsView {

@@ -45,6 +45,10 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
   }
   std::vector<ReplacedFile> files = ReplacedFiles(*history);
   std::erase_if(files, [&](const ReplacedFile& one) { return is_foreign(one.document.path); });
+  if (const auto node = context.handle.Reader(); node.ok() && !files.empty()) {
+    const auto erased = AskedPast(context.handle, *node).Released();
+    std::erase_if(files, [&erased](const ReplacedFile& one) { return erased.contains(one.index); });
+  }
   return ListOf(files, [&](const ReplacedFile& one) -> Json {
     const std::string path = EncodePath(one.document.path);
     const Spoiled way{Spoiled::Kind::kReplaced, package, {path}, one.index};

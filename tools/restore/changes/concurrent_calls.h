@@ -17,7 +17,7 @@ namespace kembar::changes {
 // Calls `call(key, &value)` for each entry. After an error, no further call starts.
 template <class Key, class Value, class Call>
 Status FillConcurrently(std::map<Key, Value>* entries, const Call& call) {
-  constexpr size_t kCallsAtOnce = 16;
+  constexpr size_t kCallsAtOnce = 24;  // a node gives one caller 64 streams
   std::vector<std::pair<const Key, Value>*> all;
   all.reserve(entries->size());
   for (auto& entry : *entries) all.push_back(&entry);

@@ -34,6 +34,15 @@ Result<BreakingChange> ReadBreakingChange(LogReader* log, const std::string& pac
   return found;
 }
 
+bool HasSeveralContents(const admin::ItemVersions& versions) {
+  std::set<Digest> contents;
+  for (const Version& version : versions) {
+    const Result<Document> document = DecodeDocument(version.payload);  // fails for a deletion
+    if (document.ok()) contents.insert(document->sha256);
+  }
+  return contents.size() > 1;
+}
+
 class FormerDocumentFinder {
  public:
   FormerDocumentFinder(LogReader* log, const std::string& package, const v1::AsOf& as_of,
@@ -55,8 +64,7 @@ class FormerDocumentFinder {
         &files_, [this](const std::string& item, File* file) { return ReadFile(item, file); }));
     FormerDocuments former;
     for (const auto& [item, file] : files_) {
-      if (!file.has_left() && std::ranges::count(file.versions, false, &Version::deleted) > 1)
-        former.rewritten.insert(item);
+      if (!file.has_left() && HasSeveralContents(file.versions)) former.rewritten.insert(item);
       if (!file.has_left() || IsRenamed(item, file)) continue;
       for (const auto& one : file.breaks) changes_[history_.TimeOf(one.index)][one.index] = {};
     }

@@ -273,7 +273,8 @@ class WantedFinder {
       wanted_.before_rows =
           wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
       RETURN_IF_ERROR(AddDependents(wish));
-      if (!wish.with_deleted) RETURN_IF_ERROR(FollowReinserted());
+      RETURN_IF_ERROR(
+          restore::FollowSuccessors(past_->log(), package_, own_, &wanted_.rows, &wanted_.rules));
       RETURN_IF_ERROR(AddLeft(wish.also));
       RETURN_IF_ERROR(NoteTakenNumbers());
     }
@@ -314,21 +315,6 @@ class WantedFinder {
       if (version.index > put->index) wanted_.rules.changed_later.insert(item);
       row.digests.insert(version.sha256);
     }
-  }
-
-  // A row that was reinserted since is wanted under its new key, so that it is not doubled.
-  Status FollowReinserted() {
-    ASSIGN_OR_RETURN(const auto successors,
-                     restore::FindSuccessors(past_->log(), package_, own_, {}));
-    for (const auto& [item, successor] : successors) {
-      if (!wanted_.rows.contains(item) || own_.at(successor.item).front().deleted) continue;
-      restore::RowHistory row = std::move(wanted_.rows.extract(item).mapped());
-      row.put = restore::WithKeyOf(successor, std::move(row.put));
-      row.digests = {row.put.sha256};
-      wanted_.rules.changed_later.insert(successor.item);
-      wanted_.rows.try_emplace(successor.item, std::move(row));
-    }
-    return {};
   }
 
   Status AddOutsideRow(const std::string& item, const HeldUntil& held) {

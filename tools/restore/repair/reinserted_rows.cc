@@ -28,10 +28,11 @@ bool LeadsToFiles(const capture::Mapping& mapping, const TableName& table,
 
 // An identity column has no default, so only the name of its sequence shows it.
 Result<bool> HasGeneratedKey(LogReader* log, const capture::TableShape& table,
-                             const v1::AsOf& as_of) {
+                             const v1::AsOf& as_of, ReinsertedRows::Keys keys) {
   if (table.key.size() != 1 ||
       std::ranges::count(table.columns, false, &capture::Column::generated) < 2)
     return false;
+  if (keys == ReinsertedRows::Keys::kPossiblyGenerated) return true;  // Pair looks at the values
   const auto key = std::ranges::find(table.columns, table.key[0], &capture::Column::name);
   const std::set<std::string> types = {"smallint", "integer", "bigint", "numeric", "uuid"};
   if (key == table.columns.end() || !types.contains(key->type.substr(0, key->type.find('('))))
@@ -41,6 +42,12 @@ Result<bool> HasGeneratedKey(LogReader* log, const capture::TableShape& table,
   const TableName sequence{table.root.schema, table.root.table + "_" + key->name + "_seq"};
   ASSIGN_OR_RETURN(const auto found, log->Get(kNoPackage, SequenceItem(sequence), as_of));
   return found.has_value();
+}
+
+bool IsNumberOrUuid(const std::string& key) {
+  constexpr size_t kUuidDigits = 32;
+  const char* const digits = key.size() < kUuidDigits ? "0123456789" : "0123456789abcdefABCDEF-";
+  return key.find_first_not_of(digits) == std::string::npos;
 }
 
 // A payload is canonical JSON, and a generated key has no character that needs an escape. A payload
@@ -114,7 +121,7 @@ Result<const ReinsertedRows::Table*> ReinsertedRows::Find(const TableName& name)
   const TableName& ruled = mapping_->RuleTable(table.shape);
   if (mapping_->FindPackage(ruled) != nullptr || mapping_->IsUnitTable(ruled))
     return &tables_[name];
-  ASSIGN_OR_RETURN(const bool generated, HasGeneratedKey(log_, table.shape, as_of_));
+  ASSIGN_OR_RETURN(const bool generated, HasGeneratedKey(log_, table.shape, as_of_, keys_));
   if (generated && !LeadsToFiles(*mapping_, ruled, table.shape.key[0]))
     table.key = table.shape.key[0];
   table.is_parent = mapping_->IsParent(table.shape);
@@ -140,7 +147,7 @@ Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(const std::vector<Versio
     for (const Version& row : *rows) {
       const TableName table = ParseItem(row.item).table;
       ASSIGN_OR_RETURN(const std::string key, GeneratedKey(table));
-      if (key.empty()) continue;
+      if (key.empty() || !IsNumberOrUuid(ParseItem(row.item).key)) continue;
       RowTurnover& group = equal[{table, ReplaceKey(row.payload, key, "")}];
       (rows == &deleted ? group.deleted : group.inserted).push_back(row);
     }
@@ -200,7 +207,7 @@ Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& k
 Result<std::map<std::string, Successor>> FindSuccessors(
     LogReader* log, const std::string& package,
     const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of) {
-  ReinsertedRows reinserted(log, as_of);
+  ReinsertedRows reinserted(log, as_of, ReinsertedRows::Keys::kPossiblyGenerated);
   std::map<TableName, std::string> keys;
   std::vector<ReinsertedRow> pairs;
   for (const auto& candidate : FindTurnovers(items)) {
@@ -229,11 +236,36 @@ Result<std::map<std::string, Successor>> FindSuccessors(
   return successors;
 }
 
-Version WithKeyOf(const Successor& successor, Version row) {
-  row.item = successor.item;
-  row.payload = ReplaceKey(std::move(row.payload), successor.key_column, ParseItem(row.item).key);
-  row.sha256 = capture::StoredDigest(row.payload);
-  return row;
+Status FollowSuccessors(LogReader* log, const std::string& package,
+                        const std::map<std::string, std::vector<Version>>& own,
+                        RowHistories* wanted, RowRules* rules) {
+  const auto follow = [&](const std::string& holder, const auto& items) -> Status {
+    ASSIGN_OR_RETURN(const auto successors, FindSuccessors(log, holder, items, {}));
+    for (const auto& [item, next] : successors) {
+      if (!wanted->contains(item) || (items.contains(next.item) && items.at(next.item)[0].deleted))
+        continue;
+      RowHistory row = std::move(wanted->extract(item).mapped());
+      row.put.item = next.item;
+      row.put.payload = ReplaceKey(row.put.payload, next.key_column, ParseItem(next.item).key);
+      row.put.sha256 = capture::StoredDigest(row.put.payload);
+      row.digests = {row.put.sha256};
+      wanted->try_emplace(next.item, std::move(row));
+      rules->changed_later.insert(next.item);
+      if (rules->dependents.erase(item) != 0) rules->dependents[next.item] = package;
+    }
+    return {};
+  };
+  std::set<TableName> tables;  // of the dependents that have changed since
+  for (const auto& [item, row] : *wanted) {
+    if (rules->dependents.contains(item) && row.until != UINT64_MAX)
+      tables.insert(ParseItem(item).table);
+  }
+  for (const TableName& table : tables) {
+    ASSIGN_OR_RETURN(const auto rows,
+                     admin::ListVersions(log, kNoPackage, RowPrefix(table), {}, false));
+    RETURN_IF_ERROR(follow(kNoPackage, rows));
+  }
+  return follow(package, own);
 }
 
 }  // namespace kembar::restore

@@ -19,6 +19,7 @@
 #include "tools/common/mapping/mapping.h"
 #include "tools/common/past/captured.h"
 #include "tools/common/postgres/foreign_keys.h"
+#include "tools/restore/repair/repair.h"
 
 namespace kembar::restore {
 
@@ -28,8 +29,13 @@ struct ReinsertedRow {
 
 class ReinsertedRows {
  public:
+  // An application may generate keys itself, which the log cannot tell from natural numbers. An
+  // undo needs certainty. A restore must not double a row, so any number or UUID is enough for it.
+  enum class Keys : uint8_t { kGeneratedByDatabase, kPossiblyGenerated };
+
   // Reads the mapping and each table's shape as of `as_of`, when it first needs them.
-  ReinsertedRows(LogReader* log, v1::AsOf as_of) : log_(log), as_of_(std::move(as_of)) {}
+  ReinsertedRows(LogReader* log, v1::AsOf as_of, Keys keys = Keys::kGeneratedByDatabase)
+      : log_(log), as_of_(std::move(as_of)), keys_(keys) {}
 
   // Both lists are rows of one transaction, with payloads. DropReferenced must follow.
   Result<std::vector<ReinsertedRow>> Pair(const std::vector<Version>& deleted,
@@ -53,6 +59,7 @@ class ReinsertedRows {
 
   LogReader* const log_;
   const v1::AsOf as_of_;
+  const Keys keys_;
   std::optional<capture::Mapping> mapping_;
   std::map<TableName, Table> tables_;
 };
@@ -66,7 +73,10 @@ struct Successor {
 Result<std::map<std::string, Successor>> FindSuccessors(
     LogReader* log, const std::string& package,
     const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of);
-// Returns the row with the key of its successor.
-Version WithKeyOf(const Successor& successor, Version row);
+// Gives each wanted row of a package, and each of its dependents, the key of its living successor.
+// `own` is like `items` above, as of now.
+Status FollowSuccessors(LogReader* log, const std::string& package,
+                        const std::map<std::string, std::vector<Version>>& own,
+                        RowHistories* wanted, RowRules* rules);
 
 }  // namespace kembar::restore

@@ -18,10 +18,11 @@ CREATE TABLE catatan (id int PRIMARY KEY, jadwal int REFERENCES jadwal ON DELETE
 INSERT INTO catatan SELECT 1, min(id) FROM jadwal WHERE paket = 3;
 INSERT INTO catatan SELECT 2, NULL, min(id) FROM syarat WHERE paket = 4;
 INSERT INTO catatan SELECT 3, NULL, NULL, id FROM jadwal WHERE paket = 5 AND isi = 'a';
-CREATE TABLE kode (id int PRIMARY KEY, isi text); INSERT INTO kode VALUES (1, 'a');
+CREATE TABLE kode (id int PRIMARY KEY, paket int); INSERT INTO kode VALUES (1, 1);
+CREATE TABLE label (paket int REFERENCES paket, isi text, id serial PRIMARY KEY); INSERT INTO label VALUES (1, 'a');
 CREATE TABLE nomor (id serial PRIMARY KEY); INSERT INTO nomor DEFAULT VALUES;"""
 RULES = MAPPING.replace('"public.paket"}]', '"public.paket"}, ' + "".join(
-    f'{{table = "public.{table}", column = "paket", parent = "public.paket"}}, ' for table in KEYS) +
+    f'{{table = "public.{table}", column = "paket", parent = "public.paket"}}, ' for table in (*KEYS, "kode")) +
     '{table = "public.catatan", column = "syarat", parent = "public.syarat"}]')
 
 
@@ -40,12 +41,13 @@ class SavedForm(UndoCase):
         two = self.slip("UPDATE tawar SET harga = 0 WHERE id IN (11, 12)")
         listed = self.cluster.ctl("change", "list").out
         self.assertEqual([int(number) for number in re.findall(r"Change (\d+) at", listed)], [two, wrong])
-        self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
 
         answer = self.undo(wrong)
         self.assertEqual((answer["values"], answer["returned"], len(answer["reinserted"])), (1, 0, 6))
         assert_keys_kept("change undo of a form", "change undo", {"reinserted": answer["reinserted"]})
         self.assertEqual(self.sql("SELECT nama FROM paket WHERE id = 1"), "Jalan 1")
+        self.slip(save("label", 1) + "DELETE FROM kode; INSERT INTO kode VALUES (2, 1)")
+        self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/1")["deleted"])
         saved = self.rows()
         self.slip("UPDATE jadwal SET isi = 'x' WHERE paket = 1 AND isi = 'a'")
         self.repair("package", "paket/1", "--as-of", then, "--overwrite")
@@ -63,7 +65,7 @@ class SavedForm(UndoCase):
                                        "(SELECT id FROM jadwal WHERE paket = 5 AND isi = 'a') WHERE id = 3",
             "other values": save("jadwal", 6, "paket, isi || '2' FROM old"),
             "one to two": save("jadwal", 7, "paket, isi FROM old, generate_series(1, 2)"),
-            "a natural key": "DELETE FROM kode; INSERT INTO kode VALUES (2, 'a')",
+            "a key without a default": "DELETE FROM kode; INSERT INTO kode VALUES (3, 1)",
             "no further column": "DELETE FROM nomor; INSERT INTO nomor DEFAULT VALUES",
         }.items():
             with self.subTest(name):
