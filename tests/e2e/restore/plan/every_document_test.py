@@ -60,16 +60,19 @@ class Mistake(Scenario):
         self.work(app.holders, "send_again")
         office.wait_recorded(app)
         bid, before = self.random.choice([one for one in app.holders if one.package]), app.shown()
-        self.edit(self.random.choice([*LOSING_EDITS, "save_form"]), bid)
+        mistake = self.random.choice([*LOSING_EDITS, "save_form"])
+        self.edit(mistake, bid)
         office.wait_recorded(app)
         after = app.shown()
         self.work([one for one in app.holders if one.package != bid.package], "send_again")
         app.upload(bid.package, 1)
         office.wait_recorded(app)
-        expected = app.shown() + before - after
+        # An undo refuses a transaction that has replaced rows by different ones. Then only the files can return.
+        files_only = mistake == "replace_attachment"
+        expected = app.shown() if files_only else app.shown() + before - after
         lost = sorted(path for kind, _, path in before - after if kind == "file")
-        if lost and self.random.random() < 0.5:
-            self.follow_package_show(f"paket/{bid.package}", lost)
+        if files_only or (lost and self.random.random() < 0.5):
+            self.follow_package_show(f"paket/{bid.package}", lost, files_only)
         else:
             self.follow_change_list(f"paket/{bid.package}")
         self.judge(expected, office.dir)
@@ -78,12 +81,16 @@ class Mistake(Scenario):
         for further in commands_in(self.succeed(*words).text):
             self.succeed(*further)
 
-    def follow_package_show(self, package, lost):
+    def follow_package_show(self, package, lost, files_only):
         text = self.office.type("package", "show", package).text
         assert all(path in text for path in lost), f"it does not name {lost}"
-        offered = commands_in(text[text.index(lost[0]):])
-        assert offered, "it offers no command"
-        self.follow(offered[0])
+        assert not files_only or "upload it again" in text, "it does not say that the rows stay as they are"
+        for path in lost:
+            if not self.app.opens(path, self.office.dir):
+                below = re.search(re.escape(path) + r".*((?:\n  .*)*)", text)[1]
+                for words in commands_in(below) or commands_in(text)[-1:]:
+                    self.follow(words)
+            assert self.app.opens(path, self.office.dir), f"{path} is not back"
 
     def follow_change_list(self, package):
         changes = re.findall(r"(?m)^Change (\d+)", self.succeed("change", "list", "--package", package).text)
