@@ -26,6 +26,8 @@ case ${KEMBAR_COMPRESSION:-small} in
 esac
 export DPKG_DEB_COMPRESSOR_TYPE=${DPKG_DEB_COMPRESSOR_TYPE:-$deb_type}
 version=$(sed -n 's/^project(kembar VERSION \([0-9.]*\).*/\1/p' CMakeLists.txt)
+# A rebuild with updated libraries must count as an upgrade.
+portable_release=1.$(date -u -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}" +%Y%m%d%H%M%S)
 
 deploy/install-deps.sh "${kinds[@]/#/package-}"
 if [ -z "${KEMBAR_BIN:-}" ]; then
@@ -71,7 +73,7 @@ make_deb() {
   cp -al "$root/opt" "$work/deb"
   install -m 755 deploy/portable/{postinst,prerm} "$work/deb/DEBIAN"
   sed -e "s/@VERSION@/$version/; s/@ARCHITECTURE@/$(dpkg --print-architecture)/; s/@SIZE@/$(du -sk "$root" | cut -f1)/" \
-    -e "s/@MAINTAINER@/$(sed -n 's/^Maintainer: //p' deploy/debian/control)/" \
+    -e "s/@RELEASE@/$portable_release/; s/@MAINTAINER@/$(sed -n 's/^Maintainer: //p' deploy/debian/control)/" \
     deploy/portable/control >"$work/deb/DEBIAN/control"
   (cd "$root" && find opt -type f -exec md5sum {} +) >"$work/deb/DEBIAN/md5sums"
   dpkg-deb --root-owner-group --build "$work/deb" "$work/made"
@@ -81,12 +83,15 @@ make_rpm() {
   portable_tree
   rpmbuild -bb --quiet --define "_topdir $work/rpm" --define "_tmppath $work/rpm" --define "_dbpath $work/rpm/db" \
     --define "kembar_root $root" --define "kembar_version $version" --define "_binary_payload $rpm_payload" \
-    --define "_buildhost localhost" deploy/portable/kembar-portable.spec
+    --define "kembar_release $portable_release" --define "_buildhost localhost" deploy/portable/kembar-portable.spec
   mv "$work"/rpm/RPMS/*/*.rpm "$work/made"
 }
 
 for kind in "${kinds[@]}"; do "make_$kind"; done
 for file in "$work"/made/*; do
+  # The manual's commands name an installer by a pattern, so a rebuild replaces its predecessor.
+  name=${file##*/}
+  [[ $name != *"$portable_release"* ]] || rm -f "$packages/${name%"$portable_release"*}"*"${name#*"$portable_release"}"
   mv "$file" "$packages"
   echo "$packages/${file##*/}"
 done

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-# Builds the installers of a version tag, and attaches them to its release. All steps of that are in .ci/release.
+# Builds the installers of a version tag, and attaches them to its release. See .ci/release.
 name: Release
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
 permissions:
   contents: write  # to create the release
+  id-token: write  # to sign the attestation
+  attestations: write  # to store it
 jobs:
   installers:
     runs-on: ubuntu-latest
@@ -13,10 +15,15 @@ jobs:
     container:
       image: buildpack-deps:bookworm-scm  # the installers are built on Debian 12
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      # The portable installers copy this system's libraries, and Debian offers only the sources of current ones.
+      - run: apt-get update && DEBIAN_FRONTEND=noninteractive apt-get -y upgrade
       - run: .ci/release build "$GITHUB_REF_NAME"
+      - uses: actions/attest-build-provenance@v3
+        with:
+          subject-path: build/release/kembar*
       - run: .ci/release publish "$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}

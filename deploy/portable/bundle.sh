@@ -48,6 +48,7 @@ The files in lib/ and libexec/ come from Debian $(cat /etc/debian_version). Only
 Each package has its licence in the folder of its name. The texts that these refer to are in common-licenses/.
 To get the source of one, type on Debian: apt-get source SOURCE=VERSION
 Whoever passes this package on must also offer the sources of the parts under the GPL and the LGPL.
+Each release of Kembar has them in kembar-library-sources-*.tar, which deploy/portable/sources.sh makes.
 
 PACKAGE SOURCE=VERSION
 TEXT

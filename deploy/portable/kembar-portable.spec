@@ -6,7 +6,7 @@
 
 Name: kembar-portable
 Version: %{kembar_version}
-Release: 1
+Release: %{kembar_release}
 Summary: Keeps tender data at two sites
 License: Apache-2.0, and for the libraries those in /opt/kembar/share/licenses
 # The libraries are ours alone: the system neither has to provide them, nor may it use them.
