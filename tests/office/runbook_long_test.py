@@ -218,7 +218,7 @@ class RunbookTest(OfficeTest):
         def in_folder(line):
             return self.type(self.jambi, f"cd /etc/kembar; {line}")
 
-        line = re.search(r"revoked \S+ \S+", in_folder(printed(RUNBOOK, "kembar-certificates revoke *"))).group(0)
+        line = re.search(r"revoked \S+ \S+", in_folder("kembar-certificates revoke node-jambi.pem")).group(0)
         self.tebo.shell(f"echo '{line}' >>/etc/kembar/authorities.pem")
         self.until(self.tebo, printed(RUNBOOK, "kembarctl status"), "Jambi cannot be asked")
         self.jambi.shell("mkdir /srv/offline; mv /etc/kembar/authority.key /srv/offline")

@@ -80,7 +80,7 @@ class NewAuthorityTest(InitCase):
         self.assertEqual(command_in(self.type(tebo, RENEW)), command_in(done))
         self.assertEqual(tebo.read("authority.pem"), authority)
 
-        distrust = printed(RUNBOOK, "kembar-certificates distrust *", ID=command_in(done).split()[-1])
+        distrust = printed(RUNBOOK, "kembar-certificates distrust ID", ID=command_in(done).split()[-1])
         revoked = self.type(jambi, f"{MAKER} revoke person-colleague.pem").splitlines()[-1]
         for server in (tebo, jambi):
             self.type(server, distrust, "yes")

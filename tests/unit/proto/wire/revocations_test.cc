@@ -26,6 +26,18 @@ Revocations RevocationsTyped(std::string typed) {
           {"tebo.go.id"}};
 }
 
+TEST(Revocations, ANameCoversWhatWasIssuedUpToItsSecond) {
+  const Revocations read =
+      RevocationsTyped("# revoked-name NAME issued-until 1970-01-01T00:00:07Z\r\n");
+  ASSERT_OK(read.mistake());
+  EXPECT_TRUE(read.HasName(StolenIdentity(), 7'000'000));
+  EXPECT_FALSE(read.HasName(StolenIdentity(), 8'000'000));
+  EXPECT_FALSE(read.HasName({"jambi.go.id", Identity::Kind::kPerson, "Siti"}, 0));
+  EXPECT_FALSE(RevocationsTyped("revoked NAME SERIAL").HasName(StolenIdentity(), 0));
+  for (const char* typed : {"# revoked-name NAME", "# revoked-name NAME issued-until 2027-01-03"})
+    EXPECT_FALSE(RevocationsTyped(typed).mistake().ok()) << typed;
+}
+
 TEST(Revocations, CountAsPeopleTypeThem) {
   for (const char* typed :
        {"revoked NAME SERIAL", "revoked NAME SERIAL\r\n", "Revoked NAME SERIAL\n",
