@@ -121,6 +121,19 @@ install_draft() {
   replace_file authorities.pem "$work/before" <"$work/next"
 }
 
+# For a draft that only adds lines. A file that cannot be replaced, as in a container, gets them in one write.
+install_addition() {
+  local file
+  file=$(readlink -f authorities.pem)
+  if [ ! -e "$file" ] || { [[ -w ${file%/*} && ($EUID -eq 0 || -O $file) ]] && ! mountpoint -q "$file"; }; then
+    install_draft
+    return
+  fi
+  require_unchanged "$file" "$work/before"
+  tail -c +$(($(wc -c <"$work/before") + 1)) "$work/next" >>"$file"
+  flush "$file"
+}
+
 # Runs openssl, without the system's configuration. What it says on standard error is shown only if it fails.
 ssl() {
   local said
@@ -203,7 +216,7 @@ add_authority() {  # file
   if [ -e authorities.pem ] && [[ $(<authorities.pem) == *"$text"* ]]; then return; fi
   begin_draft
   echo "$text" >>"$work/next"
-  install_draft
+  install_addition
 }
 
 # Finds the certificate that belongs to the key. The offline disk may hold the key alone.
@@ -257,10 +270,10 @@ trust() {  # file
     fail "$1 is not the authority.pem of an institution"
   # A machine without a site, such as a laptop, begins its file in the current directory.
   if [[ -e authorities.pem || -e $site_folder/authorities.pem || -d $site_folder && ! -x $site_folder ]]; then
-    enter_site_folder
+    enter_site_folder authorities.pem
   fi
   echo "The owner of this CA can act as any server or person of $(institution_of "$file")."
-  ! grep -qs "# distrusted $(key_id_of "$file")" authorities.pem ||
+  ! grep -qs "# distrusted $(key_id_of "$file")" authorities.pem || [[ $(<authorities.pem) == *"$(<"$file")"* ]] ||
     echo "Warning: this CA was distrusted here. Its old certificates would work again."
   echo "Compare this by telephone: $(fingerprint_of "$file")"
   [ ! -t 0 ] || confirm "Is it the same?"
@@ -273,10 +286,10 @@ revoke_file() {
   name=$(names_in "$1" | grep -o "spiffe://[^/]*/[^, ]*") ||
     fail "$1 is not the certificate of a node, an agent or a person"
   line="revoked $name $(serial_of "$1")"
-  enter_site_folder
+  enter_site_folder authorities.pem
   begin_draft
   draft_line "$line"
-  install_draft
+  install_addition
   echo "Add this line to authorities.pem on every other machine, too:" >&2
   echo "$line"
 }
@@ -372,10 +385,10 @@ renew_page() {
   make_page_certificate "${hosts[@]}"
 }
 
-enter_site_folder() {
+enter_site_folder() {  # what must be writable (default: the folder)
   [ -e authorities.pem ] || cd "$site_folder" 2>/dev/null || true
   [ -e authorities.pem ] || fail "no authorities.pem is here or in $site_folder (hint: type the command on the server)"
-  [ -w . ] && [ -w authorities.pem ] || fail "$PWD cannot be changed (hint: type the command with sudo)"
+  [ -w "${1:-.}" ] && [ -w authorities.pem ] || fail "$PWD cannot be changed (hint: type the command with sudo)"
   [[ ! -e $site_folder/authorities.pem || authorities.pem -ef $site_folder/authorities.pem ]] ||
     echo "Warning: this works in $PWD, and does not affect the site in $site_folder." >&2
 }

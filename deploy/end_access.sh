@@ -364,6 +364,22 @@ refuse_institution_of_member() {
   done <"$work/members"
 }
 
+# A trusted node without an entry may replicate every log. So the rights stay while the node's TLS handshake still
+# lists a CA of the institution. A stopped node reads both files at its start.
+await_node_without_cas() {  # institution
+  local listen code give_up=$((SECONDS + 30))
+  listen=$(sections_of_node node listen | cut -d'|' -f2)
+  sleep 2  # it looks every second; a CA from another tool may have any subject
+  while [ $SECONDS -lt $give_up ]; do
+    code=0
+    OPENSSL_CONF=/dev/null timeout 10 "$program" s_client -connect "${listen:-127.0.0.1:7401}" -alpn h2 \
+      -nameopt sep_comma_plus </dev/null &>"$work/shown" || code=$?
+    [ $code = 124 ] || grep -qF "CN=$1 authority" "$work/shown" || return 0
+    sleep 0.5
+  done
+  fail "the node has not applied that, so $1 may still have access (hint: restart kembard, and repeat the command)"
+}
+
 distrust_institution() {
   local institution=$1 key_ids='' is_last='' has_rights=''
   [ "$1" != "$(own_institution)" ] || fail "$1 is this server's own institution (hint: name an old CA by its key ID)"
@@ -390,9 +406,7 @@ distrust_institution() {
   install_draft
   echo "$PWD/authorities.pem no longer trusts $1."
   if [ -n "$has_rights" ]; then
-    # A trusted node without an entry may replicate every log. So the node, which looks every second, must drop
-    # the CAs first.
-    sleep 3
+    await_node_without_cas "$1"
     replace_file "$rights_file" "$work/rights-before" <"$work/rights"
     echo "Its entries are removed from $rights_file."
   fi

@@ -22,6 +22,7 @@
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/first_copy.h"
+#include "tools/office/site/leftover_access.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/postgres_probe.h"
 #include "tools/office/site/system_checks.h"
@@ -220,6 +221,8 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   for (Check& check : SystemChecks(options.dir)) checks.push_back(std::move(check));
   checks.push_back(
       {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
+  std::ranges::move(AccessChecks(options.dir, context->globals.node, checks),
+                    std::back_inserter(checks));
   AddAddressChecks(options.dir, &checks);
   const Result<LogView> view = AskForView(context);
   std::vector<LocalFault> in_postgres;

@@ -74,8 +74,9 @@ Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
     return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable &&
                                               answer.cause() != Cause::kNodeUnreachable);
   };
-  if (!is_refusal(CheckNodeAnswers(address))) return {};
-  const Status answer = CheckNodeAnswers(address);
+  const std::chrono::seconds wait(answers_node ? 8 : 2);  // any other site may be down
+  if (!is_refusal(CheckNodeAnswers(address, wait))) return {};
+  const Status answer = CheckNodeAnswers(address, wait);
   if (!is_refusal(answer)) return {};
   return {Code::kDenied,
           Msg("the node at {} refuses {}, the certificate of kembarctl: {}",
@@ -86,21 +87,17 @@ Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
               {"sudo kembar-certificates renew --revoke-old /DISK/authority.key"})};
 }
 
-// Whether the daemons' own checks have reached each address. Nobody waits twice for a silent one.
-std::map<std::string, bool> ReachedByDaemons(const Result<SiteAccess>& site,
-                                             const std::vector<Check>& done) {
-  constexpr std::string_view kOfNode = "node ";  // an agent adds the address, and a node the name
+// Whether the node's own checks have reached each address. Nobody waits twice for a silent one.
+std::map<std::string, bool> ReachedByNode(const Result<SiteAccess>& site,
+                                          const std::vector<Check>& done) {
   std::map<std::string, bool> reached;
   for (const Check& check : done) {
-    if (site.ok() && check.program == "kembard" && check.what == "port" && !check.result.ok())
-      reached.emplace(LocalAddressOf(site->node.listen), false);
-    if (!check.what.starts_with(kOfNode)) continue;
-    std::string address = check.what.substr(kOfNode.size());
-    if (site.ok()) {
-      const auto peer = std::ranges::find(site->node.peers, address, &PeerConfig::name);
-      if (peer != site->node.peers.end()) address = peer->address;
+    if (!site.ok() || check.program != "kembard") continue;
+    if (check.what == "port" && !check.result.ok())
+      reached[LocalAddressOf(site->node.listen)] = false;
+    for (const PeerConfig& peer : site->node.peers) {
+      if (check.what == "node " + peer.name) reached[peer.address] = check.result.ok();
     }
-    reached.emplace(address, check.result.ok() && check.warning.ok());
   }
   return reached;
 }
@@ -137,7 +134,7 @@ Msg AdviceToReviewAccess() {
 std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
                                 const std::vector<Check>& done) {
   Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
-  const std::map<std::string, bool> reached = ReachedByDaemons(site, done);
+  const std::map<std::string, bool> reached = ReachedByNode(site, done);
   const auto is_silent = [&reached](const std::string& address) {
     return reached.contains(address) && !reached.at(address);
   };

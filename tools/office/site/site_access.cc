@@ -23,10 +23,11 @@ constexpr size_t kMemberProbesAtOnce = 16;
 
 // A node that denies the request has still shown its `certificate`.
 Result<v1::StatusResponse> ProbeMember(const std::string& address,
-                                       std::string* certificate = nullptr) {
+                                       std::string* certificate = nullptr,
+                                       client::Millis wait = kMemberProbeWait) {
   client::ChannelPool channels;
   grpc::ClientContext call;
-  client::Deadline::After(kMemberProbeWait).ApplyTo(&call);
+  client::Deadline::After(wait).ApplyTo(&call);
   v1::StatusResponse response;
   const grpc::Status status = channels.Get(address)->admin->Status(&call, {}, &response);
   const auto connection = call.auth_context();
@@ -134,7 +135,9 @@ MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_intere
   return members;
 }
 
-Status CheckNodeAnswers(const std::string& address) { return ProbeMember(address).status(); }
+Status CheckNodeAnswers(const std::string& address, std::chrono::milliseconds wait) {
+  return ProbeMember(address, nullptr, wait).status();
+}
 
 std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
                              const std::vector<MemberSite>& members) {

@@ -5,6 +5,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <chrono>
 #include <set>
 #include <string>
 #include <vector>
@@ -46,7 +47,7 @@ struct MemberSites {
 MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest = "");
 
 // Whether the node at `address` answers a request for its status with this program's certificate.
-Status CheckNodeAnswers(const std::string& address);
+Status CheckNodeAnswers(const std::string& address, std::chrono::milliseconds wait);
 
 struct CaUse {
   TrustedCa ca;
