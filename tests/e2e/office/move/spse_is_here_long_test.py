@@ -17,6 +17,7 @@ from slips_judge import assert_safe
 from slips_offices import ADDRESS, PG_CTL, UPLOADS, offices_of_test
 
 COMMAND = "kembarctl --yes protect --spse-is-here"
+RESTART = "env -u PGUSER systemctl restart kembar-agent"
 NAS, AGENT = "/home/file/nas", "/etc/kembar/agent.toml"
 SLOTS = "SELECT database FROM pg_replication_slots WHERE NOT temporary"
 ROWS = "SELECT id, paket_id, isi FROM tawaran ORDER BY 1"
@@ -80,6 +81,7 @@ class SpseIsHere(unittest.TestCase):
                        f"{bin_dir()}/pg_dump {options} epns_prod | psql -q baru")
 
     def show_what_bids_look_like(self):
+        self.tebo.type(RESTART)
         for number in range(4, 10):
             self.bid(self.tebo, number, number % 3 + 1)
         self.offices.wait_recorded("tebo")
@@ -116,7 +118,7 @@ class SpseIsHere(unittest.TestCase):
                 self.assertRegex(said, r"(?s)paket/2/10.pdf.*baru .*: 1 session of epns.*records: no session")
                 self.assertEqual(re.findall(r"--spse-is-here (--database .*)", said), [likely])
             self.assertEqual("Warning: this ends the alarm" in said, not options)
-            self.tebo.type("systemctl restart kembar-agent")
+            self.tebo.type(RESTART)
             assert_safe(self.offices, datetime.datetime.now(datetime.timezone.utc))
         self.assert_jambi_has("dbname=baru")
 
