@@ -72,7 +72,7 @@ kembar_layer(node/watch watch USES ${floor} config engine view)
 kembar_layer(node/signing signing USES ${floor} store engine)
 kembar_layer(node/release release USES ${floor} engine chunks content signing)
 kembar_layer(node/migrate migrate USES ${records} replicator/core service copy objects store chunks repair signing)
-kembar_layer(node/rpc rpc USES ${floor} ${wire} engine content repair view signing release)
+kembar_layer(node/rpc rpc USES ${floor} ${wire} config engine content repair view signing release)
 kembar_layer(node/http http USES ${floor} config engine chunks content view watch)
 kembar_layer(node node USES ${floor} ${wire} objects config store engine chunks content repair view watch signing
   release migrate rpc http)
@@ -101,7 +101,7 @@ kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json 
 kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/past common/sql
   common/incidents common/settings restore/rows restore/plan)
 kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/past common/sql
-  common/files common/target restore/files restore/rows restore/plan restore/repair)
+  common/files common/target replicator/proof restore/files restore/rows restore/plan restore/repair)
 
 kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
 kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/past common/status

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// file_version.h — which version of a file comes back (docs/more/restore.md, "The plan").
+// file_version.h — which version of a file comes back (docs/internals/recovery.md).
 //
 // A file and its row reach the log apart. So the row may choose among the versions that were in
 // transit at the restored record, and among no others:

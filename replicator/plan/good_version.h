@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// good_version.h — which version of a file `--as-of last-good-files` takes (docs/more/incidents.md,
-// "Only the files go back"). The plan of a restore asks here, and so does the agent that expects
-// the result of a takeover. It also says which files may have been damaged even earlier.
+// good_version.h — which version of a file `--as-of last-good-files` takes. The plan of a restore
+// asks here, and so does the agent that expects the result of a takeover. It also says which files
+// may have been damaged even earlier.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// incident_rules.h — how much a source must lose for an incident (docs/more/incidents.md).
+// incident_rules.h — how much a source must lose for an incident.
 //
 // Thread-safety: a value.
 #pragma once

@@ -30,7 +30,7 @@ GRANT SELECT ON paket, {LETTERS} TO laporan WITH GRANT OPTION;
 REVOKE ALL ON FUNCTION beri_cap() FROM PUBLIC;
 COMMENT ON TABLE paket IS 'Paket tender'"""
 LETTERS_MAX = 990  # a restore leaves a margin of at least 1,000 numbers (docs/more/restore.md)
-INCIDENT_MIN = 100  # so many deleted rows may be an incident (docs/more/incidents.md)
+INCIDENT_MIN = 100  # so many deleted rows may be an incident
 MARKS, NAMES = itertools.count(700_000_001), itertools.count(1)
 BLOCKED_BY_KEMBAR = "SELECT 1 FROM pg_stat_activity WHERE usename = 'kembar' AND pid = ANY (pg_blocking_pids({}))"
 

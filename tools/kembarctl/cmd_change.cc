@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_change.cc — `change list` and `change undo`: find a wrong transaction of the application, and
-// undo it while all later work stays (docs/more/undo.md).
+// undo it while all later work stays.
 #include <algorithm>
 
 #include "replicator/base/bytes.h"

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_incident.cc — `incident list`, `close`, `accept` and `expect`
-// (docs/more/incidents.md).
+// cmd_incident.cc — `incident list`, `close`, `accept` and `expect`.
 #include <algorithm>
 #include <map>
 #include <set>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_restore_package.cc — `restore package`: brings the rows and files of one package back into
-// the running application (docs/more/restore.md, "One package").
+// the running application (page 10 of the guide).
 //
 // It first compares, and changes nothing if something newer is in the way. Then it fetches the
 // files under temporary names, while no table is locked. The files get their names inside the

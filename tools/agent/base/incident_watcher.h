@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // incident_watcher.h — follows what a capture has written into the log, and appends an incident
-// when its source has lost much (docs/more/incidents.md). The nodes of all sites raise the alarm
+// when its source has lost much. The nodes of all sites raise the alarm
 // from that record, and the warm standbys stop at its last good moment.
 //
 // The watcher has threads and connections of its own, so it never delays a capture.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // deletion_gate.h — decides whether the capture of a directory may record that files are gone, or
-// must hold that back: they are too many, or a mount has hidden them (docs/more/incidents.md).
+// must hold that back: they are too many, or a mount has hidden them.
 //
 // Thread-safety: none; it belongs to the capture's thread.
 #pragma once

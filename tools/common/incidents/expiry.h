@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// expiry.h — tells the application's own clean-up from a disaster (docs/more/incidents.md,
-// "Expiry"). In doubt, a loss is no expiry.
+// expiry.h — tells the application's own clean-up from a disaster. In doubt, a loss is no expiry.
 //
 // Each table must have lost its oldest rows, by one column of dates, of timestamps, or of recent
 // seconds or milliseconds since 1970. Nothing may refer to it (references.h). Unless a person has

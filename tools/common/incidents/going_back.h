@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // going_back.h — how the folder of a takeover differs from the log, because the takeover has gone
-// back to an earlier moment (docs/more/incidents.md, "After a takeover"). The new agent expects
+// back to an earlier moment. The new agent expects
 // these differences in its first comparison.
 //
 // Pure, apart from what the log answers.

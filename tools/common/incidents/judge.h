@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// judge.h — reads the records of a log in their order, and says which incidents one source has
-// (docs/more/incidents.md). It gives the changes to a LossLedger, and chooses when to ask it.
+// judge.h — reads the records of a log in their order, and says which incidents one source has. It
+// gives the changes to a LossLedger, and chooses when to ask it.
 //
 // The log is its whole memory: the same records lead to the same incidents after a restart.
 //

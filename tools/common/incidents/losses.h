@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// losses.h — decides whether a source has lost much, and when it was last good
-// (docs/more/incidents.md).
+// losses.h — decides whether a source has lost much, and when it was last good.
 //
 // The ledger is told every change of the source's rows or files, in steps: a transaction, or a
 // batch of files. It compares the present with the state before each step of the last day. Rows are

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// folder_cover.h — which files an accepted folder covers (docs/more/incidents.md, "An accepted
-// folder"). It covers no file to which a row leads, with or without a rule of the mapping.
+// folder_cover.h — which files an accepted folder covers. It covers no file to which a row leads,
+// with or without a rule of the mapping.
 //
 // Thread-safety: it uses the reader that it is given.
 #pragma once

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // signs.h — decides whose a folder or a database is, from the signs that a look has found in it.
-// docs/more/targets.md says what each command does then.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// undo.h — undoes changes in the database in use, and keeps all later work (docs/more/undo.md).
+// undo.h — undoes changes in the database in use, and keeps all later work.
 //
 // It plans twice. The first plan locks nothing, and is for the person. The second is made under the
 // locks, and is written in the same transaction. Files are fetched between the two, and get their

@@ -2,7 +2,7 @@
 // undo_history.h — what the log says of the keys that some changes wrote: their states around these
 // changes, and after each later transaction. All is fitted to the tables of today.
 //
-// It refuses whatever the log cannot tell (docs/more/undo.md, "When it refuses").
+// It refuses whatever the log cannot tell.
 //
 // Thread-safety: none. `floats` uses its connection, inside the caller's transaction.
 #pragma once

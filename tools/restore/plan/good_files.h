@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // good_files.h — takes an incident's damage out of the newest files of a plan, and names what that
-// costs (docs/more/incidents.md, "Only the files go back").
+// costs.
 //
 // Pure, apart from what the log answers.
 #pragma once

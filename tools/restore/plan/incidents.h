@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// incidents.h — what commands need to know of incidents (docs/more/incidents.md): which are open,
+// incidents.h — what commands need to know of incidents: which are open,
 // what `--as-of last-good` means, and that a restore must not take a damaged state unasked.
 //
 // Thread-safety: none.

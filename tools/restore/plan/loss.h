@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // loss.h — what a restore does not bring, what each command does about that, and how it is shown
-// (docs/more/restore.md, "The plan").
+// (docs/reference/losses.md).
 //
 // Pure.
 #pragma once

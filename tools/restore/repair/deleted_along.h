@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // deleted_along.h — finds the rows that were deleted together with a package, although neither a
-// rule nor a foreign key ties them to it (docs/more/restore.md, "One package").
+// rule nor a foreign key ties them to it (page 10 of the guide).
 //
 // Thread-safety: pure; an object belongs to one thread.
 #pragma once

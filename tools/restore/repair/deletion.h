@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // deletion.h — tells from the history of a package what was deleted together, and whether the
-// package has gone on since (docs/more/restore.md, "One package").
+// package has gone on since (page 10 of the guide).
 //
 // An application deletes a package in one transaction or in many, and its files before or after.
 // It also deletes single rows in its daily work. Only the order and the times of the records can

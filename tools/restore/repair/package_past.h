@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // package_past.h — reads from the log what a package has lost, and what must be there when it is
-// back (docs/more/restore.md, "One package").
+// back (page 10 of the guide).
 //
 // Thread-safety: none.
 #pragma once

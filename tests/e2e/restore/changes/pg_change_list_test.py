@@ -35,7 +35,7 @@ class ChangeList(UndoCase):
         self.assertRegex(self.shown, "3 changes have .* change undo N$")
         self.assertEqual(self.listed("--top", 1)[0]["inserted"], 80)
 
-        pipe = re.search(r"\|\s+(grep -B1 .*)\)\n", text_of("docs/more/undo.md"))[1]
+        pipe = re.search(r"\|\s+(grep -B1 .*)\)\n", text_of("docs/reference/limits.md"))[1]
         picked = subprocess.run(pipe, shell=True, check=True, text=True, capture_output=True,
                                 input=self.cluster.ctl("change", "list", "--table", "public.tawar").out)
         self.assertEqual(picked.stdout.split(), [str(small), str(again)])

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// The fields of a backlog, as released programs read them.
 #include "proto/wire/proof.h"
 
 #include <gtest/gtest.h>
