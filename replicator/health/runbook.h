@@ -41,6 +41,8 @@ enum class Runbook : uint8_t {
   kMirrorLost = 24,
   kSpseMoved = 25,
   kTakeBack = 26,
+  kPostgresProblem = 27,
+  kEndAccess = 28,
 };
 
 struct RunbookEntry {
