@@ -67,7 +67,7 @@ class Person:
         self.before_new_steps = lambda: None  # the judge looks at a failure before he repairs it
         self.truths, self.chores = [], self._usual_chores()
         self.places = {}  # a step with these words is meant for this server, which is no site
-        self._deeds, self._lasts, self._consulted = 0, False, []
+        self._deeds, self._lasts, self._consulted, self._judged = 0, False, [], set()
 
     # ---- Typing
 
@@ -331,7 +331,7 @@ class Person:
         """Until `status` says Safe at each site, or until he has typed a command with these words. He needs some
         seconds to read, and gives a step time to take effect. If it has none, the other desk has its turn."""
         seen, since, followed, gives_up = None, 0, collections.Counter(), time.monotonic() + GIVES_UP_S
-        first, judged = len(self.typed), set()
+        first = len(self.typed)
         while not (until and any(until in one.line for one in self.typed[first:])):
             desk, steps = self.look()
             if not steps and not until:
@@ -341,8 +341,8 @@ class Person:
             if time.monotonic() > gives_up:
                 raise AssertionError("the steps lead nowhere: " + flat(self._status(desk or self.desks()[0])))
             commands = tuple(step["command"] for step in steps)
-            if steps and time.monotonic() >= due and commands not in judged:
-                judged.add(commands)
+            if steps and time.monotonic() >= due and commands not in self._judged:
+                self._judged.add(commands)
                 began = time.monotonic()
                 self.before_new_steps()
                 since, gives_up = (moment + time.monotonic() - began for moment in (since, gives_up))

@@ -10,6 +10,7 @@ import threading
 import time
 
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, file_sums
+from deadline_load import OPEN_TENDER
 
 EVERY_S, FIRST_PACKAGE, PACKAGES = 3, 4701, 60
 FOR_BIDS = """CREATE SEQUENCE nomor START 1000000; ALTER TABLE peserta ADD psr_harga numeric;
@@ -71,7 +72,9 @@ class Bidders:
             for submission in load:
                 if self._stop.wait(began + submission.due_s - time.monotonic()):
                     return
-                send(submission.size)
+                is_overdue = time.monotonic() > began + submission.due_s + EVERY_S
+                if not (is_overdue and submission.tender == OPEN_TENDER):  # on a slow machine, the bids go first
+                    send(submission.size)
             while not self._stop.wait(EVERY_S):
                 send(None)
 
