@@ -2,6 +2,7 @@
 #include "node/watch/data_directory.h"
 
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
 #include "node/service/log.h"
@@ -9,6 +10,18 @@
 #include "replicator/log/items.h"
 
 namespace kembar {
+namespace {
+
+// Whether the path now leads to another disk, which does not have the directory.
+bool IsHiddenByOtherDisk(std::filesystem::path dir, uint64_t device) {
+  std::error_code error;
+  while (dir.has_relative_path() && !std::filesystem::exists(dir, error) && !error)
+    dir = dir.parent_path();
+  const DirectoryId nearest = IdOfDirectory(dir.string());
+  return nearest && nearest->first != device;
+}
+
+}  // namespace
 
 DataDirectory::DataDirectory(std::string dir, std::string node)
     : dir_(std::move(dir)),
@@ -44,7 +57,7 @@ bool DataDirectory::ReplacesAnother(const LogStore& store, const std::string& lo
 
 void DataDirectory::ExitIfCovered() const {
   const DirectoryId now = IdOfDirectory(dir_);
-  if (!opened_ || !now || now == opened_) return;
+  if (!opened_ || now == opened_ || (!now && !IsHiddenByOtherDisk(dir_, opened_->first))) return;
   LogCritical("data_directory_replaced dir=\"{}\": start kembard again to use it", dir_);
   std::_Exit(EXIT_FAILURE);
 }

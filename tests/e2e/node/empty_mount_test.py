@@ -3,6 +3,7 @@
 # Tier: first
 """A node that starts on an empty mount point says so, and takes its real disk back."""
 import os
+import tempfile
 
 from cluster import ClusterTest, main, wait_for
 
@@ -42,6 +43,19 @@ class EmptyMountTest(ClusterTest):
         cluster.wait_level()
         wait_for("the alarms to end", lambda: not self.alarms(cluster) & {"began-empty", "link-refused"})
         self.assertEqual([r["item"] for r in cluster.records(at="jambi") if r["package"] == "test/1"], ["a", "b", "c"])
+
+    def test_a_node_ends_when_an_empty_disk_hides_its_directory(self):
+        """A link to another file system stands for the mount."""
+        jambi = self.make_cluster("tebo", "jambi")["jambi"]
+        with tempfile.TemporaryDirectory(dir="/dev/shm") as disk:
+            if os.stat(disk).st_dev == os.stat(os.path.dirname(jambi.data)).st_dev:
+                self.skipTest("there is no second file system")
+            os.symlink(disk, jambi.data)
+            jambi.start()
+            os.unlink(jambi.data)
+            wait_for("the node to end", lambda: not jambi.running())
+        self.assertIn("data_directory_replaced", jambi.log_tail())
+        jambi.start()
 
 
 if __name__ == "__main__":
