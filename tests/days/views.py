@@ -18,6 +18,7 @@ PAGE_PORT, READINGS, PAUSE_S, ROUNDING_S = 7481, 4, 4 * PATIENCE, 2
 EXIT_CODES = {"Safe": 0, "Warning": 1, "Critical": 2, "Unknown": 3}
 RANKS = {"Safe": 0, "Warning": 1, "Unknown": 1, "Critical": 2}
 RECORDING, NETWORK = "Recording of SPSE", "Network between the sites"
+ONLY_THE_PAST = re.compile("no trouble|last trouble|no data")  # such a row says nothing against the present
 
 
 def seconds(json_time):
@@ -134,13 +135,13 @@ def judge_history(views):
     if stale and views.has_only_a_backlog():
         if "backlog" not in recording:
             yield "backlog", f"status has the backlog {views.status['backlog']}, but {said}"
-    elif stale and "no trouble" in recording:
+    elif stale and ONLY_THE_PAST.match(recording):
         yield "recording", f"status has the old recovery points {stale}, but {said}"
     doubted = re.search(r"Nothing shows that [^<]* is recorded now", views.page)
-    if doubted and "no trouble" in recording:
+    if doubted and ONLY_THE_PAST.match(recording):
         yield "evidence", f"the page says `{doubted[0]}`, but {said}"
     silent = [name for is_silent, name, _ in views.page_sites() if is_silent]
-    if silent and "no trouble" in network:
+    if silent and ONLY_THE_PAST.match(network):
         yield "network", f"the page draws {silent[0]} as silent, but the history says `{NETWORK}: {network}`"
 
 
