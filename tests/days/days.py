@@ -459,6 +459,7 @@ def take_over_from_a_running_server(day):
     """Only the link is down, but Jambi takes Tebo for lost. Both SPSEs then take bids, with equal keys."""
     day.morning()
     day.spse.stop()
+    day.work_until_safe(day.spse.accepted[-1])  # else Jambi rightly misses a file that Tebo's SPSE keeps
     day.network.cut(day.tebo)
     day.person.unplugged.add(day.tebo)  # he cannot reach it, so it keeps running
     day.bids(2)
