@@ -12,6 +12,7 @@
 #include "replicator/text/texts.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/guard.h"
+#include "tools/common/postgres/refusal.h"
 #include "tools/common/room/survey.h"
 
 namespace kembar::agent {
@@ -67,7 +68,9 @@ std::vector<Check> CheckRoomAtSites(const AgentConfig& config, client::Cluster* 
   const RoomPlan plan = PlanRoom(survey->facts());
   room.result = plan.fault;
   room.warning =
-      measured.ok() ? plan.warning : measured.Prepend(Msg("the room at the sites is not known"));
+      measured.ok()
+          ? plan.warning
+          : postgres::BriefLoginError(measured).Prepend(Msg("the room at the sites is not known"));
   if (!config.documents) return {room};
   uint64_t limit = 0;
   ReadNumber(FirstLineOf("/proc/sys/fs/inotify/max_user_watches"), &limit);

@@ -8,6 +8,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/local_login.h"
+#include "tools/common/postgres/refusal.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/this_server.h"
@@ -119,8 +120,8 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
   const Check passed{.what = "mapping", .result = {}, .program = "kembarctl"};
   std::vector<Check> checks;
   if (!findings.ok())
-    checks.emplace_back(passed).warning =
-        findings.status().Prepend(Msg("the mapping could not be tested"));
+    checks.emplace_back(passed).warning = postgres::BriefLoginError(findings.status())
+                                              .Prepend(Msg("the mapping could not be tested"));
   const auto told = [&file](const Status& found) {
     return found.Prepend(Msg("the mapping {} does not fit", {file}))
         .WithHint(HowToReplaceMapping(file));

@@ -18,12 +18,14 @@ constexpr char kWithSessions[] = R"sql(
     SELECT *, concat_ws(', ', nullif(application_name, ''), usename, host(client_addr)) AS who
     FROM pg_stat_activity WHERE pid <> pg_backend_pid()))sql";
 
-// $1: the agent's role. $2: its slot. $3: its publication. $4: the WAL at which it warns. $5: its
+// $1: the agent's name. $2: its slot. $3: its publication. $4: the WAL at which it warns. $5: its
 // database. A prepared transaction has no pid, and pg_blocking_pids calls it 0.
 constexpr char kListBlockers[] = R"sql(
   , l AS (SELECT *, concat_ws(' ', locktype, database, relation, page, tuple, virtualxid,
                               transactionid, classid, objid) AS object FROM pg_locks),
-  chain (pid) AS (SELECT pid FROM s WHERE usename = $1
+  ours AS (SELECT pid FROM s WHERE strpos(application_name || '-', left($1 || '-', 63)) = 1
+           OR application_name ~ '^kembar'),
+  chain (pid) AS (SELECT pid FROM ours
                   UNION SELECT b FROM chain, unnest(pg_blocking_pids(pid)) b),
   held AS (SELECT * FROM l h WHERE granted AND (
     -- The agent waits for it, directly or behind other sessions.
@@ -45,7 +47,7 @@ constexpr char kListBlockers[] = R"sql(
     AND p.transaction IN (SELECT transactionid FROM l
                           WHERE virtualtransaction = h.virtualtransaction)
   WHERE coalesce(xact_start, prepared) < now() - interval '10 s' AND (s.pid IS NULL
-    OR backend_type = 'client backend' AND (usename <> $1 OR application_name = 'psql')
+    OR backend_type = 'client backend' AND s.pid NOT IN (TABLE ours)
     AND wait_event IS DISTINCT FROM 'SyncRep' AND wait_event_type IS DISTINCT FROM 'Lock')
   GROUP BY 1, 2, 3, 4, 5 ORDER BY 5 DESC LIMIT 3)sql";
 
@@ -217,9 +219,9 @@ class ObstacleSearch {
   Status FindSlotHolder() {
     constexpr char kQuery[] = R"sql(
       SELECT pid, who FROM pg_replication_slots JOIN s ON pid = active_pid
-      WHERE slot_name = $1 AND (usename <> $2 OR strpos(application_name, left($3, 63)) <> 1))sql";
-    ASSIGN_OR_RETURN(const auto rows, Ask<2>(kQuery, {agent_.config.slot, agent_.role,
-                                                      agent_.config.application_name}));
+      WHERE slot_name = $1 AND strpos(application_name, left($2, 63)) <> 1)sql";
+    ASSIGN_OR_RETURN(const auto rows,
+                     Ask<2>(kQuery, {agent_.config.slot, agent_.config.application_name}));
     for (const auto& [pid, who] : rows) {
       Add(Msg("Kembar's replication slot {} is held by session {} ({})",
               {agent_.config.slot, pid, who}),
@@ -235,7 +237,7 @@ class ObstacleSearch {
         (array_agg(pid ORDER BY backend_start DESC))[1],
         (array_agg(who ORDER BY backend_start DESC))[1], bool_and(usename <> $1)
       FROM s WHERE backend_type = 'walsender'
-        AND (usename <> $1 OR strpos(application_name, left($2, 63)) <> 1)
+        AND strpos(application_name, left($2, 63)) <> 1
       HAVING count(*) >= greatest(current_setting('max_wal_senders')::int - 1, 1))sql";
     ASSIGN_OR_RETURN(const auto rows,
                      Ask<6>(kQuery, {agent_.role, agent_.config.application_name}));
@@ -272,8 +274,8 @@ class ObstacleSearch {
     const agent::PostgresConfig& config = agent_.config;
     const std::string wal_bytes = std::to_string(config.retained_wal_warn_bytes);
     ASSIGN_OR_RETURN(const auto rows,
-                     Ask<6>(kListBlockers, {agent_.role, config.slot, config.publication, wal_bytes,
-                                            agent_.database}));
+                     Ask<6>(kListBlockers, {config.application_name, config.slot,
+                                            config.publication, wal_bytes, agent_.database}));
     for (const auto& [pid, session, gid, database, age_s, table] : rows) {
       const bool is_prepared = pid.empty();
       const std::string name = postgres::QuoteLiteral(gid);

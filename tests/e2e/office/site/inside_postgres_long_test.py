@@ -17,6 +17,9 @@ class InsidePostgresTest(unittest.TestCase):
         self.offices = offices_of_test(self.addCleanup)
         self.offices.open()
         self.tebo = self.offices["tebo"]
+        # The agent and its checks must log in with their own role.
+        self.tebo.login += "unset PGUSER; "
+        self.tebo.type("systemctl restart kembar-agent")
 
     def shown(self, command, words):
         """Waits until the command prints these words, and returns its output as one line."""
@@ -95,12 +98,12 @@ class InsidePostgresTest(unittest.TestCase):
         tebo.type("systemctl stop kembar-agent")
         self.restart_with("max_prepared_transactions = 2", "max_connections = 20", "max_wal_senders = 3")
         tebo.sql("BEGIN; LOCK kembar.canary; PREPARE TRANSACTION 'it''s forgotten'")
-        self.leave_open("user=epns", "BEGIN; LOCK tawaran;")
         self.repair("lock on kembar.canary", "ROLLBACK PREPARED")
+        self.leave_open("user=epns", "BEGIN; LOCK tawaran;")
         self.repair("lock on public.tawaran", "pg_terminate_backend")
 
         for _ in range(2):
-            self.leave_open("replication=database application_name=backup")
+            self.leave_open("user=postgres replication=database application_name=backup")
         self.repair("other programs use 2: backup", "pg_terminate_backend")
         tebo.sql("SELECT pg_create_physical_replication_slot('old_' || n) FROM generate_series(1, 9) n")
         self.repair("These slots are inactive", "pg_drop_replication_slot")
@@ -109,8 +112,8 @@ class InsidePostgresTest(unittest.TestCase):
         self.repair("One client (report, epns)", "pg_terminate_backend")
 
         slot = tebo.sql("SELECT slot_name FROM pg_replication_slots WHERE plugin = 'pgoutput'")[0]
-        tebo.begin(f"{bin_dir()}/pg_recvlogical -d epns_prod -S {slot} --start --no-loop -f /tmp/changes"
-                   " -o proto_version=1 -o publication_names=kembar")
+        tebo.begin(f"{bin_dir()}/pg_recvlogical -U postgres -d epns_prod -S {slot} --start --no-loop"
+                   " -f /tmp/changes -o proto_version=1 -o publication_names=kembar")
         self.repair("is held by session", "pg_terminate_backend")
 
         # A new slot waits for each open transaction.
