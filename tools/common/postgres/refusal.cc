@@ -124,9 +124,10 @@ Status BriefLoginError(const Status& error) {
   } else if (error.cause() == Cause::kServerUnreachable) {
     brief = Msg("{} is unreachable", {server});
   } else if (error.cause() == Cause::kServerDown && advice == Msg(kIsServerRunning)) {
-    // A firewall or listen_addresses refuses a remote client in the same way.
-    brief = host.empty() ? Msg("{} is not running", {server})
-                         : Msg("{} is not running, or not listening there", {server});
+    // Over TCP, a firewall or listen_addresses gives the same error.
+    brief = place.starts_with("host=/")
+                ? Msg("{} is not running", {server})
+                : Msg("{} is not running, or not listening there", {server});
     advice = {};
   } else {
     return error;

@@ -214,10 +214,12 @@ LocalFault ServerLogNotFound(const std::string& place, Cause cause, const Msg& w
 
 LocalFault RunningClusterFails(const InstalledCluster& cluster) {
   return FaultOfCluster(
-      Msg("PostgreSQL has a process, but accepts no connections; {}", {WhatServerLogSays(cluster)}),
+      Msg("PostgreSQL has a process, but the agent cannot connect; {}",
+          {WhatServerLogSays(cluster)}),
       Cause::kNone,
       {{.when = Msg("its log shows that it is starting, recovering or shutting down"),
         .text = Msg("wait")},
+       CorrectAddressStep(Msg("SPSE still works with it")),
        {.when = Msg("its log has an error"), .text = Msg("correct that")},
        {.when = Msg("none of this is so"),
         .text = Msg("restart PostgreSQL, which interrupts SPSE"),
@@ -225,6 +227,13 @@ LocalFault RunningClusterFails(const InstalledCluster& cluster) {
 }
 
 }  // namespace
+
+NextStep CorrectAddressStep(const Msg& when) {
+  return {.when = when,
+          .text = Msg("make host= in the dsn of agent.toml match unix_socket_directories or "
+                      "listen_addresses, and restart the agent"),
+          .command = "systemctl restart kembar-agent"};
+}
 
 std::optional<LocalFault> FindFullDatabaseDisk(const std::string& data_dir) {
   constexpr uint64_t kWalSegmentBytes = uint64_t{16} << 20;

@@ -18,6 +18,9 @@ LocalFault ExplainServerDown(const std::string& place);
 // The same for a server that runs, but fails a login or lets it time out.
 LocalFault ExplainServerFailing(const std::string& place);
 
+// For a server that accepts connections, but not where the agent connects.
+NextStep CorrectAddressStep(const Msg& when);
+
 // Unset: the disks of this data directory and of its WAL have free space.
 std::optional<LocalFault> FindFullDatabaseDisk(const std::string& data_dir);
 

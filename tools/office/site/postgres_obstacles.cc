@@ -138,7 +138,8 @@ class ObstacleSearch {
           {Sql({}, Msg("end old transactions, and vacuum it"), {"VACUUM"}, wrapping)});
     }
     if (!timeout_ms.empty()) {
-      Add(Msg("wal_sender_timeout is only {} ms, so PostgreSQL may disconnect the agent",
+      Add(Msg("the setting wal_sender_timeout is only {} ms, so PostgreSQL may disconnect the "
+              "agent",
               {timeout_ms}),
           {Sql({}, Msg("restore the default"),
                {"ALTER SYSTEM SET wal_sender_timeout = '60s'", "SELECT pg_reload_conf()"})});
@@ -194,7 +195,7 @@ class ObstacleSearch {
     constexpr char kQuery[] = R"sql(
       , c AS (SELECT * FROM s WHERE backend_type = 'client backend')
       SELECT current_setting('max_connections'), count(*), who,
-        count(*) FILTER (WHERE state ~ '^idle'),
+        count(*) FILTER (WHERE state = 'idle'),
         format('usename = %L AND application_name = %L AND client_addr %s', usename,
           application_name, coalesce('= ' || quote_literal(host(client_addr)), 'IS NULL'))
       FROM c WHERE usename <> $1
@@ -207,10 +208,11 @@ class ObstacleSearch {
               "{}, of which {} are idle",
               {limit, who, used, idle}),
           {Sql(kAdministratorAgrees,
-               idle == "0" ? Msg("stop that program, and end its sessions")
+               idle == "0" ? Msg("stop that program, and end its sessions, which discards their "
+                                 "uncommitted changes")
                            : Msg("end the idle sessions of that client"),
                {"SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE " + is_client +
-                (idle == "0" ? " AND pid <> pg_backend_pid()" : " AND state LIKE 'idle%'")}),
+                (idle == "0" ? " AND pid <> pg_backend_pid()" : " AND state = 'idle'")}),
            Raise("max_connections", limit, /*by_protect=*/false)});
     }
     return {};
@@ -242,7 +244,8 @@ class ObstacleSearch {
     ASSIGN_OR_RETURN(const auto rows,
                      Ask<6>(kQuery, {agent_.role, agent_.config.application_name}));
     for (const auto& [limit, used, users, newest_pid, newest, other_roles] : rows) {
-      Add(Msg("max_wal_senders is {}, and other programs use {}: {}", {limit, used, users}),
+      Add(Msg("the setting max_wal_senders is {}, and other programs use {}: {}",
+              {limit, used, users}),
           {EndSession(Msg("session {} ({}) is no longer needed", {newest_pid, newest}),
                       Msg("stop that program, and end its session"), newest_pid),
            Raise("max_wal_senders", limit, agent_.by_protect && other_roles == "t")});
@@ -260,7 +263,8 @@ class ObstacleSearch {
         AND count(*) >= current_setting('max_replication_slots')::int - 1)sql";
     ASSIGN_OR_RETURN(const auto rows, Ask<4>(kQuery, {agent_.config.slot}));
     for (const auto& [limit, used, inactive, first] : rows) {
-      Add(Msg("max_replication_slots is {}, and other programs have {}. These slots are inactive: "
+      Add(Msg("the setting max_replication_slots is {}, and other programs have {}. These slots "
+              "are inactive: "
               "{}",
               {limit, used, inactive}),
           {Sql(Msg("no standby or backup needs slot {} any more", {first}), Msg("drop it"),
@@ -308,12 +312,12 @@ class ObstacleSearch {
       Add(Msg("PostgreSQL cannot load {}", {hba_error}),
           {Sql({}, Msg("correct that line, and reload PostgreSQL"), {"SELECT pg_reload_conf()"})});
     } else if (refused && hba_is_newer == "t" && agent_.has_access) {
-      Add(Msg("pg_hba.conf was changed, but has not been reloaded"),
+      Add(Msg("the file pg_hba.conf was changed, but has not been reloaded"),
           {Sql({}, Msg("reload PostgreSQL"), {"SELECT pg_reload_conf()"})});
     } else if (cause == Cause::kNone && !role_settings.empty()) {
       Add(Msg("role {} has settings that may make its login fail: {}",
               {agent_.role, role_settings}),
-          {Sql({}, Msg("restore the default"),
+          {Sql(Msg("SPSE does not use this role"), Msg("restore the default"),
                {"ALTER ROLE " + postgres::RoleWord(agent_.role) + " RESET ALL"})});
     }
     return {};

@@ -77,6 +77,19 @@ Status ResultOfAgentCheck(const std::vector<Check>& checks, std::string_view wha
   return {};
 }
 
+// A server that listens somewhere else gives the agent the same error as one that is down.
+std::vector<LocalFault> ExplainNoListener(const std::string& dsn) {
+  const std::string place = postgres::PlaceOfDsn(dsn), port = PortOfPlace(place);
+  if (!RemoteHostOf(place).empty() || !ConnectToLocal({"postgres", port}).ok())
+    return {ExplainServerDown(place)};
+  if (LogInAsService(dsn).status().cause() != Cause::kServerDown) return {};  // it has just started
+  const Status found(
+      Code::kUnavailable,
+      Msg("PostgreSQL is running, but not where the agent connects. Its socket is in {}",
+          {SocketDirOf(port)}));
+  return {{found, Layer::kPostgres, {}, {CorrectAddressStep({})}}};
+}
+
 // The title of each server process names its role and its client.
 LocalFault NoConnectionLeft(const std::string& place) {
   Msg text = Msg("see which program has the most connections, and stop or restart it");
@@ -96,7 +109,7 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
   if (!agent) return {};
   const std::string place = postgres::PlaceOfDsn(agent->config.dsn);
   const Status login = ResultOfAgentCheck(checks, "database");
-  if (login.cause() == Cause::kServerDown) return {ExplainServerDown(place)};
+  if (login.cause() == Cause::kServerDown) return ExplainNoListener(agent->config.dsn);
   const std::optional<std::string> port = LocalPortOf(agent->config.dsn);
   const ObstructedAgent obstructed{
       agent->config,

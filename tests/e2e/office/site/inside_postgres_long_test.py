@@ -76,6 +76,9 @@ class InsidePostgresTest(unittest.TestCase):
         tebo.type(f"{PG_CTL} stop; touch /srv/pg/standby.signal; {PG_CTL} start")
         self.repair("is in recovery", "pg_promote")
 
+        self.restart_with("unix_socket_directories = '/tmp'")
+        self.assertNotRegex(self.shown("doctor", "not where the agent connects"), "restart PostgreSQL|takeover")
+
     def test_limits(self):
         tebo = self.tebo
         for harm, fault in (("DATABASE epns_prod ALLOW_CONNECTIONS false", "does not allow connections"),
