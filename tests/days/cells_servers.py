@@ -69,10 +69,11 @@ def server_cloned_in_tebo(day):
     day.person.places[r"source leave|on (the|that) (copy|clone)"] = copy
     day.person.chores[UNPLUG] = lambda *_: day.network.cut(copy)
     wait_for("PostgreSQL on the copy", lambda: copy.try_shell("pg_isready").code == 0)
-    as_postgres(copy, "UPDATE peserta SET psr_harga = 1 WHERE psr_id = (SELECT min(psr_id) FROM peserta)")
+    as_postgres(copy, "INSERT INTO content VALUES (999999999, 'latihan.pdf', 'Latihan.pdf', 1)")
     day.bids(3)
     alarm_or_safe(day)
     shown = flat(" ".join(one.shown for one in day.person.typed))
+    assert "is from a copy" in shown, "the copy's edit is not listed"
     assert "too late" not in shown and "Next: give this list" not in shown, "the copy's edit is called a late bid"
 
 

@@ -8,6 +8,7 @@
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/escape.h"
 #include "replicator/schema/items.h"
@@ -23,16 +24,20 @@ namespace {
 // A person ends the warning of each site that has one.
 Layout AfterQuarantineList(const Context& context) {
   Msg commands;
+  bool only_clones = true;
   for (const client::NodeView& node : context.handle.cluster()->nodes()) {
     const auto warns = [&context](const v1::Alarm& one) {
       return one.id() == "quarantine" && one.log() == context.handle.log();
     };
     const auto& alarms = node.status.alarms();
-    if (std::none_of(alarms.begin(), alarms.end(), warns)) continue;
+    const auto warning = std::find_if(alarms.begin(), alarms.end(), warns);
+    if (warning == alarms.end()) continue;
+    only_clones = only_clones && CauseNamed(warning->cause()) == Cause::kClone;
     commands += "\n  " + Msg::Plain(CommandForLog(
                              context, "acknowledge " + ShellWord(node.name) + " --id quarantine"));
   }
   if (commands.empty()) return Stack({});
+  if (only_clones) return NextLine(Msg("end this warning") + ":" + commands);
   return NextLine(
       Msg("tell the committees what is missing or late. Then end the warning at its site:") +
       commands);
