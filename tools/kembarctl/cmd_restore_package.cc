@@ -59,6 +59,32 @@ std::set<std::string> PathsOf(const WantedPackage& package) {
   return paths;
 }
 
+// The newest come first.
+Json RekeyedRowsJson(const WantedPackage& wanted) {
+  std::multimap<uint64_t, Json, std::greater<>> rows;
+  for (const auto& [item, next] : wanted.rekeyed) {
+    rows.emplace(next.as_of, Json{{"table", ParseItem(item).table.Display()},
+                                  {"key", ParseItem(item).key},
+                                  {"new_key", ParseItem(next.item).key},
+                                  {"as_of", next.as_of}});
+  }
+  return ListOf(rows, [](const auto& one) -> Json { return one.second; });
+}
+
+Layout RekeyedRowsLayout() {
+  constexpr size_t kRowsShown = 5;
+  return If(
+      "rekeyed_rows",
+      Stack({Line("SPSE has replaced these rows by equal ones with new keys. They stay away, and "
+                  "so do "
+                  "deleted rows that referred to them. To have both rows, repeat the command with "
+                  "--keep-newer --as-of RECORD --also TABLE."),
+             FirstRows(
+                 "rekeyed_rows", kRowsShown,
+                 Rows("rekeyed_rows",
+                      "TABLE {table} | KEY {key} | NEW KEY {new_key} | RECORD {as_of:plain}"))}));
+}
+
 class PackageRestorer {
  public:
   PackageRestorer(Context* context, PackageRestoreOptions options, PlanRequest request)
@@ -361,6 +387,7 @@ class PackageRestorer {
             {"earlier", earlier_},
             {"replaced_files", replaced_},
             {"removed_documents", removed_},
+            {"rekeyed_rows", RekeyedRowsJson(wanted_)},
             {"released", ReleasedJson(found_.released)},
             {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
@@ -384,7 +411,8 @@ class PackageRestorer {
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
-                       !rows_.tied.empty() || !files_.taken.empty() || removed_ != Json::array();
+                       !rows_.tied.empty() || !files_.taken.empty() || removed_ != Json::array() ||
+                       !wanted_.rekeyed.empty();
     const Layout summary =
         nothing && lacks ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
@@ -399,6 +427,7 @@ class PackageRestorer {
                                  RepairNotes(rows_),
                                  Fixed(ReplacedFilesText(replaced_)),
                                  Fixed(RemovedDocumentsText(removed_)),
+                                 RekeyedRowsLayout(),
                                  summary};
     if (nothing) {
       NoteDeletions(*context_, {package_});

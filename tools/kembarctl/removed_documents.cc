@@ -117,8 +117,13 @@ void AddFormerDocuments(const Context& context, const std::string& package, cons
 
 std::string FormerDocumentsText(const Json& shown) {
   const Json& fitting = shown["earlier_files"];
-  return (fitting.empty() ? ReplacedFilesText(shown["replaced_files"])
-                          : EarlierFilesText(fitting)) +
+  std::set<std::string> damaged;  // for these, only the version that fits the row is offered
+  for (const Json& one : fitting) damaged.merge(one["files"].get<std::set<std::string>>());
+  Json replaced = Json::array();
+  for (const Json& one : shown["replaced_files"]) {
+    if (!damaged.contains(one["path"].get<std::string>())) replaced.push_back(one);
+  }
+  return EarlierFilesText(fitting) + ReplacedFilesText(replaced) +
          RemovedDocumentsText(shown["removed_documents"], shown["deleted"]);
 }
 

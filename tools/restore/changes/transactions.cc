@@ -7,10 +7,12 @@
 #include <unordered_map>
 #include <utility>
 
+#include "tools/restore/repair/row_tally.h"
+
 namespace kembar::changes {
 namespace {
 
-using restore::AtIndex;
+using restore::AtIndex, restore::RowTally, restore::TablePrefixOf;
 
 // `until` is the index of a boundary after the record `index`.
 Result<Boundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until) {
@@ -23,46 +25,6 @@ Result<Boundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t unt
   }
   return next;
 }
-
-std::string TablePrefixOf(const std::string& item) {
-  return item.substr(0, item.find('/', sizeof kRowPrefix) + 1);
-}
-
-// The log holds an update of a key as a deletion that is followed by a put. But the marker counts
-// it as one change, which tells it from a DELETE and an INSERT.
-class RowTally {
- public:
-  void Take(const Version& row) {
-    const std::string table = TablePrefixOf(row.item);
-    const bool moves = !row.deleted && just_deleted_ == row.item;  // to another package
-    if (moves) {
-      --writes_;
-      --tables_[table].deletions;
-    } else {
-      ++writes_;
-      ++(row.deleted ? tables_[table].deletions : tables_[table].puts);
-      put_follows_ = put_follows_ || (!row.deleted && just_deleted_.starts_with(table));
-    }
-    just_deleted_ = row.deleted ? row.item : std::string();
-  }
-
-  void Describe(Transaction* one) const {
-    one->updates_keys = put_follows_ && writes_ > one->end.marker.changes;
-    for (const auto& [prefix, count] : tables_) {
-      if (count.deletions != 0 && count.puts != 0)
-        one->mixed_tables.insert(ParseItem(prefix + "0").table);
-    }
-  }
-
- private:
-  struct Count {
-    uint64_t deletions = 0, puts = 0;
-  };
-  std::map<std::string, Count> tables_;  // by the prefix of their rows
-  std::string just_deleted_;
-  uint64_t writes_ = 0;
-  bool put_follows_ = false;
-};
 
 class Scanner {
  public:
@@ -114,7 +76,8 @@ class Scanner {
     const bool is_change = first.xid != 0 && first.xid == end.marker.xid && first.part == 1 &&
                            end.marker != last_.marker;
     Transaction ended{std::exchange(last_, end), end, is_change, has_skipped_rows};
-    std::exchange(tally_, {}).Describe(&ended);
+    ended.updates_keys = tally_.UpdatesKeys(end.marker);
+    ended.mixed_tables = std::exchange(tally_, {}).MixedTables();
     return scan_.on_end ? scan_.on_end(ended) : Status();
   }
 

@@ -24,7 +24,6 @@
 #include "tools/restore/repair/deletion.h"
 #include "tools/restore/repair/dependents.h"
 #include "tools/restore/repair/package_history.h"
-#include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::admin {
 namespace {
@@ -273,8 +272,10 @@ class WantedFinder {
       wanted_.before_rows =
           wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
       RETURN_IF_ERROR(AddDependents(wish));
-      RETURN_IF_ERROR(
-          restore::FollowSuccessors(past_->log(), package_, own_, &wanted_.rows, &wanted_.rules));
+      const restore::SuccessorSearch search{package_, own_, wish.keys, wish.also,
+                                            wish.with_deleted};
+      ASSIGN_OR_RETURN(wanted_.rekeyed, restore::FollowSuccessors(past_->log(), search,
+                                                                  &wanted_.rows, &wanted_.rules));
       RETURN_IF_ERROR(AddLeft(wish.also));
       RETURN_IF_ERROR(NoteTakenNumbers());
     }

@@ -17,6 +17,7 @@
 #include "tools/restore/plan/restore_plan.h"
 #include "tools/restore/repair/left_rows.h"
 #include "tools/restore/repair/package_takers.h"
+#include "tools/restore/repair/reinserted_rows.h"
 #include "tools/restore/repair/repair.h"
 
 namespace kembar::admin {
@@ -37,6 +38,7 @@ struct WantedPackage {
   std::unique_ptr<PackageTakers> takers;
   Result<LeftRows> left = LeftRows();  // a failure to find these does not stop the restore
   uint64_t before_rows = 0;            // a record at which the deleted rows were there
+  std::map<std::string, restore::Successor> rekeyed;  // the result of FollowSuccessors
 };
 struct PackageWish {
   bool with_deleted = false;  // adds what was deleted last, unless something has taken its place

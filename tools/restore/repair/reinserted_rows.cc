@@ -7,6 +7,7 @@
 
 #include "replicator/schema/other_data.h"
 #include "tools/restore/plan/item_versions.h"
+#include "tools/restore/repair/row_tally.h"
 
 namespace kembar::restore {
 namespace {
@@ -63,11 +64,11 @@ std::string ReplaceKey(std::string payload, const std::string& column, const std
   return payload;
 }
 
-using ColumnsByTable = std::map<TableName, std::set<std::string>>;
+using ReferringColumns = std::map<TableName, std::set<std::string>>;
 
-ColumnsByTable ColumnsReferringTo(const capture::TableShape& table,
-                                  const std::vector<postgres::ForeignKey>& keys) {
-  ColumnsByTable columns;
+ReferringColumns ColumnsReferringTo(const capture::TableShape& table,
+                                    const std::vector<postgres::ForeignKey>& keys) {
+  ReferringColumns columns;
   for (const postgres::ForeignKey& key : keys) {
     if (key.parent != table.name && key.parent != table.root) continue;
     for (size_t i = 0; i < key.parent_columns.size(); ++i) {
@@ -99,6 +100,48 @@ std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
   return found;
 }
 
+// Whether the transaction with this record updates a key. Nothing: it is too large to read here.
+Result<std::optional<bool>> UpdatesKeysAt(LogReader* log, uint64_t index) {
+  constexpr uint64_t kRecordsRead = 200;
+  ASSIGN_OR_RETURN(const Boundary before, FindBoundary(log, AtIndex(index), ""));
+  RowTally tally;
+  std::optional<bool> updates;
+  const auto take = [&](const Version& record) -> Result<bool> {
+    if (IsRowItem(record.item)) tally.Take(record);
+    if (record.deleted || !record.item.starts_with(kTransactionPrefix)) return true;
+    ASSIGN_OR_RETURN(const Boundary end, DecodeBoundary(record));
+    if (end.marker.xid != 0) updates = tally.UpdatesKeys(end.marker);
+    return false;
+  };
+  RETURN_IF_ERROR(log->Read(before.index + 1, before.index + kRecordsRead, take));
+  return updates;
+}
+
+// Drops the pairs that an UPDATE of a key has made. `pairs` has the newest first, and only the
+// newest transactions are read. Returns the old items of the pairs for which it is not known.
+Result<std::set<std::string>> DropKeyUpdates(LogReader* log,
+                                             const std::map<std::string, uint64_t>& deletions,
+                                             std::vector<ReinsertedRow>* pairs) {
+  constexpr size_t kTransactionsRead = 5;
+  constexpr uint64_t kDistanceMax = 3;  // two attachments may lie between the deletion and the put
+  std::map<int64_t, std::optional<bool>> updates;  // by the time of the transaction
+  std::set<std::string> unknown;
+  for (ReinsertedRow& pair : std::exchange(*pairs, {})) {
+    const uint64_t deletion = deletions.at(pair.deleted.item);
+    if (pair.inserted.index > deletion && pair.inserted.index <= deletion + kDistanceMax) {
+      const auto known = updates.try_emplace(pair.inserted.time_us);
+      std::optional<bool>& is_update = known.first->second;
+      if (known.second && updates.size() <= kTransactionsRead) {
+        ASSIGN_OR_RETURN(is_update, UpdatesKeysAt(log, deletion));
+      }
+      if (is_update.value_or(false)) continue;
+      if (!is_update) unknown.insert(pair.deleted.item);
+    }
+    pairs->push_back(std::move(pair));
+  }
+  return unknown;
+}
+
 }  // namespace
 
 Result<const ReinsertedRows::Table*> ReinsertedRows::Find(const TableName& name) {
@@ -124,7 +167,6 @@ Result<const ReinsertedRows::Table*> ReinsertedRows::Find(const TableName& name)
   ASSIGN_OR_RETURN(const bool generated, HasGeneratedKey(log_, table.shape, as_of_, keys_));
   if (generated && !LeadsToFiles(*mapping_, ruled, table.shape.key[0]))
     table.key = table.shape.key[0];
-  table.is_parent = mapping_->IsParent(table.shape);
   return &(tables_[name] = std::move(table));
 }
 
@@ -135,7 +177,7 @@ Result<std::string> ReinsertedRows::GeneratedKey(const TableName& table) {
 
 Result<size_t> ReinsertedRows::Fingerprint(const Version& row) {
   ASSIGN_OR_RETURN(const Table* const table, Find(ParseItem(row.item).table));
-  if (table->key.empty() || table->is_parent) return size_t{0};
+  if (table->key.empty()) return size_t{0};
   return std::hash<std::string>()(table->shape.name.Display() +
                                   ReplaceKey(row.payload, table->key, ""));
 }
@@ -176,7 +218,7 @@ Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& k
   }
   for (auto& parent : unreferenced) {
     const capture::TableShape& shape = tables_.at(parent.first).shape;
-    ColumnsByTable children = ColumnsReferringTo(shape, keys);
+    ReferringColumns children = ColumnsReferringTo(shape, keys);
     for (const capture::MemberTable& rule : mapping.members()) {
       if (rule.parent == mapping.RuleTable(shape)) children.try_emplace(rule.table);
     }
@@ -206,8 +248,11 @@ Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& k
 
 Result<std::map<std::string, Successor>> FindSuccessors(
     LogReader* log, const std::string& package,
-    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of) {
+    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of,
+    const std::vector<postgres::ForeignKey>& foreign_keys) {
   ReinsertedRows reinserted(log, as_of, ReinsertedRows::Keys::kPossiblyGenerated);
+  ReinsertedRows strict(log, as_of);
+  std::map<std::string, uint64_t> deletions;
   std::map<TableName, std::string> keys;
   std::vector<ReinsertedRow> pairs;
   for (const auto& candidate : FindTurnovers(items)) {
@@ -216,6 +261,7 @@ Result<std::map<std::string, Successor>> FindSuccessors(
     if (key.empty() || !keys.try_emplace(table, key).second) continue;
     ASSIGN_OR_RETURN(const auto rows,
                      admin::ListVersions(log, package, RowPrefix(table), as_of, true));
+    for (const auto& [item, versions] : rows) deletions[item] = versions[0].index;
     for (const auto& one : FindTurnovers(rows)) {
       ASSIGN_OR_RETURN(auto found, reinserted.Pair(one.second.deleted, one.second.inserted));
       std::ranges::move(found, std::back_inserter(pairs));
@@ -226,24 +272,42 @@ Result<std::map<std::string, Successor>> FindSuccessors(
       &pairs));
   // A form may have been saved many times. Each row leads to the last of its successors.
   std::ranges::sort(pairs, std::greater(), [](const auto& one) { return one.inserted.index; });
+  ASSIGN_OR_RETURN(const auto unknown, DropKeyUpdates(log, deletions, &pairs));
   std::map<std::string, Successor> successors;
   for (const ReinsertedRow& pair : pairs) {
-    const std::string& next = pair.inserted.item;
-    successors[pair.deleted.item] = successors.contains(next)
-                                        ? successors.at(next)
-                                        : Successor{next, keys.at(ParseItem(next).table)};
+    const std::string& item = pair.inserted.item;
+    const TableName table = ParseItem(item).table;
+    Successor next =
+        successors.contains(item) ? successors.at(item) : Successor{item, keys.at(table)};
+    ASSIGN_OR_RETURN(const std::string generated, strict.GeneratedKey(table));
+    next.as_of = deletions.at(pair.deleted.item) - 1;
+    next.doubtful = next.doubtful || generated.empty() || unknown.contains(pair.deleted.item);
+    next.referenced = !foreign_keys.empty();  // until the search below has cleared it
+    successors[pair.deleted.item] = std::move(next);
   }
+  if (foreign_keys.empty()) return successors;
+  RETURN_IF_ERROR(reinserted.DropReferenced(
+      foreign_keys, {.as_of = as_of, .versions_max = kAllVersions, .with_payload = true}, &pairs));
+  for (const ReinsertedRow& pair : pairs) successors.at(pair.deleted.item).referenced = false;
   return successors;
 }
 
-Status FollowSuccessors(LogReader* log, const std::string& package,
-                        const std::map<std::string, std::vector<Version>>& own,
-                        RowHistories* wanted, RowRules* rules) {
+Result<std::map<std::string, Successor>> FollowSuccessors(LogReader* log,
+                                                          const SuccessorSearch& search,
+                                                          RowHistories* wanted, RowRules* rules) {
+  const std::string& package = search.package;
+  std::map<std::string, Successor> left;
   const auto follow = [&](const std::string& holder, const auto& items) -> Status {
-    ASSIGN_OR_RETURN(const auto successors, FindSuccessors(log, holder, items, {}));
+    ASSIGN_OR_RETURN(const auto successors, FindSuccessors(log, holder, items, {}, search.keys));
     for (const auto& [item, next] : successors) {
-      if (!wanted->contains(item) || (items.contains(next.item) && items.at(next.item)[0].deleted))
+      if (items.contains(next.item) && items.at(next.item)[0].deleted) continue;
+      if (!wanted->contains(item)) {
+        if (search.with_deleted && holder == package && (next.doubtful || next.referenced))
+          left[item] = next;
         continue;
+      }
+      if (next.referenced || search.also.contains(ParseItem(item).table)) continue;
+      if (next.doubtful) left[item] = next;
       RowHistory row = std::move(wanted->extract(item).mapped());
       row.put.item = next.item;
       row.put.payload = ReplaceKey(row.put.payload, next.key_column, ParseItem(next.item).key);
@@ -265,7 +329,8 @@ Status FollowSuccessors(LogReader* log, const std::string& package,
                      admin::ListVersions(log, kNoPackage, RowPrefix(table), {}, false));
     RETURN_IF_ERROR(follow(kNoPackage, rows));
   }
-  return follow(package, own);
+  RETURN_IF_ERROR(follow(package, search.own));
+  return left;
 }
 
 }  // namespace kembar::restore

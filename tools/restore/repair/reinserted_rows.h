@@ -46,14 +46,13 @@ class ReinsertedRows {
   // The key column of a table whose rows can be paired; otherwise empty.
   Result<std::string> GeneratedKey(const TableName& table);
   // For callers that only count: a hash that both rows of a pair have. It is 0 if the row cannot be
-  // paired, or if the mapping lets other rows refer to it.
+  // paired. It does not look for references.
   Result<size_t> Fingerprint(const Version& row);
 
  private:
   struct Table {
     std::string key = {};
     capture::TableShape shape = {};
-    bool is_parent = false;
   };
   Result<const Table*> Find(const TableName& name);
 
@@ -67,16 +66,28 @@ class ReinsertedRows {
 // The row that has taken the place of a reinserted one.
 struct Successor {
   std::string item, key_column;
+  uint64_t as_of = 0;       // the last record at which the old row was there
+  bool doubtful = false;    // its key may be a natural one, so that it is another row
+  bool referenced = false;  // a foreign key has referred to the old row
 };
 // Finds the successors of a package's deleted rows, by item. `items` has all versions of the
 // package's items up to `as_of`, the newest first. They need no payloads.
 Result<std::map<std::string, Successor>> FindSuccessors(
     LogReader* log, const std::string& package,
-    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of);
+    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of,
+    const std::vector<postgres::ForeignKey>& foreign_keys = {});
+
+struct SuccessorSearch {
+  const std::string& package;
+  const std::map<std::string, std::vector<Version>>& own;  // like `items` above, as of now
+  const std::vector<postgres::ForeignKey>& keys;
+  const std::set<TableName>& also;  // the rows of these tables keep their old keys
+  bool with_deleted = false;        // also report the rows that are not wanted
+};
 // Gives each wanted row of a package, and each of its dependents, the key of its living successor.
-// `own` is like `items` above, as of now.
-Status FollowSuccessors(LogReader* log, const std::string& package,
-                        const std::map<std::string, std::vector<Version>>& own,
-                        RowHistories* wanted, RowRules* rules);
+// Returns the rows that stay away although their successor may not replace them.
+Result<std::map<std::string, Successor>> FollowSuccessors(LogReader* log,
+                                                          const SuccessorSearch& search,
+                                                          RowHistories* wanted, RowRules* rules);
 
 }  // namespace kembar::restore

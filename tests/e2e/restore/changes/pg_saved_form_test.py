@@ -70,6 +70,19 @@ class SavedForm(UndoCase):
         }.items():
             with self.subTest(name):
                 self.assert_refused("both removes and adds keys", self.slip(change))
+        self.check_rows_in_doubt()
+
+    def check_rows_in_doubt(self):
+        self.slip("UPDATE tawar SET id = 500 WHERE id = 9")
+        self.assertEqual(self.cluster.ctl_json("package", "show", "paket/9")["deleted"]["items"],
+                         ["row/public.tawar/9"])
+        for package, lost in (("paket/1", "kode WHERE id = 2"), ("paket/3", "catatan WHERE id = 1")):
+            self.assertNotIn("lacks nothing", self.repair("package", package).out)
+            row = self.repair("package", package, "--output", "json").json()["rekeyed_rows"][0]
+            self.assertEqual(self.sql(f"SELECT count(*) FROM {lost}"), "0")
+            self.repair("package", package, "--keep-newer", "--as-of", row["as_of"], "--also", row["table"])
+            self.assertEqual(self.sql(f"SELECT count(*) FROM {lost}"), "1")
+        assert_keys_kept("restore package with new keys", "restore package", {"rekeyed_rows": [row]})
 
 
 if __name__ == "__main__":
