@@ -58,11 +58,11 @@ class SavedForm(UndoCase):
         self.assertEqual(self.undo(shorter)["returned"], 1)
         self.assertEqual(self.sql("SELECT isi FROM jadwal WHERE paket = 2 ORDER BY 1").split(), ["a", "b"])
 
+        follow = "UPDATE catatan SET lain = (SELECT id FROM jadwal WHERE paket = 5 AND isi = 'a') WHERE id = 3"
         for name, change in {
             "a foreign key": save("jadwal", 3),
             "a rule of the mapping": save("syarat", 4),
-            "an undeclared reference": save("jadwal", 5) + "UPDATE catatan SET lain = "
-                                       "(SELECT id FROM jadwal WHERE paket = 5 AND isi = 'a') WHERE id = 3",
+            "an undeclared reference": save("jadwal", 5) + follow,
             "other values": save("jadwal", 6, "paket, isi || '2' FROM old"),
             "one to two": save("jadwal", 7, "paket, isi FROM old, generate_series(1, 2)"),
             "a key without a default": "DELETE FROM kode; INSERT INTO kode VALUES (3, 1)",
