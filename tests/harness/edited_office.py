@@ -11,7 +11,7 @@ import shlex
 import subprocess
 import threading
 
-from cluster import RUN_S, Agent, payload_of, program, wait_for
+from cluster import HANG_S, RUN_S, Agent, payload_of, program, wait_for
 from editing_application import MAPPING, STATED, EditingApplication
 
 
@@ -80,11 +80,16 @@ class EditedOffice(contextlib.ExitStack):
         for path, digest in wanted.items():
             self.wait(path, lambda: self._payload(f"document/{path}").get("sha256") == digest)
 
+    def last_good(self):
+        """The last good record of the incident; None: there is no incident."""
+        return min((self._payload(item)["last_good_index"] for item in list(self.newest)
+                    if item.startswith("incident/") and "last_good_index" in self._payload(item)), default=None)
+
     def type(self, *words):
         """Runs kembarctl. DSN and DIR stand for the application's database and uploads."""
         values = {"DSN": self.server.dsn(self.name, user="epns"), "DIR": self.dir}
         log = [] if "--log" in words else ["--log", self.name]
-        done = self.cluster.try_ctl("--yes", *log, *(values.get(word, word) for word in words))
+        done = self.cluster.try_ctl("--yes", "--timeout", HANG_S, *log, *(values.get(word, word) for word in words))
         done.text = done.err + done.out
         self.transcript.append(f"$ kembarctl {shlex.join(words)}\n{done.text[:5000]}(exit code {done.code})")
         return done
