@@ -186,8 +186,12 @@ def ransomware(day):
 
 @bad_day
 def ransomware_over_a_weekend(day):
-    """All packages are hit, and SPSE takes further bids before anybody reads the alarm."""
+    """All packages are hit, and SPSE takes further bids before anybody reads the alarm. Every bid that was safe
+    before the attack must survive, and so must the later ones. A bid that is encrypted before the agent has read it
+    cannot; every_document_test.py has that case."""
     day.morning()
+    day.spse.stop()
+    day.work_until_safe(day.spse.accepted[-1])
     day.disk_loses_data()
     day.tebo.shell(f"cd {UPLOADS}; for file in */*/*; do head -c 9000 /dev/urandom >$file; done;"
                    "for file in */*/*1.pdf; do mv $file $file.locked; done; echo pay >README.locked", USER)

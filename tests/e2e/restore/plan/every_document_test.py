@@ -131,13 +131,26 @@ class Attack(Scenario):
         return [path for path in (*created, "2026/README.txt")
                 if office.newest[f"document/{path}"]["index"] > office.last_good()]
 
+    def encrypt_before_it_is_read(self):
+        """Returns the path of an upload of which the log has no good version."""
+        self.office.agent.pause()
+        paths = self.app.upload(self.random.choice([PACKAGES[1], None]), 1).paths
+        self.encrypt(paths)
+        self.office.agent.resume()
+        self.office.wait_recorded(self.app, deletions=False)
+        return paths[0]
+
     def run(self):
         office, app = self.office, self.app
         app.upload(PACKAGES[0], BURST + 14 - len(app.paths()))
         office.protect()
-        # Without a hash, a file that is sent again looks like damage. Only the JSON names each file that is set back.
+        # Without a hash, Kembar cannot tell new contents from damage. Only the JSON names each such file.
         as_json = self.random.random() < 0.5
-        created = self.attack(["send_again"] * 4 if as_json or office.stated == "hash" else [])
+        names_all = as_json or office.stated == "hash"
+        created = self.attack(["send_again"] * 4 if names_all else [])
+        doubtful = [] if office.stated == "hash" else sorted(app.resent)
+        if names_all and self.random.random() < 0.5:
+            doubtful.append(self.encrypt_before_it_is_read())
         expected, folder = app.shown(), self.random.choice([office.dir, f"{office.folder}/restored"])
         done = self.succeed(*["--output", "json"] * as_json, "restore", "documents", "--to", folder, "--overwrite",
                             "--as-of", "last-good-files")
@@ -149,9 +162,9 @@ class Attack(Scenario):
             damaged = [path for path in words[at + 1::2] if path in app.paths() and not app.opens(path, folder)]
             if damaged:
                 self.succeed(*words[:at], *(word for path in damaged for word in ("--path", path)))
-        # The log has a good version of every file, so being named excuses only one that was also sent again.
-        named = [path for path in app.resent if re.search(re.escape(path) + r"(?!\.locked)", done.text)]
-        self.judge(expected, folder, named if office.stated != "hash" else ())
+        # Being named excuses no other file, because the printed commands must repair those.
+        named = [path for path in doubtful if re.search(re.escape(path) + r"(?!\.locked)", done.text)]
+        self.judge(expected, folder, named)
         strays = [path for path in created if folder != office.dir and pathlib.Path(folder, path).exists()]
         assert not strays, f"the ransomware's files were restored: {strays}"
 
