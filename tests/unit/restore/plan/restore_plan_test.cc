@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/gaps.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
