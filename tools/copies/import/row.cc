@@ -494,7 +494,7 @@ std::optional<Format> FormatOfRow(std::string_view json) {
 }
 
 bool IsAmountColumn(const std::string& key) {
-  return key == "hps" || std::ranges::count(kRupValues, "/" + key) > 0;
+  return key == "hps" || key == "total_nilai" || std::ranges::count(kRupValues, "/" + key) > 0;
 }
 
 bool IsExportColumn(const std::string& key) {

@@ -512,6 +512,9 @@ TEST(ImportFileForm, TheTotalIsTheBudgetOnlyInADownloadOfPlans) {
   EXPECT_EQ(value("Cara Pengadaan"), "900");
   EXPECT_EQ(value("Kode Paket"), "");
   EXPECT_EQ(value("Pagu"), "5");
+  const char* const grouped =
+      "Kode RUP;Nama Paket;Cara Pengadaan;Total Nilai (Rp)\n7;a;b;900.000\n8;a;b;1.250.000\n";
+  EXPECT_EQ(Parse(Format::kRup, grouped).drafts.at(0).value, "900000");
 }
 
 TEST(ImportFileForm, OnlyAListOfPlansReplacesAPlan) {
