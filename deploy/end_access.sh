@@ -32,7 +32,7 @@ find_members() {  # institution
 certificates_in() {  # configuration files...
   local file
   for file; do
-    [ ! -r "$file" ] || sed -nE "s/^[[:space:]]*certificate[[:space:]]*=[[:space:]]*[\"']([^\"']+).*/\\1/p" "$file"
+    [ ! -r "$file" ] || sed -nE "s/^\\s*(certificate|tls-cert)\\s*=\\s*[\"']([^\"']+).*/\\2/p" "$file"
   done
 }
 
@@ -113,10 +113,11 @@ await_next_second() {
   sleep 0.1  # openssl reads a coarser clock
 }
 
-say_revoked() {
+say_revoked() {  # not empty if the command came from another site
   local name
   echo "The revocation is in $PWD/authorities.pem."
   say_effect
+  if [ -n "$1" ]; then echo "Other machines are not changed. Each site must run the same command."; return; fi
   echo
   echo "Other machines accept these certificates until they revoke them too. Run at each other site:"
   printf '  sudo %s revoke' "$self"
@@ -131,6 +132,7 @@ say_revoked() {
   done
   echo "    | sudo tee -a $site_folder/authorities.pem"
   echo "Until it is upgraded, it refuses only the serial numbers in these lines, and STILL ACCEPTS all others."
+  echo "To shut a person out there, begin its access.toml with a [[caller]] entry for that name, with may = []."
 }
 
 refuse_lockout_of_member() {  # URI of a node, whether the time was given
@@ -180,7 +182,7 @@ revoke_names() {  # names...
   confirm "Revoke them?"
   install_draft
   await_next_second
-  say_revoked
+  say_revoked "$given"
 }
 
 # ---- renew --revoke-old --------------------------------------------------------------------------------------------
@@ -275,7 +277,7 @@ reissue_and_revoke() {
     [[ $name == *person-operator.* || $name == *"${installer##*/}"* && -n $installer ]] || echo "$name"
   done
   echo "Keep authority.key offline. Whoever has a copy of it can still issue certificates that work."
-  say_revoked
+  say_revoked ''
 }
 
 # ---- CAs -----------------------------------------------------------------------------------------------------------

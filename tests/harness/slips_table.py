@@ -58,6 +58,7 @@ class Row:
 
 # These write nothing but their output. Each has the options that READING_OPTIONS lacks.
 READ_ONLY = {f"kembarctl {command}": options.split() for command, options in {
+    "access": "--dir",
     "account list": "",
     "archive verify": "--config --past-damage",
     "change list": "--since --table --top",
@@ -465,7 +466,8 @@ CERTIFICATES = [
     *(Row(f"kembar-certificates {kind}", "tebo.go.id {}", done(f"made {kind}-"), done(f"made {kind}-"),
           f"{name} in /etc/kembar", [Slip("other", f"{theirs} in /mnt/bungo/etc", refused("was not replaced"))],
           how=steps.in_folder, replaces=[f"tebo/etc/{kind}-{name}.*"])
-      for kind, name, theirs in (("node", "tebo", "bungo"), ("agent", "spse", "spse"), ("person", "operator", "operator"))),
+      for kind, name, theirs in (("node", "tebo", "bungo"), ("agent", "spse", "spse"),
+                                 ("person", "operator", "operator"))),
     on_keys("renew", "/etc/kembar/authority.key", done("renewing"), done("renewing"), refused("is not the key of"),
             replaces=[f"tebo/etc/{kind}-*" for kind in ("node", "agent", "person")]),
     # These three name no institution, so they are as right in one site's folder as in another's.

@@ -287,6 +287,8 @@ class SetUp(Finder):
         first.kill()
         self.note_json("kembarctl doctor", run(program("kembarctl"), "--output", "json", "doctor", "--dir",
                                                self.path("jambi")))
+        self.note_json("kembarctl access", run(program("kembarctl"), "--output", "json", "access", "--dir",
+                                               self.path("jambi")))
         self.note_json("kembard --check", run(program("kembard"), "--config", self.path("jambi/kembard.toml"),
                                               "--check", "--json"))
         self.compare("set-up")

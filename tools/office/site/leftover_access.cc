@@ -119,7 +119,8 @@ std::vector<Msg> AdviceOnUnusedCas(const SiteAccess& site, const std::vector<Mem
     }
   }
   if (!commands.empty())
-    lines.push_back(Msg("To end that access, run here and at each remaining site:"));
+    lines.push_back(
+        Msg("To end that access, run here, and at any other site that no longer needs it:"));
   for (const std::string& command : commands) lines.push_back(Msg::Plain("  " + command));
   return lines;
 }

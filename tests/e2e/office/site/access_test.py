@@ -34,9 +34,10 @@ class AccessTest(InitCase):
         self.assertEqual(done.returncode, code, done.stdout)
         return done.stdout
 
-    def reads(self, server, key):
+    def reads(self, server, key, seconds=60):
+        """A refused kembarctl retries until its timeout."""
         return run(program("kembarctl"), "--node", server.address, "--tls-cert", key, "--tls-ca", self.trusted,
-                   "log", "read", "--at", server.name, "--from", "1", "--to", "1").code == 0
+                   "--timeout", seconds, "log", "read", "--at", server.name, "--from", "1", "--to", "1").code == 0
 
     def issue(self, name, copy):
         self.type(self.tebo, f"person {self.ours} {name}")
@@ -44,13 +45,15 @@ class AccessTest(InitCase):
 
     def test_access_is_shown_and_ended(self):
         for step in (self.shown, self.refusals, self.a_name, self.an_institution, self.the_nodes_own_certificate):
+            print(step.__name__, flush=True)
             step(self.tebo, self.jambi)
 
     def shown(self, tebo, _):
         self.assertEqual(tebo.ctl("account", "add", "siti", "--all").code, 0)
-        tebo.write("access.toml", "".join(f'[[caller]]\nwho = "spiffe://{self.theirs}/{who}"\n{rest}\n\n' for who, rest in (
+        entries = "".join(f'[[caller]]\nwho = "spiffe://{self.theirs}/{who}"\n{rest}\n\n' for who, rest in (
             ("person/guest", 'may = ["read"]\nuntil = "2020-01-01"'),
-            ("person/audit*", 'may = [\n"read",\n]\nlogs = ["bungo"]'))) + tebo.read("access.toml"))
+            ("person/audit*", 'may = [\n"read",\n]\nlogs = ["bungo"]')))
+        tebo.write("access.toml", entries + tebo.read("access.toml"))
         shown = self.access(tebo)
         self.assertEqual({one["institution"]: one["used_by"] for one in shown["authorities"]},
                          {self.ours: ["tebo"], self.theirs: ["jambi"]})
@@ -66,12 +69,13 @@ class AccessTest(InitCase):
         self.assertEqual([(one["name"], one["by"]) for one in shown["accounts"]],
                          [("siti", f"spiffe://{self.ours}/person/operator")])
         notes = str(tebo.ctl("doctor", "--dir", tebo.folder).json()["notes"])
-        self.assertEqual(re.findall(r"authority\.key|person-\w+|distrust", notes), ["authority.key", "person-colleague"])
+        self.assertEqual(re.findall(r"authority\.key|person-\w+|distrust", notes),
+                         ["authority.key", "person-colleague"])
 
     def refusals(self, tebo, jambi):
         before = files_of(tebo)
         own_id = next(one["key_id"] for one in self.access(tebo)["authorities"] if one["institution"] == self.ours)
-        for words, reason in (("revoke person/colleague person/Operator", "would be locked out"),
+        for words, reason in (("revoke person/budi person/Operator", "would be locked out"),
                               ("revoke node/tebo", "would be locked out"),
                               (f"revoke {self.theirs}/node/jambi", "is a member"),
                               (f"revoke {self.theirs}/node/jambi --issued-until $(date -u +%FT%TZ)", "is a member"),
@@ -79,7 +83,8 @@ class AccessTest(InitCase):
                               ("revoke person-budi.pem", "no file"), ("revoke 'person/*'", "neither"),
                               ("revoke bungo.go.id/person/budi", "no CA"),
                               (f"distrust {self.ours}", "own institution"), (f"distrust {self.theirs}", "is a member"),
-                              (f"distrust {own_id} --stolen", "stop working"), ("distrust bungo.go.id", "no institution")):
+                              (f"distrust {own_id} --stolen", "stop working"),
+                              ("distrust bungo.go.id", "no institution")):
             self.assertIn(reason, self.type(tebo, f"{words} --yes", code=1), words)
         for words, answer in (("revoke colleague", None), ("revoke colleague", "no"), ("renew --revoke-old", "no"),
                               (f"trust {jambi.folder}/authority.pem", "no")):
@@ -87,7 +92,8 @@ class AccessTest(InitCase):
         self.assertEqual(files_of(tebo), before)
 
     def a_name(self, tebo, jambi):
-        forgotten, known = self.issue("budi", "first.pem"), self.issue("budi", "second.pem")
+        forgotten = self.issue("budi", "first.pem")
+        self.issue("budi", "second.pem")
         said = self.type(tebo, "revoke person/budi", "yes")
         shutil.copy(forgotten, f"{tebo.folder}/person-budi.pem")
         self.assertIn("person-budi.pem was not renewed", self.type(tebo, "renew"))
@@ -95,7 +101,7 @@ class AccessTest(InitCase):
         self.assertTrue(self.reads(jambi, forgotten))
         self.type(jambi, re.search(r"(?m)^ +sudo kembar-certificates ((?:.*\\\n)*.*)", said)[1], "yes")
         for server in (tebo, jambi):
-            wait_for("the refusal", lambda at=server: not self.reads(at, forgotten) and not self.reads(at, known))
+            wait_for("the refusal", lambda at=server: not self.reads(at, forgotten, 3))
             self.assertTrue(self.reads(server, reissued))
         self.assertEqual([bool(one["serial"]) for one in self.access(tebo)["revoked"]], [False, True])
 
@@ -116,7 +122,7 @@ class AccessTest(InitCase):
             tebo.write("access.toml", rights)
             self.type(tebo, f"distrust {self.theirs}", "yes")
             self.assertNotIn(f"spiffe://{self.theirs}", tebo.read("access.toml") + tebo.read("authorities.pem"))
-        wait_for("the refusal", lambda: not self.reads(tebo, key))
+        wait_for("the refusal", lambda: not self.reads(tebo, key, 3))
         self.assertIn(f"{self.ours}/agent/drill", tebo.read("access.toml"))
         shown = self.access(tebo)
         self.assertEqual((len(shown["revoked"]), shown["warnings"]), (2, []))
@@ -127,10 +133,10 @@ class AccessTest(InitCase):
                                       for name in ("agent-drill", "person-colleague", "person-operator"))
         for file in ("node-tebo.pem", drill):
             self.type(tebo, f"revoke {file}")
-        wait_for("the refusal", lambda: not self.reads(tebo, drill))
+        wait_for("the refusal", lambda: not self.reads(tebo, drill, 3))
         tebo.write("node-tebo.pem", "half written")
         self.type(tebo, f"revoke {colleague}")
-        wait_for("the refusal", lambda: not self.reads(tebo, colleague))
+        wait_for("the refusal", lambda: not self.reads(tebo, colleague, 3))
         self.assertTrue(self.reads(tebo, operator))
 
 

@@ -151,7 +151,7 @@ class EndAccessTest(unittest.TestCase):
             server.type("ln -sf /mnt/old/* /usr/bin")
         self.install()
         upgrade = "ln -sf /mnt/bin/* /usr/bin; systemctl restart kembard"
-        tebo.type(f"{upgrade}; systemctl restart kembar-agent; cmp old-tebo/person-agus.pem /etc/kembar/person-agus.pem")
+        tebo.type(f"{upgrade}; systemctl restart kembar-agent; cmp {{old-tebo,/etc/kembar}}/person-agus.pem")
         self.assertIn("--revoke-old", tebo.begin("kembar-certificates revoke person/agus --yes").end()[1])
         for line in (REVOKE_BUDI, REISSUE):
             said = agree(tebo, line)
@@ -197,7 +197,7 @@ class EndAccessTest(unittest.TestCase):
         self.install()
         tebo.type("systemctl stop kembar-agent; systemctl stop kembard; rm -r /etc/kembar/* /var/lib/kembar/*")
         jambi.type(POSTGRES)
-        print(jambi.type(f"kembarctl --yes takeover --to jambi --dir {UPLOADS}"))
+        print(jambi.type(f"kembarctl --yes takeover --to jambi --without tebo --dir {UPLOADS}"))
         self.distrust_stolen(jambi, "tebo.go.id")
         self.assert_refused(self.keys_of("tebo"), jambi)
         self.join(jambi, "invite tebo", tebo)
