@@ -282,7 +282,9 @@ trust() {  # file
 }
 
 revoke_file() {
-  local name line
+  local name line hint="to replace the server's keys: sudo $self renew --revoke-old /DISK/authority.key"
+  [ "$(readlink "$1")" != person-operator.pem ] ||
+    fail "$1 is only a link to the certificate of all operators here, so nothing was revoked (hint: $hint)"
   name=$(names_in "$1" | grep -o "spiffe://[^/]*/[^, ]*") ||
     fail "$1 is not the certificate of a node, an agent or a person"
   line="revoked $name $(serial_of "$1")"
@@ -290,6 +292,8 @@ revoke_file() {
   begin_draft
   draft_line "$line"
   install_addition
+  ! grep -qsF "/person-${name##*/person/}.pem" kembarctl.toml || ! is_revoked "person-${name##*/}.pem" ||
+    echo "Warning: kembarctl on this server uses that certificate, and is now locked out (hint: $hint)" >&2
   echo "Add this line to authorities.pem on every other machine, too:" >&2
   echo "$line"
 }
