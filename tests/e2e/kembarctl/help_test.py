@@ -56,8 +56,8 @@ class HelpTest(ClusterTest):
                 for needed in ("Example:", *re.findall(r"(?m)^  (--[\w-]+)", options)):
                     self.assertIn(needed, page)
                 # The command line is read whole, but a missing certificate ends the command before it does anything.
-                # Two commands must work on a server whose certificate is broken.
-                for example in examples if words not in (("support",), ("unprotect",)) else []:
+                # These commands must work on a server whose certificate is broken.
+                for example in examples if words not in (("access",), ("support",), ("unprotect",)) else []:
                     typed = shlex.split(re.sub(r" --tls-cert \S+", "", example))[1:]  # it may be given only once
                     done = run(program("kembarctl"), *typed, "--tls-cert", self.path("none.pem"))
                     self.assertIn("none.pem cannot be read", done.out + done.err, example)
