@@ -60,7 +60,7 @@ class RenewalTest(InitCase):
         names = ["agent-drill.pem", "agent-spse.pem", "page.pem", "person-colleague.pem", "person-operator.pem"]
         self.shell(jambi, f"""cp {jambi.disk}/authority.key .
             for name in drill spse; do {MAKER} agent jambi.go.id $name 20; done
-            for name in admin colleague guest; do {MAKER} person jambi.go.id $name 20; done
+            for name in operator colleague guest; do {MAKER} person jambi.go.id $name 20; done
             rm authority.key person-colleague.pem
             (openssl pkey -in page.pem; openssl x509 -in page.pem -signkey page.pem -days 20) >short
             mv short page.pem""")
