@@ -2,7 +2,9 @@
 #include "tools/office/move/move.h"
 
 #include <algorithm>
+#include <csignal>
 #include <filesystem>
+#include <map>
 #include <vector>
 
 #include "node/service/clock.h"
@@ -121,14 +123,26 @@ void StartAgentAfterFailure(const MovePlan& plan) {
   warn(StartInstalledAgent());
 }
 
-Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
-  const client::LogHandle& handle = plan.handle;
+Status SwitchWithStoppedAgent(const MovePlan& plan, MoveOutcome* outcome) {
   // The agent of the old place must not use up a move.
   RETURN_IF_ERROR(RunToEnd({"systemctl", "stop", "kembar-agent"}));
   const Status switched = SwitchPlaces(plan, outcome);
   if (!switched.ok() && !plan.release_commits.empty()) StartAgentAfterFailure(plan);
   RETURN_IF_ERROR(switched);
-  RETURN_IF_ERROR(StartInstalledAgent());
+  return StartInstalledAgent();
+}
+
+Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
+  const client::LogHandle& handle = plan.handle;
+  // Neither Ctrl-C nor a lost terminal may leave synchronous commits without their agent.
+  std::map<int, void (*)(int)> handlers;
+  if (!plan.release_commits.empty()) {
+    for (const int number : {SIGINT, SIGHUP, SIGPIPE})
+      handlers[number] = std::signal(number, SIG_IGN);
+  }
+  const Status switched = SwitchWithStoppedAgent(plan, outcome);
+  for (const auto& [number, handler] : handlers) std::signal(number, handler);
+  RETURN_IF_ERROR(switched);
   for (const PlannedSource& one : plan.sources) {
     if (one.moves()) RETURN_IF_ERROR(AwaitNewClaim(handle, one));
   }
