@@ -112,7 +112,8 @@ TEST_F(AuthorsTest, OnlyAConvertedLogHasRowsOfADirectory) {
 }
 
 TEST_F(AuthorsTest, EachRowIsWalkedAndIsInTheManual) {
-  const std::string manual = TextOfTree("docs/auditor/security.md");
+  const std::string formats = TextOfTree("docs/internals/formats.md");
+  const std::string manual = formats.substr(formats.find("\n## Who may write what"));
   for (const ItemRule& rule : ItemRules()) {
     const size_t row = manual.find("\n| " + std::string(rule.name) + " | ");
     ASSERT_NE(row, std::string::npos) << rule.name;
