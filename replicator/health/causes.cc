@@ -80,7 +80,7 @@ constexpr CauseRow kCauseRows[] = {
        kFillDatabase}}},
     {Cause::kServerFull,
      {Layer::kPostgres,
-      kAgentAlarm,
+      kPostgresProblem,
       {Do(Words("PostgreSQL has no free connection. See what is using them"), At::kSpse,
           kTypeDoctor)}}},
     {Cause::kNoDatabase,

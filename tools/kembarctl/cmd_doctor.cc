@@ -229,6 +229,12 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   if (!departed && HasTrouble(view, checks))
     in_postgres = DiagnosePostgres(options.dir + "/agent.toml", checks);
   std::vector<NextStep> steps = NextAction(view, context->globals.here, checks, in_postgres);
+  // For a refused login, the agent only guesses at `protect`. The server has given the reason.
+  for (Check& check : checks) {
+    const Status& found = check.result;
+    if (!in_postgres.empty() && found.cause() == Cause::kLoginRefused && !found.command().empty())
+      check.result = found.WithHint({});
+  }
   for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
   Json in_doubt = Json::array();
   const std::string doubts =

@@ -76,8 +76,8 @@ Layout RekeyedRowsLayout() {
   return If(
       "rekeyed_rows",
       Stack({Line("SPSE has replaced these rows by equal ones with new keys. They stay away, and "
-                  "so do "
-                  "deleted rows that referred to them. To have both rows, repeat the command with "
+                  "so do deleted rows that referred to them. To have both rows, repeat the command "
+                  "with "
                   "--keep-newer --as-of RECORD --also TABLE."),
              FirstRows(
                  "rekeyed_rows", kRowsShown,

@@ -264,8 +264,7 @@ class ObstacleSearch {
     ASSIGN_OR_RETURN(const auto rows, Ask<4>(kQuery, {agent_.config.slot}));
     for (const auto& [limit, used, inactive, first] : rows) {
       Add(Msg("the setting max_replication_slots is {}, and other programs have {}. These slots "
-              "are inactive: "
-              "{}",
+              "are inactive: {}",
               {limit, used, inactive}),
           {Sql(Msg("no standby or backup needs slot {} any more", {first}), Msg("drop it"),
                {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(first) + ")"}),
