@@ -62,8 +62,8 @@ TEST(LastServerError, IsNoErrorOfASessionOrOfAnEarlierStart) {
   for (const char* log :
        {"", ":  ", "FATAL:  old\nLOG:  database system is ready to accept connections\n",
         "FATAL:  old\nStarting PostgreSQL...\n", "FATAL:  role \"root\" does not exist\n",
-        "FATAL:  terminating connection due to administrator command\nLOG:  database system is "
-        "shut down\n",
+        ("FATAL:  terminating connection due to administrator command\nLOG:  database system is "
+         "shut down\n"),
         "STATEMENT:  SELECT 'FATAL:  a\n\tPANIC:  b'\n"})
     EXPECT_EQ(LastServerError(log), "") << log;
 }

@@ -21,7 +21,7 @@ class SuspectFilesTest : public ::testing::Test {
     const Losses losses = FitPlan(*PlanRestore(&past_, request), {.restore_command = "restore"});
     const Losses read = LossesFrom(LossesJson(losses));
     const Loss* const loss = FindLoss(read, LossKind::kSuspectFiles);
-    return loss == nullptr ? "" : Join(loss->commands, "; ");
+    return loss == nullptr ? "" : kembar::Join(loss->commands, "; ");
   }
   // The incident begins after the last record. Both values of --as-of must agree.
   std::string Commands() {
