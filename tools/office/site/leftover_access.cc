@@ -152,8 +152,13 @@ std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes
     if (is_silent(peer.address)) peer.address.clear();
   }
   std::vector<Status> notes = FindMisplacedKeys(*site);
-  for (const CaUse& use : UsesOfCas(site->cas, FindMemberSites(*site).sites))
-    notes.push_back(CheckCaIsUsed(use));
+  const std::vector<MemberSite> members = FindMemberSites(*site).sites;
+  for (const CaUse& use : UsesOfCas(site->cas, members)) {
+    // A node without logs may have lost its disk, and then needs its peers more than ever.
+    const bool of_peer =
+        std::ranges::count(site->node.peers, use.ca.institution, &PeerConfig::institution) > 0;
+    if (!of_peer || !members.front().logs.empty()) notes.push_back(CheckCaIsUsed(use));
+  }
   for (const Status& note : notes) {
     if (!note.ok()) checks.push_back({.what = "access", .warning = note, .program = "kembarctl"});
   }
