@@ -82,6 +82,14 @@ class RevokeTest(AccessCase):
         self.assertEqual((len(shown["revoked"]), shown["warnings"]), (2, []))
         self.assertNotIn("certificates trust", tebo.ctl("doctor", "--dir", tebo.folder).out)
 
+    def test_a_node_that_lost_its_disk_is_not_told_to_distrust_its_mirror(self):
+        self.jambi.terminate()
+        self.tebo.terminate()
+        shutil.rmtree(f"{self.tebo.folder}/data")
+        self.tebo.start()
+        notes = str(self.tebo.ctl("doctor", "--dir", self.tebo.folder).json()["notes"])
+        self.assertEqual(re.findall(r"authority\.key|distrust", notes), ["authority.key"])
+
 
 if __name__ == "__main__":
     main()

@@ -69,6 +69,7 @@ TEST_F(RestorePlanTest, ARowTakesALaterVersionOnlyIfThatWasInTransit) {
 }
 
 TEST_F(RestorePlanTest, HeldDeletionsAreNoLossButABlockedCaptureIs) {
+  past_.Put(kNoPackage, "progress/documents/a", EncodeCaptureReport({.until_us = 1'000'000}));
   const auto kinds = [this](const std::vector<Alarm>& alarms) {
     past_.Put(kNoPackage, kTroublePrefix + std::string("documents/a"), EncodeTrouble(alarms));
     return KindsOfLosses(Plan().losses);
