@@ -123,7 +123,7 @@ constexpr CauseRow kCauseRows[] = {
       {Do(Words("see what was changed on a copy of SPSE's server"), At::kSite,
           "kembarctl quarantine list{log}"),
        {Words("real users have worked on it"), Words("give this list to the committees")},
-       EndIf(kAlways)}}},
+       EndIf(Words("that copy was only for training or tests, or the committees have the list"))}}},
     {Cause::kBacklog,
      {Layer::kCapture,
       kNoSection,
