@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <map>
 #include <random>
 
 #include "replicator/base/cause.h"
@@ -14,6 +16,31 @@
 namespace kembar {
 namespace {
 
+// MemoryStore copies all versions of an item to find one, which is too slow for thousands.
+class IndexedReports final : public MemoryStore {
+ public:
+  explicit IndexedReports(const Store* store) : MemoryStore("uuid"), store_(store) {}
+  Result<uint64_t> NewestIndexOf(const std::string& /*log*/, const std::string& /*package*/,
+                                 const std::string& item, uint64_t as_of) const override {
+    const std::vector<uint64_t>& all = indices.at(item);
+    const auto later = std::upper_bound(all.begin(), all.end(), as_of);
+    return later == all.begin() ? uint64_t{0} : *std::prev(later);
+  }
+  Status Pick(const std::string& log, std::span<const uint64_t> picked,
+              const FrameVisitor& each) const override {
+    return store_->Pick(log, picked, each);
+  }
+  Status VisitItems(const std::string& log, const ItemRange& range,
+                    const ItemVisitor& each) const override {
+    return store_->VisitItems(log, range, each);
+  }
+
+  std::map<std::string, std::vector<uint64_t>> indices;  // by item
+
+ private:
+  const Store* const store_;
+};
+
 // Record N is appended at second N.
 class RecordingTest : public ::testing::Test, protected MemoryLog {
  protected:
@@ -22,11 +49,12 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
   void Add(const std::string& item, const std::string& payload = {}) {
     Record record;
     record.payload = payload;
-    record.source = "agent/spse";
+    record.source = item.starts_with(kRetiredPrefix) ? "kembarctl/siti" : "agent/spse";
     record.position = last_ + 1;
     record.package = "-";
     record.item = item;
     AppendRecord(std::move(record));
+    reports_.indices[item].push_back(last_);
   }
   // One report each second. Without `held_s`, its recovery point is one second old.
   void ReportUpTo(uint64_t second, int64_t held_s = 0, CaptureReport report = {}) {
@@ -47,7 +75,7 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
     facts.commit_index = last_;
     if (capture) facts.proof.captures.emplace_back(*capture).name = source_;
     const auto find = [&](Recording* recording) -> Seconds {
-      const auto gap = *recording->LatestGap(store_, kLog, facts, {source_, 0, 360 * kSecond});
+      const auto gap = *recording->LatestGap(reports_, kLog, facts, {source_, 0, 360 * kSecond});
       if (!gap) return {};
       return {gap->start_us / kSecond, gap->end_us == kOutageLasts ? -1 : gap->end_us / kSecond};
     };
@@ -63,6 +91,7 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
   const std::string source_ = "documents/f";
   const CaptureReport doubted_{.doubt = {.level = Doubt::Level::kAlarm}};
   const CaptureReport busy_{.backlog = {9, 9, true, Cause::kBacklog}};
+  IndexedReports reports_{&store_};
   Recording recording_;
 };
 
