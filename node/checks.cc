@@ -55,7 +55,7 @@ Status CheckCertificate(const NodeConfig& config) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
   return Status(Code::kPrecondition,
-                Msg("{} ends in {} {day|days}",
+                Msg("{} expires in {} {day|days}",
                     {config.tls.certificate, Msg::Finished(alarms.front().Get(Field::kNumber))}),
                 Msg(kRenewSite))
       .Because(Cause::kCertificateExpired);
@@ -157,7 +157,7 @@ Status CheckData(const NodeConfig& config) {
   return Status(Code::kPrecondition,
                 Msg("only {} MiB are free on the disk with {}, and {} are needed",
                     {*free >> 20, folder.string(), needed >> 20}),
-                Msg("make room there, enlarge the disk, or lower node.disk_reserve"))
+                Msg("free up disk space there, enlarge the disk, or lower node.disk_reserve"))
       .Because(Cause::kNoSpace);
 }
 
@@ -187,14 +187,12 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
   const Result<v1::StatusResponse> answer = Ask(peer.address);
   if (!answer.ok()) {
     const bool is_misfit = answer.status().cause() == Cause::kMisfit;
-    return Status(
-               answer.status().code(),
-               Msg("{} does not answer: {}", {peer.address, answer.status().what()}),
-               is_misfit
-                   ? Msg("trust its authority here: kembar-certificates trust FILE. Has its "
-                         "certificate ended? Renew it there")
-                   : Msg("start kembard there, let this server through its firewall, and trust the "
-                         "authority of this site there"))
+    return Status(answer.status().code(),
+                  Msg("{} is not responding: {}", {peer.address, answer.status().what()}),
+                  is_misfit ? Msg("trust its CA here: kembar-certificates trust FILE. Has its "
+                                  "certificate expired? Renew it there")
+                            : Msg("start kembard there, let this server through its firewall, and "
+                                  "trust this site's CA there"))
         .Because(is_misfit ? Cause::kMisfit : Cause::kNodeUnreachable);
   }
   if (answer->node() != peer.name) {

@@ -18,9 +18,9 @@ target_link_libraries(kembar_schema PRIVATE nlohmann_json::nlohmann_json)
 
 # What people read, in their language.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-add_custom_command(OUTPUT catalog_rows.cc DEPENDS text/id.po text/en.po text/make_catalog.py
+add_custom_command(OUTPUT catalog_rows.cc DEPENDS text/id.po text/make_catalog.py
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/text/make_catalog.py
-          ${CMAKE_CURRENT_SOURCE_DIR}/text/id.po ${CMAKE_CURRENT_SOURCE_DIR}/text/en.po catalog_rows.cc)
+          ${CMAKE_CURRENT_SOURCE_DIR}/text/id.po catalog_rows.cc)
 target_sources(kembar_text PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/catalog_rows.cc)
 
 # g++ 12 warns of the alternatives that a moved std::variant does not hold.

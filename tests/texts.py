@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Checks replicator/text/id.po against the source with gettext's tools: each pattern has a translation with the same
-places, and no translation is left over. The same holds for the patterns that en.po rewords. No displayed English may
-have a phrase for which the guide has another term, and no released pattern that travels may change.
+places, and no translation is left over. No pattern may have a phrase for which the guide has another term. A released
+pattern that travels must be in the source, or in the tables of replicator/base/legacy_text.h.
 
 Usage: texts.py SOURCE_DIR [--update]. --update first adds new patterns to id.po and removes old ones.
 Prints what is wrong; exit status 1 if there is anything.
 """
+import ast
 import glob
 import importlib
 import json
@@ -17,7 +18,7 @@ import sys
 import tempfile
 
 PO = "replicator/text/id.po"
-ENGLISH_PO = "replicator/text/en.po"
+LEGACY = "replicator/base/legacy_patterns.cc"
 RELEASED = "tests/released_patterns.txt"
 # The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/layout.h.
 KEYWORDS = ["Msg", "Words", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
@@ -84,11 +85,31 @@ def faults_of(english: str, text: str) -> list[str]:
     return faults
 
 
-def changed_patterns(used: dict[str, str]) -> list[str]:
+def reworded_patterns() -> list[tuple[str, str]]:
+    """The rows of both tables: today's pattern, and the released one."""
+    literals = r'((?:\s*"(?:\\.|[^"\\])*")+)'
+    with open(LEGACY, encoding="utf-8") as file:
+        rows = re.findall(rf"\{{{literals},{literals}\}}", file.read())
+    return [(ast.literal_eval(f"({current})"), ast.literal_eval(f"({released})")) for current, released in rows]
+
+
+def legacy_faults(used: dict[str, str]) -> list[str]:
+    rows = reworded_patterns()
+    known = [*used, *(released for _, released in rows)]
+    currents = [current for current, _ in rows]
+    faults = []
+    for current, released in rows:
+        if current not in used:
+            faults.append(f"{LEGACY}: no source has this pattern: {current}")
+        if known.count(released) > 1 or currents.count(current) > 1:
+            faults.append(f"{LEGACY}: the mapping cannot be reversed: {released}")
+        if " " not in released:
+            faults.append(f"{LEGACY}: TextIn does not recognise a single word: {released}")
+        faults += [f"{LEGACY}: today's pattern {fault}: {current}" for fault in faults_of(released, current)]
     with open(RELEASED, encoding="utf-8") as file:
-        released = [json.loads(line) for line in file if not line.startswith("#")]
-    return [f"a released pattern has left the source; keep it, and reword it in {ENGLISH_PO}: {pattern}"
-            for pattern in released if pattern not in used]
+        frozen = {json.loads(line) for line in file if not line.startswith("#")}
+    return faults + [f"a released pattern has left the source; if it is reworded, add it to {LEGACY}: {pattern}"
+                     for pattern in sorted(frozen.difference(known))]
 
 
 def main() -> int:
@@ -102,18 +123,13 @@ def main() -> int:
         if good and sys.argv[2:]:
             good = (run("msgmerge", "--quiet", "--update", "--backup=none", "--no-fuzzy-matching", PO, template.name)
                     and run("msgattrib", "--no-obsolete", "--width=120", "--add-location=file", "-o", PO, PO))
-        good = (good and all(run("msgfmt", "--check-format", "-o", os.devnull, path) for path in (PO, ENGLISH_PO))
-                and run("msgcmp", PO, template.name))
-        used, rows, reworded = read_po(template.name), read_po(PO), read_po(ENGLISH_PO)
-    faults = changed_patterns(used)
-    for path, catalog in ((PO, rows), (ENGLISH_PO, reworded)):
-        faults += [f"{path}: no source has this pattern: {english}" for english in catalog if english not in used]
-        faults += [f"{path}: the translation {fault}: {english}" for english, text in catalog.items() if text
-                   for fault in faults_of(english, text)]
-    faults += [f"{ENGLISH_PO}: TextIn does not recognise a single word: {english}" for english in reworded
-               if " " not in english]
-    shown = [reworded.get(english) or english for english in used]
-    faults += [f"write {word}, as the guide does: {text}" for text in shown for phrase, word in RETIRED.items()
+        good = good and run("msgfmt", "--check-format", "-o", os.devnull, PO) and run("msgcmp", PO, template.name)
+        used, rows = read_po(template.name), read_po(PO)
+    faults = legacy_faults(used)
+    faults += [f"{PO}: no source has this pattern: {english}" for english in rows if english not in used]
+    faults += [f"{PO}: the translation {fault}: {english}" for english, text in rows.items() if text
+               for fault in faults_of(english, text)]
+    faults += [f"write {word}, as the guide does: {text}" for text in used for phrase, word in RETIRED.items()
                if re.search(phrase, text, re.IGNORECASE)]
     print("\n".join([*faults, f"{len(rows)} patterns checked"]))
     return 0 if good and rows and not faults else 1

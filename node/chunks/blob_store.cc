@@ -519,7 +519,7 @@ Status BlobStore::Tend() {
   if (MonoMs() < parts_->replace_at_ms) return {};
   const Status replaced = parts_->collector->ReplaceSomePacks();
   if (!replaced.ok()) parts_->replace_at_ms = MonoMs() + kReplaceAgainMs;
-  return replaced.Prepend(Msg("write a pack anew"));
+  return replaced.Prepend(Msg("rewrite a pack"));
 }
 
 // The index goes first. A pack that a crash leaves then is no damage, and the next call deletes it.

@@ -89,7 +89,7 @@ Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
   State state;
   if (!(in >> format >> folder >> state.before >> state.token)) {
     return Status(Code::kCorrupt, Msg("{}{} is damaged, or cannot be read", {data, kBucketFile}),
-                  Msg("write it anew; a wrong FOLDER lists the right ones: {}",
+                  Msg("write it again; a wrong FOLDER lists the right ones: {}",
                       {TakeBucketCommand("FOLDER")}));
   }
   if (format != kBucketFileFormat) {

@@ -186,7 +186,7 @@ Status BucketPacks::TakeRoom(uint64_t bytes) {
   MutexLock lock(&mutex_);
   for (bool in_time = true; !room_.Fits(bytes); in_time = freed_.WaitUntil(&lock, until)) {
     const std::string full =
-        Msg("the local room of {} is full", {SizeText(room_.bytes())}).English();
+        Msg("the local storage of {} is full", {SizeText(room_.bytes())}).English();
     if (const Status fault = away_.ok() ? write_fault_ : away_; !fault.ok()) {
       refused_ = true;
       return {Code::kFull, Msg("{}, and {}", {full, BucketNotNow(fault).what()}), fault.advice()};

@@ -193,8 +193,9 @@ void BlobRunner::Do(blob::GaveUp& action) {
   if (action.no_room && has_claim) {
     return Finish(
         action.id,
-        Status(Code::kFull, action.lacking,
-               Msg("make room at that site; see what takes it: kembarctl space --at SITE")));
+        Status(
+            Code::kFull, action.lacking,
+            Msg("free up disk space at that site; see what uses it: kembarctl space --at SITE")));
   }
   Finish(
       action.id,

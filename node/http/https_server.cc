@@ -229,7 +229,7 @@ void HttpsServer::Stop() {
 
 std::string HttpsServer::fault() const {
   const MutexLock lock(&mutex_);
-  return fault_.empty() && ends_us_ <= WallUs() ? Msg("its certificate has ended").English()
+  return fault_.empty() && ends_us_ <= WallUs() ? Msg("its certificate has expired").English()
                                                 : fault_;
 }
 

@@ -158,9 +158,8 @@ std::string LogAccess::SilentSitesText(const Wording& wording) const {
     if (peer.member && !peer.connected) silent.push_back(peer.name);
   }
   if (silent.empty()) return {};
-  return wording.Say(
-      Words("There is no answer from {} now. What is said of it is its last report."),
-      {wording.Sites(silent)});
+  return wording.Say(Words("{} is not responding now. What is shown for it is its last report."),
+                     {wording.Sites(silent)});
 }
 
 void SortByValue(std::vector<const TenderInfo*>* tenders) {

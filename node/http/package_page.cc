@@ -82,7 +82,7 @@ class PackagePage : HtmlPage {
           log.safe_until_us == 0 && takeover_.found
               ? Say(Words("SPSE may hold newer data than this page shows."))
           : log.safe_until_us == 0
-              ? Say(Words("The first copy is not proven yet, so SPSE may hold more of it."))
+              ? Say(Words("The initial sync is not proven yet, so SPSE may hold more of it."))
               : MomentSentence(log, now_us, language) + " " +
                     Say(only_waits
                             ? Words("Files that SPSE accepted later may still be on their way.")

@@ -167,8 +167,8 @@ class StatementWriter : Wording {
 
   std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites) const {
     if (until_us == 0 || sites.empty()) {
-      return Say(
-          Words("No moment is known up to which the data of SPSE is safe at a second site."));
+      return Say(Words(
+          "No recovery point is known: SPSE's data is not known to be safe at a second site."));
     }
     return Say(Words("Everything that SPSE accepted before {} is stored in {}. What it accepted "
                      "later may be missing there."),
@@ -194,9 +194,8 @@ class StatementWriter : Wording {
     }
     const int64_t end_us = wish_.to_us == 0 ? kOutageLasts : wish_.to_us;
     if (wish_.from_us <= 0 || wish_.from_us >= std::min(end_us, now_us) || wish_.to_us > now_us) {
-      return Status(
-          Code::kInvalid,
-          Msg("a disturbance must begin before it ends, and neither may be in the future"));
+      return Status(Code::kInvalid,
+                    Msg("an outage must begin before it ends, and neither may be in the future"));
     }
     ASSIGN_OR_RETURN(Outage outage,
                      StatedOutage(store, access_.log(), log_.commit_index, wish_.from_us, end_us));
@@ -213,7 +212,7 @@ class StatementWriter : Wording {
   }
 
   Status OfDisturbance() {
-    out_.title = Say(Words("Statement of disturbance"));
+    out_.title = Say(Words("Outage report"));
     ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage());
     const Outage outage = found.value_or(Outage{.start_us = now_us,
                                                 .end_us = now_us,
@@ -239,7 +238,7 @@ class StatementWriter : Wording {
                                                                ? Say(Words("not known"))
                                                                : DatedMoment(outage.safe_until_us));
     what.paragraphs = {
-        found ? CauseSentence(outage) : Say(Words("Kembar has recorded no disturbance.")),
+        found ? CauseSentence(outage) : Say(Words("Kembar has recorded no outage.")),
         outage.cause == OutageCause::kIncident
             ? Say(Words("SPSE can be restored as it was at {}."),
                   {DatedMoment(outage.safe_until_us)})
@@ -356,9 +355,9 @@ class StatementWriter : Wording {
             Words("In this time Kembar could not confirm that it was recording all of SPSE's data. "
                   "It cannot tell whether SPSE itself was working."));
       case OutageCause::kMirrorSilent:
-        return Say(Words("The mirror site {} does not answer."), {site});
+        return Say(Words("The mirror site {} is not responding."), {site});
       case OutageCause::kPrimarySilent:
-        return Say(Words("The primary site {} does not answer."), {site});
+        return Say(Words("The primary site {} is not responding."), {site});
       case OutageCause::kFailover:
         return Say(Words("The primary site {} was lost, and {} took over. The start is the time of "
                          "the last record from {}."),

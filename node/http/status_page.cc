@@ -245,7 +245,7 @@ class StatusPage : HtmlPage {
       Section(Words("Takeover"), takeover_.Headline(*this));
     }
     Paragraph(Say(Words("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
-                        "it there. Ask them if it does not answer."),
+                        "it there. Ask them if it does not respond."),
                   {DatedMoment(takeover_.found->time_us), SiteName(takeover_.found->site)}));
     Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
     for (const std::string& text : AccountParagraphs(*access_, *this, takeover_.account))
@@ -300,9 +300,7 @@ class StatusPage : HtmlPage {
     EndSection();
   }
 
-  void LinkToStatement() {
-    Link("report", {{"log", log_}}, Say(Words("Statement of disturbance")));
-  }
+  void LinkToStatement() { Link("report", {{"log", log_}}, Say(Words("Outage report"))); }
 
   std::string Undisturbed() const {
     if (!access_.ok() || verdict_.captures_nothing) return {};
@@ -380,7 +378,7 @@ class StatusPage : HtmlPage {
            {site.silent ? "bad" : "ok", first ? "" : " far", SiteName(site.name),
             Say(site.role) + (here ? Say(Words(", this site")) : "")});
       State(site.silent ? Severity::kCritical : Severity::kOk,
-            site.silent ? Say(Words("Does not answer")) : Say(Words("Connected")));
+            site.silent ? Say(Words("Not responding")) : Say(Words("Connected")));
       Html("</div>");
       if (!first || sites.size() < 2) continue;
       Html("<div class=\"between {}\"></div>", {fine ? "ok" : "bad"});
@@ -434,8 +432,8 @@ class StatusPage : HtmlPage {
                  {Part(rest)});
     }
     if (name.starts_with(kStandbyPrefix)) {
-      return Say(holds ? Words("the warm copy {} works")
-                       : Words("nothing shows that the warm copy {} works"),
+      return Say(holds ? Words("the warm standby {} works")
+                       : Words("nothing shows that the warm standby {} works"),
                  {Part(name)});
     }
     if (name.starts_with("notify/")) {

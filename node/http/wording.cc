@@ -55,7 +55,8 @@ std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wo
   }
   const Result<int64_t> good_us = ParseTime(alarm.Get(Field::kLastGood));
   if (vanished || !good_us.ok()) return text;
-  return text + wording.Say(Words(" The last good moment is {}."), {wording.Moment(*good_us)});
+  return text +
+         wording.Say(Words(" The last good recovery point is {}."), {wording.Moment(*good_us)});
 }
 
 }  // namespace
@@ -111,7 +112,7 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (!see_all && !TellsNothingOfPackages(alarm)) {
     text = Say(Words("the IT staff must look at a problem"));
     if (alarm.condition == Condition::kNotProtectedYet) {
-      text = Say(Words("not protected yet: the first copy is not finished"));
+      text = Say(Words("not protected yet: the initial sync is not finished"));
     }
     return SiteName(text) + ".";
   }

@@ -117,7 +117,7 @@ Status CheckRoom(const std::string& dir) {
   return {Code::kFull,
           Msg("the copy of {} needs about {} MiB, and only {} MiB are free",
               {dir, needed >> 20, free >> 20}),
-          Msg("make room, or move the directory to a larger disk and change node.data")};
+          Msg("free up disk space, or move the directory to a larger disk and change node.data")};
 }
 
 // Ends with the beginning of the swap.

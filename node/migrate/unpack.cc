@@ -48,8 +48,8 @@ Status UnpackOne(ChunkIndex* index, PackStore* packs, const PackInfo& pack) {
   const uint64_t needed = pack.bytes + 4 * kUnpackBufferBytes;
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(index->db().dir()));
   if (free < needed) {
-    return {Code::kFull, Msg("the work needs {} MiB of free room", {needed >> 20}),
-            Msg("make room, and type the command again")};
+    return {Code::kFull, Msg("the work needs {} MiB of free disk space", {needed >> 20}),
+            Msg("free up disk space, and type the command again")};
   }
   const uint64_t covered = index->FindPack(pack.id).value_or(IndexedPack()).bytes;
   std::string bytes;

@@ -113,7 +113,7 @@ class Transport::Exchange : public Transfer {
     if (*stopped_) return {Code::kCancelled, Msg("the request was stopped")};
     if (code == CURLE_ABORTED_BY_CALLBACK) {
       return {Code::kUnavailable, Msg("nothing has moved for {} ms", {stall_ms_}),
-              Msg("check the line, and the S3 server")};
+              Msg("check the network, and the S3 server")};
     }
     const std::string why = Failure();
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE) {
@@ -122,7 +122,7 @@ class Transport::Exchange : public Transfer {
                   "name that the certificate has")};
     }
     return {Code::kUnavailable, Msg::Plain(why),
-            Msg("check the endpoint, the line, and that the S3 server runs")};
+            Msg("check the endpoint, the network, and that the S3 server runs")};
   }
 
   static size_t Give(char* buffer, size_t size, size_t count, void* transfer) {

@@ -102,7 +102,7 @@ Status RocksStore::Mend(const LogWrite& write) {
   changes.DeleteRange(db_->family(Family::kLog), keys::LogKey(log, batch.first_index),
                       keys::LogKey(log, batch.last_index() + 1));
   PutBlocks(*db_, log, batch, write.nodes, &changes, &entries);
-  RETURN_IF_ERROR(db_->Write(&changes).Prepend(Msg("mend log {}", {log})));
+  RETURN_IF_ERROR(db_->Write(&changes).Prepend(Msg("repair log {}", {log})));
   return index_->Add(entries);
 }
 

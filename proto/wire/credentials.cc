@@ -255,7 +255,7 @@ class Tls {
     if (authority_us / 1'000'000 <= std::time(nullptr)) {
       return Status(
                  Code::kInvalid,
-                 Msg("the authority of {} in {} has ended", {who.institution, files_.authorities}) +
+                 Msg("the CA of {} in {} has expired", {who.institution, files_.authorities}) +
                      ": " +
                      Msg("it is valid until {}, and the clock of this machine says that today is "
                          "{}",

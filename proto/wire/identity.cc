@@ -175,8 +175,8 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
   }
   if (EndOfSigner(leaf.get(), identity.institution, *parsed)) return identity;
   return Status(Code::kInvalid,
-                Msg("no authority of {} that is known here has signed it", {identity.institution}),
-                Msg("add that institution's authority to the file of authorities"));
+                Msg("no CA of {} that is known here has signed it", {identity.institution}),
+                Msg("add that institution's CA to the file of authorities"));
 }
 
 Status CheckRevocations(std::string_view authorities) {
@@ -230,7 +230,7 @@ Result<std::string> InstitutionOf(std::string_view authority) {
     std::string institution = uris.front().substr(kIdentityScheme.size());
     if (IsPlainName(institution, kIdentityPartBytesMax)) return institution;
   }
-  return Status(Code::kInvalid, Msg("it is not the authority of an institution"));
+  return Status(Code::kInvalid, Msg("it is not the CA of an institution"));
 }
 
 Result<int64_t> SecondsValid(std::string_view certificate) {

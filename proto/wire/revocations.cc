@@ -129,7 +129,7 @@ Revocations::Revocations(std::string_view text, const std::set<std::string>& ins
     };
     const auto is_whole = [](const std::string& serial) { return serial.size() % 2 == 0; };
     if (std::ranges::none_of(institutions, is_its)) {
-      NoteMistake(word.line, Msg("the file has no authority of {}", {who->institution}));
+      NoteMistake(word.line, Msg("the file has no CA of {}", {who->institution}));
     } else if (std::ranges::none_of(serials, is_whole)) {
       NoteMistake(word.line, Msg("its serial number has a digit too few or too many"));
     }

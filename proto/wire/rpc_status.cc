@@ -98,13 +98,14 @@ constexpr Reason kReasons[] = {
     {"handshake failed", kMisfit, Words("see --tls-cert and --tls-ca"), Cause::kMisfit},
     {"verification check failed", kMisfit, Words("see --tls-cert and --tls-ca"),
      Cause::kMisfit},  // our Verifier
-    {"handshaker shutdown", Words("no answer"),
+    {"handshaker shutdown", Words("no response"),
      Words("is the network or VPN up? Does the site use TLS?")},
     // A node that refuses our certificate causes this. A lost connection has no colon here.
     {": Socket closed", Words("the connection is closed at once"),
      Words("does the site accept your certificate? See --tls-cert and --tls-ca")},
-    {"failed to connect to all addresses", Words("no answer"), Words("is the network or VPN up?")},
-    {"Deadline Exceeded", Words("no answer in time"), Words("is the network or VPN up?")},
+    {"failed to connect to all addresses", Words("no response"),
+     Words("is the network or VPN up?")},
+    {"Deadline Exceeded", Words("no response in time"), Words("is the network or VPN up?")},
     {"Socket closed", Words("the connection was lost"), {}},
     {"Connection reset by peer", Words("the connection was lost"), {}},
 };

@@ -53,6 +53,7 @@ class Msg {
   Msg(Kind kind, std::string text, std::vector<Msg> values = {});
 
   static Msg Plain(std::string_view text) { return {Kind::kPlain, std::string(text)}; }
+  // Its pattern is looked for when it is shown. So a person's own words must be Plain.
   static Msg Finished(std::string_view english) { return {Kind::kFinished, std::string(english)}; }
   static Msg Join(const std::vector<Msg>& parts, std::string_view between);
 
@@ -61,7 +62,8 @@ class Msg {
   std::string_view text() const;  // the pattern, or the text of another kind
   const std::vector<Msg>& values() const;
 
-  // For JSON, for the records of the log, and for the log lines of a daemon.
+  // The text for programs, in its released wording (legacy_text.h): for gRPC, JSON, records,
+  // /healthz, `check`, log lines and keys.
   std::string English() const;
   // `text_of` returns what stands for the text() of this message, and of each one within it.
   std::string Render(const std::function<std::string(const Msg&)>& text_of) const;

@@ -29,7 +29,7 @@ struct PushTarget {
     Msg lacks = Msg("node {} lacks {} of {} chunks", {name, todo.size() + offered.size(), all});
     if (!linked) return Msg("{} and is not linked", {lacks});
     if (!no_room.empty())
-      return Msg("{} and has no room for them: {}", {lacks, Msg::Finished(no_room)});
+      return Msg("{} and has no disk space for them: {}", {lacks, Msg::Finished(no_room)});
     if (!disk_full) return lacks;
     return Msg("{} and refuses contents of documents, because its disk is nearly full", {lacks});
   }

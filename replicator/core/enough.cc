@@ -29,7 +29,7 @@ void JudgeHistory(const Witness& node, const Witness& best, const std::vector<Wi
   });
   if (node.seen_epoch > best.history.LastEpoch() && !never_begun) {
     doubts->push_back(
-        Msg("site {} knows of a primary in epoch {}, but no site that answers holds a record of "
+        Msg("site {} knows of a primary in epoch {}, but no site that responds holds a record of "
             "that epoch",
             {node.name, EpochText(node.seen_epoch)}));
   }

@@ -40,9 +40,10 @@ void Replica::AskFor(PromoteRequest order, int64_t for_ms) {
 
 void Replica::Ask() {
   if (now_.mono_ms >= asking_->until_ms) {
-    AnswerIfFailed(asking_->order.ticket,
-                   {Code::kUnavailable, Msg("nothing has changed: a mirror did not answer in time"),
-                    Msg("try again")});
+    AnswerIfFailed(
+        asking_->order.ticket,
+        {Code::kUnavailable, Msg("nothing has changed: a mirror did not respond in time"),
+         Msg("try again")});
     asking_.reset();
     PromoteRequest order = NextOwnEpoch("no promise came in time; it goes on as before");
     order.epoch = hard_.promised_epoch;

@@ -57,7 +57,7 @@ void Replica::BeginEpoch(PromoteRequest order) {
 void Replica::Yield(const Msg& why) {
   const Status status(
       Code::kUnavailable, why,
-      Msg("retry with the same position; clients find the new primary by themselves"));
+      Msg("retry with the same position; clients find the new primary automatically"));
   if (asking_) AnswerIfFailed(asking_->order.ticket, status);
   asking_.reset();
   if (!primary_) return;

@@ -38,7 +38,7 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
   if (Contradicted()) {
     return {
         Code::kPrecondition,
-        Msg("two histories of log {} have met, and each holds records that the other lacks: "
+        Msg("log {} has diverged (split brain), and each side holds records that the other lacks: "
             "appends are refused until an operator chooses one",
             {options_.log}),
         Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};

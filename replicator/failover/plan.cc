@@ -98,7 +98,7 @@ Status CheckAllowed(const std::vector<NodeFact>& nodes, const Request& request) 
     if (node.refusal.empty() || !concerned) continue;
     return Status(
         Code::kDenied,
-        Msg("site {} answers, but refuses you: {}", {node.name, Msg::Finished(node.refusal)}),
+        Msg("site {} responds, but refuses you: {}", {node.name, Msg::Finished(node.refusal)}),
         Msg("let the people of {} type the command, or ask them for the right in their access.toml",
             {node.name}));
   }
@@ -113,8 +113,8 @@ Status CheckCandidate(const std::vector<NodeFact>& nodes, const Request& request
                   Msg("see the names in kembarctl status"));
   }
   if (!Answers(candidate)) {
-    return Refuse(Msg("site {} does not answer, so it cannot become primary", {request.to}),
-                  Msg("give its address with --node, or fail over to a site that answers"));
+    return Refuse(Msg("site {} is not responding, so it cannot become primary", {request.to}),
+                  Msg("give its address with --node, or fail over to a site that responds"));
   }
   if (candidate->held.durable_index == 0) {
     return Refuse(Msg("site {} holds nothing of this log", {request.to}),
@@ -183,7 +183,7 @@ Status CheckSwitchover(const std::vector<NodeFact>& nodes, const Request& reques
                   Msg("site {} responds, but does not work as the primary", {plan.old_primary}),
                   Msg("if it has lost its data: kembarctl failover --to {}", {request.to}));
   }
-  return Status(Code::kUnavailable, Msg("primary {} does not answer", {plan.old_primary}),
+  return Status(Code::kUnavailable, Msg("primary {} is not responding", {plan.old_primary}),
                 Msg("if its site is lost: kembarctl {} --to {} --without {}",
                     {request.command, request.to, plan.old_primary}));
 }
@@ -297,7 +297,7 @@ Status CheckLost(const std::vector<NodeFact>& nodes, const Request& request, int
       const Msg instead = lost->is_primary ? Msg("use kembarctl {} --to {}, or drop --without {}",
                                                  {command, request.to, name})
                                            : Msg("drop --without {}", {name});
-      return Refuse(Msg("site {} answers, so it must not be left out", {name}),
+      return Refuse(Msg("site {} responds, so it must not be left out", {name}),
                     instead + ". " + way_out);
     }
     for (const NodeFact& node : nodes) {
@@ -347,7 +347,7 @@ Result<Plan> MakePlan(const std::vector<NodeFact>& nodes, const Request& request
   RETURN_IF_ERROR(CheckAllowed(nodes, request));
   const NodeFact* latest = MostAdvanced(nodes);
   if (latest == nullptr) {
-    return Refuse(Msg("no site that answers holds this log"), Msg("check --node and --log"));
+    return Refuse(Msg("no site that responds holds this log"), Msg("check --node and --log"));
   }
   const Config& config = latest->held.control.config;
   RETURN_IF_ERROR(CheckCandidate(nodes, request, config));

@@ -44,7 +44,7 @@ Status CheckCaughtUp(const std::vector<NodeFact>& nodes, const std::string& prim
   const NodeFact* to = FindNode(nodes, candidate);
   for (const auto& [node, name] : {std::pair(from, primary), std::pair(to, candidate)}) {
     if (node == nullptr || !node->reachable) {
-      return Status(Code::kUnavailable, Msg("{} does not answer any more", {name}));
+      return Status(Code::kUnavailable, Msg("{} has stopped responding", {name}));
     }
   }
   if (!from->is_primary)
@@ -94,8 +94,8 @@ Proposer::Next Proposer::Fail(Status status) {
 
 Proposer::Next Proposer::OnResumed(const Answer& answer) {
   if (!As<Paused>(answer).status.ok() && !fenced_) {
-    result_.notes.push_back(
-        Msg("{} takes records again by itself within {} s", {plan_.old_primary, kPauseMs / 1000}));
+    result_.notes.push_back(Msg("{} accepts records again automatically within {} s",
+                                {plan_.old_primary, kPauseMs / 1000}));
   }
   return std::nullopt;
 }

@@ -15,7 +15,7 @@ struct CauseRow {
 };
 
 constexpr StepRow kFillDatabase = {
-    Words("the database is lost"),
+    Words("the database is lost, and cannot be repaired"),
     Words("stop SPSE, and keep the old data directory, which may hold newer bids. Then start an "
           "empty PostgreSQL at the same port, and restore into it"),
     At::kSpse,

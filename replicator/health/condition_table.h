@@ -84,9 +84,9 @@ inline constexpr Words kLasts = Words("it lasts"), kFindFault = Words("find the 
 inline constexpr StepRow kWait = Do(Words("wait"), At::kAny);
 inline constexpr StepRow kDoctorAtSpse = Do(kFindFault, At::kSpse, kTypeDoctor);
 inline constexpr FixedList<StepRow, 7> kMakeRoom = {
-    Do(Words("see what takes the room"), At::kSite, kShowSpace),
-    Do(Words("make room on that disk, enlarge it, or raise the quota. Never delete anything in "
-             "Kembar's own folder. Data that waits is then sent by itself"),
+    Do(Words("see what uses the disk space"), At::kSite, kShowSpace),
+    Do(Words("free up space on that disk, enlarge it, or raise the quota. Never delete anything in "
+             "Kembar's own folder. Waiting data is then sent automatically"),
        At::kSite)};
 inline constexpr StepRow kRenew = {Words("you have the disk with the CA key"),
                                    Words("attach it, and renew"), At::kSite,

@@ -64,7 +64,7 @@ constexpr Row kCaptureRows[] = {
             Words(
                 "they cannot be read (the agent needs CAP_DAC_READ_SEARCH), are links, keep "
                 "changing, are too large, or their path is too long or taken by another directory: "
-                "see the agent's journal. Mend them, or name them in exclude. This tells more"),
+                "see the agent's journal. Fix them, or name them in exclude. This tells more"),
             At::kSite, kReadAgentJournal),
     Row(kTablesNotCaptured, "tables-not-captured", kCritical, Layer::kCapture)
         .Says(Words("tables are not captured: {}"), {Field::kReason})
@@ -152,7 +152,7 @@ constexpr Row kCaptureRows[] = {
         .Is(trait::kEvidence)
         .Steps({Do(Words("begin the capture"), At::kSpse, "kembarctl protect")}),
     Row(kNotProtectedYet, "not-protected-yet", kWarning, Layer::kCapture)
-        .Says(Words("not protected yet: the first copy of {} is not finished ({})"),
+        .Says(Words("not protected yet: the initial sync of {} is not finished ({})"),
               {Field::kSource, Field::kExamples})
         .Means(kMeaningOfNoSource)
         .Is(trait::kEvidence)
@@ -171,10 +171,11 @@ constexpr Row kCaptureRows[] = {
         .Step(Words("wait, because they are being counted; if it lasts, read"), At::kAny,
               kReadNodeJournal),
     Row(kMomentWaits, "moment-waits", kWarning, Layer::kCapture)
-        .Says(Words("the moment waits for the file {} of {}, which is being written or sent"),
+        .Says(Words("the recovery point is waiting for the file {} of {}, which is being written "
+                    "or sent"),
               {Field::kExamples, Field::kName})
-        .Means(Words("One file is not at the other site yet, so the moment stands still. Smaller "
-                     "files that came after it are copied meanwhile."))
+        .Means(Words("One file is not at the other site yet, so the recovery point is stalled. "
+                     "Smaller files that came after it are copied meanwhile."))
         .AsNote()
         .Step(Words("smaller files pass it. If it does not belong there, delete it, or name it in "
                     "exclude"),
@@ -182,7 +183,7 @@ constexpr Row kCaptureRows[] = {
     Row(kHistoryGap, "history-gap", kWarning, Layer::kCapture)
         .Says(Words("changes were lost and copied again: the history has a gap"))
         .Means(Words("The log has today's state of the database again. It lacks the steps in "
-                     "between, so a moment in that time cannot be restored."))
+                     "between, so you cannot restore to a point in that period."))
         .Steps({{Words("the slot was lost"), Words("raise max_slot_wal_keep_size at the server"),
                  At::kSpse},
                 {Words("no note of the status names rows that SPSE misses"),
@@ -201,10 +202,11 @@ constexpr Row kCaptureRows[] = {
               "systemctl kill --kill-who=main --signal=USR1 kembar-agent"),
     Row(kFilesKeepChanging, "files-keep-changing", kWarning, Layer::kCapture, kFullDisk)
         .Says(Words("the versions of {} take {} a day at each site. In [documents] of agent.toml, "
-                    "the line {} ends that"),
+                    "the line {} excludes them"),
               {Field::kExamples, Field::kExamples, Field::kName})
-        .Means(Words("Nothing is lost. But every version of these files is kept, so they fill the "
-                     "disks and the line. A log file or a dump does not belong among the uploads."))
+        .Means(Words(
+            "Nothing is lost. But every version of these files is kept, so they fill the disks and "
+            "the network link. A log file or a dump does not belong among the uploads."))
         .Acceptable()
         .Steps(
             {{Words("it is a log file or a dump"), Words("write that line, and reload the agent"),

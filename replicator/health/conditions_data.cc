@@ -48,26 +48,27 @@ constexpr Words kMeaningOfWriterRefused = Words(
 
 constexpr Row kDataRows[] = {
     Row(kCommitsWait, "commits-wait", kCritical, Layer::kPostgres)
-        .Says(Words("the application stands still, because its commits wait for the agent: {}"),
+        .Says(Words("the application is blocked, because its synchronous commits wait for the "
+                    "agent: {}"),
               {Field::kReason})
-        .Means(Words("PostgreSQL is set to wait for both sites, and gets no answer. Users of SPSE "
-                     "can save nothing."))
+        .Means(Words("PostgreSQL uses synchronous commit, and gets no confirmation from the sites. "
+                     "Users of SPSE cannot save anything."))
         .Is(trait::kBlocksSpse)
         .Steps({StepRow{Words("SPSE may go on without a second copy"), Words("end the waiting"),
                         At::kSpse,
                         "ALTER SYSTEM SET synchronous_standby_names TO '';SELECT pg_reload_conf()"}
                     .InPsql()}),
     Row(kCommitsWaitForOther, "commits-wait-for-other", kCritical, Layer::kPostgres)
-        .Says(Words("the application stands still, because its commits wait for a standby that is "
-                    "not Kembar: {}"),
+        .Says(Words("the application is blocked, because its synchronous commits wait for a "
+                    "standby that is not Kembar: {}"),
               {Field::kName})
-        .Means(Words("PostgreSQL is set to wait for another server, and gets no answer. Users of "
-                     "SPSE can save nothing."))
+        .Means(Words("PostgreSQL uses synchronous commit with another server, and gets no "
+                     "confirmation. Users of SPSE cannot save anything."))
         .Is(trait::kBlocksSpse)
         .Step(Words("start that standby, or correct synchronous_standby_names; kembarctl doctor "
                     "shows the agent's name")),
     Row(kStatementsWait, "statements-wait", kCritical, Layer::kPostgres)
-        .Says(Words("the application stands still behind a lock of Kembar: {}"), {Field::kReason})
+        .Says(Words("the application is blocked by a lock that Kembar holds: {}"), {Field::kReason})
         .Means(Words("Kembar uses a table that a migration or a maintenance job needs for itself. "
                      "Users of SPSE may wait behind that job."))
         .Is(trait::kBlocksSpse)
@@ -95,8 +96,8 @@ constexpr Row kDataRows[] = {
             Words("Kembar has let PostgreSQL drop the changes that were not recorded yet, so that "
                   "SPSE can go on. The other site lacks them until the tables are copied again."))
         .Explains(kCaptureStands)
-        .Step(Words("make room there, and check the agent and the line; it then copies everything "
-                    "again. This tells more"),
+        .Step(Words("free up disk space there, and check the agent and the network; it then copies "
+                    "everything again. This tells more"),
               At::kSite, kTypeDoctor),
     Row(kSlotLeftBehind, "slot-left-behind", kWarning, Layer::kPostgres)
         .Says(Words("the database server keeps WAL for slots that no agent reads: {}"),
@@ -131,8 +132,8 @@ constexpr Row kDataRows[] = {
               "kembarctl source resume {source}{log}"}}),
     Row(kDatabaseSetBack, "database-set-back", kCritical, Layer::kData, kMuchLost)
         .Says(Words("incident {}: the database was set back to an older state, and lacks {} "
-                    "{row|rows}. It concerns {} {package|packages} worth {}. The last good moment "
-                    "is {}, record {}"),
+                    "{row|rows}. It concerns {} {package|packages} worth {}. The last good "
+                    "recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfDatabaseWaits)
@@ -140,18 +141,19 @@ constexpr Row kDataRows[] = {
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),
     Row(kDatabaseMadeAnew, "database-made-anew", kCritical, Layer::kData, kMuchLost)
-        .Says(Words("incident {}: the database was made anew, and lacks {} {row|rows}. It concerns "
-                    "{} {package|packages} worth {}. The last good moment is {}, record {}"),
-              {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
-               Field::kNumber})
+        .Says(
+            Words("incident {}: the database was recreated, and lacks {} {row|rows}. It concerns "
+                  "{} {package|packages} worth {}. The last good recovery point is {}, record {}"),
+            {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
+             Field::kNumber})
         .Means(kMeaningOfDatabaseWaits)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),
     Row(kDirectoryHidden, "directory-hidden", kCritical, Layer::kData, kMuchLost)
         .Says(Words("incident {}: {} {file is|files are} hidden, because a disk was mounted or is "
-                    "missing. It concerns {} {package|packages} worth {}. The last good moment is "
-                    "{}, record {}"),
+                    "missing. It concerns {} {package|packages} worth {}. The last good recovery "
+                    "point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
@@ -160,7 +162,7 @@ constexpr Row kDataRows[] = {
         .Steps({kMountUploads, kFolderMoved, kRestoreNewest, kIntended}),
     Row(kRowsLost, "rows-lost", kCritical, Layer::kData, kMuchLost)
         .Says(Words("incident {}: {} {row was|rows were} deleted or replaced. It concerns {} "
-                    "{package|packages} worth {}. The last good moment is {}, record {}"),
+                    "{package|packages} worth {}. The last good recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
@@ -177,22 +179,22 @@ constexpr Row kDataRows[] = {
                 kIntended}),
     Row(kFilesLost, "files-lost", kCritical, Layer::kData, kMuchLost)
         .Says(Words("incident {}: {} {file was|files were} overwritten or deleted. It concerns {} "
-                    "{package|packages} worth {}. The last good moment is {}, record {}"),
+                    "{package|packages} worth {}. The last good recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kUploadsAreMissing)
-        .Steps(
-            {kBrokenInto,
-             kMountUploads,
-             kFolderMoved,
-             {Words("files were deleted by mistake"), Words("bring them back"), At::kSpse,
-              "kembarctl restore documents --to {place} --as-of last-good{log}"},
-             {Words("files were overwritten by mistake"),
-              Words("set all files back to the last good moment, while SPSE is stopped"), At::kSpse,
-              "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
-             kIntended}),
+        .Steps({kBrokenInto,
+                kMountUploads,
+                kFolderMoved,
+                {Words("files were deleted by mistake"), Words("bring them back"), At::kSpse,
+                 "kembarctl restore documents --to {place} --as-of last-good{log}"},
+                {Words("files were overwritten by mistake"),
+                 Words("set all files back to the last good recovery point, while SPSE is stopped"),
+                 At::kSpse,
+                 "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
+                kIntended}),
     Row(kRowsVanished, "rows-vanished", kCritical, Layer::kData, kTableDamaged)
         .Says(Words("incident {}: the database is damaged, and has lost {} {row or its values|rows "
                     "or their values}. No recorded statement explains that. It concerns {} "
@@ -210,11 +212,11 @@ constexpr Row kDataRows[] = {
     Row(kRowsExpired, "rows-expired", kWarning, Layer::kData, kMuchLost)
         .Says(
             Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
-                  "refers. The last good moment is {}, record {}"),
+                  "refers. The last good recovery point is {}, record {}"),
             {Field::kIncident, Field::kNumber, Field::kExamples, Field::kLastGood, Field::kNumber})
         .Means(Words("A table outside the packages has lost its oldest rows, as when SPSE removes "
-                     "old logins. Restores and warm copies go on."))
-        .Steps({{Words("SPSE does that by itself"),
+                     "old logins. Restores and warm standbys continue."))
+        .Steps({{Words("SPSE does that automatically"),
                  Words("accept it for good, with the command that this shows"), At::kAny,
                  "kembarctl incident list{log}"},
                 {Words("it was a mistake"), Words("find the change, and undo it"), At::kSpse,

@@ -11,7 +11,7 @@ constexpr Effects kUploadsWait = {0, {kNotHeld, kSourceStale, kCanaryOld}, {Caus
 constexpr Effects kLogIsFull = {
     kLogTakesNothing.traits, kLogTakesNothing.conditions, {Cause::kNoSpace}};
 constexpr FixedList<StepRow, 7> kEnlargeInTime = {
-    Do(Words("see what takes the room"), At::kSite, kShowSpace),
+    Do(Words("see what uses the disk space"), At::kSite, kShowSpace),
     Do(Words("enlarge the disk or the quota in time"), At::kSite)};
 constexpr FixedList<StepRow, 7> kHaveDiskChecked = {Do(Words("have that disk checked"), At::kSite),
                                                     EndIf(Words("the disk was checked"))};
@@ -36,10 +36,10 @@ constexpr Words kMeaningOfClocksFarApart = Words(
     "proofs can be wrong. A very wrong clock makes certificates fail.");
 constexpr Words kMeaningOfCertificateEnds = Words(
     "The sites, the agent and the operators know each other by certificates. From the day on which "
-    "one ends, its owner is refused. If that is a site or the agent, nothing is copied.");
+    "one expires, its owner is refused. If that is a site or the agent, nothing is copied.");
 constexpr Words kMeaningOfAuthorityEnds = Words(
-    "An authority vouches for all certificates of one institution. When it ends, they all fail at "
-    "once. The renewed authority must be brought to both sites.");
+    "A certificate authority (CA) signs all certificates of one institution. When it expires, they "
+    "all fail at once. The renewed CA certificate must be brought to both sites.");
 constexpr Words kMeaningOfAccessUnreadable = Words(
     "A change of rights has not taken effect. Somebody who was to be shut out may still get in.");
 constexpr Words kMeaningOfDataDamaged = Words(
@@ -83,30 +83,30 @@ constexpr Row kServerRows[] = {
                  At::kSite, "systemctl start kembard"},
                 EndIf(Words("the disk is new"))}),
     Row(kDiskFull, "disk-full", kCritical, Layer::kServer, kFullDisk)
-        .Says(Words("the disk is full, and only what frees room is stored here: {} MiB are free, "
+        .Says(Words("the disk is full, and only what frees space is stored here: {} MiB are free, "
                     "{} MiB are needed"),
               {Field::kNumber, Field::kNumber})
         .Means(Words("This site stores only the deletions of files and the steps of an erasure, so "
                      "new data of SPSE gets no second copy. What is stored stays intact. The site "
-                     "goes on by itself when there is room. The alarm comes when less than "
-                     "disk_reserve is free, or fewer than 64 inodes."))
+                     "resumes automatically when there is free space. The alarm comes when less "
+                     "than disk_reserve is free, or fewer than 64 inodes."))
         .Is(trait::kUnhealthy)
         .Explains(kLogIsFull)
         .Steps(kMakeRoom),
     Row(kNoRoom, "no-room", kCritical, Layer::kServer, kFullDisk)
-        .Says(Words("{} has no room for new records: {}"), {Field::kSite, Field::kReason})
-        .Means(
-            Words("The site takes only what frees room, so new data of SPSE gets no second copy. "
-                  "What is stored stays intact. The site goes on by itself when there is room."))
+        .Says(Words("{} has no disk space for new records: {}"), {Field::kSite, Field::kReason})
+        .Means(Words("The site accepts only what frees disk space, so new data of SPSE gets no "
+                     "second copy. What is stored stays intact. The site resumes automatically "
+                     "when there is free space."))
         .Explains(kLogIsFull)
         .Steps(kMakeRoom),
     Row(kDocumentsRefused, "documents-refused", kCritical, Layer::kServer, kFullDisk)
         .Says(
             Words("the disk is nearly full, and no new documents are stored here: {} MiB are free"),
             {Field::kNumber})
-        .Means(Words("The last room is kept for the changes of the database. New uploads get no "
-                     "second copy until there is room again. The alarm comes when they would leave "
-                     "less than twice disk_reserve free."))
+        .Means(Words("The remaining disk space is reserved for database changes. New uploads get "
+                     "no second copy until space is free again. The alarm comes when they would "
+                     "leave less than twice disk_reserve free."))
         .Is(trait::kUnhealthy)
         .Explains(kUploadsWait)
         .Steps(kMakeRoom),
@@ -114,7 +114,7 @@ constexpr Row kServerRows[] = {
         .Says(Words("the log has used its quota of {} MiB, and no new documents are stored here"),
               {Field::kNumber})
         .Means(Words("This office has used its share of this site's disk. New uploads get no "
-                     "second copy until there is room again. Rows are still stored for some time."))
+                     "second copy until space is free again. Rows are still stored for some time."))
         .Explains(kUploadsWait)
         .Steps(kMakeRoom),
     Row(kDiskFillsSoon, "disk-fills-soon", kWarning, Layer::kServer, kFullDisk)
@@ -133,8 +133,8 @@ constexpr Row kServerRows[] = {
     Row(kDiskMostlyUsed, "disk-mostly-used", kWarning, Layer::kServer, kFullDisk)
         .Says(Words("{} % of the disk are used, mostly by other programs"), {Field::kNumber})
         .Means(
-            Words("Kembar has enough room for now. An alarm comes when the free room becomes "
-                  "small. That is less than Kembar stores, or less than eight times disk_reserve."))
+            Words("Kembar has enough disk space for now. An alarm comes when free space runs low. "
+                  "That is less than Kembar stores, or less than eight times disk_reserve."))
         .AsNote()
         .Steps(kEnlargeInTime),
     Row(kQuotaNear, "quota-near", kWarning, Layer::kServer, kFullDisk)
@@ -156,7 +156,7 @@ constexpr Row kServerRows[] = {
                    At::kSite)}),
     Row(kFilesDamaged, "files-damaged", kCritical, Layer::kServer, kDiskErrors)
         .Says(Words("the disk has damaged files of this server: {}"), {Field::kReason})
-        .Means(Words("Some of Kembar's own files fail their checks. The node mends them while it "
+        .Means(Words("Some of Kembar's own files fail their checks. The node repairs them while it "
                      "runs, with data from the other site. After a stop, it may not start again."))
         .Step(Words("do not stop kembard; if the alarm lasts, see the runbook, \"A disk with "
                     "errors\". This tells more"),
@@ -213,16 +213,17 @@ constexpr Row kServerRows[] = {
               At::kSite, kTypeDoctor),
     Row(kNotErased, "not-erased", kWarning, Layer::kServer)
         .Says(Words("documents that were removed are still in the bucket: {}"), {Field::kReason})
-        .Means(Words("The bucket refuses to erase contents that the hub does not need. They still "
-                     "cost room, and whoever has the bucket can read them. No data is at risk."))
+        .Means(
+            Words("The bucket refuses to erase contents that the hub does not need. They still use "
+                  "storage space, and whoever has the bucket can read them. No data is at risk."))
         .Step(Words("let the access key erase them; kembard keeps trying, and stores new documents "
                     "as usual. This tells more"),
               At::kSite, kReadNodeJournal),
     Row(kDocumentsWait, "documents-wait", kCritical, Layer::kServer)
-        .Says(Words("new documents wait, because the local room of {} MiB is full and the bucket "
-                    "takes nothing: {}"),
+        .Says(Words("new documents wait, because the local storage of {} MiB is full and the "
+                    "bucket takes nothing: {}"),
               {Field::kNumber, Field::kReason})
-        .Means(Words("The hub has no room left for files that the bucket has not taken. New "
+        .Means(Words("The hub has no disk space left for files that the bucket has not taken. New "
                      "uploads of its offices get no second copy meanwhile."))
         .Step(Words("bring the S3 server back, or raise blobs.local_room; records are stored as "
                     "usual. This tells more"),
@@ -257,8 +258,9 @@ constexpr Row kServerRows[] = {
                 Do(Words("take the rights of that client away in access.toml"), At::kSite)}),
     Row(kConfigMistaken, "config-mistaken", kWarning, Layer::kNode)
         .Says(Words("a line of the configuration has no effect: {}"), {Field::kReason})
-        .Means(Words("A line of kembard.toml is well formed, but can never apply. The node runs as "
-                     "if it were not there."))
+        .Means(Words(
+            "A line of kembard.toml is well formed, but can never apply. If it names a peer's "
+            "institution, that peer is refused. The node ignores any other such line."))
         .Step(Words("correct the line, and restart kembard"), At::kSite,
               "systemctl restart kembard"),
     Row(kIndexBuilding, "index-building", kWarning, Layer::kNode)
@@ -306,36 +308,34 @@ constexpr Row kServerRows[] = {
         .Steps({Do(Words("check the disk of this site"), At::kSite),
                 EndIf(Words("the log lacks signed records"))}),
     Row(kCertificateRefused, "certificate-refused", kCritical, Layer::kCertificates)
-        .Says(Words("{} cannot be asked, because its certificate has ended or is not trusted here"),
-              {Field::kSite})
+        .Says(
+            Words("{} cannot be asked, because its certificate has expired or is not trusted here"),
+            {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kRefusal)
         .Explains({trait::kSiteSilent})
         .Steps({StepRow{Words("the clock in {} is wrong"), Words("let it follow a time server"),
                         At::kOther, "timedatectl set-ntp true"}
                     .Swapped(),
-                {Words("its certificate has ended"),
+                {Words("its certificate has expired"),
                  Words("attach the disk with the offline key, and renew"), At::kSite,
                  "kembar-certificates renew /DISK/authority.key", kCertificates},
                 {Words("the server is new"), Words("invite it at the other site"), At::kAny,
                  "kembarctl invite {site}"},
                 {Words("none of this is so"), kFindFault, At::kSite, kTypeDoctor}}),
     Row(kCertificateEnds, "certificate-ends", kCritical, Layer::kCertificates, kCertificates)
-        .Says(
-            Words(
-                "its certificate ends in {} {day|days}, and nobody will connect with it any more"),
-            {Field::kNumber})
+        .Says(Words("its certificate expires in {} {day|days}, and then nobody can connect to it"),
+              {Field::kNumber})
         .Means(kMeaningOfCertificateEnds)
         .Steps({kRenew, kReplaceCa}),
     Row(kCertificateEndsSoon, "certificate-ends-soon", kWarning, Layer::kCertificates,
         kCertificates)
-        .Says(Words("its certificate ends in {} {day|days}"), {Field::kNumber})
+        .Says(Words("its certificate expires in {} {day|days}"), {Field::kNumber})
         .Means(kMeaningOfCertificateEnds)
         .Steps({kRenew, kReplaceCa}),
     Row(kOwnCertificateEnds, "own-certificate-ends", kWarning, Layer::kCertificates)
-        .Says(
-            Words("your own certificate ends in {} {day|days}, and then no command works any more"),
-            {Field::kNumber})
+        .Says(Words("your own certificate expires in {} {day|days}, and then no command will work"),
+              {Field::kNumber})
         .Means(kMeaningOfCertificateEnds)
         .Is(trait::kOfKembarctl)
         .Steps({kRenew, kReplaceCa}),
@@ -350,12 +350,12 @@ constexpr Row kServerRows[] = {
         .Means(kMeaningOfCertificateEnds)
         .Steps({kRenew, kReplaceCa}),
     Row(kAuthorityEnds, "authority-ends", kCritical, Layer::kCertificates, kCertificates)
-        .Says(Words("no certificate of the authority of {} is accepted here from {} on"),
+        .Says(Words("no certificate from the CA of {} will be accepted here from {} on"),
               {Field::kName, Field::kDate})
         .Means(kMeaningOfAuthorityEnds)
         .Steps(kRenewCa),
     Row(kAuthorityEndsSoon, "authority-ends-soon", kWarning, Layer::kCertificates, kCertificates)
-        .Says(Words("the certificate of the authority of {} must be renewed here before {}"),
+        .Says(Words("the CA certificate of {} must be renewed here before {}"),
               {Field::kName, Field::kDate})
         .Means(kMeaningOfAuthorityEnds)
         .Steps(kRenewCa),

@@ -19,7 +19,7 @@ constexpr Words kMeaningOfSolo = Words(
     "together with the primary site.");
 constexpr Words kMeaningOfCatchingUp = Words(
     "The other site may lack the newest data. A takeover now would bring back everything up to the "
-    "moment that the status names, and no more.");
+    "recovery point that the status shows, and no more.");
 
 constexpr Row kSiteRows[] = {
     Row(kLinkRefused, "link-refused", kCritical, Layer::kLink, kWrongDirectory)
@@ -38,13 +38,13 @@ constexpr Row kSiteRows[] = {
         .Explains({0, {kStalled, kBehind, kFarBehind}})
         .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
     Row(kNeededNodeSilent, "needed-node-silent", kCritical, Layer::kLink)
-        .Says(Words("{} does not answer, and is needed"), {Field::kSite})
+        .Says(Words("{} is not responding, and is needed"), {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
         .Explains(kLogTakesNothing)
         .Steps(kReachSite),
     Row(kNodeSilent, "node-silent", kWarning, Layer::kLink)
-        .Says(Words("{} does not answer"), {Field::kSite})
+        .Says(Words("{} is not responding"), {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
         .Explains({trait::kLinkLag})
@@ -52,7 +52,7 @@ constexpr Row kSiteRows[] = {
     Row(kStalled, "stalled", kCritical, Layer::kLink, kLineDown)
         .Says(Words("new data is at one site only, and waits for the other"))
         .Means(Words("New data waits on the server of SPSE. If that server is lost now, this data "
-                     "is lost with it. SPSE goes on, unless its commits wait for both sites."))
+                     "is lost with it. SPSE keeps running, unless it uses synchronous commit."))
         .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
         .Explains(kLogTakesNothing)
         .Steps(kWaitForOtherSite),
@@ -92,7 +92,7 @@ constexpr Row kSiteRows[] = {
     Row(kBeingFilled, "being-filled", kWarning, Layer::kLink)
         .Says(Words("site {} is being filled with documents, the newest first"), {Field::kSite})
         .Means(Words("A site is new, or was away. It fetches the files that it lacks from another "
-                     "site. Until they have come, it cannot restore them by itself."))
+                     "site. Until they have come, it cannot restore them on its own."))
         .Explains({0, {kPackagesIncomplete}})
         .Steps({kWait,
                 {Words("that takes days"), Words("bring the files on a disk"), At::kSite,
@@ -156,9 +156,10 @@ constexpr Row kSiteRows[] = {
                         At::kSite, "kembarctl failover --to {site}{log}"}
                     .Swapped()}),
     Row(kNoPrimary, "no-primary", kCritical, Layer::kPrimary, kServerLost)
-        .Says(Words("the primary site does not answer"))
-        .Means(Words("This site does not hear the primary site, and gets no new data. The line may "
-                     "be down, or that server may be lost. Kembar never takes over by itself."))
+        .Says(Words("the primary site is not responding"))
+        .Means(
+            Words("This site cannot reach the primary site, and gets no new data. The network may "
+                  "be down, or that server may be lost. Kembar never takes over automatically."))
         .Is(trait::kOfRestart | trait::kSiteSilent)
         .Explains(kLogTakesNothing)
         .Steps(
@@ -170,7 +171,7 @@ constexpr Row kSiteRows[] = {
         .Says(Words("a switchover is under way, and new data waits"))
         .Means(Words("The sites are changing their roles as planned. Nothing can be lost by that."))
         .AsNote()
-        .Step(Words("wait: it goes on by itself"), At::kAny),
+        .Step(Words("wait: it continues automatically"), At::kAny),
 };
 
 }  // namespace

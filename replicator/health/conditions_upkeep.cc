@@ -10,8 +10,8 @@ constexpr Words kMeaningOfUndelivered = Words(
     "An alarm of this site may reach nobody. The copy could then stop for days, and nobody would "
     "notice.");
 constexpr Words kMeaningOfStandbySilent = Words(
-    "The warm copy at the mirror site may lack something that the log has. The log itself is not "
-    "affected, and a restore from it still works.");
+    "The warm standby at the mirror site may lack something that the log has. The log itself is "
+    "not affected, and a restore from it still works.");
 constexpr Words kMeaningOfLossAccepted = Words(
     "The primary site was changed although the new one may lack confirmed data. Somebody must find "
     "out which tenders that concerns.");
@@ -20,7 +20,8 @@ constexpr Words kMeaningOfDrillImpossible =
 constexpr Words kMeaningOfArchiveFails =
     Words("The third copy lacks the newest data. The two sites are not affected.");
 constexpr Words kMeaningOfStandbyHeld = Words(
-    "SPSE has lost much at once. The warm copy does not follow that until a person has decided.");
+    "SPSE has lost much at once. The warm standby does not follow that until a person has "
+    "decided.");
 
 constexpr Row kUpkeepRows[] = {
     Row(kLossByOnePerson, "loss-by-one-person", kCritical, Layer::kUpkeep, kServerBack)
@@ -92,7 +93,7 @@ constexpr Row kUpkeepRows[] = {
         .Means(Words("A trial restore did not bring back everything. A real one would probably "
                      "fail in the same way."))
         .Steps({Do(Words("see what is wrong"), At::kAny, "kembarctl drill list{log}"),
-                Do(Words("mend it, and try again at the mirror site"), At::kAny,
+                Do(Words("fix it, and try again at the mirror site"), At::kAny,
                    "kembarctl drill run{log}")}),
     Row(kDrillImpossible, "drill-impossible", kWarning, Layer::kUpkeep, kDrill)
         .Says(Words("the last drill could not run: {}"), {Field::kReason})
@@ -122,11 +123,11 @@ constexpr Row kUpkeepRows[] = {
         .Step(Words("remove the cause; then, on the server that writes it"), At::kAny,
               "kembarctl archive run"),
     Row(kArchiveLocksEnd, "archive-locks-end", kCritical, Layer::kUpkeep, kArchive)
-        .Says(Words("the locks of the archive {} were not renewed, and the first ends in {} "
+        .Says(Words("the locks of the archive {} were not renewed, and the first expires in {} "
                     "{day|days}"),
               {Field::kName, Field::kNumber})
-        .Means(Words("When a lock ends, whoever has the key of the bucket can delete that part of "
-                     "the third copy."))
+        .Means(Words("When a lock expires, whoever has the key of the bucket can delete that part "
+                     "of the third copy."))
         .Step(Words("on the server that writes it"), At::kAny, "kembarctl archive run"),
     Row(kArchiveLate, "archive-late", kWarning, Layer::kUpkeep, kArchive)
         .Says(Words("the archive {} is overdue: no run has finished for {} {hour|hours}"),
@@ -146,68 +147,68 @@ constexpr Row kUpkeepRows[] = {
                 {Words("that is not wanted"), Words("cancel it"), At::kAny,
                  "kembarctl release cancel {name}{log}"}}),
     Row(kStandbySilent, "standby-silent", kWarning, Layer::kUpkeep)
-        .Says(Words("the warm copy {} has stopped reporting"), {Field::kName})
+        .Says(Words("the warm standby {} has stopped reporting"), {Field::kName})
         .Means(kMeaningOfStandbySilent)
         .Is(trait::kLinkLag | trait::kPublic)
-        .Steps({Do(Words("start the agent of that warm copy"), At::kAny,
+        .Steps({Do(Words("start the agent of that warm standby"), At::kAny,
                    "systemctl restart kembar-agent"),
                 {Words("it has ended for good"), Words("retire it"), At::kAny,
                  "kembarctl source retire {name}{log}"}}),
     Row(kSinkStopped, "sink-stopped", kCritical, Layer::kUpkeep)
-        .Says(Words("the warm copy is not filled any more: {}"), {Field::kReason})
+        .Says(Words("updates of the warm standby have stopped: {}"), {Field::kReason})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("do what the message says, then restart the agent"), At::kSite,
               "systemctl restart kembar-agent"),
     Row(kSinkFails, "sink-fails", kWarning, Layer::kUpkeep)
-        .Says(Words("filling the warm copy fails and is tried again: {}"), {Field::kReason})
+        .Says(Words("filling the warm standby fails and is tried again: {}"), {Field::kReason})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("find the fault at that site"), At::kSite, kTypeDoctor),
     Row(kStandbyFarBehind, "standby-far-behind", kCritical, Layer::kUpkeep)
-        .Says(Words("the warm copy is behind the log by {} s"), {Field::kNumber})
+        .Says(Words("the warm standby is behind the log by {} s"), {Field::kNumber})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("find the fault at that site"), At::kSite, kTypeDoctor),
     Row(kStandbyBehind, "standby-behind", kWarning, Layer::kUpkeep)
-        .Says(Words("the warm copy is behind the log by {} s"), {Field::kNumber})
+        .Says(Words("the warm standby is behind the log by {} s"), {Field::kNumber})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("wait; if it gets no further, find the fault on that server"), At::kSite,
               kTypeDoctor),
     Row(kStandbyFilling, "standby-filling", kWarning, Layer::kUpkeep)
-        .Says(Words("the warm copy is not filled yet"))
+        .Says(Words("the warm standby is not filled yet"))
         .Means(kMeaningOfStandbySilent)
         .Step(Words("wait; if it gets no further, find the fault on that server"), At::kSite,
               kTypeDoctor),
     Row(kStandbyEmpty, "standby-empty", kCritical, Layer::kUpkeep)
-        .Says(Words("the warm copy was never filled"))
+        .Says(Words("the warm standby was never filled"))
         .Means(kMeaningOfStandbySilent)
         .Step(Words("find the fault at that site"), At::kSite, kTypeDoctor),
     Row(kStandbyHeld, "standby-held", kCritical, Layer::kUpkeep)
-        .Says(Words("{} {deletion is|deletions are} held back in the warm copy, because very many "
-                    "files were deleted at once"),
+        .Says(Words("{} {deletion is|deletions are} held back in the warm standby, because very "
+                    "many files were deleted at once"),
               {Field::kNumber})
         .Means(kMeaningOfStandbyHeld)
-        .Steps(
-            {{Words("the deletions are right"), Words("confirm them, in the warm copy's directory"),
-              At::kAny, "touch .kembar-confirm-deletions"}}),
+        .Steps({{Words("the deletions are right"),
+                 Words("confirm them, in the warm standby's directory"), At::kAny,
+                 "touch .kembar-confirm-deletions"}}),
     Row(kStandbyAtLastGood, "standby-at-last-good", kWarning, Layer::kUpkeep, kMuchLost)
-        .Says(Words("the warm copy stays at the last good moment, record {}, because an incident "
-                    "is open"),
+        .Says(Words("the warm standby stays at the last good recovery point, record {}, because an "
+                    "incident is open"),
               {Field::kNumber})
         .Means(kMeaningOfStandbyHeld)
         .Step(Words("see what is wrong"), At::kSite, "kembarctl incident list{log}"),
     Row(kSourceQuiet, "source-quiet", kWarning, Layer::kUpkeep)
         .Says(Words("the log's newest transaction is {} s old"), {Field::kNumber})
-        .Means(Words(
-            "The warm copy has all that the log has, but the log has had nothing new for a while."))
+        .Means(Words("The warm standby has all that the log has, but the log has had nothing new "
+                     "for a while."))
         .AsNote()
         .Step(Words("is the source still captured?")),
     Row(kStandbyIncomplete, "standby-incomplete", kWarning, Layer::kUpkeep)
-        .Says(Words("{} {file|files} of the warm copy {is|are} not as in the log, such as {}"),
+        .Says(Words("{} {file|files} of the warm standby {is|are} not as in the log, such as {}"),
               {Field::kNumber, Field::kExamples})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("wait, because the site fetches what it lacks; if it lasts"), At::kSite,
               "kembarctl verify{log}"),
     Row(kStandbyLeftOut, "standby-left-out", kWarning, Layer::kUpkeep)
-        .Says(Words("the warm copy lacks {} {part|parts} that its server refused, such as {}"),
+        .Says(Words("the warm standby lacks {} {part|parts} that its server refused, such as {}"),
               {Field::kNumber, Field::kExamples})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("remove the cause there; then let the agent fill a new, empty database. This "

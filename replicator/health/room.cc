@@ -86,7 +86,7 @@ Status CheckPlannedDisk(const PlannedDisk& disk) {
   if (disk.need.all() < kTriflingBytes) return {};
   if (const uint64_t lack = LessOrZero(disk.need.all() + disk.staying(), site.free_bytes)) {
     return {Code::kFull,
-            Msg("there is not enough room at {}: {}, and {}, but only {} are free",
+            Msg("there is not enough disk space at {}: {}, and {}, but only {} are free",
                 {AndMsg(disk.sites), NeedsMsg(disk.need), disk.StayingMsg(),
                  BytesMsg(site.free_bytes)}),
             Msg("that disk lacks {}. Enlarge it, move the node's data to another disk, or leave "
@@ -97,7 +97,7 @@ Status CheckPlannedDisk(const PlannedDisk& disk) {
   if (site.free_inodes >= inodes) return {};
   return {
       Code::kFull,
-      Msg("there is not enough room at {}: {} in {} files, but only {} inodes are free",
+      Msg("there is not enough disk space at {}: {} in {} files, but only {} inodes are free",
           {AndMsg(disk.sites), NeedsMsg(disk.need), CountMsg(inodes), CountMsg(site.free_inodes)}),
       Msg("delete files of other programs there, or enlarge that disk")};
 }
@@ -107,7 +107,7 @@ Status CheckQuotaAt(const SiteRoom& site, const RoomFacts& facts) {
   const uint64_t left = LessOrZero(site.quota_bytes, site.record_bytes + site.chunk_bytes);
   if (site.quota_bytes == 0 || need.all() <= left || need.all() < kTriflingBytes) return {};
   return {Code::kFull,
-          Msg("there is not enough room at {}: {}, but the log's quota there leaves only {}",
+          Msg("there is not enough disk space at {}: {}, but the log's quota there leaves only {}",
               {site.name, NeedsMsg(need), BytesMsg(left)}),
           Msg("ask that site to raise the quota by {} or more", {BytesMsg(need.all() - left)})};
 }
@@ -125,7 +125,7 @@ Status WarnOfPlannedDisk(const PlannedDisk& disk) {
   const uint64_t to_grow = LessOrZero(after, disk.staying());
   if (disk.need.all() < kTriflingBytes || to_grow >= disk.need.all() / 2) return {};
   return {Code::kFull,
-          Msg("little room is left at {}: {}, and then only {} are free for new data",
+          Msg("little disk space is left at {}: {}, and then only {} are free for new data",
               {AndMsg(disk.sites), NeedsMsg(disk.need), BytesMsg(to_grow)}),
           hint};
 }
@@ -150,7 +150,7 @@ RoomPlan PlanRoom(const RoomFacts& facts) {
       keep_first(&plan.fault, CheckQuotaAt(site, facts));
     } else if (facts.table_bytes + facts.file_bytes >= kTriflingBytes) {
       keep_first(&plan.warning, {Code::kUnavailable,
-                                 Msg("{} has not said how much room is free there: {}",
+                                 Msg("{} has not reported how much disk space is free there: {}",
                                      {site.name, NeedsMsg(StillToStoreAt(site, facts))}),
                                  Msg("ask its operator")});
     }

@@ -41,9 +41,10 @@ bool RunsSpse(const StepContext& away) {
 
 // A refused connection proves nothing about the server, because a router may have sent that.
 void AddCall(const StepContext& away, Steps* steps) {
-  away.Add({{kAlways, Words("call the server room in {}"), kAny, "", kLineDown},
-            {Words("only the line or the power is cut"), Words("wait. Nothing is lost")}},
-           steps);
+  away.Add(
+      {{kAlways, Words("call the server room in {}"), kAny, "", kLineDown},
+       {Words("only the network or the power is cut"), Words("wait. New data has no second copy")}},
+      steps);
 }
 
 // `doctor` has found this server in order. If it says the same there, the fault is between them.
@@ -52,8 +53,8 @@ void AddSearch(const StepContext& away, Steps* steps) {
       "find the fault there. If it has none, open Kembar's port, usually TCP 7401, in each "
       "firewall "
       "between the sites");
-  away.Add({{Words("the server and its line work"), away.facts.probed ? kOrFirewall : kFindFault,
-             kSite, kTypeDoctor}},
+  away.Add({{Words("the server and its network link work"),
+             away.facts.probed ? kOrFirewall : kFindFault, kSite, kTypeDoctor}},
            steps);
   away.Add({{Words("the server has a new address"), Words("correct it at both sites"), kAny, "",
              kNewAddress}},
@@ -147,7 +148,7 @@ void AddFailback(const StepContext& away, Steps* steps) {
   away.Add({{kAlways, Words("bring a server back in {}, but do not start SPSE there"), kAny, "",
              kServerBack},
             {Words("it is the old server, and nobody has broken into it"),
-             Words("switch it on, and stop SPSE there if it starts by itself")},
+             Words("switch it on, and stop SPSE there if it starts automatically")},
             {Words("the server is new"), Words("install Kembar, and join it"), kOther, kInvite}},
            steps);
 }

@@ -36,8 +36,9 @@ Msg Spoiled::What() const {
         {where, count});
   }
   if (kind == Kind::kLate) {
-    return Msg("In {}, a file was written before the chosen moment, and has arrived after it.",
-               {where});
+    return Msg(
+        "In {}, a file was written before the chosen recovery point, and has arrived after it.",
+        {where});
   }
   if (kind == Kind::kShrunk) {
     return Msg(
@@ -89,10 +90,10 @@ std::vector<Msg> ShortfallSentences(const Shortfall& found) {
   for (const std::string& source : found.unfinished) {
     sentences.push_back(
         source.starts_with(kDatabaseSources)
-            ? Msg("The first copy of {} was not finished. The database is missing, or lacks rows "
+            ? Msg("The initial sync of {} was not finished. The database is missing, or lacks rows "
                   "of any age.",
                   {source})
-            : Msg("The first copy of {} was not finished. Any package may lack files of any age.",
+            : Msg("The initial sync of {} was not finished. Any package may lack files of any age.",
                   {source}));
   }
   std::map<std::string, uint64_t> orders;

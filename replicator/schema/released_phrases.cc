@@ -56,7 +56,8 @@ constexpr std::pair<std::string_view, Cause> kReleasedPhrases[] = {
           "SELECT pg_reload_conf()"),
     Words(
         "see the agent's journal; the next audit shows whether they are repaired. This tells more"),
-    Words("if they are right, type in the warm copy's directory: touch .kembar-confirm-deletions"),
+    Words(
+        "if they are right, type in the warm standby's directory: touch .kembar-confirm-deletions"),
     Words("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
 };
 

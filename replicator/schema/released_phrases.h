@@ -24,7 +24,7 @@ inline constexpr Words kNoSpaceForChunks =
 // The values name two programs and their versions.
 inline constexpr Words kNoCommonProtocol = Words("the versions cannot work together: {}, and {}");
 // On the agent's /healthz.
-inline constexpr Words kInitialSyncRuns = Words("the first copy is not finished");
+inline constexpr Words kInitialSyncRuns = Words("the initial sync is not finished");
 
 // kNone: the text has no known phrase.
 Cause CauseInReleasedText(std::string_view text);

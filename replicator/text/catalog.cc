@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "replicator/base/legacy_text.h"
+
 namespace kembar {
 namespace {
 
@@ -61,16 +63,18 @@ Msg Recognised(std::string_view english, int depth) {
   std::string_view best;
   std::vector<std::string> best_values;
   size_t most = 0;
-  for (const CatalogRow& row : CatalogRows(Language::kIndonesian)) {
-    std::optional<std::vector<std::string>> values = MatchText(row.pattern, english);
-    if (!values) continue;
+  const auto consider = [&](std::string_view pattern) {
+    std::optional<std::vector<std::string>> values = MatchText(pattern, english);
+    if (!values) return;
     size_t own = english.size();
     for (const std::string& value : *values) own -= value.size();
-    if (own <= most || (own < kTellingBytes && std::ranges::any_of(*values, HasBlank))) continue;
+    if (own <= most || (own < kTellingBytes && std::ranges::any_of(*values, HasBlank))) return;
     most = own;
-    best = row.pattern;
+    best = CurrentPattern(pattern);
     best_values = *std::move(values);
-  }
+  };
+  for (const CatalogRow& row : CatalogRows()) consider(ReleasedPattern(row.pattern));
+  for (const RewordedPattern& row : CorrectedPatterns()) consider(row.released);
   if (most > 0) {
     std::vector<Msg> values;
     values.reserve(best_values.size());
@@ -91,7 +95,8 @@ Msg Recognised(std::string_view english, int depth) {
 }  // namespace
 
 std::string_view PatternIn(Language language, std::string_view english) {
-  const std::span<const CatalogRow> rows = CatalogRows(language);
+  if (language == Language::kEnglish) return english;
+  const std::span<const CatalogRow> rows = CatalogRows();
   const auto row = std::ranges::lower_bound(rows, english, {}, &CatalogRow::pattern);
   return row != rows.end() && row->pattern == english ? row->shown : english;
 }
@@ -103,7 +108,7 @@ std::string TextIn(Language language, const Msg& message, EscapeFn escape) {
     switch (part.kind()) {
       case Msg::Kind::kPattern: return std::string(PatternIn(language, part.text()));
       case Msg::Kind::kFinished:
-        // en.po rewords no single word, so the cells of a long table need no search.
+        // No single word is reworded, so the cells of a long table need no search.
         if (translates || HasBlank(text)) return TextIn(language, Recognised(text, 0), escape);
         [[fallthrough]];
       case Msg::Kind::kPlain: return escape != nullptr ? escape(text) : text;

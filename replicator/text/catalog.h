@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // catalog.h — turns a message (replicator/base/msg.h) into text for a person. The build makes a
-// table of id.po, the Indonesian, and of en.po, the English that was reworded after its release.
-// What a table lacks is shown as the source has it.
+// table of id.po, the Indonesian. English is shown as the source has it.
 //
-// A released pattern never changes in the source, because other programs search for it, key their
-// mail by it, and translate an older node's text by it. Msg::English() returns that text: use it
-// for gRPC, records, JSON, /healthz, `check`, log lines and keys. A function that takes a Language
-// is for display only, in English too. Never compare or send what it returns.
+// A function that takes a Language is for display only, in English too. Never compare or send what
+// it returns: programs get Msg::English().
 //
 // Pure.
 #pragma once
@@ -27,8 +24,8 @@ enum class Language : uint8_t { kIndonesian, kEnglish };
 struct CatalogRow {
   std::string_view pattern, shown;
 };
-// The rows of this language, sorted by the pattern. The Indonesian table has every pattern.
-std::span<const CatalogRow> CatalogRows(Language language);
+// Every pattern with its Indonesian, sorted by the pattern.
+std::span<const CatalogRow> CatalogRows();
 
 // The pattern in this language, with its places.
 std::string_view PatternIn(Language language, std::string_view english);

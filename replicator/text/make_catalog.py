@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the tables of replicator/text/catalog.h out of .po files. The build runs it, and so needs no gettext.
+"""Makes the table of replicator/text/catalog.h out of a .po file. The build runs it, and so needs no gettext.
 
-Usage: make_catalog.py ID.PO EN.PO OUTPUT.CC
+Usage: make_catalog.py ID.PO OUTPUT.CC
 """
 import ast
 import json
@@ -27,21 +27,16 @@ def read_po(path: str) -> dict[str, str]:
     return rows
 
 
-def table(name: str, path: str) -> str:
-    rows = sorted((english.encode(), text) for english, text in read_po(path).items() if text)
+def main() -> None:
+    rows = sorted((english.encode(), text) for english, text in read_po(sys.argv[1]).items() if text)
     # A literal with sv knows its length. Counting the letters of all rows is more than a compiler will evaluate.
     lines = ["    {" + ", ".join(json.dumps(s, ensure_ascii=False) + "sv" for s in (english.decode(), text)) + "},\n"
              for english, text in rows]
-    return f'  static constexpr CatalogRow {name}[] = {{\n{"".join(lines)}  }};\n'
-
-
-def main() -> None:
-    tables = table("kIndonesianRows", sys.argv[1]) + table("kEnglishRows", sys.argv[2])
-    with open(sys.argv[3], "w", encoding="utf-8") as out:
+    with open(sys.argv[2], "w", encoding="utf-8") as out:
         out.write('#include "replicator/text/catalog.h"\n\n'
-                  'std::span<const kembar::CatalogRow> kembar::CatalogRows(Language language) {\n'
-                  f'  using namespace std::string_view_literals;\n{tables}'
-                  '  if (language == Language::kEnglish) return kEnglishRows;\n  return kIndonesianRows;\n}\n')
+                  'std::span<const kembar::CatalogRow> kembar::CatalogRows() {\n'
+                  '  using namespace std::string_view_literals;\n'
+                  f'  static constexpr CatalogRow kRows[] = {{\n{"".join(lines)}  }};\n  return kRows;\n}}\n')
 
 
 if __name__ == "__main__":

@@ -63,8 +63,8 @@ Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_f
               size_t unassigned_documents) {
   if (awaits_first_copy) {
     return Msg(
-        "The first copy is not finished, or a takeover has ended it. So this package may have more "
-        "files than are stored.");
+        "The initial sync is not finished, or a takeover has ended it. So this package may have "
+        "more files than are stored.");
   }
   if (unassigned_documents > 0) {
     return Msg(

@@ -265,7 +265,7 @@ void Operator::CarryOut(const failover::Pause& action) {
   };
   AskEach({action.node}, make, kAnswerUs, [this, action](const Replies& replies) {
     const Status status = replies.empty()
-                              ? Status(Code::kTimeout, Msg("{} does not answer", {action.node}))
+                              ? Status(Code::kTimeout, Msg("{} is not responding", {action.node}))
                               : replies.begin()->second.status;
     if (status.ok()) Say((action.for_ms == 0 ? "resumed " : "paused ") + action.node);
     Answer(failover::Paused{status});
@@ -289,7 +289,7 @@ void Operator::CarryOut(const failover::Fence& action) {
 
 Result<failover::NodeFact> Operator::Promise(const std::string& node, const failover::Fence& fence,
                                              const Reply* reply) {
-  if (reply == nullptr) return Status(Code::kTimeout, Msg("{} does not answer", {node}));
+  if (reply == nullptr) return Status(Code::kTimeout, Msg("{} is not responding", {node}));
   if (!reply->fence) return reply->status;
   const FenceAnswer& answer = *reply->fence;
   Say((reply->status.ok() ? "fenced " : "refused by ") + node + " for epoch " +
@@ -321,7 +321,7 @@ void Operator::CarryOut(const failover::Promote& action) {
   AskEach({action.node}, make, 2 * kAnswerUs, [this, action](const Replies& replies) {
     if (replies.empty()) {
       return Answer(
-          failover::Promoted{Status(Code::kTimeout, Msg("{} does not answer", {action.node}))});
+          failover::Promoted{Status(Code::kTimeout, Msg("{} is not responding", {action.node}))});
     }
     const Reply& reply = replies.begin()->second;
     Answer(failover::Promoted{reply.status, reply.index});

@@ -54,8 +54,9 @@ class ContentsImporter {
     if (may_read_) RETURN_IF_ERROR(named);
     RETURN_IF_ERROR(FindHeld());
     if (FeedsPrimary()) {
-      Note(Msg("warning: {} is the primary site. A disk spares the line only at a mirror site.",
-               {site_.name}));
+      Note(Msg(
+          "warning: {} is the primary site. A disk saves network traffic only at a mirror site.",
+          {site_.name}));
     }
     for (const CarriedDisk::File& file : disk_.files()) total_bytes_ += file.bytes;
     for (const std::string& path : disk_.unread()) {
@@ -123,7 +124,7 @@ class ContentsImporter {
                 Msg("{} has not heard the primary site since its start, so it may not know all "
                     "releases",
                     {site_.name}),
-                Msg("try again when the line works. If the primary site is lost, first type: "
+                Msg("try again when the network is back. If the primary site is lost, first type: "
                     "kembarctl failover")};
       }
       client::WaitUnlessStopped({}, client::Deadline::After(kCarriedShownEvery).when());
@@ -157,7 +158,7 @@ class ContentsImporter {
         return {Code::kUnavailable, Msg("{}, and gets no more", {has}),
                 Msg("see kembarctl status")};
       }
-      if (looks > 1) Show(Msg("The records cross the line first: {}", {has}));
+      if (looks > 1) Show(Msg("The records are sent over the network first: {}", {has}));
       client::WaitUnlessStopped({}, client::Deadline::After(kCarriedShownEvery).when());
       RETURN_IF_ERROR(AskSite());
     }

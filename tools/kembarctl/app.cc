@@ -468,9 +468,11 @@ CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
       {"--as-of",
        {&selected_->as_of,
         Msg("Read the state at this index or time, such as 2019-07-08T12:00:00+07:00. cut: the "
-            "newest\nmoment at which no document was missing. last-good: the moment before an "
-            "incident.\nlast-good-files: the newest state, but damaged files as they were before "
-            "it.\nnewest: the newest state, also while an incident is open")}},
+            "newest\n"
+            "point at which no document was missing. last-good: the recovery point before an "
+            "incident.\n"
+            "last-good-files: the newest state, but damaged files as they were before it.\n"
+            "newest: the newest state, even while an incident is open")}},
       {"--at", {&selected_->at, Msg("The site to read from (default: the primary)")}},
       {"--package",
        {&selected_->packages, Msg("Only these packages; - means what has no package")}},

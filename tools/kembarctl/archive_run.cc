@@ -238,7 +238,7 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   const Layout one =
       Stack({Line("The archive has {records} {record|records} of log {log}. This run has sent "
                   "{bytes:bytes}."),
-             If("locked_until", Line("No lock ends before {locked_until:time}.")),
+             If("locked_until", Line("No lock expires before {locked_until:time}.")),
              If("disk", Line("Alarms call this disk {disk}.")),
              If("steps_to_renew",
                 Line("The next run renews the locks of {steps_to_renew} more {step|steps}.")),

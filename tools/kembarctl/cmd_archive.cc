@@ -175,7 +175,7 @@ Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options)
        If("complete", Line("All {records} records of log {log} and their documents were read, "
                            "{bytes:bytes}. They are intact.")),
        If("signed_records", Line("A checkpoint signs {signed_records} {record|records}.")),
-       If("locked_until", Line("No lock ends before {locked_until:time}.")),
+       If("locked_until", Line("No lock expires before {locked_until:time}.")),
        If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
        If("missing_chunks",
           Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});

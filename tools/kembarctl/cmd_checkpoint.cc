@@ -126,7 +126,7 @@ Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers)
         RETURN_IF_ERROR(ParseCheckpointNote(*note).status().Prepend(Msg::Plain(answer.node())));
         text += (text.empty() ? "" : "\n") + *note;
       }
-      Note(Msg("At {}, {} found that {} shows two histories.",
+      Note(Msg("At {}, {} found that {} has signed two diverging histories.",
                {MomentMsg(one.found_us()), answer.node(), one.primary()}));
       list.push_back({{"found_by", answer.node()},
                       {"primary", one.primary()},
@@ -136,7 +136,7 @@ Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers)
                       {"second", one.second()}});
     }
   }
-  if (list.empty()) Note(Msg("No site that was asked has seen two histories."));
+  if (list.empty()) Note(Msg("No site that was asked has seen diverging histories."));
   return Answer{std::move(list), Fixed(text)};
 }
 
@@ -234,7 +234,8 @@ void AddCheckpointCommands(CommandLine* line) {
           "--covering", &o->covering,
           Msg("Print the oldest kept one that covers this record, and that a mirror has signed"),
           {.min = 1})
-      .Option("--evidence", &o->evidence, Msg("Print the checkpoints that show two histories"))
+      .Option("--evidence", &o->evidence,
+              Msg("Print the checkpoints that prove diverging histories"))
       .Shared({"--at"});
   line->Add("rotate-keys", Msg("Give your site's node new keys for signing checkpoints"),
             RunRotateKeys, o)

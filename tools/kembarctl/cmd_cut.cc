@@ -26,11 +26,12 @@ Result<Answer> RunCutList(Context* context, const uint64_t& last) {
 }  // namespace
 
 void AddCutCommands(CommandLine* line) {
-  line->Add("cut", Msg("Moments to which rows and documents can be restored"));
+  line->Add("cut", Msg("Recovery points to which rows and documents can be restored"));
   const auto last = std::make_shared<uint64_t>();
-  line->Add("cut list", Msg("List the moments that --as-of cut checks for missing documents"),
+  line->Add("cut list",
+            Msg("List the recovery points that --as-of cut checks for missing documents"),
             RunCutList, last)
-      .Option("--last", last.get(), Msg("List so many of the newest moments instead"),
+      .Option("--last", last.get(), Msg("List this many of the newest recovery points instead"),
               {.min = 1, .max = 1'000})
       .Shared({"--source", "--at"});
 }

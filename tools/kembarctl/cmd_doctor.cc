@@ -40,7 +40,7 @@ Status CheckOwnCertificate(const Context& context) {
   const std::vector<Alarm> alarms = CertificateAlarms(OwnSecondsValid());
   if (alarms.empty()) return {};
   return Status(Code::kPrecondition,
-                Msg("{} ends in {} {day|days}, and then no command works any more",
+                Msg("{} expires in {} {day|days}, and then no command will work",
                     {context.globals.tls.certificate,
                      Msg::Finished(alarms.front().Get(Field::kNumber))}),
                 Msg(kRenewSite))

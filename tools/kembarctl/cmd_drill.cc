@@ -53,7 +53,7 @@ Result<Answer> RunDueDrills(Context* context, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
   const client::NodeView* const node = cluster->Find(here);
   if (node == nullptr || !node->reachable) {
-    return Status(Code::kUnavailable, Msg("{} does not answer", {here}));
+    return Status(Code::kUnavailable, Msg("{} is not responding", {here}));
   }
   std::vector<std::pair<bool, std::string>>
       due;  // each log, after whether its last drill went wrong
@@ -88,7 +88,8 @@ Result<Answer> RunDrillRun(Context* context, const DrillOptions& options) {
                         context->globals.tls);
   const Layout restored = Line(
       "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
-      "{seconds} s.\nThe restored moment was {age_seconds} s old.");
+      "{seconds} s.\n"
+      "The recovery point was {age_seconds} s old.");
   return Answer{DrilledJson(done),
                 Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"),
                        If("as_of", restored), Each("troubles", Line("- {:word}"))}),
@@ -183,15 +184,15 @@ Result<Answer> RunRecovery(Context* context) {
   // A limit has a column only if it is set.
   const Layout tables[] = {
       Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | ROOM DAYS {room_days}"),
+           "RESTORE S {restore_seconds} | DISK DAYS {room_days}"),
       Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | UNPROTECTED MAX "
+           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
            "{age_seconds_max}"),
       Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | RESTORE MAX "
+           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | RESTORE MAX "
            "{restore_seconds_max}"),
       Rows("LOG {log} | FROM {from:time} | TO {to:time} | UNPROTECTED S {unprotected_seconds} | "
-           "RESTORE S {restore_seconds} | ROOM DAYS {room_days} | UNPROTECTED MAX "
+           "RESTORE S {restore_seconds} | DISK DAYS {room_days} | UNPROTECTED MAX "
            "{age_seconds_max} | RESTORE MAX {restore_seconds_max}")};
   return Answer{std::move(list),
                 tables[(config.age_seconds_max > 0 ? 1 : 0) + (config.seconds_max > 0 ? 2 : 0)]};
@@ -211,7 +212,7 @@ void AddDrillCommands(CommandLine* line) {
             RunDrillRun, o)
       .Is({.unattended = true})
       .Option("--dir", &o->directory,
-              Msg("Where to restore to; it needs room for the database and all files"))
+              Msg("Where to restore to; it needs disk space for the database and all files"))
       .Option("--programs", &o->programs,
               Msg("The directory with initdb and pg_ctl (default: of the newest server here)"))
       .Option("--config", &o->config,
@@ -219,9 +220,9 @@ void AddDrillCommands(CommandLine* line) {
       .Option("--due", &o->due,
               Msg("For the timer: only logs that this site mirrors and whose drill is due"))
       .Option("--at", &line->selected()->at, Msg("The site to restore from (default: a mirror)"))
-      .Footer(Msg("The log records the result, and all sites show it. Exit code 1: not everything "
-                  "could\nbe restored, or the drill could not run. Nothing stays here, also after "
-                  "Ctrl-C."));
+      .Footer(Msg(
+          "The log records the result, and all sites show it. Exit code 1: not everything could\n"
+          "be restored, or the drill could not run. Nothing stays here, even after Ctrl-C."));
   line->Add("drill list", Msg("All drills and their results, the newest first"), RunDrillList)
       .Shared({"--at"});
   line->Add("recovery",

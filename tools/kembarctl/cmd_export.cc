@@ -109,27 +109,27 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
 
 Layout LeftForTheLine(const ImportedContents& done) {
   if (!done.left_bytes && !done.first_copy)
-    return Line("kembarctl status says how much must still cross the line.");
+    return Line("kembarctl status says how much must still be sent over the network.");
   if (!done.left_bytes) {
     return Line(
-        "Only what the disk lacks must still cross the line. The agent has not said yet "
+        "Only what the disk lacks must still be sent over the network. The agent has not said yet "
         "how much it has to send.");
   }
   if (done.first_copy) {
     return Line(
-        "About {left_bytes:bytes} must still cross the line, or more if the disk has "
+        "About {left_bytes:bytes} must still be sent over the network, or more if the disk has "
         "outdated or foreign files.");
   }
-  return *done.left_bytes == 0 ? Line("Nothing must still cross the line.")
-                               : Line("{left_bytes:bytes} must still cross the line.");
+  return *done.left_bytes == 0 ? Line("Nothing is left to send over the network.")
+                               : Line("{left_bytes:bytes} must still be sent over the network.");
 }
 
 Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
   const std::string &here = context->globals.here, &site = context->selected.at;
   if (!here.empty() && !client::IsSame(here, site)) {
     Note(
-        Msg("warning: this server is {}, so the files cross the line now. To spare the line, type "
-            "the command at {}.",
+        Msg("warning: this server is {}, so the files are sent over the network now. To avoid "
+            "that, type the command at {}.",
             {here, site}));
   }
   ASSIGN_OR_RETURN(const ImportedContents done,
@@ -152,13 +152,14 @@ Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
               Line("{foreign_bytes:bytes} were left out, because no record names them.")),
            If("released_bytes",
               Line("{released_bytes:bytes} were left out, because a release names them.")),
-           If("no_room_bytes", Line("warning: {no_room_bytes:bytes} were left out, so that room "
-                                    "stays for bids. Use --exclude, or give the log more room.")),
+           If("no_room_bytes",
+              Line("warning: {no_room_bytes:bytes} were left out, to keep disk space free for "
+                   "bids. Use --exclude, or give the log more space.")),
            If("unread",
               Line("warning: {unread} {file or folder was|files or folders were} not read whole.")),
            If("first_copy",
-              Line("The first copy is not finished. What no record names within a "
-                   "week is deleted again. It goes earlier if needed data lacks room.")),
+              Line("The initial sync is not finished. What no record names within a week is "
+                   "deleted again. It is deleted earlier if needed data lacks disk space.")),
            LeftForTheLine(done)}),
       done.no_room_bytes == 0 ? kExitOk : kExitFailed};
 }
@@ -178,7 +179,8 @@ void AddExportCommands(CommandLine* line) {
       .Option("dir", &o->dir, Msg("Its directory"), kRequired)
       .Option("--from", &o->from, Msg("The name that the log had (default: the same)"))
       .Option("--incomplete", &o->incomplete, Msg("Import what is left of a damaged copy"));
-  line->Add("import contents", Msg("Files on a disk, so that they need not cross the line"),
+  line->Add("import contents",
+            Msg("Files on a disk, so that they need not be sent over the network"),
             RunImportContents, o)
       .Option("dir", &o->dir, Msg("Any plain copy of the uploads, or an export"), kRequired)
       .Option("--at", &line->selected()->at, Msg("The site that takes the contents"), kRequired)

@@ -158,11 +158,11 @@ void AddFailoverCommands(CommandLine* line) {
               Msg("Accept a loss without approval, if no colleague can be reached"))
       .Shared({"--reason"})
       .Footer(Msg(
-          "First prints what each site that answers holds, what is provably complete and "
-          "what\ncould be lost. Then asks for the name of the site. Refuses without --accept-loss "
-          "when\ncompleteness cannot be proven. A site that answers can't be left out.\nThe "
-          "command takeover also restores the data of SPSE; failover only changes the primary site "
-          "after a loss, and switchover does so while both sites work."));
+          "First prints what each site that responds holds, what is provably complete and what\n"
+          "could be lost. Then asks for the name of the site. Refuses without --accept-loss when\n"
+          "completeness cannot be proven. A site that responds can't be left out.\n"
+          "The command takeover also restores the data of SPSE; failover only changes the primary "
+          "site after a loss, and switchover does so while both sites work."));
   line->Add("approve", Msg("Allow a colleague to accept a loss of data, once and within an hour"),
             RunApprove, o)
       .Option("node", &o->to, Msg("The site that becomes primary"), kRequired)

@@ -62,9 +62,8 @@ std::string TextOfIncident(const Incident& incident) {
   const IncidentEnd& end = *incident.end;
   const std::string when = FormatMoment(end.time_us);
   return text + "  " +
-         (end.by.empty()
-              ? Say("It ended at {}, because nothing was missing any more.", {when})
-              : Say("It was closed at {} by {}: {}", {when, end.by, Msg::Finished(end.reason)})) +
+         (end.by.empty() ? Say("It ended at {}, because nothing was missing any more.", {when})
+                         : Say("It was closed at {} by {}: {}", {when, end.by, end.reason})) +
          "\n";
 }
 
@@ -88,7 +87,8 @@ Result<std::string> RoutinesText(const client::LogHandle& handle,
   }
   if (options.empty()) return text;
   text +=
-      Say("If SPSE deletes these by itself, and nobody needs them, accept that for good:") + "\n";
+      Say("If SPSE deletes these automatically, and nobody needs them, accept that permanently:") +
+      "\n";
   const std::string log = handle.options().log.empty() ? "" : " --log " + ShellWord(handle.log());
   for (const std::string& option : options) {
     text.append("  kembarctl incident accept ").append(option).append(log) += " --reason TEXT\n";
@@ -164,7 +164,7 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
     return Answer{answer, closed};
   }
   RETURN_IF_ERROR(context->terminal.Confirm(
-      Msg("The warm copies will then lose the same data. Type the id {} to go on:", {options.id}),
+      Msg("The warm standbys will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
   for (const Incident& incident : found)
     RETURN_IF_ERROR(EndIncident(context->handle, incident, reason));
@@ -318,12 +318,14 @@ void AddIncidentCommands(CommandLine* line) {
   const auto o = std::make_shared<IncidentOptions>();
   line->Add("incident", Msg("A source has lost much at once"))
       .Is({.brief = Words("Large losses that Kembar has noticed")})
-      .Footer(Msg("While an incident is open, the warm copies stay at its last good moment."));
-  line->Add("incident list", Msg("List the incidents: what was lost, and the last good moment"),
+      .Footer(Msg(
+          "While an incident is open, the warm standbys stay at its last good recovery point."));
+  line->Add("incident list",
+            Msg("List the incidents: what was lost, and the last good recovery point"),
             RunIncidentList)
       .Shared({"--at"});
   line->Add("incident close",
-            Msg("Say that a loss was intended, so that the warm copies follow again"),
+            Msg("Say that a loss was intended, so that the warm standbys follow again"),
             RunIncidentClose, o)
       .Option("id", &o->id, Msg("The incident, as `incident list` names it"), kRequired)
       .Shared({"--reason"});

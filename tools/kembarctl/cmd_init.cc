@@ -158,7 +158,7 @@ Layout AfterReplacement(const InitOptions& site) {
     return Stack({empty, Line("If SPSE is to run here: sudo kembarctl takeover --to {site}")});
   return Stack({empty,
                 Line("{site} is a hub again. If it had a bucket, take that now, or all documents "
-                     "cross the lines again."),
+                     "are sent over the network again."),
                 Line("Go on with docs/more/hub.md, \"The hub is lost\".")});
 }
 
@@ -260,7 +260,7 @@ void AddInitCommands(CommandLine* line) {
       .Option("--mail-server", &o->mail.server, Msg("The mail server that takes them, HOST:PORT"),
               {.needs = "--mail-to"})
       .Option("--allow-institution", &o->allowed,
-              Msg("The other site may bring a second authority of this institution"))
+              Msg("The other site may bring a second CA of this institution"))
       .Option("--data", &o->data, Msg("Where the data is stored"))
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
   AddInviteCommand(line);

@@ -317,7 +317,7 @@ void AddInviteCommand(CommandLine* line) {
               Msg("Where this command waits (default: the port after the node's)"),
               {.min = 1, .max = 65'535})
       .Option("--allow-institution", &o->allowed,
-              Msg("It may bring a further authority of this institution, which is known here"))
+              Msg("It may bring an additional CA of this institution, which is known here"))
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"))
       .Footer(Msg("A site that a log here knows is replaced by the new server, but never with "
                   "--office. At a primary site, or with --log, any other becomes one more mirror. "

@@ -235,14 +235,14 @@ Result<Answer> ProtectAndCheck(Context* context, const Protection& protection) {
                       {"documents", OrNull(!recorded.documents.empty(), recorded.documents)},
                       {"restarted", protection.plan.restart}});
   answer.layout =
-      Stack({Line("The first copy is finished. The agent records each change."),
+      Stack({Line("The initial sync is finished. The agent records each change."),
              answer.code == kExitOk ? Fixed(NextText("kembarctl status")) : answer.layout});
   return answer;
 }
 
 void AddProtectCommand(CommandLine* line) {
   const auto o = std::make_shared<ProtectOptions>();
-  line->Add("protect", Msg("Prepare PostgreSQL, start the agent, and show the first copy"),
+  line->Add("protect", Msg("Prepare PostgreSQL, start the agent, and show the initial sync"),
             RunProtect, o)
       .Is({.brief = Words("Begin to record the database and the uploads")})
       .Option("--database", &o->given.database, Msg("SPSE's database on this server; - for none"))

@@ -58,8 +58,8 @@ Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
                   Msg("upgrade it, or name another one with --at"));
   }
   ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, options.package));
-  const std::string title = Say(options.package.empty() ? Msg("Statement of disturbance")
-                                                        : Msg("Statement about a tender package"));
+  const std::string title =
+      Say(options.package.empty() ? Msg("Outage report") : Msg("Statement about a tender package"));
   answer.layout = [title, facts = answer.layout](const Json& json) {
     return "# " + title + "\n\n" + Say("as of {}", {MomentText(WallUs(), 0, ReaderLanguage())}) +
            "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
@@ -123,14 +123,13 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
 
 void AddReportCommand(CommandLine* line) {
   const auto o = std::make_shared<ReportOptions>();
-  line->Add("report", Msg("A statement to sign: about the latest disturbance, or about a package"),
+  line->Add("report", Msg("A statement to sign: about the latest outage, or about a package"),
             RunReport, o)
       .Is({.brief = Words("Write a statement to print and sign"), .verbatim = true})
-      .Option("package", &o->package,
-              Msg("Its code, or that of its tender (default: the disturbance)"))
+      .Option("package", &o->package, Msg("Its code, or that of its tender (default: the outage)"))
       .Option("--format", &o->format, Msg("HTML prints well from a browser"),
               {.choices = {"markdown", "html"}})
-      .Option("--from", &o->from, Msg("When the disturbance began (default: the log tells)"),
+      .Option("--from", &o->from, Msg("When the outage began (default: the log tells)"),
               {.excludes = "package"})
       .Option("--until", &o->to, Msg("When it ended, so that bidders could use SPSE again"),
               {.excludes = "package"})

@@ -72,7 +72,7 @@ void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
   answer->json["documents_as_of"] = OrNull(*index != 0, *index);
   answer->layout =
       Stack({answer->layout,
-             NextLine(Msg("restore the files of that moment, with a new folder for DIR: {}",
+             NextLine(Msg("restore the files of that recovery point, with a new folder for DIR: {}",
                           {CommandForLog(*context, words)}))});
 }
 
@@ -187,7 +187,7 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
     const Layout done =
         report.Written() == 0 ? Line(
                                     "Nothing was restored: the database lacks no row that the log "
-                                    "has at that moment.")
+                                    "has at that recovery point.")
         : options.dry_run
             ? DryRunLine()
             : Line(
@@ -206,8 +206,9 @@ Result<Answer> RepairDatabase(Context* context, const PlanRequest& request, Rest
       Msg("change list and change undo keep later work; --overwrite takes the log's state for all "
           "of these rows"));
   constexpr size_t kRefusedShown = 3;  // the whole refusal must fit on one screen
-  const Layout refused = ShowNotes("refused", kRefusedShown,
-                                   Line("These rows are newer than that moment, or not ours:"));
+  const Layout refused =
+      ShowNotes("refused", kRefusedShown,
+                Line("These rows are newer than that recovery point, or not ours:"));
   const Layout kept = If("deleted_in_log", Line("The database also has {deleted_in_log:size} "
                                                 "{row|rows} that the log had deleted by then."));
   return Answer{std::move(json), Stack({refused, kept, TakenNotes(kRefusedShown), later}),
@@ -499,7 +500,7 @@ Status CheckWarmCopies(Context* context, const TargetOptions& options) {
 Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
   if (options.dsn.empty() && options.dir.empty()) {
     return WrongUsage(Msg("nothing to promote"),
-                      Msg("name the warm copy with --dsn, --dir or both"));
+                      Msg("name the warm standby with --dsn, --dir or both"));
   }
   RETURN_IF_ERROR(CheckPromotion(context->handle, context->selected.as_of));
   RETURN_IF_ERROR(CheckWarmCopies(context, options).Prepend(Msg("promote")));
@@ -574,9 +575,9 @@ void AddRestoreCommands(CommandLine* line) {
               Msg("Only this file or folder of the uploads, even if it is deleted"),
               {.excludes = "--package"});
   AddRestorePackageCommand(line);
-  line->Add("sink", Msg("The warm copy that kembar-agent keeps"));
+  line->Add("sink", Msg("The warm standby that kembar-agent keeps"));
   line->Add("sink promote",
-            Msg("Promote the warm copies: stop filling them, set sequences, roles and rights"),
+            Msg("Promote the warm standbys: stop filling them, set sequences, roles and rights"),
             RunPromote, o)
       .Is({.restores = true})
       .Option("--dsn", &o->dsn, Msg("The warm database (libpq DSN)"))
@@ -586,7 +587,7 @@ void AddRestoreCommands(CommandLine* line) {
       .Option("--trust-schema", &o->trust_schema, kTrustSchemaHelp)
       .Option("--left-out", &o->left_out, Msg("The file for the SQL of what the server refuses"))
       .Option("--as-of", &line->selected()->as_of,
-              Msg("last-good: promote them at the last good moment of an open incident"),
+              Msg("last-good: promote them at the last good recovery point of an open incident"),
               {.choices = {kLastGood, kNewest}})
       .Shared({"--source", "--at"});
 }

@@ -345,7 +345,7 @@ class PackageRestorer {
     }
     return Stack(
         {If("left_packages", Line("Warning: the same transaction deleted rows of {left_packages}. "
-                                  "Restore each of these packages by itself.")),
+                                  "Restore each of these packages separately.")),
          If("left_tables",
             Stack({Line("Warning: these rows were deleted with the package, and stay away. No rule "
                         "and no foreign key ties them to it."),

@@ -62,7 +62,8 @@ Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
     return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
   };
   return {{{"sites", sites}, {"largest", ListOf(logs, entry)}, {"growing", Json::array()}},
-          Stack({SpaceLayout(), Line("\n--log NAME shows what takes the room of one log.")})};
+          Stack({SpaceLayout(), Line("\n"
+                                     "--log NAME shows what uses the disk space of one log.")})};
 }
 
 Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t top) {
@@ -78,7 +79,7 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
   };
   const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take);
   if (read.code() == Code::kUnimplemented) {
-    return Status(read.code(), Msg("the node is too old to say what takes its room"),
+    return Status(read.code(), Msg("the node is too old to say what uses its disk space"),
                   Msg("upgrade it, or name another site with --at"));
   }
   RETURN_IF_ERROR(read);
@@ -134,7 +135,8 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
 
 void AddSpaceCommand(CommandLine* line) {
   const auto top = std::make_shared<uint64_t>(0);
-  line->Add("space", Msg("Show the room at each site, and which tables, folders and files take it"),
+  line->Add("space",
+            Msg("Show the disk space at each site, and which tables, folders and files use it"),
             RunSpace, top)
       .Option("--top", top.get(),
               Msg("{} (default: {}; in JSON: {})",

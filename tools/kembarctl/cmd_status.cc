@@ -93,7 +93,7 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
   // An unfinished check counts as failed.
   if (!status.ok()) errors.push_back(status.Prepend(Msg("could not be checked")).ToString());
   if (status.ok() && !last.done())
-    errors.push_back(Msg("not finished: the site stopped answering").English());
+    errors.push_back(Msg("not finished: the site stopped responding").English());
   return {{"name", view.label()},
           {"records", last.records()},
           {"blobs", last.blobs()},
@@ -339,8 +339,8 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("source retire",
             Msg("Tell Kembar that a capture has ended for good, so that it raises no more alarms"),
             RunSourceRetire, word)
-      .Option("source", word.get(), Msg("Its name, such as postgres/epns, or that of a warm copy"),
-              kRequired)
+      .Option("source", word.get(),
+              Msg("Its name, such as postgres/epns, or that of a warm standby"), kRequired)
       .Shared({"--reason"});
   AddReportCommand(line);
   AddAccountCommands(line);

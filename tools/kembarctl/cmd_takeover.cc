@@ -47,7 +47,7 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
 void AddTakeoverCommand(CommandLine* line) {
   const auto o = std::make_shared<TakeoverOptions>();
   o->config_dir = kConfigDir;
-  line->Add("takeover", Msg("Run the office at this site: after a disaster, or on the way home"),
+  line->Add("takeover", Msg("Run the office at this site: after a disaster, or for a failback"),
             RunTakeover, o)
       .Is({.brief = Words("Run the office at this site"), .past_damage = true, .restores = true});
   for (const TakeoverOption& option : TakeoverOptionTable()) {

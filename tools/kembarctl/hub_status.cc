@@ -76,7 +76,7 @@ std::vector<Msg> TakeSilentNodes(std::vector<HubLog>* logs) {
   std::vector<Msg> sentences;
   for (const HubLog& log : *logs) {
     if (!log.silent()) continue;
-    sentences.push_back(Msg("{} does not answer, so its logs are not shown: {}",
+    sentences.push_back(Msg("{} is not responding, so its logs are not shown: {}",
                             {log.name(), log.node->error.what()}));
   }
   std::erase_if(*logs, [](const HubLog& log) { return log.silent(); });
@@ -184,10 +184,10 @@ std::string HubText(std::vector<HubLog> logs, bool several_nodes) {
   std::string verdict = SeverityWord(logs.front().severity(), ReaderLanguage()) + ": ";
   const std::vector<Msg> silent = TakeSilentNodes(&logs);
   for (const Msg& sentence : silent) verdict += Say(sentence) + "\n";
-  const Msg counts = Msg("of {} logs, {} are critical and {} need a look",
+  const Msg counts = Msg("of {} {log|logs}, {} {is|are} critical and {} {needs|need} attention",
                          {CountMsg(logs.size()), CountMsg(Count(logs, Severity::kCritical)),
                           CountMsg(Count(logs, Severity::kWarning))});
-  verdict += Say(silent.empty() ? counts : Msg("At the sites that answer: {}", {counts})) + ".\n";
+  verdict += Say(silent.empty() ? counts : Msg("At the sites that respond: {}", {counts})) + ".\n";
   verdict += ReceiversNote(logs);
   if (logs.empty() || logs.front().severity() == Severity::kOk) return verdict;
   const HubLog& worst = logs.front();

@@ -40,8 +40,9 @@ const NodeRow* FindRow(const LogView& view, const std::string& name) {
 }
 
 std::string Silence(const NodeRow& row) {
-  if (!row.last_contact_us) return Say("{} does not answer", {SiteName(row.name)});
-  return Say("{} has not answered since {}", {SiteName(row.name), MomentMsg(*row.last_contact_us)});
+  if (!row.last_contact_us) return Say("{} is not responding", {SiteName(row.name)});
+  return Say("{} has not responded since {}",
+             {SiteName(row.name), MomentMsg(*row.last_contact_us)});
 }
 
 Summary ExplainSafe(const LogView& view) {
@@ -198,7 +199,7 @@ std::string TimeLeftLine(int64_t left_s) {
 std::string LeftToCopyLines(const LogView& view) {
   std::string text;
   for (const PartProof& copy : view.first_copies) {
-    text += Printable(Say("The first copy of {} has {} left.",
+    text += Printable(Say("The initial sync of {} has {} left.",
                           {copy.name, BytesMsg(copy.backlog.bytes)})) +
             "\n" + TimeLeftLine(copy.backlog.seconds);
   }
@@ -301,7 +302,7 @@ std::vector<Cells> Facts(const LogView& view) {
                                      Words("left out"), Words("removed")};  // as NodeRole
   std::vector<Cells> table;
   for (const NodeRow& row : view.nodes) {
-    const Msg silent = row.linked ? Msg("does not answer here") : Msg("does not answer");
+    const Msg silent = row.linked ? Msg("is not responding here") : Msg("is not responding");
     table.push_back(
         {SiteName(row.name), Say(kRoles[static_cast<size_t>(RoleOfSite(view, row))]),
          row.data_to_us ? Say("data up to {}", {MomentMsg(*row.data_to_us)}) : "",
@@ -318,7 +319,7 @@ std::vector<Cells> Facts(const LogView& view) {
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;
-    table.push_back({Say("Warm copy"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
+    table.push_back({Say("Warm standby"), Printable(one.name.substr(sizeof kStandbyPrefix - 1)),
                      Say(one.ok ? Msg("works") : Msg("does not work")), ""});
   }
   AddPackageCounts(view, &table);

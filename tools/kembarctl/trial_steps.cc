@@ -29,8 +29,8 @@ constexpr uint64_t kEnoughSampleBytes = 1'000'000'000;
 
 // Prints the translation of a pattern, or of a sentence that Kembar has finished.
 Status TranslateForTrial(const std::string& english) {
-  const bool is_pattern = std::ranges::binary_search(
-      CatalogRows(Language::kIndonesian), std::string_view(english), {}, &CatalogRow::pattern);
+  const bool is_pattern = std::ranges::binary_search(CatalogRows(), std::string_view(english), {},
+                                                     &CatalogRow::pattern);
   Print(is_pattern ? std::string(PatternIn(ReaderLanguage(), english))
                    : Say(Msg::Finished(english)));
   return {};

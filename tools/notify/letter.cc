@@ -29,9 +29,9 @@ constexpr Words kCut = Words("The rest is too long. See: kembarctl hub status");
 constexpr Words kLogSafe = Words("{} is safe now.");
 constexpr Words kLogNotSafe = Words("{} is NOT safe now.");
 constexpr Words kNoMomentKnown =
-    Words("No moment is known up to which the other site has everything.");
+    Words("No recovery point is known: the other site is not known to have everything.");
 constexpr Words kLogsSafe =
-    Words("{} of {} logs are safe now. The moment of each: kembarctl log list");
+    Words("{} of {} logs are safe now. The recovery point of each: kembarctl log list");
 constexpr size_t kNamesToldMax = 50;
 constexpr size_t kNoteLinesMax = 20;
 constexpr size_t kVerdictLinesMax = 5;

@@ -89,7 +89,7 @@ std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk&
         .English();
   }
   if (code == CURLE_PEER_FAILED_VERIFICATION) {
-    return Msg("{}; name the authority of the mail server with authorities = \"FILE\"",
+    return Msg("{}; name the CA of the mail server with authorities = \"FILE\"",
                {transfer.Failure()})
         .English();
   }

@@ -89,14 +89,15 @@ Check CheckConfirming(const WaitSample& look, int version, const std::string& pl
   if (look.confirmed == 0 || !look.lock.empty()) {
     check.result = {
         Code::kPrecondition,
-        Msg("commits wait for this agent, and it cannot confirm them: {}",
+        Msg("synchronous commits wait for this agent, and it cannot confirm them: {}",
             {look.lock.empty() ? Msg("it has no slot yet")
                                : Msg("its stream waits for a lock on {}", {look.lock})}),
         Msg("to go on without waiting: {}", {postgres::ReleaseCommitsHint(place)})};
     return check;
   }
-  Msg text = Msg(
-      "commits wait for this agent, so the application stops while the agent or a site is down");
+  Msg text =
+      Msg("synchronous commits wait for this agent, so the application is blocked while the agent "
+          "or a site is down");
   if (version < kVersionSynchronousTruncate) {
     text = Msg("{}; and before PostgreSQL 14, one TRUNCATE stops every commit until somebody helps",
                {text});
@@ -139,7 +140,8 @@ Check CheckConnectionIsLeft(postgres::Connection* connection,
   const std::string& largest = std::ranges::max_element(roles, {}, most)->name;
   check.warning = {
       Code::kPrecondition,
-      Msg("waiting commits of {} can take all connections, and then the agent cannot return",
+      Msg("waiting synchronous commits of {} can take all connections, and then the agent cannot "
+          "return",
           {restore::CommaList(roles, [](const WritingRole& role) { return role.name; })}),
       Msg("allow these roles {} connections in all, as with: {}",
           {spare,

@@ -409,9 +409,9 @@ Status GuardOnce(const AgentConfig& config) {
     if ((!slot.own && slot.active) || !FillsDisk(slot, facts, source)) continue;
     return {Code::kFull,
             Msg("the WAL of slot {} fills the server's disk, but the slot stays, because {}",
-                {slot.name,
-                 source.guard ? Msg("commits may wait for it") : Msg("postgres.guard is false")}),
-            Msg("make room on that disk; or, only if the agent cannot return in time, let the "
+                {slot.name, source.guard ? Msg("synchronous commits may wait for it")
+                                         : Msg("postgres.guard is false")}),
+            Msg("free up space on that disk; or, only if the agent cannot return in time, let the "
                 "guard give up the slot: {}",
                 {source.guard ? ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))
                               : Msg("set postgres.guard = true")})};

@@ -81,7 +81,8 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
     if (!read.ok()) return releases ? must_stay(read.status()) : Status();
     const ServerFacts& facts = *read;
     if (NamesStandby(facts.standby_names, source.application_name)) {
-      return {Code::kPrecondition, Msg("the package stays, because commits wait for the agent"),
+      return {Code::kPrecondition,
+              Msg("the package stays, because synchronous commits wait for the agent"),
               Msg("to end this: {}", {ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))})};
     }
     if (!releases) return {};

@@ -48,7 +48,7 @@ Result<RoomPlan> PlanFirstCopy(const AgentConfig& config, bool with_uploads) {
 Status RefusalOfFirstCopy(const RoomPlan& plan) {
   const Status& fault = plan.fault_at_postgres;
   if (fault.ok()) return {};
-  return Status(Code::kInvalid, Msg("the first copy is not begun, because {}", {fault.what()}),
+  return Status(Code::kInvalid, Msg("the initial sync has not started, because {}", {fault.what()}),
                 fault.advice())
       .Because(Cause::kNoSpace);
 }
@@ -56,7 +56,7 @@ Status RefusalOfFirstCopy(const RoomPlan& plan) {
 }  // namespace
 
 std::vector<Check> CheckRoomAtSites(const AgentConfig& config, client::Cluster* nodes) {
-  Check room{.what = Msg("room at the sites").English(), .result = {}};
+  Check room{.what = Msg("disk space at the sites").English(), .result = {}};
   Result<RoomSurvey> survey = RoomSurvey::Begin(nodes, config.log);
   room.result = survey.status();
   if (!survey.ok()) return {room};
@@ -67,10 +67,9 @@ std::vector<Check> CheckRoomAtSites(const AgentConfig& config, client::Cluster* 
   }
   const RoomPlan plan = PlanRoom(survey->facts());
   room.result = plan.fault;
-  room.warning =
-      measured.ok()
-          ? plan.warning
-          : postgres::BriefLoginError(measured).Prepend(Msg("the room at the sites is not known"));
+  room.warning = measured.ok() ? plan.warning
+                               : postgres::BriefLoginError(measured).Prepend(
+                                     Msg("the free disk space at the sites is not known"));
   if (!config.documents) return {room};
   uint64_t limit = 0;
   ReadNumber(FirstLineOf("/proc/sys/fs/inotify/max_user_watches"), &limit);

@@ -55,7 +55,7 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
 Status WaitsForPerson(const Incident& incident) {
   return {Code::kPrecondition,
           Msg("nothing is recorded, because the database was {} (incident {})",
-              {incident.kind == IncidentKind::kSetBack ? Msg("set back") : Msg("made anew"),
+              {incident.kind == IncidentKind::kSetBack ? Msg("set back") : Msg("recreated"),
                incident.id}),
           Msg("restore it with --as-of last-good; or keep it as it is: kembarctl incident close {} "
               "--reason TEXT, or start once with --accept-new-database",

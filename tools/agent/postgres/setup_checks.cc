@@ -112,7 +112,7 @@ Status CheckNextStart(postgres::Connection* connection) {
 // Says what protects the server's disk while the slot is not read.
 Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
                       const std::string& place) {
-  Check check{.what = Msg("room for WAL").English(), .result = {}};
+  Check check{.what = Msg("disk space for WAL").English(), .result = {}};
   for (const Alarm& alarm : HarmAlarms(facts, config)) {
     if (alarm.condition != Condition::kWalFillsDisk) continue;
     check.result = {Code::kFull, AlarmMsg(alarm), AdviceOf(alarm)};
@@ -141,14 +141,14 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
                {FreeRoomLimit(*facts.disk, config) >> 20, facts.disk->measured});
   if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0) {
     when = facts.disk ? Msg("{}, or when it keeps {} MiB", {when, limit >> 20})
-                      : Msg("(the free room cannot be measured from here) when it keeps {} MiB",
+                      : Msg("(the free space cannot be measured from here) when it keeps {} MiB",
                             {limit >> 20});
   }
   Msg hint = Msg("kembar-guard.timer must run: systemctl is-active kembar-guard.timer");
   if (!facts.disk || !facts.disk->certain) {
     hint =
         Msg("{}; and set postgres.wal_dir to a directory on the disk of pg_wal, or "
-            "postgres.retained_wal_max to half of the free room there",
+            "postgres.retained_wal_max to half of the free space there",
             {hint});
   }
   check.warning = {Code::kPrecondition,
@@ -216,7 +216,7 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
       {"pg_dump", postgres::FindPgDump(database->connection()->server_version()).status()}};
   const Result<ServerFacts> facts = ReadServerFacts(database->connection(), source);
   if (!facts.ok()) {
-    checks.push_back({Msg("room for WAL").English(), facts.status()});
+    checks.push_back({Msg("disk space for WAL").English(), facts.status()});
     return checks;
   }
   const std::string& place = database->connection()->where();

@@ -33,8 +33,8 @@ std::vector<Alarm> StandstillWithoutLook(const std::string& standby_names,
                                          const std::string& agent_name) {
   if (!postgres::NamesStandby(standby_names, agent_name)) return {};
   return {{Condition::kCommitsWait,
-           {Msg("that is the last known setting, and its stream stands still; Kembar cannot look "
-                "at the server")
+           {Msg("that is the last known setting, and its stream is stalled; Kembar cannot look at "
+                "the server")
                 .English()}}};
 }
 

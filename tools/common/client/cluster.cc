@@ -343,7 +343,7 @@ Status Cluster::Refresh(Millis longest) {
   const Status silent =
       nodes_.size() == 1
           ? first.Prepend(Msg::Plain(nodes_.front().address))
-          : Status(Code::kUnavailable, Msg("no site answers: {}", {Msg::Join(tried, "; ")}),
+          : Status(Code::kUnavailable, Msg("no site responds: {}", {Msg::Join(tried, "; ")}),
                    first.advice());
   const bool is_away = first.cause() == Cause::kNone &&
                        (first.code() == Code::kUnavailable || first.code() == Code::kTimeout);

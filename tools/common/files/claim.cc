@@ -62,8 +62,9 @@ Result<Claim> Claim::Make(const Tree& tree, const std::string& owner) {
   if (!scan.files.empty() || !scan.unreadable.empty()) {
     const Msg held = scan.files.empty() ? Msg("what cannot be read")
                                         : Msg("file {}", {EncodePath(scan.files.begin()->first)});
-    return Status(Code::kExists,
-                  Msg("the directory is not empty, and is no warm copy: it holds {}", {held}));
+    return Status(
+        Code::kExists,
+        Msg("the directory is not empty, and is not a warm standby: it holds {}", {held}));
   }
   const Fd made(openat(tree.root(), kClaimFile, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644));
   if (!made.ok()) return ClaimFailed(Msg("create"));
@@ -95,7 +96,7 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
     if (claim.status().code() == Code::kUnavailable) continue;  // the sink works there
     if (claim.status().code() == Code::kNotFound) {
       return claim.status()
-          .Prepend(Msg("{} is not a warm copy", {dir}))
+          .Prepend(Msg("{} is not a warm standby", {dir}))
           .WithHint(Msg("kembar-agent must have filled it; was it promoted already?"));
     }
     RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(dir)));

@@ -67,7 +67,7 @@ Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::
   }
   if (newest.index > 0) return DecodeBoundary(newest);
   return Status(Code::kNotFound,
-                Msg("the log holds no captured database{} at that moment",
+                Msg("the log holds no captured database{} at that recovery point",
                     {source.empty() ? Msg() : Msg(" of source {}", {source})}),
                 Msg("kembar-agent must have captured it, and --as-of must not be earlier"));
 }

@@ -42,7 +42,7 @@ Status Scratch::Write(std::string_view bytes) {
     const uint64_t more = bytes.size() + kScratchCheckBytes;
     ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(folder_));
     if (disk.free_bytes < kScratchLeavesBytes + more) {
-      return {Code::kFull, Msg("{} has too little room for a temporary file", {folder_})};
+      return {Code::kFull, Msg("{} has too little free space for a temporary file", {folder_})};
     }
     checked_bytes_ = file_bytes_ + more;
   }

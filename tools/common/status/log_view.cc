@@ -169,7 +169,7 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
   if (!row.reachable)
-    AddTrouble(row.versions_differ.value_or(Msg("does not answer").English()), &row);
+    AddTrouble(row.versions_differ.value_or(Msg("is not responding").English()), &row);
   SetContact(reports, &row);
   SetLag(view, own, peer, &row);
   return row;

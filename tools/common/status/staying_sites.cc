@@ -15,7 +15,7 @@ constexpr client::Millis kStayingSiteWait{3'000};
 
 Msg LackOfStayingSite(const client::NodeView& site, const std::string& log, uint64_t until) {
   const std::string name = SiteName(site.label());
-  if (!site.reachable) return Msg("{} does not answer", {name});
+  if (!site.reachable) return Msg("{} is not responding", {name});
   const v1::LogStatus* const held = site.Log(log);
   if (held == nullptr) return Msg("{} does not hold this log yet", {name});
   if (held->commit_index() < until)

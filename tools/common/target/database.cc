@@ -171,10 +171,10 @@ Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std
 
 Status DatabaseRefusal(const TargetInspection& look) {
   if (look.warm) {
-    return {
-        Code::kPrecondition,
-        Msg("the database {} is a warm copy, and this log does not have its state", {look.place}),
-        Msg("check the database and --log")};
+    return {Code::kPrecondition,
+            Msg("the database {} is a warm standby, and this log does not have its state",
+                {look.place}),
+            Msg("check the database and --log")};
   }
   if (look.occupant == Occupant::kInUse) {
     return {Code::kPrecondition,

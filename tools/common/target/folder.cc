@@ -344,8 +344,8 @@ Status FolderRefusal(const TargetInspection& look, const std::string& dir) {
   const bool other = look.target_office == TargetOffice::kAnotherOffice;
   const Msg why =
       look.occupant != Occupant::kInUse ? Msg("the files in {} are not those of this office", {dir})
-      : look.warm ? (other ? Msg("{} is the warm copy of another office", {look.place})
-                           : Msg("an agent keeps a warm copy in {}", {look.place}))
+      : look.warm ? (other ? Msg("{} is the warm standby of another office", {look.place})
+                           : Msg("an agent keeps a warm standby in {}", {look.place}))
       : other     ? Msg("the agent of another office records the uploads in {}", {look.place})
                   : Msg("an agent records the uploads in {}", {look.place});
   const std::string mark = look.place + "/" + look.mark;
@@ -368,7 +368,7 @@ Status CheckFolderForWarmCopy(restore::LogReader* log, const std::string& dir) {
   const bool is_own = look.warm && !look.nested && look.target_office == TargetOffice::kThisOffice;
   if (is_own || look.occupant != Occupant::kInUse) return {};
   return {Code::kInvalid, FolderRefusal(look, dir).what(),
-          Msg("a warm copy needs a directory of its own that is empty")};
+          Msg("a warm standby needs a directory of its own that is empty")};
 }
 
 Result<TargetInspection> LookAtFolderToRepair(restore::LogReader* log, const std::string& dir) {

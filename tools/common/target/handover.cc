@@ -83,7 +83,7 @@ void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* a
   } else if (agent->give_up.expired()) {
     agent->waiting = false;
     agent->result.why_not =
-        heard ? Msg("its agent has not caught up") : Msg("its agent does not answer");
+        heard ? Msg("its agent has not caught up") : Msg("its agent is not responding");
   }
 }
 
@@ -145,7 +145,7 @@ Result<std::vector<AwaitedSource>> StopAgents(const client::LogHandle& handle,
     return lost.contains(one.result.source);
   };
   for (AwaitedAgent& agent : agents) {
-    if (is_lost(agent)) agent.result.why_not = Msg("its agent does not answer");
+    if (is_lost(agent)) agent.result.why_not = Msg("its agent is not responding");
   }
   RETURN_IF_ERROR(FlushAgents(handle, &agents));
   for (AwaitedAgent& agent : agents) {

@@ -54,7 +54,7 @@ Result<Slices> PartsAt(std::string_view bytes, size_t* pos) {
           Code::kInvalid,
           Msg("truncated at byte {}: the {} that opens at byte {} is never closed",
               {bytes.size(), bytes[open] == '[' ? Msg("array") : Msg("object"), open}),
-          Msg("fetch or copy the file again; if it is whole, a quote or bracket is missing"));
+          Msg("fetch or copy the file again; if it is complete, a quote or bracket is missing"));
     }
     const size_t end = bytes.find_last_not_of(kBlanks, stop - 1) + 1;
     if (!is_empty) parts.push_back(bytes.substr(begin, std::max(begin, end) - begin));

@@ -104,7 +104,7 @@ class Driller {
     const v1::LogStatus* const status = node == nullptr ? nullptr : node->Log(name);
     if (status == nullptr) {
       return {Code::kUnavailable,
-              Msg("{} does not answer, or does not hold {}", {drill_.site, name})};
+              Msg("{} is not responding, or does not hold {}", {drill_.site, name})};
     }
     const DrillRoom reserve = DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
     const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
@@ -165,7 +165,7 @@ class Driller {
       AddTrouble(Msg("restoring took {} s, and {} are allowed",
                      {static_cast<int64_t>(drill_.seconds), config_.seconds_max}));
     if (beyond(drill_.age_seconds, config_.age_seconds_max))
-      AddTrouble(Msg("the age of the restored moment was {} s, and {} are allowed",
+      AddTrouble(Msg("the age of the recovery point was {} s, and {} are allowed",
                      {static_cast<int64_t>(drill_.age_seconds), config_.age_seconds_max}));
     if (troubles_ <= kTroublesMax) return;
     drill_.troubles.push_back(Msg("and {} more", {troubles_ - kTroublesMax}).English());
@@ -180,9 +180,9 @@ class Driller {
     if (half != nullptr && half->instead && FindLoss(plan_.losses, LossKind::kGap) == nullptr &&
         (half->kind == LossKind::kAwaitsCopy ||
          half->instead->time_us > plan_.database->captured.boundary.time_us - kRereadingMaxUs)) {
-      handle_.audience()->Note(
-          Msg("SPSE has just changed a table, so the drill takes the moment before, {}.",
-              {MomentMsg(half->instead->time_us)}));
+      handle_.audience()->Note(Msg(
+          "SPSE has just changed a table, so the drill uses the recovery point before that, {}.",
+          {MomentMsg(half->instead->time_us)}));
       request.as_of = restore::AtIndex(half->instead->as_of);
       plan_ = {};  // two lists of files would need twice the memory
       ASSIGN_OR_RETURN(plan_, MakePlan(handle_, request));

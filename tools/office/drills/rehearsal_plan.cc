@@ -74,7 +74,7 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
     setting.options.dir = plan->warm_dir + ".rehearsal";
     if (DirectoriesMeet(setting.options.dir, setting.local.warm_dir)) {
       return {Code::kPrecondition,
-              Msg("a rehearsal in {} would touch a warm copy", {plan->warm_dir}),
+              Msg("a rehearsal in {} would touch a warm standby", {plan->warm_dir}),
               Msg("--dir names another directory")};
     }
   }
@@ -187,7 +187,7 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
           "neither another system nor the office's database. No bidder may reach it. Kembar's port "
           "stays open."));
   for (const Msg& task : password_tasks) add(task);
-  const Msg why = Msg("SPSE must not touch the warm copy.") + " ";
+  const Msg why = Msg("SPSE must not touch the warm standby.") + " ";
   if (!plan.warm_database.empty())
     add(why + PointingTask(plan.warm_database, facts.database->name));
   if (!plan.warm_dir.empty()) add(why + PointingTask(plan.warm_dir, facts.directory->dir));

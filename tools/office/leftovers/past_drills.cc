@@ -69,8 +69,8 @@ TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& fac
   const Msg when = MomentMsg(drill.time_us);
   const bool warm = (facts.database && !facts.database->standby.empty()) ||
                     (facts.directory && facts.directory->warm);
-  Msg text = warm ? Msg("Without its warm copies, the takeover would take about {}, like the drill "
-                        "of {}. With them, it is faster.",
+  Msg text = warm ? Msg("Without its warm standbys, the takeover would take about {}, like the "
+                        "drill of {}. With them, it is faster.",
                         {time, when})
                   : Msg("The takeover will take about {}, like the drill of {}.", {time, when});
   const uint64_t files = facts.directory ? facts.directory->files : 0;

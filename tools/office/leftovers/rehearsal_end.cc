@@ -133,7 +133,7 @@ Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting)
   for (const Msg& note : notes) setting.handle.audience()->Note(Msg("Note: {}", {note}));
   if (!notes.empty())
     setting.handle.audience()->Note(
-        Msg("The rehearsal has ended, also if the takeover does not go on."));
+        Msg("The rehearsal has ended, even if the takeover does not continue."));
   return notes;
 }
 

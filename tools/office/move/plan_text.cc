@@ -179,7 +179,7 @@ Status RefusalOfSynchronousCommit(const MovePlan& plan) {
 }
 
 Status RefusalOfWarmCopy(const std::string& place) {
-  return {Code::kPrecondition, Msg("{} is a warm copy, which Kembar itself fills", {place}),
+  return {Code::kPrecondition, Msg("{} is a warm standby, which Kembar itself fills", {place}),
           Msg("to let SPSE work with it, use kembarctl takeover")};
 }
 

@@ -29,7 +29,7 @@ void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
   if (major > database.office_version / 10'000) {
     agenda->warnings.push_back(
         Msg("This site has PostgreSQL {}, and the office has {}. The older one may refuse parts of "
-            "the database on the way home. It is best to have the same version at both sites.",
+            "the database during a failback. It is best to have the same version at both sites.",
             {here, there}));
   }
 }
@@ -86,7 +86,7 @@ void JudgeDisks(const TakeoverFacts& facts, Agenda* agenda) {
         database != nullptr && database->device == disk.device && database->standby.empty();
     if (disk.free_bytes < disk.bytes) {
       AddLack(agenda, true,
-              Msg("{} has {} of room, and the files need {}",
+              Msg("{} has {} of free space, and the files need {}",
                   {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes)}),
               AnotherDirectory(facts));
     } else if (disk.free_files < disk.files) {
@@ -96,7 +96,7 @@ void JudgeDisks(const TakeoverFacts& facts, Agenda* agenda) {
               AnotherDirectory(facts));
     } else if (shared && disk.bytes > 0 && disk.free_bytes - disk.bytes < database->bytes) {
       AddLack(agenda, false,
-              Msg("{} has {} of room, and the files and the database need about {}",
+              Msg("{} has {} of free space, and the files and the database need about {}",
                   {disk.dir, BytesMsg(disk.free_bytes), BytesMsg(disk.bytes + database->bytes)}),
               AnotherDirectory(facts));
     }
@@ -127,13 +127,13 @@ void JudgeDatabase(const TakeoverFacts& facts, Agenda* agenda) {
   }
   if (database.standby.empty() && database.free_bytes && *database.free_bytes < database.bytes) {
     AddLack(agenda, false,
-            Msg("PostgreSQL has {} of room, and the database needs about {}",
+            Msg("PostgreSQL has {} of free space, and the database needs about {}",
                 {BytesMsg(*database.free_bytes), BytesMsg(database.bytes)}),
             Msg("enlarge that disk"));
   } else if (database.free_bytes && *database.free_bytes < database.bytes) {
     agenda->warnings.push_back(
-        Msg("If the warm copy cannot be used, the database needs about {}. PostgreSQL has only {} "
-            "of room.",
+        Msg("If the warm standby cannot be used, the database needs about {}. PostgreSQL has only "
+            "{} of free space.",
             {BytesMsg(database.bytes), BytesMsg(*database.free_bytes)}));
   }
   JudgeOccupant(facts, agenda);
@@ -264,9 +264,10 @@ Msg FailoverStepText(const TakeoverFacts& facts) {
 }
 
 Msg DatabaseStepText(const DatabaseFacts& database) {
-  Msg text = database.standby.empty()
-                 ? Msg("Create the database {} with its roles, and fill it.", {database.name})
-                 : Msg("Make the warm copy {} the database {}.", {database.standby, database.name});
+  Msg text =
+      database.standby.empty()
+          ? Msg("Create the database {} with its roles, and fill it.", {database.name})
+          : Msg("Make the warm standby {} the database {}.", {database.standby, database.name});
   if (!database.can_be_recorded && database.can_be_restarted) {
     text += " " + Msg("PostgreSQL is restarted for this.");
   }

@@ -155,7 +155,7 @@ Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candid
     if (agreed_.contains(log)) continue;
     if (!yes_) {
       return {Code::kPrecondition,
-              Msg("{} still answered when it was invited, so nobody has agreed to a failover",
+              Msg("{} still responded when it was invited, so nobody has agreed to a failover",
                   {SiteName(plan_.name)}),
               Msg("at {}, end the invitation with Ctrl-C, and type it again", {needed.request.to})};
     }

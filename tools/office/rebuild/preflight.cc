@@ -417,7 +417,7 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   }
   if (installed && !here.empty() && !client::IsSame(here, o.to)) {
     return WrongUsage(Msg("this server is {}, not {}", {SiteName(here), SiteName(o.to)}),
-                      Msg("type the command on the server that takes over; after the way home, "
+                      Msg("type the command on the server that takes over; after the failback, "
                           "type here: kembarctl source leave"));
   }
   for (std::string& site : o.without) site = handle.cluster()->NameOf(site);

@@ -88,11 +88,11 @@ void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
         good[address] = asked.ok() || asked.code() == Code::kDenied;
       }
       if (good[address]) continue;
-      checks->push_back(AddressFault(
-          {Code::kPrecondition,
-           Msg("{} has the address {}, which no site has in kembard.toml, and where nobody answers",
-               {file, address}),
-           kSeeAddressChanges}));
+      checks->push_back(AddressFault({Code::kPrecondition,
+                                      Msg("{} has the address {}, which no site has in "
+                                          "kembard.toml, and where nothing responds",
+                                          {file, address}),
+                                      kSeeAddressChanges}));
       // Any other file may be a copy that no program reads.
       const std::string name = std::filesystem::path(file).filename();
       if (name != kSavedSitesFile && name != "agent.toml" && name != "notify.toml")
@@ -172,10 +172,10 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
     if (backoff.Wait(deadline)) continue;
     if (LinkedSites(here).contains(other.name()))
       return CannotDialBack(here.node(), other.name(), other.address());
-    return {
-        Code::kUnavailable,
-        Msg("the node of {} does not answer at {} yet", {SiteName(other.name()), other.address()}),
-        Msg("type there: kembarctl doctor")};
+    return {Code::kUnavailable,
+            Msg("the node of {} is not responding at {} yet",
+                {SiteName(other.name()), other.address()}),
+            Msg("type there: kembarctl doctor")};
   }
 }
 

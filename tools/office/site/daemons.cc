@@ -87,7 +87,7 @@ Check CheckRunning(const std::string& program, const std::string& file) {
   if (!state->is_first)
     return tells(Msg("the agent has not caught up since its start"),
                  Msg::Plain("kembarctl status"));
-  return tells(Msg("the first copy is not finished"),
+  return tells(Msg("the initial sync is not finished"),
                Msg("sudo kembarctl protect    (it shows the time that is left)"));
 }
 

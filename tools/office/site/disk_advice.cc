@@ -48,8 +48,8 @@ std::optional<Msg> DiskAdviceForSize(uint64_t bytes, const std::vector<LinkLimit
   if (bytes <= in_a_day) return std::nullopt;
   const Msg time = LineDaysMsg(static_cast<double>(bytes) / static_cast<double>(in_a_day));
   return WithTheDiskWay(
-      Msg(limited ? Words("With link_limit, on a line of 5 Mbit/s, {} of files need about {}.")
-                  : Words("On a line of 5 Mbit/s, {} of files need about {}."),
+      Msg(limited ? Words("With link_limit, on a link of 5 Mbit/s, {} of files need about {}.")
+                  : Words("On a link of 5 Mbit/s, {} of files need about {}."),
           {BytesMsg(bytes), time}),
       command);
 }

@@ -93,7 +93,7 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
   // While uploads never pause, some file always waits. An agent up to 0.7.0 lacks this metric.
   const auto age = values.find("kembar_agent_documents_recovery_point_age_seconds");
   if (age != values.end() && std::isfinite(age->second)) state.files_finished = true;
-  state.is_first = health.find(kInitialSyncRuns.english) != health.npos;
+  state.is_first = health.find(Msg(kInitialSyncRuns).English()) != health.npos;
   constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
   const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');
   const auto alarm = std::ranges::find_if(
@@ -108,7 +108,7 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
 Result<CopyState> AskAgent(const std::string& http) {
   ASSIGN_OR_RETURN(const std::string metrics, FetchPage(http, "/metrics"));
   if (metrics.find("kembar_agent_build_info") == metrics.npos) {
-    return Status(Code::kUnavailable, Msg("{} does not answer as an agent", {http}));
+    return Status(Code::kUnavailable, Msg("{} does not respond as an agent", {http}));
   }
   ASSIGN_OR_RETURN(const std::string health, FetchPage(http, "/healthz"));
   return ReadCopyState(metrics, health);
@@ -128,7 +128,7 @@ Msg CopyProgressText(const CopyAmount& amount, const CopyState& state, double fi
   if (amount.in_log && amount.rows == 0 && !state.rows_finished)
     return Msg("The agent still compares the rows. It has read {}.", {CountMsg(state.rows)});
   const double share = ShareCopied(amount, state);
-  Msg text = Msg(amount.in_log ? Words("Compared: {} %") : Words("First copy: {} %"),
+  Msg text = Msg(amount.in_log ? Words("Compared: {} %") : Words("Initial sync: {} %"),
                  {static_cast<int>(share * 100)});
   if (amount.rows > 0) {
     text += ", " +

@@ -145,7 +145,7 @@ Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRe
        state == GRPC_CHANNEL_IDLE || state == GRPC_CHANNEL_CONNECTING;
        state = channel->GetState(/*try_to_connect=*/true)) {
     if (!channel->WaitForStateChange(state, until))
-      return Status(Code::kTimeout, Msg("{} does not answer", {address}));
+      return Status(Code::kTimeout, Msg("{} is not responding", {address}));
   }
   const auto join = v1::Join::NewStub(channel);
   return client::Call(join.get(), &v1::Join::Stub::Exchange, request, kAdmissionWait,

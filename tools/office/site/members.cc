@@ -37,7 +37,7 @@ Status IdentifyMember(client::NodeStubs* node, const std::string& log, client::M
   for (const v1::LogStatus& held : status.logs()) {
     if (!client::IsSame(held.log(), log)) continue;
     return {Code::kExists, Msg("log {} exists on node {} already", {held.log(), member->name}),
-            Msg("a new server needs only kembard: it fetches the log by itself (runbook, \"The "
+            Msg("a new server needs only kembard: it fetches the log automatically (runbook, \"The "
                 "server comes back\")")};
   }
   return Status::Ok();

@@ -42,7 +42,7 @@ Msg PlanRemarks(const PostgresFacts& facts) {
   if (facts.closed.empty()) return text;
   for (const Msg& sentence : ClosedObjectsText(facts))
     text += Msg("Warning: {}", {sentence}) + "\n";
-  text += Msg("Kembar does not change that. To mend it, run this as postgres in the database {}:",
+  text += Msg("Kembar does not change that. To fix it, run this as postgres in the database {}:",
               {facts.database}) +
           "\n";
   constexpr size_t kStatementsShown = 20;
@@ -124,8 +124,9 @@ ServerNeeds NeedsOfServer(const PostgresFacts& facts) {
     found.unchecked.push_back(
         Msg("This role could not check pg_hba.conf and the other configuration files."));
   if (!facts.machine_read)
-    found.unchecked.push_back(Msg(
-        "It could not check the room for PostgreSQL's WAL. On SPSE's server, --here does that."));
+    found.unchecked.push_back(
+        Msg("It could not check the disk space for PostgreSQL's WAL. On SPSE's server, --here does "
+            "that."));
   return found;
 }
 

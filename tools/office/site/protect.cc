@@ -157,8 +157,9 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
 Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection) {
   const Result<RoomPlan> plan = PlanRoomForProtection(handle, *protection);
   if (!plan.ok()) {
-    handle.audience()->Note(Msg(
-        "Warning: {}", {plan.status().Prepend(Msg("the room at the sites is not known")).Told()}));
+    handle.audience()->Note(
+        Msg("Warning: {}",
+            {plan.status().Prepend(Msg("the free disk space at the sites is not known")).Told()}));
     return {};
   }
   if (!plan->fault.ok() && plan->of_first_copy) {
@@ -202,7 +203,7 @@ Status StartProtection(const Protection& protection, Audience* audience) {
                   Msg("the agent runs, but it cannot be asked for its progress"),
                   Msg("set http in {}, or see kembarctl status", {AgentFilePath()}));
   }
-  audience->Note(Msg("The agent runs. It goes on with the first copy if you press Ctrl-C."));
+  audience->Note(Msg("The agent runs. It continues the initial sync if you press Ctrl-C."));
   return WatchFirstCopy(file.http, amount, audience).status();
 }
 

@@ -140,7 +140,7 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
        .other_log = is_peer && !allowed && BringsOtherLog(here, shared, name, candidacy)});
   if (occupant == Occupant::kInUse && order.replace) {
     return Status(Code::kPrecondition,
-                  Msg("the old server of {} still answers, or has stopped just now", {name}),
+                  Msg("the old server of {} still responds, or has stopped just now", {name}),
                   Msg("if this one replaces it, stop kembard there, and try again a little later. "
                       "Another office needs another name"));
   }
@@ -168,7 +168,7 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
       std::ranges::all_of(brought, is_known))
     return occupant;
   return Status(Code::kPrecondition,
-                Msg("the institution {} is known at {} with another authority", {its, own.name}),
+                Msg("the institution {} is known at {} with another CA", {its, own.name}),
                 Msg("if {} really belongs to it, add at {} the option --allow-institution {}",
                     {name, own.name, its}));
 }

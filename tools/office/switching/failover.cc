@@ -220,10 +220,10 @@ class FailoverRun {
                                             {capture.name, FormatTime(capture.time_us)}));
     }
     safe_until_us_ = JudgeSafety(facts).UntilAt(request_.to);
-    known->Add(safe_until_us_ == 0 ? Msg("No moment is known up to which {} has everything.",
-                                         {SiteName(request_.to)})
-                                   : Msg("Data up to {} is safe in {}.",
-                                         {FormatTime(safe_until_us_), SiteName(request_.to)}));
+    known->Add(safe_until_us_ == 0
+                   ? Msg("No recovery point is known for {}.", {SiteName(request_.to)})
+                   : Msg("Data up to {} is safe in {}.",
+                         {FormatTime(safe_until_us_), SiteName(request_.to)}));
   }
 
   failover::Answer CarryOut(const failover::Confirm& action) {

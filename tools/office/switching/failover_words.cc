@@ -9,11 +9,11 @@ namespace {
 void DescribeSite(const failover::NodeFact& node, std::vector<Msg>* lines) {
   const std::string site = SiteName(node.name);
   if (!node.refusal.empty()) {
-    lines->push_back(Msg("{} answers, but refuses you: {}", {site, Msg::Finished(node.refusal)}));
+    lines->push_back(Msg("{} responds, but refuses you: {}", {site, Msg::Finished(node.refusal)}));
   } else if (!node.reachable) {
-    lines->push_back(Msg("{} does not answer at {}.", {site, node.address}));
+    lines->push_back(Msg("{} is not responding at {}.", {site, node.address}));
   } else if (node.held.durable_index == 0) {
-    lines->push_back(Msg("{} answers, but has none of the data.", {site}));
+    lines->push_back(Msg("{} responds, but has none of the data.", {site}));
   } else if (node.is_primary) {
     lines->push_back(Msg("{} is the primary site so far.", {site}));
   } else if (node.contact_ms_ago < 0) {

@@ -98,7 +98,7 @@ Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
     if (!only.empty() && view.name != only) continue;
     if (!view.reachable) {
       handle.audience()->Note(
-          Msg("note: site {} does not answer; its quarantine is not shown", {view.label()}));
+          Msg("note: site {} is not responding; its quarantine is not shown", {view.label()}));
     }
     if (view.Log(handle.log()) == nullptr) continue;
     const Status read =

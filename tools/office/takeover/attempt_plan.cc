@@ -107,7 +107,7 @@ Status TakeoverAttempt::ChooseMoment() {
   if (options().without.empty() && !leads && !view.primary.empty()) {
     const client::NodeView* const primary = handle_.cluster()->Find(view.primary);
     if (primary != nullptr && primary->reachable) return {};
-    return {Code::kUnavailable, Msg("{} does not answer", {SiteName(view.primary)}),
+    return {Code::kUnavailable, Msg("{} is not responding", {SiteName(view.primary)}),
             Msg("only if that site is lost: kembarctl takeover --to {} --without {}",
                 {options().to, view.primary})};
   }
@@ -268,8 +268,9 @@ void TakeoverAttempt::SayWhatCanBeLost() {
     audience->Note(Msg("Stop SPSE at the other site before you go on."));
   }
   if (options().accept_loss && waits) {
-    audience->Note(Msg(
-        "Warning: if its agent does not answer, you accept the loss of what it has not recorded."));
+    audience->Note(
+        Msg("Warning: if its agent does not respond, you accept the loss of what it has not "
+            "recorded."));
   }
   SayDoubts();
   audience->Note(choices_);

@@ -113,7 +113,7 @@ Msg AccountText(const RecoveryAccount& account, const std::string& site) {
   const Msg all = MomentMsg(account.safe_until_us);
   std::vector<Msg> lines = RecoverySentences(account, {.now_us = WallUs()});
   if (account.safe_until_us == 0) {
-    lines.insert(lines.begin(), Msg("It is not known up to which moment {} has all data.", {name}));
+    lines.insert(lines.begin(), Msg("The recovery point of {} is not known.", {name}));
   } else if (lines.empty() || account.proof != FileProof::kFull) {
     lines.insert(
         lines.begin(),

@@ -74,7 +74,7 @@ Status CheckNoCommitWaits(postgres::Connection* connection, const agent::Postgre
   ASSIGN_OR_RETURN(const postgres::Value names,
                    connection->QueryValue("SHOW synchronous_standby_names"));
   if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
-  return {Code::kPrecondition, Msg("commits of this PostgreSQL wait for the agent"),
+  return {Code::kPrecondition, Msg("synchronous commits of this PostgreSQL wait for the agent"),
           Msg("to end this: {}", {postgres::ReleaseCommitsHint(connection->where())})};
 }
 

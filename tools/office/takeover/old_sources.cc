@@ -153,7 +153,7 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& 
   const failover::Request back = setting.SwitchoverTo(journal.from);
   if (!PreviewFailover(handle, back).ok()) return losses;
   handle.audience()->Note(
-      Msg("The old agent does not answer here, so it is asked in {}.", {SiteName(journal.from)}));
+      Msg("The old agent is not responding here, so it is asked in {}.", {SiteName(journal.from)}));
   RETURN_IF_ERROR(SwitchAsAgreed(handle, back, {}));
   ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
   const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&

@@ -147,7 +147,7 @@ Result<bool> TakeoverSteps::AwaitStandby() {
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
   if (preflight_->facts.database->standby.empty()) return false;
-  ProgressFn progress = handle_.audience()->Progress(Msg("The warm copy catches up"));
+  ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
   client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
@@ -161,7 +161,8 @@ Result<bool> TakeoverSteps::AwaitStandby() {
   ASSIGN_OR_RETURN(standby, server.FindStandby(log_.get(), copy.source()));
   if (!standby || standby->index != wanted) {
     handle_.audience()->Note(
-        Msg("The warm copy is not at that moment, so the database is restored from the log."));
+        Msg("The warm standby is not at that recovery point, so the database is restored from the "
+            "log."));
     return false;
   }
   standby_ = std::move(standby);
@@ -288,9 +289,9 @@ Status TakeoverSteps::Compare(TakeoverOutcome* outcome) {
   }
   // What differs in a warm standby is no loss, because the log has it.
   if (!rows.empty() && std::exchange(journal_->warm_database, false)) {
-    Remark(Msg("The warm copy {} was not used: {}.", {journal_->built, rows[0].what}));
+    Remark(Msg("The warm standby {} was not used: {}.", {journal_->built, rows[0].what}));
     handle_.audience()->Note(
-        Msg("The warm copy differs from the log, so the database is restored from the log."));
+        Msg("The warm standby differs from the log, so the database is restored from the log."));
     outcome->rows_gone = true;
     return {};
   }

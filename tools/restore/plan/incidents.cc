@@ -60,7 +60,7 @@ Msg LeftOutMsg(const Cost& cost) {
 
 Msg AgeOfEnded(const Incident& ended) {
   const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
-  return Msg("No incident is open. The last good moment of incident {} was {}, {} ago.",
+  return Msg("No incident is open. The last good recovery point of incident {} was {}, {} ago.",
              {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)});
 }
 
@@ -72,7 +72,7 @@ Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) 
   audience->Note(left_out.ok() ? LeftOutMsg(*left_out)
                                : Msg("warning: {}", {left_out.status().what()}));
   if (!audience->CanAsk()) return {};
-  return audience->Confirm(Msg("Type {} to use that old moment:", {kLastGood}), kLastGood);
+  return audience->Confirm(Msg("Type {} to use that old recovery point:", {kLastGood}), kLastGood);
 }
 
 // Incidents that were open at the same time are one accident, also after they have ended. One of
@@ -128,7 +128,7 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(handle));
   if (all.empty()) {
     return Status(Code::kNotFound,
-                  Msg("this log has had no incident, so it has no last good moment"),
+                  Msg("this log has had no incident, so it has no last good recovery point"),
                   Msg("for the newest state, leave --as-of out"));
   }
   if (std::ranges::all_of(all, &Incident::expiry)) {
@@ -165,8 +165,8 @@ Result<uint64_t> FindLastGoodFiles(const client::LogHandle& handle) {
   audience->Note(AgeOfEnded(first));
   audience->Note(Msg("All files that were changed since then count as damaged."));
   if (audience->CanAsk()) {
-    RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to use that old moment:", {kLastGoodFiles}),
-                                      kLastGoodFiles));
+    RETURN_IF_ERROR(audience->Confirm(
+        Msg("Type {} to use that old recovery point:", {kLastGoodFiles}), kLastGoodFiles));
   }
   return first.last_good_index;
 }
@@ -210,10 +210,11 @@ Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of)
   if (held == (as_of == kLastGood)) return {};
   if (held) {
     return {Code::kPrecondition,
-            Msg("the warm copies stay at the last good moment while an incident is open"),
+            Msg("the warm standbys stay at the last good recovery point while an incident is open"),
             Msg("kembarctl incident close {} --reason TEXT", {open.front().id})};
   }
-  return {Code::kPrecondition, Msg("no incident holds the warm copies at a last good moment"),
+  return {Code::kPrecondition,
+          Msg("no incident holds the warm standbys at a last good recovery point"),
           Msg("restore into a new database and directory with --as-of last-good")};
 }
 

@@ -179,9 +179,9 @@ class LossFinder {
       const bool no_database = source.starts_with(kDatabaseSources) && !plan_->database;
       Add({LossKind::kFirstCopy,
            no_database
-               ? Msg("the first copy of {} was not finished, so the whole database is missing",
+               ? Msg("the initial sync of {} was not finished, so the whole database is missing",
                      {source})
-               : Msg("the first copy of {} was not finished", {source}),
+               : Msg("the initial sync of {} was not finished", {source}),
            {source},
            UncountedOf(source),
            Msg("wait if the office still runs")});

@@ -208,9 +208,10 @@ Status LossError(const Loss& loss) {
   Msg hint = loss.hint;
   if (const auto& earlier = loss.instead) {
     const Msg later = CostMsg(earlier->cost);
-    hint = Msg("{}; or add --as-of {} for the last whole moment, {}, which leaves out {}",
-               {hint, earlier->as_of, MomentMsg(earlier->time_us),
-                later.empty() ? Msg("no later row or file") : later});
+    hint =
+        Msg("{}; or add --as-of {} for the last complete recovery point, {}, which leaves out {}",
+            {hint, earlier->as_of, MomentMsg(earlier->time_us),
+             later.empty() ? Msg("no later row or file") : later});
   }
   return {Code::kPrecondition,
           cost.empty() ? loss.what : Msg("{}. That concerns {}", {loss.what, cost}), hint};

@@ -99,7 +99,7 @@ Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string
                               const std::string& source) {
   if (text == kLastGood) {
     ASSIGN_OR_RETURN(const uint64_t index, FindLastGood(handle));
-    handle.audience()->Note(Msg("as of the last good moment, record {}", {index}));
+    handle.audience()->Note(Msg("as of the last good recovery point, record {}", {index}));
     return ParseAsOf(std::to_string(index), WallUs());
   }
   if (text == kLastGoodFiles) {
@@ -115,10 +115,11 @@ Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string
   ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(handle, source));
   const auto whole = std::ranges::find(cuts, uint64_t{0}, &Cut::missing_documents);
   if (whole == cuts.end()) {
-    return Status(Code::kNotFound,
-                  Msg("documents are missing at every moment that was tried; the newest lacks {}",
-                      {cuts.front().example}),
-                  Msg("--as-of INDEX restores as of any moment and names what is missing"));
+    return Status(
+        Code::kNotFound,
+        Msg("documents are missing at every recovery point that was tried; the newest lacks {}",
+            {cuts.front().example}),
+        Msg("--as-of INDEX restores as of any point and names what is missing"));
   }
   handle.audience()->Note(Msg("as of the cut at record {}, {}",
                               {whole->boundary.index, MomentMsg(whole->boundary.time_us)}));

@@ -72,7 +72,7 @@ Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
     if (here.empty()) {
       const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
       return Status(Code::kNotFound,
-                    (then ? Msg("the log has no file {} at that moment", {typed})
+                    (then ? Msg("the log has no file {} at that recovery point", {typed})
                           : Msg("the log has no file {}", {typed})),
                     Msg("give the path below the uploads folder, such as 2026/07/bid.pdf"));
     }

@@ -281,7 +281,8 @@ class WantedFinder {
     }
     for (const std::string& item : wish.keep) {
       if (wanted_.rows.erase(item) + documents_.erase(item) > 0) continue;
-      return WrongUsage(Msg("--keep: {} has no item {} at that moment", {package_, item}), Msg());
+      return WrongUsage(Msg("--keep: {} has no item {} at that recovery point", {package_, item}),
+                        Msg());
     }
     for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
     const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
@@ -569,7 +570,7 @@ Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const s
     ASSIGN_OR_RETURN(wanted, WantedFinder(&past, package, request.as_of, begun).Run(wish));
     if (wanted.rows.empty() && wanted.plan.files.found.documents.empty()) {
       return Status(Code::kNotFound,
-                    Msg("the log has nothing of package {} at that moment", {package}),
+                    Msg("the log has nothing of package {} at that recovery point", {package}),
                     Msg("kembarctl package show {}", {ShellWord(package)}));
     }
     return std::move(wanted.plan.files.found);

@@ -58,7 +58,7 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
     ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
     if (found) continue;
     return Status(Code::kNotFound,
-                  Msg("package {} has no rows in the log at that moment", {package}),
+                  Msg("package {} has no rows in the log at that recovery point", {package}),
                   Msg("see kembarctl package list"));
   }
   if (!options.packages.empty()) {
@@ -75,7 +75,7 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
     }
     if (found) continue;
     return Status(Code::kNotFound,
-                  Msg("table {} has no rows in the log at that moment", {table.Display()}),
+                  Msg("table {} has no rows in the log at that recovery point", {table.Display()}),
                   Msg("name it as SCHEMA.TABLE"));
   }
   return rows;

@@ -60,8 +60,8 @@ Result<Restored> FillWith(postgres::Connection* connection, ConnectionPool* pool
                           const RestoreOptions& options, const OnProgress& progress) {
   if (captured.pre_data.empty() || captured.post_data.empty()) {
     const std::string missing = captured.pre_data.empty() ? kPreDataItem : kPostDataItem;
-    return Status(Code::kNotFound, Msg("the log holds no {} at that moment", {missing}),
-                  Msg("it was not captured by kembar-agent, or the first copy is not finished"));
+    return Status(Code::kNotFound, Msg("the log holds no {} at that recovery point", {missing}),
+                  Msg("it was not captured by kembar-agent, or the initial sync is not finished"));
   }
   const auto make = [&](const std::vector<SchemaObject>& objects) {
     return MakeObjects(connection, objects, options.on_refused);

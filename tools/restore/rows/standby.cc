@@ -43,7 +43,8 @@ Status DropSchema(postgres::Connection* connection, const std::string& schema) {
 Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::string& source) {
   ASSIGN_OR_RETURN(const SinkPosition position, ReadPosition(connection, source));
   if (position.index > 0) return position.index;
-  return Status(Code::kNotFound, Msg("{} is not a warm copy of {}", {connection->where(), source}),
+  return Status(Code::kNotFound,
+                Msg("{} is not a warm standby of {}", {connection->where(), source}),
                 Msg("kembar-agent must have filled it; was it promoted already?"));
 }
 
@@ -104,15 +105,14 @@ Status TakeSinkRole(postgres::Connection* connection) {
     return {Code::kDenied, Msg("the warm database waits for another role: {}", {plain.what()}),
             filled
                 ? Msg("give it a role of its own, as docs/more/upgrade.md says; it keeps its rows")
-                : Msg("give the warm copy a role of its own, as docs/more/warm-copies.md says")};
+                : Msg("give the warm standby a role of its own, as docs/more/warm-copies.md says")};
   }
   RETURN_IF_ERROR(plain);
   const Status role = connection->Execute("SET session_replication_role = replica");
   if (role.ok()) return {};
   return Status(Code::kUnavailable, role.what(),
-                Msg("GRANT SET ON PARAMETER session_replication_role TO the warm copy's role; this "
-                    "needs "
-                    "PostgreSQL 15"))
+                Msg("GRANT SET ON PARAMETER session_replication_role TO the warm standby's role; "
+                    "this needs PostgreSQL 15"))
       .Because(role.cause());
 }
 
@@ -149,11 +149,12 @@ Status BeginAt(postgres::Connection* connection, const std::string& source,
   // These errors say that the table or its schema is not there.
   if (!held.ok() && !Contains({"42P01", "3F000"}, connection->sqlstate())) return held.status();
   if (held.ok() && held->size() == 1) return {};
-  return Status(Code::kPrecondition,
-                Msg("{}: kembar.sink_position no longer says that the database is at index {}: it "
-                    "was taken away from the agent",
-                    {connection->where(), index}),
-                Msg("stop the agent of this warm copy; a new one begins with an empty database"));
+  return Status(
+      Code::kPrecondition,
+      Msg("{}: kembar.sink_position no longer says that the database is at index {}: it "
+          "was taken away from the agent",
+          {connection->where(), index}),
+      Msg("stop the agent of this warm standby; a new one begins with an empty database"));
 }
 
 Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
@@ -191,7 +192,7 @@ Status CheckFollowsLog(postgres::Connection* connection, const std::string& log)
           "SELECT pg_catalog.obj_description('kembar.sink_position'::regclass, 'pg_class')"));
   if (!its || its == log) return {};
   return {Code::kExists, Msg("it follows {}, not {}", {*its, log}),
-          Msg("a warm copy needs a database of its own that is empty: createdb")};
+          Msg("a warm standby needs a database of its own that is empty: createdb")};
 }
 
 Status NoteFollowedLog(postgres::Connection* connection, const std::string& log) {

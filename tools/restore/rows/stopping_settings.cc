@@ -17,7 +17,7 @@ Result<std::vector<Msg>> FindStoppingSettings(postgres::Connection* connection) 
   if (const std::string& names = postgres::Text(settings.at(0)[0]); !names.empty()) {
     warnings.push_back(
         Msg("Each commit of SPSE would wait here for a standby: {}. An agent cannot confirm any "
-            "before its first copy. Unless another standby does that: {}",
+            "before its initial sync. Unless another standby does that: {}",
             {names, postgres::ReleaseCommitsHint(connection->where())}));
   }
   if (settings[0][1] == "on") {

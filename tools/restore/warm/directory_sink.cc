@@ -114,19 +114,19 @@ class DirectorySink::Session {
       if (sink_->owned_) {
         return Incurable(
             {Code::kPrecondition, Msg("it was taken away from the agent")},
-            Msg("stop the agent of this warm copy; a new one begins with an empty directory"));
+            Msg("stop the agent of this warm standby; a new one begins with an empty directory"));
       }
       claim = Claim::Make(tree, Owner());
       if (claim.status().code() == Code::kExists) {
         return Incurable(claim.status(),
-                         Msg("a warm copy needs a directory of its own that is empty"));
+                         Msg("a warm standby needs a directory of its own that is empty"));
       }
     }
     RETURN_IF_ERROR(claim.status().Prepend(Msg::Plain(sink_->options_.dir)));
     const std::string& owner = claim->standing().owner;
     if (!owner.empty() && owner != Owner()) {
       return Incurable({Code::kExists, Msg("it follows {}, not {}", {owner, Owner()})},
-                       Msg("a warm copy needs a directory of its own that is empty"));
+                       Msg("a warm standby needs a directory of its own that is empty"));
     }
     sink_->owned_ = true;
     return claim;

@@ -117,8 +117,8 @@ class Sink::Session {
     ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log_.get(), newest));
     const Status empty = CheckEmpty(connection_.get(), captured);
     if (empty.code() == Code::kExists) {
-      return Incurable(
-          empty.WithHint(Msg("a warm copy needs a database of its own that is empty: createdb")));
+      return Incurable(empty.WithHint(
+          Msg("a warm standby needs a database of its own that is empty: createdb")));
     }
     return empty.ok() ? Fill(captured, nullptr) : empty;
   }

@@ -180,7 +180,7 @@ TEST(PrimaryFollower, AReadThatHasFailedIsFollowedByASearch) {
   };
   EXPECT_EQ(read({}), Code::kOk);
   const int asked = tebo.asked();
-  EXPECT_EQ(read({Code::kUnavailable, Msg("no answer")}), Code::kUnavailable);
+  EXPECT_EQ(read({Code::kUnavailable, Msg("no response")}), Code::kUnavailable);
   EXPECT_EQ(tebo.asked(), asked);
   EXPECT_EQ(read({}), Code::kOk);
   EXPECT_GT(tebo.asked(), asked);

@@ -85,7 +85,7 @@ class Nodes {
   }
   Result<NodeFact> Promise(const std::string& name, const Fence& fence) {
     NodeFact& node = (*this)[name];
-    if (!node.reachable) return Status(Code::kTimeout, Msg("{} does not answer", {name}));
+    if (!node.reachable) return Status(Code::kTimeout, Msg("{} is not responding", {name}));
     if (node.promised_epoch >= fence.epoch && node.promised_to != fence.candidate) {
       return Status(Code::kFenced, Msg("{} has promised to {}", {name, node.promised_to}));
     }
@@ -280,7 +280,7 @@ TEST(Proposer, DoesNotLeaveANewPrimaryWithoutItsMirror) {
 
 TEST(Proposer, PromotesAgainWhenTheAnswerWasLost) {
   Nodes nodes({MakeSilent("tebo"), MakeNode("jambi", kPair)});
-  nodes.promote_status_ = Status(Code::kTimeout, Msg("no answer"));
+  nodes.promote_status_ = Status(Code::kTimeout, Msg("no response"));
   ASSERT_OK(nodes.Run({.to = "jambi", .without = {"tebo"}}).status);
   EXPECT_THAT(nodes.actions(), ElementsAre("ask", "confirm", "ask", "fence jambi 2",
                                            "promote jambi 2", "promote jambi 2", "ask jambi"));

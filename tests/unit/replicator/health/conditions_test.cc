@@ -45,7 +45,7 @@ TEST(ReleasedPhrases, AreFrozen) {
   EXPECT_EQ(kReservedForOthers.english, "what is free on the disk is reserved for other logs");
   EXPECT_EQ(kNoSpaceForChunks.english, "the disk is nearly full, less than {} bytes are free");
   EXPECT_EQ(kNoCommonProtocol.english, "the versions cannot work together: {}, and {}");
-  EXPECT_EQ(kInitialSyncRuns.english, "the first copy is not finished");
+  EXPECT_EQ(Msg(kInitialSyncRuns).English(), "the first copy is not finished");
   const std::pair<std::string_view, Cause> sent[] = {
       {kDiskNearlyFull, Cause::kNoSpace},
       {kOverQuota.english, Cause::kNoSpace},

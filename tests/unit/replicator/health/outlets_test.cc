@@ -14,6 +14,7 @@
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
 #include "replicator/base/cause.h"
+#include "replicator/base/legacy_text.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/situation.h"
@@ -439,7 +440,7 @@ void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(NodeVi
   const admin::LogView view = admin::MakeLogView(nodes, kLogId, limits);
   EXPECT_EQ(admin::WorstOf(view), info.severity);
   ExpectForPeople(info, view);
-  const std::string sentence(info.sentence.english);
+  const std::string sentence(ReleasedPattern(info.sentence.english));
   const std::string words = sentence.substr(sentence.rfind('}') + 1);  // after the last value
   EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr(words));
 }

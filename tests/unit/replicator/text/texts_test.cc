@@ -16,7 +16,7 @@ TEST(Texts, PatternsAreTranslatedAndValuesAreNot) {
   const Msg message = Msg("no site is called {}", {"no answer"});
   EXPECT_EQ(TextIn(kId, message), "tidak ada lokasi bernama no answer");
   EXPECT_EQ(TextIn(kEn, message), "no site is called no answer");
-  EXPECT_EQ(TextIn(kId, Msg::Plain("a: ") + Msg("no answer")), "a: tidak ada respons");
+  EXPECT_EQ(TextIn(kId, Msg::Plain("a: ") + Msg("no response")), "a: tidak ada respons");
   EXPECT_EQ(TextIn(kId, Msg("what nobody has translated")), "what nobody has translated");
   EXPECT_EQ(TextIn(kId, Msg()), "");
 }
@@ -37,11 +37,23 @@ TEST(Texts, SentencesOfEarlierReleasesAreRecognised) {
 }
 
 TEST(Texts, PeopleReadTheNewEnglishAndProgramsTheReleasedOne) {
-  const Msg message = Msg("{} does not answer: {}", {"no answer", Msg("no answer")});
+  const Msg message = Msg("{} is not responding: {}", {"no answer", Msg("no response")});
   const std::string released = "no answer does not answer: no answer";
   EXPECT_EQ(TextIn(kEn, message), "no answer is not responding: no response");
   EXPECT_EQ(message.English(), released);
-  EXPECT_EQ(Msg::Decode(message.Encode()).value_or(Msg()).English(), released);
+  EXPECT_NE(message.Encode().find("{} does not answer: {}"), std::string::npos);
+  const Msg received = Msg::Decode(message.Encode()).value_or(Msg());
+  EXPECT_EQ(received.English(), released);
+  EXPECT_EQ(TextIn(kEn, received), TextIn(kEn, message));
+  EXPECT_EQ(TextIn(kId, received), TextIn(kId, message));
+}
+
+TEST(Texts, AFalseStatementIsCorrectedForProgramsToo) {
+  const std::string corrected = "wait. New data has no second copy";
+  EXPECT_EQ(Msg("wait. New data has no second copy").English(), corrected);
+  EXPECT_EQ(TextIn(kEn, Msg::Finished("wait. Nothing is lost")), corrected);
+  const std::string of_old_node = Msg("wait. Nothing is lost").Encode();
+  EXPECT_EQ(Msg::Decode(of_old_node).value_or(Msg()).English(), corrected);
 }
 
 TEST(Texts, AFinishedSentenceIsShownInTheNewEnglish) {
@@ -52,7 +64,8 @@ TEST(Texts, AFinishedSentenceIsShownInTheNewEnglish) {
 }
 
 TEST(Texts, CountsOfAHubAgreeWithTheirVerbs) {
-  EXPECT_EQ(TextIn(kEn, Msg("of {} logs, {} are critical and {} need a look", {1, 1, 0})),
+  EXPECT_EQ(TextIn(kEn, Msg("of {} {log|logs}, {} {is|are} critical and {} {needs|need} attention",
+                            {1, 1, 0})),
             "of 1 log, 1 is critical and 0 need attention");
 }
 
