@@ -54,13 +54,16 @@ Result<LockHolders> FindHoldersAgainstReaders(postgres::Connection* connection) 
 Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holders,
                       const client::Deadline& deadline) {
   constexpr int64_t kToGiveWayMs = 1'000;
+  // A shorter wait cannot end an autovacuum under the default deadlock_timeout. So even the last
+  // attempt gets this long.
+  constexpr int64_t kUsefulWaitMs = 1'000 + kToGiveWayMs;
   for (const LockHolder& holder : holders) {
     if (!holder.is_autovacuum) continue;
     ASSIGN_OR_RETURN(
         const postgres::Value deadlock_ms,
         connection->QueryValue("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"));
-    const int64_t wait_ms = std::clamp<int64_t>(
-        deadline.remaining().count(), 1, postgres::Number<int64_t>(deadlock_ms) + kToGiveWayMs);
+    const int64_t wait_ms = std::min(std::max<int64_t>(deadline.remaining().count(), kUsefulWaitMs),
+                                     postgres::Number<int64_t>(deadlock_ms) + kToGiveWayMs);
     RETURN_IF_ERROR(
         connection->Execute("BEGIN; SET LOCAL lock_timeout = " + std::to_string(wait_ms)));
     Status locked =

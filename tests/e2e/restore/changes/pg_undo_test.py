@@ -22,7 +22,7 @@ CREATE TABLE atur (kunci text PRIMARY KEY, isi int); INSERT INTO atur VALUES ('a
 SCORES = MAPPING.replace('"public.paket"}]', '"public.paket"}, '
                          '{table = "public.nilai", column = "tawar", parent = "public.tawar"}]')
 SLOW_VACUUM = """ALTER TABLE tawar SET (autovacuum_enabled = off, autovacuum_vacuum_cost_delay = 100,
-  autovacuum_vacuum_cost_limit = 1);
+  autovacuum_vacuum_cost_limit = 1, fillfactor = 10);
 INSERT INTO tawar (paket, harga, berkas) SELECT 1, n, repeat('x', 1500) FROM generate_series(1, 600) n;"""
 
 
@@ -110,7 +110,8 @@ class Undo(UndoCase):
         self.sql("ALTER TABLE tawar RESET (autovacuum_enabled)")
         vacuums = "SELECT 1 FROM pg_locks WHERE relation = 'tawar'::regclass AND mode = 'ShareUpdateExclusiveLock'"
         wait_for("autovacuum", lambda: self.sql(vacuums), 60)
-        self.undo(slip, "--timeout", 20)  # the vacuum would take twice as long
+        self.undo(slip, "--timeout", 90)  # the vacuum would take twice as long
+        self.assertIn("canceling autovacuum task", self.server.log_tail(1000))
         self.assert_as_twin()
 
     def check_list(self, update, delete):
