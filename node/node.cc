@@ -22,6 +22,7 @@
 #include "replicator/base/time.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/health/disk_space.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {

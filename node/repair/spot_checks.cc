@@ -10,6 +10,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/msg.h"
 #include "replicator/health/disk_space.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {

@@ -40,6 +40,7 @@
 #include "node/service/peer.h"
 #include "node/service/random.h"
 #include "node/service/rate_limit.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/protocols.h"
 
 namespace kembar {
@@ -72,6 +73,7 @@ struct PeerView {
   int64_t clocks_apart_ms = 0;          // the two clocks differ by at least this much
   std::optional<Release> release = {};  // at its last link; unset: none since this node started
   std::string dialled_at = {};          // its address in the configuration; empty: it has none
+  Cause refused_cause = {};
 };
 using PeerViews = std::map<std::string, PeerView>;
 
@@ -115,6 +117,7 @@ class Links final : public v1::Replication::AsyncService {
     int64_t backoff_ms = 0;
     std::string refused;  // why this node or the peer refuses the link; empty: neither does
     std::string told;     // what was logged last, so that each problem is logged once
+    Cause refused_cause = {};
 
     const std::string& institution() const {
       return config.institution.empty() ? identity.institution : config.institution;

@@ -13,6 +13,7 @@
 #include "replicator/health/disk_space.h"
 #include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar::blob {
 

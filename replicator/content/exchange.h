@@ -35,6 +35,7 @@
 #include <variant>
 #include <vector>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/status.h"
 #include "replicator/content/message.h"
@@ -62,6 +63,7 @@ struct Looked {  // the answer to a Look; empty when this node does not know the
   std::vector<Digest> held;
   std::vector<Digest> missing;
   std::string no_room = {};  // why the missing ones are refused; empty: they are wanted
+  Cause no_room_cause = {};
 };
 struct Loaded {  // the answer to a Load; null: the chunk is not held here, or cannot be read
   std::string peer;

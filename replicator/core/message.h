@@ -84,6 +84,7 @@ struct Fetch {
 
 // A node refuses a message. The receiver acts on the reason, and shows the text.
 struct Refusal {
+  // kStopped: the mirror has no disk space for the records. No release sends it for anything else.
   enum class Why : uint8_t { kFenced = 1, kOtherLog = 2, kDiverged = 3, kStopped = 4 };
   Why why = Why::kFenced;
   uint64_t promised_epoch = 0;

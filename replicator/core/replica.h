@@ -26,8 +26,10 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "replicator/base/cause.h"
 #include "replicator/core/events.h"
 #include "replicator/core/progress.h"
 #include "replicator/core/spare_used.h"
@@ -53,7 +55,8 @@ struct PeerStatus {
   // Bytes that the peer does not hold yet. This is exact for records that are still in memory here.
   // For older ones it is estimated from the average record written or read since this node started.
   uint64_t lag_bytes = 0;
-  std::string trouble;  // what is wrong with it, such as a divergence; empty: nothing
+  std::string trouble;       // what is wrong with it, such as a divergence; empty: nothing
+  Cause trouble_cause = {};  // kNoSpace: it only lacks disk space, and goes on when it has some
 };
 
 struct ReplicaStatus {
@@ -78,6 +81,7 @@ struct ReplicaStatus {
   bool paused = false;
   size_t source_names = 0;  // how many sources have appended to the log
   std::string trouble;
+  Cause trouble_cause = {};       // as in PeerStatus
   std::vector<PeerStatus> peers;  // empty at a mirror
 };
 
@@ -162,6 +166,12 @@ class Replica {
     std::string trouble;
     Progress progress;
     std::string no_room = {}, no_contents = {};  // as in its last Position
+    Cause trouble_cause = {};                    // as in PeerStatus
+
+    void SetTrouble(std::string text, Cause cause = Cause::kNone) {
+      trouble = std::move(text);
+      trouble_cause = cause;
+    }
   };
 
   struct Waiter {

@@ -12,6 +12,7 @@
 #include "replicator/health/peers.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {

@@ -133,6 +133,7 @@ struct NodeFacts {
   std::string store_error;  // why the store is closed; empty: it is open
   // Why the link with a peer is refused, by name: one of the two nodes has a wrong identity.
   std::map<std::string, std::string> refused_links;
+  std::set<std::string> versions_differ = {};  // of these peers, those without a common protocol
   // By how many milliseconds, at least, the clock of a linked peer differs from this one's.
   std::map<std::string, int64_t> clocks_apart_ms;
   // The institution of each peer that belongs to another one than this node.

@@ -215,6 +215,7 @@ enum class Field : uint8_t {
   kLastGood,
   kTable,
   kDatabase,
+  kDetails,  // a few words that a program has put together, for people only
 };
 
 using Traits = uint16_t;

@@ -7,6 +7,7 @@
 #include "replicator/base/msg.h"
 #include "replicator/base/quota_allowance.h"
 #include "replicator/base/time.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {

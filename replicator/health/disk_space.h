@@ -14,8 +14,6 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/schema/released_phrases.h"
-
 namespace kembar {
 
 struct LogShare {

@@ -14,6 +14,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/disk_space.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 

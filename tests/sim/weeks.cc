@@ -8,6 +8,7 @@
 #include <list>
 
 #include "replicator/base/bytes.h"
+#include "replicator/base/status.h"
 #include "replicator/health/disk_space.h"
 #include "tests/sim/random.h"
 #include "tests/sim/release_truth.h"

@@ -13,6 +13,7 @@
 #include <iterator>
 #include <mutex>
 
+#include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
 
 namespace kembar {

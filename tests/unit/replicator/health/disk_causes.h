@@ -7,6 +7,7 @@
 
 #include "replicator/base/time.h"
 #include "replicator/health/alarms.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 

@@ -6,6 +6,7 @@
 
 #include "replicator/base/time.h"
 #include "replicator/health/disk_alarms.h"
+#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
