@@ -105,7 +105,9 @@ class Incidents(IncidentCase):
         incident = self.wait_open("rows-lost", 451)
         self.assertEqual(self.cluster.try_ctl("--yes", "incident", "close", incident["id"]).code, 2)
         self.assertEqual(self.cluster.try_ctl("--yes", "incident", "close", "1", "--reason", "x").code, 1)
-        self.close(incident)
+        # These words fit a released pattern, whose wording has changed since.
+        self.cluster.ctl("--yes", "incident", "close", incident["id"], "--reason", "Jambi does not answer")
+        self.assertIn(": Jambi does not answer", " ".join(self.cluster.ctl("incident", "list").out.split()))
         self.wait_standby(self.rows(self.server, DATABASE))
         self.assertEqual([(one["open"], one["closed_by"] is None) for one in self.incidents()],
                          [(False, True), (False, False)])
