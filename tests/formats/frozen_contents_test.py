@@ -124,6 +124,10 @@ class Of060(Of030):
     VERSION = "0.6.0"
 
 
+class Of070(Of030):
+    VERSION = "0.7.0"
+
+
 class Freeze(ContentsCase):
     def freeze(self):
         commit = os.environ["KEMBAR_FREEZE"]

@@ -65,5 +65,9 @@ class AgentOf060AtTheGate(OldAgentAtTheGate):
     VERSION = "0.6.0"
 
 
+class AgentOf070AtTheGate(OldAgentAtTheGate):
+    VERSION = "0.7.0"
+
+
 if __name__ == "__main__":
     main()

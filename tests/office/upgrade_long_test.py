@@ -288,6 +288,10 @@ class From060(From050):
     VERSION = "0.6.0"
 
 
+class From070(From050):
+    VERSION = "0.7.0"
+
+
 class From020(OldOffice):
     VERSION, WARM_ROLE = "0.2.0", ("kembar", "REPLICATION")
 
