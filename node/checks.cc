@@ -17,6 +17,7 @@
 #include "node/config/access_rules.h"
 #include "node/http/https_server.h"
 #include "node/service/clock.h"
+#include "node/service/errno_cause.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/listener.h"
@@ -130,7 +131,7 @@ Status CheckDiskWrites(const std::string& folder) {
   const Fd file(::open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   if (file.ok() && ::write(file.get(), "k", 1) == 1 && ::fsync(file.get()) == 0) return {};
   const int error = errno;
-  if (error != EIO && error != EROFS && error != ESHUTDOWN && error != EUCLEAN) return {};
+  if (CauseOfErrno(error) != Cause::kDiskError) return {};
   return Status(Code::kIo, Msg("the disk with {} fails: {}", {folder, ErrnoMsg(error)}),
                 Msg("check that disk, and replace it if it is dead"))
       .Because(Cause::kDiskError);

@@ -56,9 +56,10 @@ Status GiveFreeName(const std::string& unfinished, const std::string& path) {
 Status SystemError(const Msg& doing) { return FileError(doing, {errno, std::generic_category()}); }
 
 Status FileError(const Msg& doing, const std::error_code& error) {
-  const bool full = error.value() == ENOSPC || error.value() == EDQUOT;
-  return Status(full ? Code::kFull : Code::kIo, doing + ": " + ErrnoMsg(error.value()))
-      .Because(CauseOfErrno(error.value()));
+  const Cause cause = CauseOfErrno(error.value());
+  return Status(cause == Cause::kNoSpace ? Code::kFull : Code::kIo,
+                doing + ": " + ErrnoMsg(error.value()))
+      .Because(cause);
 }
 
 Result<bool> ReadAt(int fd, const std::string& path, uint64_t at, size_t size, std::string* out) {
