@@ -18,13 +18,19 @@ namespace {
 // Stands for a value that is left out, until the sentence is whole.
 constexpr char kLeftOutValue[] = "\1";
 
-// Whether the value of an alarm is a message of a program, and not a name, a number or a time.
-bool IsProgramMessage(const std::string& value) {
-  const auto small = [](char c) { return c >= 'a' && c <= 'z'; };
-  for (size_t at = value.find(' '); at != std::string::npos; at = value.find(' ', at + 1)) {
-    if (small(value.front()) || (at + 1 < value.size() && small(value[at + 1]))) return true;
+// Replaces the values that are messages of programs. Returns whether there was one.
+bool LeaveOutProgramMessages(Alarm* alarm) {
+  bool found = false;
+  auto value = alarm->values.begin();
+  for (const Field field : InfoOf(alarm->condition).fields) {
+    if (value == alarm->values.end()) break;
+    if ((field == Field::kReason || field == Field::kDetails) && !value->empty()) {
+      *value = kLeftOutValue;
+      found = true;
+    }
+    ++value;
   }
-  return false;
+  return found;
 }
 
 std::string WithoutLeftOut(std::string text) {
@@ -105,9 +111,8 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (alarm.Has(trait::kIncident)) return IncidentSentence(alarm, see_all, *this);
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string source = std::exchange(alarm.source, {});
-  for (std::string& value : alarm.values) {
-    value = IsProgramMessage(value) ? kLeftOutValue : Part(value);
-  }
+  LeaveOutProgramMessages(&alarm);
+  for (std::string& value : alarm.values) value = Part(value);
   std::string text = WithPlainNames(WithoutLeftOut(AlarmText(alarm, language)));
   if (!see_all && !TellsNothingOfPackages(alarm)) {
     text = Say(Words("the IT staff must look at a problem"));
@@ -131,12 +136,7 @@ std::string Wording::Headline(const LogVerdict& verdict, bool see_all) const {
 }
 
 std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
-  *cut = false;
-  for (std::string& value : alarm.values) {
-    if (language == Language::kEnglish || !IsProgramMessage(value)) continue;
-    value = kLeftOutValue;
-    *cut = true;
-  }
+  *cut = language != Language::kEnglish && LeaveOutProgramMessages(&alarm);
   return WithoutLeftOut(AlarmText(alarm, language));
 }
 

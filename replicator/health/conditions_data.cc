@@ -316,7 +316,7 @@ constexpr Row kDataRows[] = {
             Words("{} {row has|rows have} left the database while the agent could not see "
                   "deletions, or the table's key has changed. So damage is not ruled out. It "
                   "concerns {}. If SPSE has not deleted them, bring each back on its server ({})"),
-            {Field::kNumber, Field::kExamples, Field::kExamples})
+            {Field::kNumber, Field::kExamples, Field::kDetails})
         .Means(Words("These rows are not in the database any more, and Kembar has not seen who "
                      "deleted them. The log keeps their last versions."))
         .AsNote()

@@ -285,7 +285,7 @@ constexpr Row kServerRows[] = {
                     "tells more"),
               At::kSite, kReadNodeJournal),
     Row(kVersionsDiffer, "versions-differ", kCritical, Layer::kNode)
-        .Says(Words("the versions cannot work together: {}"), {Field::kExamples})
+        .Says(Words("the versions cannot work together: {}"), {Field::kDetails})
         .Means(Words("The two programs have no protocol in common, so they exchange nothing. Each "
                      "keeps what it has."))
         .Is(trait::kRefusal)

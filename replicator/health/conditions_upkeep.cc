@@ -139,7 +139,7 @@ constexpr Row kUpkeepRows[] = {
                  "kembarctl archive give-up"}}),
     Row(kReleasePending, "release-pending", kWarning, Layer::kUpkeep)
         .Says(Words("release {} would delete contents of documents for good: {}"),
-              {Field::kName, Field::kExamples})
+              {Field::kName, Field::kDetails})
         .Means(Words("Somebody has ordered that old or deleted files go for good. Nothing goes "
                      "until a person of each site has signed and the wait has passed. Until then, "
                      "one person can cancel."))
@@ -203,13 +203,13 @@ constexpr Row kUpkeepRows[] = {
         .Step(Words("is the source still captured?")),
     Row(kStandbyIncomplete, "standby-incomplete", kWarning, Layer::kUpkeep)
         .Says(Words("{} {file|files} of the warm standby {is|are} not as in the log, such as {}"),
-              {Field::kNumber, Field::kExamples})
+              {Field::kNumber, Field::kDetails})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("wait, because the site fetches what it lacks; if it lasts"), At::kSite,
               "kembarctl verify{log}"),
     Row(kStandbyLeftOut, "standby-left-out", kWarning, Layer::kUpkeep)
         .Says(Words("the warm standby lacks {} {part|parts} that its server refused, such as {}"),
-              {Field::kNumber, Field::kExamples})
+              {Field::kNumber, Field::kDetails})
         .Means(kMeaningOfStandbySilent)
         .Step(Words("remove the cause there; then let the agent fill a new, empty database. This "
                     "tells more"),

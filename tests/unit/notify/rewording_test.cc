@@ -33,7 +33,8 @@ std::string Reworded(const Msg& message) {
 v1::Alarm Sent(const ConditionInfo& info, Cause cause, const std::string& source, Wording wording) {
   Alarm alarm{.condition = info.condition, .log = "lpse", .source = source, .cause = cause};
   for (const Field field : info.fields) {
-    const bool has_words = field == Field::kReason || field == Field::kExamples;
+    const bool has_words =
+        field == Field::kReason || field == Field::kExamples || field == Field::kDetails;
     alarm.values.push_back(has_words                 ? wording(info.meaning)
                            : field == Field::kSite   ? "jambi"
                            : field == Field::kSource ? "postgres/epns"

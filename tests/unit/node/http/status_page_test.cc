@@ -233,6 +233,18 @@ TEST(StatusPage, KeepsInnerNamesAndMessagesOfProgramsFromOfficials) {
   EXPECT_TRUE(Shows(Page(snapshot, "en"), "identifier 7588120390123456789"));
 }
 
+TEST(StatusPage, KnowsAnErrorByItsPlaceInTheAlarm) {
+  const Alarm alarm{Condition::kUploadsNotSynced, {"1", "surat penawaran.pdf", "Remote I/O"}};
+  const Wording wording(Language::kIndonesian, 0);
+  bool cut = false;
+  for (const std::string& text :
+       {wording.AlarmSentence(alarm, true), wording.StaffSentence(alarm, &cut)}) {
+    EXPECT_TRUE(Shows(text, "surat penawaran.pdf")) << text;
+    EXPECT_FALSE(Shows(text, "Remote")) << text;
+  }
+  EXPECT_TRUE(cut);
+}
+
 // This holds for the conditions of later versions too.
 TEST(StatusPage, TellsAWorkUnitNoValueOfAnAlarmAboutPackagesOrFiles) {
   for (const ConditionInfo& info : Conditions()) {
