@@ -121,8 +121,8 @@ ChunkBucket::Refused ChunkBucket::AddRefused(Refused refused, const Engine& engi
   if (!facts || !facts->room_full) return refused;
   for (const std::string& log : engine.Logs()) {
     refused.emplace(
-        log, Msg("the local storage is full, and the bucket cannot be used: {}", {facts->fault})
-                 .English());
+        log, Status(Code::kFull, Msg("the local storage is full, and the bucket cannot be used: {}",
+                                     {facts->fault})));
   }
   return refused;
 }

@@ -37,7 +37,7 @@ class ChunkBucket {
   std::optional<BucketFacts> Facts() const;
   // Adds all logs to those that take no chunks, if documents wait for the bucket. Then no office
   // sends chunks over its thin line in vain.
-  using Refused = std::map<std::string, std::string>;
+  using Refused = std::map<std::string, Status>;
   Refused AddRefused(Refused refused, const Engine& engine) const;
 
  private:

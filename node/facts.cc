@@ -8,6 +8,7 @@
 #include "node/watch/notified.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/health/disk_space.h"
 
@@ -107,7 +108,10 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   }
   facts.source_silence_ms = at->source_silence_s * 1000;
   for (const auto& [name, peer] : links->Peers()) {
-    if (!peer.refused.empty()) facts.refused_links[name] = peer.refused;
+    if (!peer.refused.empty()) {
+      facts.refused_links[name] = peer.refused;
+      if (peer.refused_cause == Cause::kVersionsDiffer) facts.versions_differ.insert(name);
+    }
     if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
     if (OwnIdentity() != nullptr && peer.institution != OwnIdentity()->institution) {
       facts.foreign_peers[name] = peer.institution;

@@ -302,7 +302,9 @@ void Parts::CheckDisk() {
       {.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares}, MeasureDisk(config.data),
       {[this] { return LogBytes(); }, std::bind_front(&Parts::GetsFirstCopy, this)});
   const DiskUse space = disk->Space();
-  const std::map<std::string, std::string> refused = RefusedLogs(space);
+  ChunkBucket::Refused refused;
+  for (const auto& [log, why] : RefusedLogs(space))
+    refused[log] = Status(Code::kFull, Msg::Finished(why)).Because(Cause::kNoSpace);
   blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));
   if (changed) {
     LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,

@@ -22,6 +22,7 @@
 #include "node/store/format.h"
 #include "node/store/lost_ends.h"
 #include "node/store/rescue.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/released_phrases.h"
 
 namespace kembar {
@@ -104,7 +105,7 @@ struct BlobStore::Parts {
   bool new_index = false;
 
   mutable Mutex mutex;
-  std::map<std::string, std::string> refused GUARDED_BY(mutex);
+  std::map<std::string, Status> refused GUARDED_BY(mutex);
   std::set<PackId> short_packs GUARDED_BY(mutex);             // their chunks have not been read yet
   std::map<std::string, uint64_t> checked GUARDED_BY(mutex);  // `doubts` when a log was read
   BlobStats totals GUARDED_BY(mutex);                         // only what counts from the start
@@ -228,16 +229,17 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
 Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
   if (free >= reserve + bytes) return {};
-  return {Code::kFull, Msg(kNoSpaceForChunks, {reserve + bytes}),
-          Msg("free some space where {} is", {db->dir()})};
+  return Status(Code::kFull, Msg(kNoSpaceForChunks, {reserve + bytes}),
+                Msg("free some space where {} is", {db->dir()}))
+      .Because(Cause::kNoSpace);
 }
 
 Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t bytes) {
   constexpr Words kRefused("contents of documents are refused");
   const Status room = CheckRoom(bytes, reserve_bytes);
   MutexLock lock(&mutex);
-  if (const auto why = refused.find(log); why != refused.end() && !why->second.empty()) {
-    return Status(Code::kFull, Msg::Finished(why->second)).Prepend(kRefused);
+  if (const auto why = refused.find(log); why != refused.end()) {
+    return why->second.Prepend(kRefused);
   }
   if (room.code() == Code::kFull) {
     totals.refused_chunks += chunks;
@@ -248,16 +250,16 @@ Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t b
   return quotas == nullptr || quotas->Take(log, bytes) ? Status() : QuotaIsMeasured(log);
 }
 
-void BlobStore::SetLimits(uint64_t reserve_bytes, std::map<std::string, std::string> refused) {
+void BlobStore::SetLimits(uint64_t reserve_bytes, std::map<std::string, Status> refused) {
   parts_->reserve_bytes = reserve_bytes;
   const MutexLock lock(&parts_->mutex);
   parts_->refused = std::move(refused);
 }
 
-std::string BlobStore::WhyRefused(const std::string& log) const {
+Status BlobStore::CheckAccepts(const std::string& log) const {
   const MutexLock lock(&parts_->mutex);
   const auto found = parts_->refused.find(log);
-  return found == parts_->refused.end() ? std::string() : found->second;
+  return found == parts_->refused.end() ? Status() : found->second;
 }
 
 Result<std::vector<Digest>> BlobStore::Put(const std::string& log,

@@ -114,9 +114,9 @@ class BlobStore {
   Result<std::string> GetUnchecked(const std::string& log, const Digest& digest);
 
   // Sets the free space that Put must leave. `refused`: logs that accept no new chunks, and why.
-  void SetLimits(uint64_t reserve_bytes, std::map<std::string, std::string> refused);
-  // Why a log accepts no new chunks; empty: it accepts them.
-  std::string WhyRefused(const std::string& log) const;
+  void SetLimits(uint64_t reserve_bytes, std::map<std::string, Status> refused);
+  // Fails for a log that is among these.
+  Status CheckAccepts(const std::string& log) const;
 
   // Returns the digests that are not held, in order, each once.
   Result<std::vector<Digest>> Missing(const std::string& log,

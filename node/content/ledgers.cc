@@ -369,7 +369,7 @@ void Ledgers::NoteFetched(const std::string& log, uint64_t bytes) {
 }
 
 Filling Ledgers::FillingOf(const std::string& log) const {
-  const bool has_room = blobs_->WhyRefused(log).empty();
+  const bool has_room = blobs_->CheckAccepts(log).ok();
   const MutexLock lock(&mutex_);
   const auto found = logs_.find(log);
   if (found == logs_.end() || found->second.ledger.missing_documents() == 0) return {};

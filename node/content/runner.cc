@@ -9,6 +9,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 
 namespace kembar {
 namespace {
@@ -109,7 +110,10 @@ void BlobRunner::Do(blob::Look& action) {
     // Contents are accepted only for logs that this node holds and has room for. The offer is
     // repeated later.
     if (!engine_->Holds(look.log)) return Post(std::move(looked));
-    looked.no_room = blobs_->WhyRefused(look.log);
+    if (const Status refused = blobs_->CheckAccepts(look.log); !refused.ok()) {
+      looked.no_room = refused.message();
+      looked.no_room_cause = refused.cause();
+    }
     const Status noted = blobs_->NoteAsked(look.log, look.digests, look.claim);
     const auto missing = noted.ok() ? blobs_->Missing(look.log, look.digests) : noted;
     if (!missing.ok()) {
@@ -193,14 +197,14 @@ void BlobRunner::Do(blob::GaveUp& action) {
   if (action.no_room && has_claim) {
     return Finish(
         action.id,
-        Status(
-            Code::kFull, action.lacking,
-            Msg("free up disk space at that site; see what uses it: kembarctl space --at SITE")));
+        Status(Code::kFull, action.lacking,
+               Msg("free up disk space at that site; see what uses it: kembarctl space --at SITE"))
+            .Because(Cause::kNoSpace));
   }
-  Finish(
-      action.id,
-      Status(Code::kTimeout, action.lacking,
-             Msg("these chunks are durable at the primary; ask again, or see: kembarctl status")));
+  Finish(action.id,
+         Status(Code::kTimeout, action.lacking,
+                Msg("these chunks are durable at the primary; ask again, or see: kembarctl status"))
+             .Because(action.cause));
 }
 
 void BlobRunner::Finish(uint64_t id, Result<uint32_t> result) {
@@ -393,7 +397,7 @@ bool BlobRunner::FetchSome(const std::string& log, Room* room) {
     if (member.name != status.primary) sources.push_back(member.name);
   }
   std::erase_if(sources, [room](const std::string& source) { return !room->contains(source); });
-  if (sources.empty() || !blobs_->WhyRefused(log).empty()) return false;
+  if (sources.empty() || !blobs_->CheckAccepts(log).ok()) return false;
   const FetchStart::Records records{.at_primary = status.primary_last_index,
                                     .here = status.durable_index,
                                     .in_ledger = ledgers_->applied(log).index};

@@ -6,6 +6,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/room_use.h"
@@ -269,15 +270,18 @@ Status Engine::WhyWaiting(const std::string& log, const Waiter& waiter, Now now)
           ? Msg("not acknowledged in time: held here on {} at index {}", {options_.node, index})
           : Msg("not acknowledged in time: not yet durable here on {}", {options_.node});
   std::vector<Msg> waits;
+  Cause cause = Cause::kNone;
   for (const PeerStatus& peer : status.peers) {
     if (!peer.member || (index != 0 && peer.durable_index >= index)) continue;
     waits.push_back(peer.connected
                         ? Msg("{} (linked, holds up to {})", {peer.name, peer.durable_index})
                         : Msg("{} (no link)", {peer.name}));
     if (!peer.trouble.empty()) waits.back() += " [" + Msg::Finished(peer.trouble) + "]";
+    if (cause == Cause::kNone) cause = peer.trouble_cause;
   }
   if (!waits.empty()) text = Msg("{}, waits for mirror {}", {text, Msg::Join(waits, ", ")});
-  return {Code::kTimeout, text, Msg("safe to retry with the same source and position")};
+  return Status(Code::kTimeout, text, Msg("safe to retry with the same source and position"))
+      .Because(cause);
 }
 
 void Engine::Remove(const std::string& log, RemoveLog order, ReplyFn done) {

@@ -8,9 +8,8 @@
 #include "node/service/log.h"
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
-#include "replicator/health/disk_space.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -151,7 +150,9 @@ void SpotChecks::AddTroubles(std::map<std::string, ReplicaStatus>* logs) const {
     for (PeerStatus& peer : status.peers) {
       const auto asked = asked_.find({log, peer.name});
       if (asked == asked_.end() || asked->second.trouble.empty()) continue;
-      if (peer.trouble.empty() || IsLackOfRoom(peer.trouble)) peer.trouble = asked->second.trouble;
+      if (!peer.trouble.empty() && peer.trouble_cause != Cause::kNoSpace) continue;
+      peer.trouble = asked->second.trouble;
+      peer.trouble_cause = Cause::kNone;
     }
   }
 }

@@ -137,11 +137,12 @@ void LinkStream::FinishWhenIdle() {
     // The peer's reason replaces ours, unless this node has cancelled the call.
     if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED &&
         why_.code() != Code::kTimeout) {
-      Code code = FromGrpc(received_, dial_context_).code();
+      const Status told = FromGrpc(received_, dial_context_);
+      Code code = told.code();
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
       // An older node sends only gRPC's code, which is the same for these two.
       if (code == Code::kNotPrimary) code = Code::kPrecondition;
-      why_ = {code, Msg::Plain(received_.error_message())};
+      why_ = Status(code, Msg::Plain(received_.error_message())).Because(told.cause());
     }
     links_->OnEnd({shared_from_this(), this}, why_);
   });

@@ -93,7 +93,8 @@ PeerViews Links::Peers() const {
                      .address = peer.link ? peer.link->hello().address() : "",
                      .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0,
                      .release = peer.release,
-                     .dialled_at = peer.listed ? peer.config.address : ""};
+                     .dialled_at = peer.listed ? peer.config.address : "",
+                     .refused_cause = peer.refused_cause};
     }
   });
   return views;
@@ -362,7 +363,10 @@ void Links::SetLink(const std::string& name, Stream link) {
 // Keeps the reason if it is an alarm. Returns whether it is worth a line in the log.
 bool Links::NoteFailure(const std::string& name, const Status& why) {
   const bool alarm = why.code() == Code::kPrecondition && peers_.contains(name);
-  if (alarm) peers_[name].refused = why.message();
+  if (alarm) {
+    peers_[name].refused = why.message();
+    peers_[name].refused_cause = why.cause();
+  }
   return !stopping_ && why.code() != Code::kExists;
 }
 

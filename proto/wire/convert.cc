@@ -165,6 +165,7 @@ void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out
   hard->set_alarm(in.hard.alarm);
   hard->set_alarm_index(in.hard.alarm_index);
   out->set_trouble(in.trouble);
+  out->set_trouble_cause(std::string(CauseName(in.trouble_cause)));
   for (const PeerStatus& peer : in.peers) {
     v1::PeerStatus* to = out->add_peers();
     to->set_name(peer.name);
@@ -177,6 +178,7 @@ void ToProto(const std::string& log, const ReplicaStatus& in, v1::LogStatus* out
     to->set_contact_ms_ago(peer.contact_ms_ago);
     to->set_lag_bytes(peer.lag_bytes);
     to->set_trouble(peer.trouble);
+    to->set_trouble_cause(std::string(CauseName(peer.trouble_cause)));
   }
 }
 

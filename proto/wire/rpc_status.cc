@@ -22,6 +22,8 @@ constexpr char kWordsKey[] = "kembar-words-bin";
 // gRPC refuses metadata beyond 8 KiB, and the English texts are a part of it.
 constexpr size_t kWordsBytesMax = 2'048;
 constexpr char kCodeKey[] = "kembar-code";
+constexpr char kCauseKey[] = "kembar-cause";
+constexpr std::string_view kCauseNotKnown = "none";
 constexpr char kPrimaryNameKey[] = "kembar-primary-name";
 constexpr char kPrimaryAddressKey[] = "kembar-primary-address";
 
@@ -133,11 +135,20 @@ std::string Trailing(const grpc::ClientContext& context, const char* key) {
   return PercentToBytes({it->second.data(), it->second.size()});
 }
 
+// `name` is empty if the node is of 0.7.0 or older. Most causes tell of the server where they
+// arise. A caller that took one over would advise to repair its own disk, clock or certificate.
+Cause CauseForCaller(std::string_view name, std::string_view message) {
+  const Cause cause = name.empty() ? CauseInReleasedText(message) : CauseNamed(name);
+  return cause == Cause::kNoSpace || cause == Cause::kVersionsDiffer ? cause : Cause::kNone;
+}
+
 }  // namespace
 
 grpc::Status ToGrpc(const Status& status, grpc::ServerContextBase* context) {
   if (status.ok()) return grpc::Status::OK;
   context->AddTrailingMetadata(kCodeKey, std::string(CodeName(status.code())));
+  const std::string_view cause = CauseName(status.cause());
+  context->AddTrailingMetadata(kCauseKey, std::string(cause.empty() ? kCauseNotKnown : cause));
   if (!status.hint().empty()) {
     context->AddTrailingMetadata(kHintKey, EscapeMetadata(status.hint()));
   }
@@ -174,7 +185,8 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   }
   if (text.empty()) text = CodeName(code);
   auto [what, advice] = WordsOfNode(context, text, Trailing(context, kHintKey));
-  return Status(code, std::move(what), std::move(advice)).Because(CauseInReleasedText(text));
+  return Status(code, std::move(what), std::move(advice))
+      .Because(CauseForCaller(Trailing(context, kCauseKey), text));
 }
 
 PrimaryHint PrimaryFrom(const grpc::ClientContext& context) {

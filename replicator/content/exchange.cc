@@ -10,10 +10,8 @@
 #include "replicator/content/incoming.h"
 #include "replicator/content/push.h"
 #include "replicator/content/send_order.h"
-#include "replicator/health/disk_space.h"
 #include "replicator/link/window.h"
 #include "replicator/schema/limits.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar::blob {
 
@@ -123,7 +121,7 @@ struct Exchange::Impl {
     LookMore(peer);
     if (!event.held.empty()) Emit(Send{event.peer, Held{event.log, std::move(event.held)}});
     if (!event.no_room.empty()) {
-      if (event.missing.empty() || !IsLackOfRoom(event.no_room)) return;
+      if (event.missing.empty() || event.no_room_cause != Cause::kNoSpace) return;
       return Emit(Send{event.peer, DiskFull{event.log, event.no_room}});
     }
     for (const Digest& digest : event.missing) {
@@ -288,14 +286,14 @@ struct Exchange::Impl {
     full_until_us_ = now_us_ + kFullWaitUs;
     for (auto& [name, peer] : peers_) peer.in.asked_max = kAskedMin;
     const bool full = event.status.code() == Code::kFull;
-    if (const std::string why = event.status.message(); full && IsLackOfRoom(why)) {
+    if (full && event.status.cause() == Cause::kNoSpace) {
       // The rest of a large file must not stand before a small one that fits.
       std::vector<ChunkId> waiting;
       for (const auto& [id, wanted] : wanted_) {
         if (id.log == event.id.log && !wanted.saving) waiting.push_back(id);
       }
       for (const ChunkId& id : waiting) Finish(id, std::nullopt);
-      return Finish(event.id, DiskFull{event.id.log, why});
+      return Finish(event.id, DiskFull{event.id.log, event.status.message()});
     }
     Finish(event.id, full ? std::optional<Message>(DiskFull{}) : std::nullopt);
   }
@@ -493,14 +491,16 @@ struct Exchange::Impl {
     if (it == pushes_.end()) return;
     const Push& push = it->second;
     std::vector<Msg> lacking;
+    Cause cause = Cause::kNone;
     for (const auto& [name, target] : push.mirrors) {
       if (target.done()) continue;
       const Peer* peer = Find(name);
       const bool disk_full = peer != nullptr && peer->disk_full;
       lacking.push_back(target.Lacks(name, push.digests.size(), peer != nullptr, disk_full));
+      if (disk_full || (peer != nullptr && !target.no_room.empty())) cause = Cause::kNoSpace;
     }
     if (lacking.empty()) lacking.emplace_back(Msg("the log has too few mirrors"));
-    Emit(GaveUp{event.id, Msg::Join(lacking, ", "), push.LacksRoom()});
+    Emit(GaveUp{event.id, Msg::Join(lacking, ", "), push.LacksRoom(), cause});
     pushes_.erase(it);
   }
 

@@ -63,7 +63,7 @@ struct Looked {  // the answer to a Look; empty when this node does not know the
   std::vector<Digest> held;
   std::vector<Digest> missing;
   std::string no_room = {};  // why the missing ones are refused; empty: they are wanted
-  Cause no_room_cause = {};
+  Cause no_room_cause = {};  // the peer is told only of kNoSpace
 };
 struct Loaded {  // the answer to a Load; null: the chunk is not held here, or cannot be read
   std::string peer;
@@ -138,6 +138,7 @@ struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
   Msg lacking;           // which mirror lacks how many chunks, and why if that is known
   bool no_room = false;  // too few mirrors have room for them
+  Cause cause = {};      // kNoSpace: at least one has none
 };
 
 using Action = std::variant<Send, Look, Load, Save, Ensured, GaveUp>;

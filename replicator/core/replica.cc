@@ -356,12 +356,15 @@ ReplicaStatus Replica::status(Now now) const {
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;
-  if (s.trouble.empty() && !room_.refused.empty())
+  if (s.trouble.empty() && !room_.refused.empty()) {
     s.trouble = Msg("{}: new records are refused", {room_.refused}).English();
+    s.trouble_cause = Cause::kNoSpace;
+  }
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);
     const std::string& refuses = peer.no_room.empty() ? peer.no_contents : peer.no_room;
+    const bool only_full = peer.trouble.empty() && !refuses.empty();
     s.peers.push_back({.name = name,
                        .address = member ? member->address : "",
                        .member = Counts(peer),
@@ -371,7 +374,8 @@ ReplicaStatus Replica::status(Now now) const {
                        .in_sync_ms_ago = ago(peer.progress.in_sync_ms()),
                        .contact_ms_ago = ago(HeardMs(name, peer.contact_ms, now)),
                        .lag_bytes = LagBytes(peer.progress.match()),
-                       .trouble = peer.trouble.empty() ? refuses : peer.trouble});
+                       .trouble = only_full ? refuses : peer.trouble,
+                       .trouble_cause = only_full ? Cause::kNoSpace : peer.trouble_cause});
   }
   return s;
 }

@@ -178,8 +178,8 @@ void Replica::ReviewMembership() {
     config.members.push_back(std::move(member));
     const Status status = Change(std::move(order));
     if (status.ok()) return;
-    peer.trouble =
-        Msg("{} holds everything and cannot count yet: {}", {name, status.what()}).English();
+    peer.SetTrouble(
+        Msg("{} holds everything and cannot count yet: {}", {name, status.what()}).English());
   }
   const uint32_t wanted = control_.config.MirrorsOfQuorum();
   if (control_.config.mode != Mode::kMaxAvailability || wanted == 0) return;

@@ -22,7 +22,7 @@ Progress::Moment Replica::At() const {
 // The peer holds our first `match` records durably, proven by a root; go on from there.
 void Replica::BeginReplicating(Peer* peer, uint64_t match) {
   peer->progress.BecomeReplicating(match, At());
-  peer->trouble.clear();
+  peer->SetTrouble("");
   peer->contradicts = false;
   peer->fenced_ms = -1;
 }
@@ -67,8 +67,8 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   peer->no_room = position.no_room;
   peer->no_contents = position.no_contents;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
-    peer->trouble =
-        Msg("holds another log by this name (identity {})", {position.log_uuid}).English();
+    peer->SetTrouble(
+        Msg("holds another log by this name (identity {})", {position.log_uuid}).English());
     return;
   }
   if (position.busy) return;
@@ -112,7 +112,7 @@ void Replica::OnProbeAnswer(Peer* peer, const Position& position) {
   const bool is_lost_here = !own;
   for (uint64_t back = 0; !own && back < kGapRecordsMax; ++back) own = OwnRoot(--common);
   if (!own) {
-    peer->trouble = Msg("cannot read the tree node for record {} here", {common}).English();
+    peer->SetTrouble(Msg("cannot read the tree node for record {} here", {common}).English());
     return;
   }
   if (common == position.durable_index && *own == position.durable_root) {
@@ -149,10 +149,10 @@ void Replica::SearchOn(Peer* peer) {
   Progress& progress = peer->progress;
   if (!progress.found()) return Probe(peer, progress.middle());
   const uint64_t index = progress.differs_at();
-  peer->trouble =
+  peer->SetTrouble(
       Msg("log {} of {} and of {} differ from record {} on, though they should be equal there",
           {options_.log, peer->name, options_.self, index})
-          .English();
+          .English());
   progress.BecomeDiverged(At());
   Tell(peer->name,
        Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index, peer->trouble});
@@ -171,7 +171,7 @@ void Replica::OnAck(Peer* peer, uint64_t durable_index, const Digest& root) {
   }
   // The peer follows again, so its trouble ends, unless we cannot read the records that it lacks.
   if (durable_index > peer->progress.match() || durable_index == last_index_) {
-    peer->trouble.clear();
+    peer->SetTrouble("");
   }
   peer->progress.Acknowledged(durable_index, At());
   AdvanceCommit();
@@ -185,7 +185,8 @@ void Replica::OnRefusal(const std::string& from, const Refusal& refusal) {
     const bool late =
         refusal.why == Refusal::Why::kFenced && refusal.promised_epoch == primary_->epoch;
     if (peer == nullptr || late) return;
-    peer->trouble = refusal.text;
+    peer->SetTrouble(refusal.text,
+                     refusal.why == Refusal::Why::kStopped ? Cause::kNoSpace : Cause::kNone);
     if (refusal.why == Refusal::Why::kFenced) return Outbid(peer, refusal);
     if (refusal.why != Refusal::Why::kDiverged) return;
     peer->progress.BecomeDiverged(At());
@@ -237,7 +238,7 @@ void Replica::OnReadDone(const ReadDone& done) {
   Peer* peer = FindPeer(done.peer);
   if (peer == nullptr || !peer->progress.EndRead(done.session)) return;
   if (!done.status.ok()) {
-    peer->trouble = done.status.ToString();
+    peer->SetTrouble(done.status.ToString());
     peer->progress.BecomeProbing(At());
     return;
   }

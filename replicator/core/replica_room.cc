@@ -5,6 +5,7 @@
 // primary needs this mirror for each commit, it also lets new data wait at the sources.
 #include <utility>
 
+#include "replicator/base/cause.h"
 #include "replicator/core/replica.h"
 #include "replicator/log/room_use.h"
 
@@ -17,6 +18,12 @@ constexpr uint64_t kOnlyServes = UINT64_MAX;
 // Reports come day and night, so they are counted apart from what frees room.
 uint64_t SpareLimit(const DiskSpace& room, bool frees) {
   return frees ? room.spare_bytes : room.spare_bytes / 2;
+}
+
+Status TakesNothingMore(Code code, const std::string& node, const std::string& why) {
+  return Status(code, Msg("node {} takes nothing more: {}", {node, why}),
+                Msg("free some space there; appends are then accepted again"))
+      .Because(Cause::kNoSpace);
 }
 
 }  // namespace
@@ -59,17 +66,15 @@ Status Replica::CheckRoom(const AppendRequest& request) const {
   const uint64_t used = (frees ? used_to_free_ : used_to_serve_).At(now_.mono_ms);
   if (!room_.refused.empty() &&
       (use == RoomUse::kTakes || used + RoomOfDrafts(request.drafts) > SpareLimit(room_, frees))) {
-    return {Code::kFull, Msg("node {} takes nothing more: {}", {options_.self, room_.refused}),
-            Msg("free some space there; appends are then accepted again")};
+    return TakesNothingMore(Code::kFull, options_.self, room_.refused);
   }
   const Peer* const full = NeededMirrorWithoutRoom();
   if (full == nullptr || use != RoomUse::kTakes) return {};
   const auto known = positions_.find(request.source);
   if (known != positions_.end() && request.position <= known->second.first) return {};
   // Others wait, as they do for any mirror. The agent of the uploads must go on to its deletions.
-  return {IsSourceOfUploads(request.source) ? Code::kFull : Code::kUnavailable,
-          Msg("node {} takes nothing more: {}", {full->name, full->no_room}),
-          Msg("free some space there; appends are then accepted again")};
+  return TakesNothingMore(IsSourceOfUploads(request.source) ? Code::kFull : Code::kUnavailable,
+                          full->name, full->no_room);
 }
 
 void Replica::CountRoom(const AppendRequest& request) {

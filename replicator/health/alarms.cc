@@ -12,7 +12,6 @@
 #include "replicator/health/peers.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -139,7 +138,7 @@ class AlarmJudge {
   void JudgeLog(const LogFacts& status) {
     if (!status.hard.alarm.empty()) Raise(Condition::kLogStopped, {status.hard.alarm});
     if (!status.trouble.empty() && status.trouble != status.hard.alarm &&
-        !IsLackOfRoom(status.trouble)) {
+        status.trouble_cause != Cause::kNoSpace) {
       Raise(Condition::kLogStopped, {status.trouble});
     }
     switch (status.state) {
@@ -155,8 +154,7 @@ class AlarmJudge {
     }
     for (const PeerStatus& peer : status.peers) {
       if (peer.trouble.empty()) continue;
-      Raise(Condition::kPeerTrouble, {peer.name, peer.trouble}).cause =
-          IsLackOfRoom(peer.trouble) ? Cause::kNoSpace : Cause::kNone;
+      Raise(Condition::kPeerTrouble, {peer.name, peer.trouble}).cause = peer.trouble_cause;
     }
     if (status.paused) Raise(Condition::kPaused);
   }

@@ -46,7 +46,7 @@ std::vector<Alarm> PeerAlarms(const NodeFacts& facts) {
     alarms.push_back(std::move(alarm));
   };
   for (const auto& [peer, why] : facts.refused_links) {
-    raise(peer, CauseInReleasedText(why) == Cause::kVersionsDiffer
+    raise(peer, facts.versions_differ.contains(peer)
                     ? Alarm{Condition::kVersionsDiffer, {VersionsNamedIn(why)}}
                     : Alarm{Condition::kLinkRefused, {peer, why}});
   }
@@ -79,6 +79,7 @@ void HideOtherPeers(const std::set<std::string>& own, NodeFacts* facts) {
   });
   const auto is_of_other = [&is_other](const auto& entry) { return is_other(entry.first); };
   std::erase_if(facts->refused_links, is_of_other);
+  std::erase_if(facts->versions_differ, is_other);
   std::erase_if(facts->clocks_apart_ms, is_of_other);
   std::erase_if(facts->foreign_peers, is_of_other);
 }

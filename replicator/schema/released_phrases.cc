@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/schema/released_phrases.h"
 
+#include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "replicator/base/cause.h"
@@ -70,13 +72,35 @@ Cause CauseInReleasedText(std::string_view text) {
   return Cause::kNone;
 }
 
-bool IsLackOfRoom(std::string_view reason) {
-  return CauseInReleasedText(reason) == Cause::kNoSpace;
-}
-
 std::string VersionsNamedIn(std::string_view text) {
   const size_t at = text.find(kVersionsPhrase);
   return std::string(at == text.npos ? text : text.substr(at + kVersionsPhrase.size()));
+}
+
+std::string AlarmsOfReleasedHealth(std::string_view healthz) {
+  using Json = nlohmann::ordered_json;
+  constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
+  constexpr std::string_view kDoctor = "kembarctl doctor";
+  Json alarms = Json::array();
+  std::string_view rest = healthz;
+  const auto next_line = [&rest] {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    return line;
+  };
+  while (!rest.empty() && alarms.empty()) {
+    const std::string_view line = next_line();
+    if (!line.starts_with(kCritical)) continue;
+    const std::string_view advice =
+        rest.starts_with(kAdvice) ? next_line().substr(kAdvice.size()) : "";
+    alarms.push_back({{"severity", "critical"},
+                      {"text", line.substr(kCritical.size())},
+                      {"advice", advice},
+                      {"command", advice.ends_with(kDoctor) ? kDoctor : ""}});
+  }
+  if (healthz.find(Msg(kInitialSyncRuns).English()) != healthz.npos)
+    alarms.push_back({{"id", "first-copy"}, {"severity", "warning"}});
+  return Json{{"alarms", alarms}}.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 }  // namespace kembar

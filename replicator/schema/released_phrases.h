@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // released_phrases.h — the English phrases that released programs search for, or by which alone
-// they tell a cause. They are part of the protocol, and never change. Text from another program is
-// classified here, once, where it arrives. All other code tests the Cause.
+// they tell a cause. They are part of the protocol, and never change. Today's programs send the
+// cause as data beside them. Only a text that comes without one is classified here, once, where it
+// arrives. All other code tests the Cause.
 //
 // Pure.
 #pragma once
@@ -14,7 +15,7 @@
 
 namespace kembar {
 
-// Why a node refuses data. The link protocol has only these words for it.
+// Why a node refuses data.
 inline constexpr char kDiskNearlyFull[] = "disk nearly full";
 inline constexpr Words kOverQuota = Words("over its quota of {}");
 inline constexpr Words kReservedForOthers =
@@ -28,8 +29,11 @@ inline constexpr Words kInitialSyncRuns = Words("the initial sync is not finishe
 
 // kNone: the text has no known phrase.
 Cause CauseInReleasedText(std::string_view text);
-bool IsLackOfRoom(std::string_view reason);
 // Of a text with kNoCommonProtocol, the part that names the programs. It is for people.
 std::string VersionsNamedIn(std::string_view text);
+
+// An agent up to 0.7.0 has no /alarms. This makes that page from its /healthz, as far as kembarctl
+// reads it: the first critical alarm, and that of the initial sync.
+std::string AlarmsOfReleasedHealth(std::string_view healthz);
 
 }  // namespace kembar

@@ -65,10 +65,10 @@ def new_names(listed, found):
     return {name_of(line) for line in found if not {name_of(line), name_of(line).removesuffix("[]")} & known}
 
 
-def assert_keys_kept(section, command, answer):
-    """For an answer of kembarctl that only one test can bring about. It has a section of the list to itself.
+def assert_keys_kept(section, command, answer, program="kembarctl"):
+    """For an answer that only one test can bring about. It has a section of the list to itself.
     With KEMBAR_UPDATE_INTERFACES=1, that section gets the lines that the list lacks."""
-    found = set(value_lines(f"json kembarctl {command}", answer))
+    found = set(value_lines(f"json {program} {command}", answer))
     if os.environ.get("KEMBAR_UPDATE_INTERFACES"):
         add_to_list(section, unlisted(set().union(*read_list()[1].values()), found))
     breaches = broken(read_list()[1][section], found)

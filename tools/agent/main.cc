@@ -61,10 +61,12 @@ class AgentDaemon final : public Daemon {
     memory_ = std::jthread(ReturnFreeMemory);
     // HTTP starts last, so that every answer includes all components.
     const auto health = [this](const HttpQuery&) { return HealthOf(Reports()); };
+    const auto alarms = [this](const HttpQuery&) { return AlarmsJsonOf(Reports()); };
     const auto metrics = [this, name = config_.name](const HttpQuery&) { return Metrics(name); };
     if (socket) {
-      http_ = std::make_unique<HttpServer>(*std::move(socket),
-                                           HttpPages{{"/healthz", health}, {"/metrics", metrics}});
+      http_ = std::make_unique<HttpServer>(
+          *std::move(socket),
+          HttpPages{{"/alarms", alarms}, {"/healthz", health}, {"/metrics", metrics}});
     }
     return "agent=" + config_.name + " http=" + (http_ ? http_->address() : "-");
   }

@@ -6,12 +6,17 @@
 #include <atomic>
 #include <cmath>
 #include <memory>
+#include <nlohmann/json.hpp>
+#include <string_view>
 #include <thread>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/reports.h"
+#include "replicator/health/steps.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/common/client/cluster.h"
 
@@ -103,6 +108,32 @@ HttpAnswer HealthOf(const std::vector<Report>& reports) {
     }
   }
   return {.body = (critical ? "" : "ok\n") + text, .status = critical ? 503 : 200};
+}
+
+HttpAnswer AlarmsJsonOf(const std::vector<Report>& reports) {
+  using Json = nlohmann::ordered_json;
+  const auto text_or_null = [](std::string_view text) {
+    return text.empty() ? Json() : Json(text);
+  };
+  Json page = {{"alarms", Json::array()}, {"notes", Json::array()}};
+  for (const Report& report : reports) {
+    for (const Alarm& alarm : report.alarms) {
+      Json one = {
+          {"task", report.component},
+          {"id", InfoOf(alarm.condition).id},
+          {"text", PlainLine((IsNote(alarm) ? NoteMsg(alarm) : AlarmMsg(alarm)).English())}};
+      if (!IsNote(alarm)) {
+        const std::vector<NextStep> steps = StepsOfAlarm({}, {alarm});
+        one["severity"] = SeverityName(SeverityOf(alarm));
+        one["cause"] = text_or_null(CauseName(alarm.cause));
+        one["advice"] = PlainLine(AdviceOf(steps).English());
+        one["command"] = text_or_null(steps.empty() ? "" : PlainLine(steps.back().command));
+      }
+      page[IsNote(alarm) ? "notes" : "alarms"].push_back(std::move(one));
+    }
+  }
+  return {.body = page.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n",
+          .type = "application/json"};
 }
 
 void SourceMetrics::Health(const Report& report, std::initializer_list<const char*> states) const {

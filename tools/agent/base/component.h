@@ -82,6 +82,8 @@ Component WithAuditsOwed(Component capture, const AgentConfig& config, const std
 
 // Returns the answer of /healthz. Its status is 503 when an alarm is critical.
 HttpAnswer HealthOf(const std::vector<Report>& reports);
+// Returns the answer of /alarms: the same alarms as JSON (docs/reference/monitoring.md).
+HttpAnswer AlarmsJsonOf(const std::vector<Report>& reports);
 
 // Adds the metrics of one component to a page. All names begin with `prefix`, and all samples have
 // the label `source`.

@@ -9,7 +9,7 @@
 
 namespace kembar::client {
 
-// The error of a node has no cause, but its code tells a full disk or quota.
+// Some errors name no cause, as those of RocksDB. Their code still tells a full disk or quota.
 inline Cause CauseOf(const Status& failure) {
   const bool is_full = failure.cause() == Cause::kNone && failure.code() == Code::kFull;
   return is_full ? Cause::kNoSpace : failure.cause();

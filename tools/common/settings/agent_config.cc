@@ -93,7 +93,7 @@ std::vector<ConfigKey> AgentKeys(AgentConfig* c) {
       {"nodes", &c->nodes, kDial, "addresses of nodes; one reachable node is enough",
        "10.1.0.5:7401"},
       {"log", &c->log, kAnyText, "name of the log; empty: the only one"},
-      {"http", &c->http, kListen, "`/metrics` and `/healthz`; empty: off"},
+      {"http", &c->http, kListen, "`/metrics`, `/healthz` and `/alarms`; empty: off"},
       {"log_level", &c->log_level, kLogLevel, "least severe messages on standard error"},
   };
 }

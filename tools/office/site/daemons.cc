@@ -78,7 +78,7 @@ Check CheckRunning(const std::string& program, const std::string& file) {
                       .Fix("sudo systemctl restart kembar-agent"));
   }
   if (!state->alarm.empty()) {
-    const bool leads_back = state->advice.ends_with("kembarctl doctor");
+    const bool leads_back = state->command == "kembarctl doctor";
     return tells(Msg::Finished(state->alarm),
                  leads_back ? Msg("this tells more: journalctl -u kembar-agent")
                             : Msg::Finished(state->advice));

@@ -14,10 +14,12 @@
 #include <vector>
 
 #include "node/service/clock.h"
+#include "replicator/base/json.h"
 #include "replicator/health/conditions.h"
 #include "replicator/schema/released_phrases.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/common/json/json.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/office/site/disk_advice.h"
 #include "tools/office/site/this_server.h"
@@ -27,6 +29,14 @@ namespace {
 
 constexpr client::Millis kCopyLookEvery{500};
 constexpr client::Millis kCopyStuckAfter{60'000};
+
+// Nothing: this is not the page /alarms, but the refusal of an agent that has none.
+std::optional<Json> ListedAlarms(const std::string& page) {
+  const Json json = ParseJson<Json>(page);
+  const auto alarms = json.find("alarms");
+  if (alarms == json.end() || !alarms->is_array()) return std::nullopt;
+  return std::make_optional<Json>(*alarms);
+}
 
 // Returns the value of each metric, without its labels.
 std::map<std::string, double> MetricValues(const std::string& page) {
@@ -80,7 +90,7 @@ class DiskAdviser {
 
 }  // namespace
 
-CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
+CopyState ReadCopyState(const std::string& metrics, const std::string& alarms) {
   std::map<std::string, double> values = MetricValues(metrics);
   const auto count = [&values](const char* name) { return static_cast<uint64_t>(values[name]); };
   // The lag is infinite until the log has once had everything.
@@ -93,15 +103,17 @@ CopyState ReadCopyState(const std::string& metrics, const std::string& health) {
   // While uploads never pause, some file always waits. An agent up to 0.7.0 lacks this metric.
   const auto age = values.find("kembar_agent_documents_recovery_point_age_seconds");
   if (age != values.end() && std::isfinite(age->second)) state.files_finished = true;
-  state.is_first = health.find(Msg(kInitialSyncRuns).English()) != health.npos;
-  constexpr std::string_view kCritical = "critical: ", kAdvice = "  what to do: ";
-  const std::vector<std::string> lines = absl::StrSplit(health + "\n", '\n');
-  const auto alarm = std::ranges::find_if(
-      lines, [kCritical](const std::string& line) { return line.starts_with(kCritical); });
-  if (alarm == lines.end()) return state;
-  state.alarm = alarm->substr(kCritical.size());
-  const std::string& next = *(alarm + 1);
-  if (next.starts_with(kAdvice)) state.advice = next.substr(kAdvice.size());
+  for (const Json& alarm : ListedAlarms(alarms).value_or(Json::array())) {
+    const auto text = [&alarm](const char* key) {
+      const auto found = alarm.find(key);
+      return found != alarm.end() && found->is_string() ? found->get<std::string>() : "";
+    };
+    if (text("id") == InfoOf(Condition::kFirstCopy).id) state.is_first = true;
+    if (!state.alarm.empty() || text("severity") != SeverityName(Severity::kCritical)) continue;
+    state.alarm = text("text");
+    state.advice = text("advice");
+    state.command = text("command");
+  }
   return state;
 }
 
@@ -110,8 +122,10 @@ Result<CopyState> AskAgent(const std::string& http) {
   if (metrics.find("kembar_agent_build_info") == metrics.npos) {
     return Status(Code::kUnavailable, Msg("{} does not respond as an agent", {http}));
   }
+  ASSIGN_OR_RETURN(const std::string alarms, FetchPage(http, "/alarms"));
+  if (ListedAlarms(alarms)) return ReadCopyState(metrics, alarms);
   ASSIGN_OR_RETURN(const std::string health, FetchPage(http, "/healthz"));
-  return ReadCopyState(metrics, health);
+  return ReadCopyState(metrics, AlarmsOfReleasedHealth(health));
 }
 
 double ShareCopied(const CopyAmount& amount, const CopyState& state) {

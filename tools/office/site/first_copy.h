@@ -27,13 +27,14 @@ struct CopyState {
   // Sent by this process of the agent.
   uint64_t new_files = 0, new_bytes = 0;
   std::string alarm = {}, advice = {};  // the first critical alarm; empty: there is none
+  std::string command = {};             // with which that advice ends; may be empty
   bool is_first = false;                // the agent says that the log has never had everything
 
   bool finished() const { return rows_finished && files_finished; }
 };
 
-// Reads the pages /metrics and /healthz of an agent.
-CopyState ReadCopyState(const std::string& metrics, const std::string& health);
+// Reads the pages /metrics and /alarms of an agent.
+CopyState ReadCopyState(const std::string& metrics, const std::string& alarms);
 // kUnavailable: no agent answers at this address.
 Result<CopyState> AskAgent(const std::string& http);
 

@@ -11,6 +11,7 @@ KEMBAR_DOCUMENTS_KILLS=100, for DocumentsTest.test_killed_at_random
 KEMBAR_DOCUMENTS: how many files. KEMBAR_DOCUMENTS_MB: size of the largest ones. KEMBAR_DOCUMENTS_KILLS:
 at least so many kills. KEMBAR_DOCUMENTS_PAUSE: at most so many seconds between them.
 """
+import json
 import os
 import random
 import shutil
@@ -20,6 +21,7 @@ import time
 
 from cluster import free_port, main, program, run, say, wait_for
 from documents_case import DocumentsCase, read, snapshot
+from interfaces import assert_keys_kept
 
 FILES = int(os.environ.get("KEMBAR_DOCUMENTS", "300"))
 LARGEST = int(os.environ.get("KEMBAR_DOCUMENTS_MB", "20")) * 1_000_000
@@ -130,6 +132,11 @@ class DocumentsTest(DocumentsCase):
         agent.start()
         wait_for("the deletions to be held", lambda: agent.documents("held_deletions") == 21)
         self.assertIn("critical: ", agent.get("/healthz")[1])
+        page = json.loads(agent.get("/alarms")[1])
+        held = next(alarm for alarm in page["alarms"] if alarm["severity"] == "critical")
+        self.assertEqual((held["id"], held["cause"]), ("capture-blocked", "deletions-held"))
+        self.assertTrue(held["command"] and held["advice"].endswith(held["command"]), held)
+        assert_keys_kept("alarms of the agent", "/alarms", page, "kembar-agent")
         agent.kill9()
         os.rmdir(self.uploads)
         os.rename(away, self.uploads)

@@ -21,6 +21,7 @@
 #include "node/store/format.h"
 #include "node/store/rescue.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/cause.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/chunks/damage.h"
 #include "tests/unit/node/chunks/noise.h"
@@ -585,6 +586,7 @@ TEST_F(BlobStoreTest, ANearlyFullDiskIsRefusedBeforeWriting) {
   (*store)->SetLimits(uint64_t{1} << 62, {});
   const Status status = PutOne(**store, "chunk").status();
   EXPECT_EQ(status.code(), Code::kFull) << status.ToString();
+  EXPECT_EQ(status.cause(), Cause::kNoSpace);
   EXPECT_OK((*store)->failure());
   EXPECT_EQ((*store)->Stats().chunks, 0u);
   EXPECT_TRUE((*store)->Stats().disk_full);

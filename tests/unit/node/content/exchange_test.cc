@@ -9,6 +9,7 @@
 
 #include <set>
 
+#include "replicator/base/cause.h"
 #include "replicator/schema/limits.h"
 #include "tests/unit/node/chunks/noise.h"
 #include "tests/unit/node/content/exchange_world.h"
@@ -167,6 +168,19 @@ TEST_F(ExchangeTest, AFullDiskIsTriedAgainLater) {
   world_.Do("tebo", Ensure{1, "log", digests, {"jambi"}, 1});
   jambi.disk_full = false;
   EXPECT_TRUE(world_.Run([&] { return tebo.ensured.contains(1); }, 60'000'000));
+}
+
+TEST_F(ExchangeTest, ALackOfSpaceReachesThePrimaryWhateverItsWordsAre) {
+  World::Node& tebo = world_.Add("tebo");
+  World::Node& jambi = world_.Add("jambi");
+  world_.Link("tebo", "jambi", true);
+  jambi.disk_full = true;
+  jambi.why_full = Status(Code::kFull, Msg::Plain("other words")).Because(Cause::kNoSpace);
+  world_.Do("tebo", Ensure{1, "log", Give("tebo", 3), {"jambi"}, 1});
+  EXPECT_FALSE(world_.Run([&] { return tebo.ensured.contains(1); }, 5'000'000));
+  world_.Do("tebo", GiveUp{1});
+  EXPECT_THAT(tebo.gave_up[1], HasSubstr("for them: other words"));
+  EXPECT_EQ(tebo.gave_up_for, Cause::kNoSpace);
 }
 
 TEST_F(ExchangeTest, ACutLosesAtMostTheChunksUnderWay) {

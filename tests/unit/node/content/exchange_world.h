@@ -10,6 +10,7 @@
 #include <random>
 #include <string>
 
+#include "replicator/base/cause.h"
 #include "replicator/content/exchange.h"
 
 namespace kembar::blob {
@@ -24,6 +25,8 @@ class World {
     std::map<uint64_t, uint32_t> ensured;
     std::map<uint64_t, std::string> gave_up;
     bool disk_full = false;
+    Status why_full = Status(Code::kFull, Msg("full"));
+    Cause gave_up_for = {};
     int lies = 0;  // so many pieces that it sends are altered
     size_t saves = 0;
   };
@@ -153,7 +156,7 @@ class World {
       EXPECT_EQ(Sha256({*save.chunk}), save.id.digest);
       ++node.saves;
       if (!node.disk_full) node.held[save.id.digest] = *save.chunk;
-      Do(name, Saved{save.id, node.disk_full ? Status(Code::kFull, Msg("full")) : Status()});
+      Do(name, Saved{save.id, node.disk_full ? node.why_full : Status()});
     });
   }
   void Carry(const std::string& name, Ensured& ensured) {
@@ -161,6 +164,7 @@ class World {
   }
   void Carry(const std::string& name, GaveUp& gave_up) {
     nodes.at(name).gave_up[gave_up.id] = gave_up.lacking.English();
+    nodes.at(name).gave_up_for = gave_up.cause;
   }
 
   std::multimap<int64_t, std::function<void()>> queue;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/kembarctl/support_filter.h"
 #include "tools/office/site/first_copy.h"
@@ -163,16 +164,42 @@ TEST(ThisServer, KnowsADaemonFromItsCheck) {
 TEST(FirstCopy, IsFinishedOnlyWhenEachSourceHasCaughtUp) {
   const std::string rows = "# HELP x 1\nkembar_agent_lag_seconds{source=\"postgres/a\"} ";
   const std::string files = "\nkembar_agent_documents_lag_seconds{source=\"documents/a\"} ";
-  EXPECT_FALSE(ReadCopyState(rows + "+Inf" + files + "0\n", "ok\n").finished());
-  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + "+Inf\n", "ok\n").finished());
-  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + "0\n", "ok\n").finished());
+  EXPECT_FALSE(ReadCopyState(rows + "+Inf" + files + "0\n", "{}").finished());
+  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + "+Inf\n", "{}").finished());
+  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + "0\n", "{}").finished());
   const std::string rush = "+Inf\nkembar_agent_documents_recovery_point_age_seconds ";
-  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + rush + "4\n", "ok\n").finished());
-  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + rush + "+Inf\n", "ok\n").finished());
-  const CopyState state = ReadCopyState(rows + "0\n", "source a\ncritical: b\n  what to do: c\n");
-  EXPECT_TRUE(state.finished());
+  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + rush + "4\n", "{}").finished());
+  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + rush + "+Inf\n", "{}").finished());
+  EXPECT_TRUE(ReadCopyState(rows + "0\n", "{}").finished());
+}
+
+TEST(FirstCopy, KnowsTheAgentsAlarmsWhateverTheirWordsAre) {
+  const CopyState state = ReadCopyState("", R"({"alarms": [7, {"severity": 7},
+      {"id": "first-copy", "severity": "warning", "text": "a"},
+      {"id": "newer", "severity": "critical", "text": "b", "advice": "c", "command": "d"},
+      {"id": "capture-blocked", "severity": "critical", "text": "e"}]})");
+  EXPECT_TRUE(state.is_first);
+  EXPECT_EQ(state.alarm + state.advice + state.command, "bcd");
+  const CopyState other = ReadCopyState("", R"({"alarms": [
+      {"id": "capture-fails", "severity": "warning", "text": "the first copy is not finished"}]})");
+  EXPECT_FALSE(other.is_first);
+  EXPECT_EQ(other.alarm, "");
+}
+
+TEST(FirstCopy, ReadsTheHealthOfAnOlderAgent) {
+  const auto read = [](const char* page) {
+    return ReadCopyState("", AlarmsOfReleasedHealth(page));
+  };
+  const CopyState state = read("source a\ncritical: b\n  what to do: c\ncritical: d\n");
   EXPECT_EQ(state.alarm, "b");
   EXPECT_EQ(state.advice, "c");
+  EXPECT_EQ(state.command, "");
+  EXPECT_FALSE(state.is_first);
+  EXPECT_EQ(read("critical: b\n  what to do: type: kembarctl doctor").command, "kembarctl doctor");
+  EXPECT_EQ(read("critical: b").alarm, "b");
+  const CopyState first = read("ok\nsource a\nwarning: the first copy is not finished\n");
+  EXPECT_TRUE(first.is_first);
+  EXPECT_EQ(first.alarm, "");
 }
 
 TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {

@@ -58,6 +58,10 @@ class RpcStatusTest : public ::testing::Test, public v1::Log::Service {
     const grpc::Status status = stub_->Append(&context, {}, &response);
     heard_ = PrimaryFrom(context);
     unexplained_ = IsUnexplained(status);
+    const auto& trailers = context.GetServerTrailingMetadata();
+    const auto cause = trailers.find("kembar-cause");
+    sent_cause_ =
+        cause == trailers.end() ? "" : std::string(cause->second.data(), cause->second.size());
     return FromGrpc(status, context);
   }
 
@@ -67,6 +71,7 @@ class RpcStatusTest : public ::testing::Test, public v1::Log::Service {
   bool broken_ = false;
   PrimaryHint heard_;
   bool unexplained_ = false;
+  std::string sent_cause_;
 
  private:
   std::unique_ptr<grpc::Server> server_;
@@ -114,6 +119,33 @@ TEST_F(RpcStatusTest, AMessageArrivesAsAPatternWithItsValues) {
   const Status heard = Call();
   EXPECT_EQ(heard.what().text(), "no site is called {}");
   EXPECT_EQ(TextIn(Language::kIndonesian, heard.what()), "tidak ada lokasi bernama no answer");
+}
+
+TEST_F(RpcStatusTest, ACauseArrivesWhateverTheWordsAre) {
+  for (const Cause cause : {Cause::kNoSpace, Cause::kVersionsDiffer}) {
+    status_ = Status(Code::kUnavailable, Msg("what happened")).Because(cause);
+    EXPECT_EQ(Call().cause(), cause);
+    EXPECT_EQ(sent_cause_, CauseName(cause));
+  }
+  status_ = Status(Code::kNotFound, Msg("no site is called {}", {"nearly full"}));
+  EXPECT_EQ(Call().cause(), Cause::kNone);
+  EXPECT_EQ(sent_cause_, "none");
+}
+
+// Otherwise the agent would advise to stop SPSE and to replace the disk of the uploads.
+TEST_F(RpcStatusTest, TheFaultOfANodesServerIsNotTakenForTheCallers) {
+  status_ = Status(Code::kIo, Msg("what happened")).Because(Cause::kDiskError);
+  EXPECT_EQ(Call().cause(), Cause::kNone);
+  EXPECT_EQ(sent_cause_, "disk-error");
+}
+
+TEST_F(RpcStatusTest, AnOlderNodeTellsTheCauseByItsWords) {
+  bare_ =
+      grpc::Status(grpc::StatusCode::UNAVAILABLE, "node b takes nothing more: disk nearly full");
+  EXPECT_EQ(Call().cause(), Cause::kNoSpace);
+  bare_ = grpc::Status(grpc::StatusCode::FAILED_PRECONDITION,
+                       "the versions cannot work together: a, and b");
+  EXPECT_EQ(Call().cause(), Cause::kVersionsDiffer);
 }
 
 TEST_F(RpcStatusTest, EveryGrpcCodeHasACode) {

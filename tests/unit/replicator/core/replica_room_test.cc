@@ -2,6 +2,7 @@
 // replica_room_test.cc — what a log without room still takes.
 #include "tests/unit/replicator/core/replica_fixture.h"
 
+#include "replicator/base/cause.h"
 #include "tests/unit/assert_ok.h"
 
 namespace kembar {
@@ -63,6 +64,26 @@ TEST_F(ReplicaRoomTest, ThePrimaryHearsOfAQuotaThatRefusesOnlyContents) {
   EXPECT_EQ(Status_("a").peers.at(0).trouble, full_.contents_refused);
   Event("b", DiskSpace());
   EXPECT_EQ(Status_("a").peers.at(0).trouble, "");
+}
+
+TEST_F(ReplicaRoomTest, ALackOfSpaceIsNamedWhateverItsWordsAre) {
+  full_.refused = "other words";
+  Fill("b");
+  EXPECT_EQ(replies_.at(Append("a", 1)).status.cause(), Cause::kNoSpace);
+  EXPECT_EQ(Status_("a").peers.at(0).trouble_cause, Cause::kNoSpace);
+  EXPECT_EQ(Status_("b").trouble_cause, Cause::kNoSpace);
+  Event("b", DiskSpace());
+  EXPECT_TRUE(Acknowledged(Append("a", 1)));
+  EXPECT_EQ(Status_("a").peers.at(0).trouble_cause, Cause::kNone);
+  EXPECT_EQ(Status_("b").trouble_cause, Cause::kNone);
+}
+
+TEST_F(ReplicaRoomTest, AMirrorThatRefusesRecordsOnlyLacksSpace) {
+  full_ = {"other words"};  // without spare room, it tells nothing before records come
+  Fill("b");
+  EXPECT_FALSE(Acknowledged(Append("a", 1)));
+  EXPECT_EQ(Status_("a").peers.at(0).trouble, "other words");
+  EXPECT_EQ(Status_("a").peers.at(0).trouble_cause, Cause::kNoSpace);
 }
 
 TEST_F(ReplicaRoomTest, RowsWaitAtTheirSourceWhileTheNeededMirrorIsFull) {

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/health/disk_alarms.h"
 #include "replicator/schema/released_phrases.h"
@@ -37,12 +38,12 @@ TEST(DiskSpace, RecordsStopAfterTheAllowanceAndWhatFreesRoomAtTheLastFreeBytes) 
   DiskUse now = With(20 * kGiB, {{"alor", 11 * kGiB}, {"bima", 11 * kGiB + 1}});
   JudgeDisk(limits, {}, &now);
   EXPECT_EQ(now.logs["alor"].refused, "");
-  EXPECT_TRUE(IsLackOfRoom(now.logs["bima"].refused));
+  EXPECT_EQ(CauseInReleasedText(now.logs["bima"].refused), Cause::kNoSpace);
   EXPECT_EQ(now.logs["bima"].spare_bytes, kGiB);
   for (const uint64_t free : {kGiB / 4, kGiB / 4 - 1}) {
     DiskUse full = With(free, {{"alor", kGiB}});
     JudgeDisk(limits, {}, &full);
-    EXPECT_TRUE(IsLackOfRoom(full.logs["alor"].refused));
+    EXPECT_EQ(CauseInReleasedText(full.logs["alor"].refused), Cause::kNoSpace);
     EXPECT_EQ(full.logs["alor"].spare_bytes, free == kGiB / 4 ? kGiB / 2 : 0);
   }
 }
@@ -54,7 +55,7 @@ TEST(DiskSpace, AReserveIsLeftToItsLogEvenBeforeItComes) {
   EXPECT_EQ(now.logs["alor"].refused, "");  // 1 GiB for the node, 3 for tebo, 3 for natuna
   DiskUse later = With(7 * kGiB - 1, {{"alor", 90 * kGiB}, {"tebo", 2 * kGiB}});
   JudgeDisk(limits, now, &later);
-  EXPECT_TRUE(IsLackOfRoom(later.logs["alor"].refused));
+  EXPECT_EQ(CauseInReleasedText(later.logs["alor"].refused), Cause::kNoSpace);
   EXPECT_EQ(later.logs["tebo"].refused, "");
   DiskUse again = With(7 * kGiB, {{"alor", 90 * kGiB}, {"tebo", 2 * kGiB}});
   JudgeDisk(limits, later, &again);

@@ -72,6 +72,7 @@ void LeaveOut(NodeFacts* /*node*/, ReplicaStatus* log) {
 void RefuseVersion(NodeFacts* node, ReplicaStatus* /*log*/) {
   node->refused_links["jambi"] =
       CheckTogether(Msg("node jambi"), {"0.9.0", 8, 9}, Msg("node tebo"), ThisRelease()).message();
+  node->versions_differ = {"jambi"};
 }
 
 void AcceptLoss(NodeFacts* /*node*/, ReplicaStatus* log) {
