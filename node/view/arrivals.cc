@@ -5,12 +5,15 @@
 #include <cstdlib>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "node/view/newest_report.h"
+#include "replicator/health/cross_check.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -43,14 +46,38 @@ Result<std::map<std::string, uint64_t>> DocumentReports(const Store& store, cons
   return reports;
 }
 
-// The moment of a report by the primary's clock, which also gives rows their times. 0: the first
-// copy is not finished. Nothing: the capture has stopped, or names no moment.
-std::optional<int64_t> MomentOfLivingCapture(const Record& record, int64_t now_us) {
-  const int64_t taken_us = RecordTime(record);
-  const std::optional<CaptureReport> report = DecodeCaptureReport(record.payload);
-  if (!report || std::abs(now_us - taken_us) > kCaptureStoppedMs * 1'000) return std::nullopt;
-  if (report->until_us == 0) return 0;
-  return RecoveryPointIn(*report, taken_us);
+// Nothing: the capture has stopped, or names no moment.
+std::optional<CaptureReport> ReportOfLivingCapture(const Record& record, int64_t now_us) {
+  if (std::abs(now_us - RecordTime(record)) > kCaptureStoppedMs * 1'000) return std::nullopt;
+  return DecodeCaptureReport(record.payload);
+}
+
+bool NamesOneOfFiles(const Record& record, const std::set<std::string>& files) {
+  const auto is_one = [&files](const std::string& item) { return files.contains(item); };
+  if (!record.item.starts_with(kAttachmentPrefix))
+    return std::ranges::any_of(record.documents, is_one);
+  const Result<Attachment> row = DecodeAttachment(record.payload);  // a deletion has none
+  return row.ok() && row->document && is_one(*row->document);
+}
+
+// An application may commit a row just before it stores the file. Then the recovery point passes
+// that row, and waits for the file. Returns the record before the transaction that names one of the
+// `awaited` files, or else `at_moment`.
+Result<uint64_t> BeforeRowsOfAwaited(const Store& store, const std::string& log, uint64_t at_moment,
+                                     int64_t moment_us, const std::set<std::string>& awaited) {
+  constexpr uint64_t kAwaitedReadsMax = 2'000;
+  if (awaited.empty()) return at_moment;
+  bool named = false;
+  uint64_t index = at_moment;
+  for (; index > 0 && at_moment - index < kAwaitedReadsMax; --index) {
+    const Result<Record> record = ReadRecord(store, log, index);
+    if (record.status().code() == Code::kCorrupt) break;  // that is an alarm of its own
+    RETURN_IF_ERROR(record.status());
+    if (RecordTime(*record) < moment_us - kOtherHalfWithinUs) break;
+    if (named && record->item.starts_with(kTransactionPrefix)) break;
+    named = named || NamesOneOfFiles(*record, awaited);
+  }
+  return named ? index : at_moment;
 }
 
 }  // namespace
@@ -70,16 +97,20 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
     RETURN_IF_ERROR(last.status());
     now_us = RecordTime(*last);
   }
-  int64_t moment_us = INT64_MAX;
+  int64_t moment_us = INT64_MAX;  // by the primary's clock, which also gives rows their times
+  std::set<std::string> awaited;
   for (const auto& [source, index] : reports) {
     const Result<Record> record = ReadRecord(store, log, index);
     if (record.status().code() == Code::kCorrupt) return kNothingArrives;  // it proves nothing
     RETURN_IF_ERROR(record.status());
-    const std::optional<int64_t> its_us = MomentOfLivingCapture(*record, now_us);
-    if (!its_us) return kNothingArrives;
-    moment_us = std::min(moment_us, *its_us);
+    const std::optional<CaptureReport> report = ReportOfLivingCapture(*record, now_us);
+    if (!report) return kNothingArrives;
+    const bool is_synced = report->until_us != 0;
+    moment_us = std::min(moment_us, is_synced ? RecoveryPointIn(*report, RecordTime(*record)) : 0);
+    if (!report->waits_for.empty()) awaited.insert(DocumentItem(report->waits_for));
   }
-  ASSIGN_OR_RETURN(const uint64_t at_moment, IndexAtTime(store, log, as_of, moment_us));
+  ASSIGN_OR_RETURN(uint64_t at_moment, IndexAtTime(store, log, as_of, moment_us));
+  ASSIGN_OR_RETURN(at_moment, BeforeRowsOfAwaited(store, log, at_moment, moment_us, awaited));
   for (const EpochEntry& entry : status.history.entries()) {
     if (SamePrimary(entry.epoch, status.history.LastEpoch())) {
       return std::max(at_moment, entry.first_index - 1);  // that record is no row

@@ -6,6 +6,7 @@
 
 #include "replicator/content/inventory.h"
 #include "replicator/health/reports.h"
+#include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 
@@ -24,9 +25,10 @@ class ArrivalsTest : public ::testing::Test, protected MemoryLog {
     now_us_ += kSecond;
     AppendRecord(std::move(record));
   }
-  void Report(int64_t behind_s) {
+  void Report(int64_t behind_s, const std::string& waits_for = {}) {
     const CaptureReport report{.until_us = now_us_ + (1 - behind_s) * kSecond,
-                               .behind_ms = behind_s * 1'000};
+                               .behind_ms = behind_s * 1'000,
+                               .waits_for = waits_for};
     Add({.package = kNoPackage,
          .item = "progress/documents/d",
          .payload = EncodeCaptureReport(report)});
@@ -37,6 +39,7 @@ class ArrivalsTest : public ::testing::Test, protected MemoryLog {
   void File(const std::string& file, RecordKind kind = RecordKind::kPut) {
     Add({.kind = kind, .package = kNoPackage, .item = "document/" + file});
   }
+  void Commit() { Add({.package = kNoPackage, .item = TransactionItem("postgres/db", true)}); }
   PackageInfo Shown() const {
     const InventoryScope scope{
         .log = kLog,
@@ -55,6 +58,36 @@ TEST_F(ArrivalsTest, AFileArrivesUntilTheMomentHasPassedItsRow) {
   EXPECT_EQ(Shown().state, PackageState::kArriving);
   EXPECT_EQ(Shown().missing_documents, 0U);
   Report(2);
+  EXPECT_EQ(Shown().state, PackageState::kArriving);
+  Report(0);
+  EXPECT_EQ(Shown().state, PackageState::kIncomplete);
+}
+
+TEST_F(ArrivalsTest, ABidThatWasStoredAfterItsCommitArrivesWhileTheMomentWaitsForIt) {
+  Row("never");
+  Commit();
+  Row("small");
+  Row("large");
+  Commit();
+  Report(0, "large");
+  EXPECT_EQ(Shown().arriving_documents, 2U);
+  EXPECT_EQ(Shown().missing_documents, 1U);
+  Report(0, "other");
+  EXPECT_EQ(Shown().missing_documents, 3U);
+}
+
+TEST_F(ArrivalsTest, TheMomentMayWaitForAFileOfATableOfFiles) {
+  const std::string blob = "row/s.blob/1", bid = "row/s.bid/1";
+  Commit();
+  Add({.package = kNoPackage,
+       .item = AttachmentItem({HolderOfNumber("s.blob", "1"), IdOfRow(blob, true)}),
+       .payload = EncodeAttachment({blob, kNoPackage, {}, DocumentItem("large")})});
+  Add({.package = kNoPackage,
+       .item = AttachmentItem({HolderOfPackage("p"), IdOfRow(bid, false)}),
+       .payload = EncodeAttachment({bid, "p", {{"s.blob", "1"}}})});
+  Add({.package = "p", .item = bid});
+  Commit();
+  Report(0, "large");
   EXPECT_EQ(Shown().state, PackageState::kArriving);
   Report(0);
   EXPECT_EQ(Shown().state, PackageState::kIncomplete);
