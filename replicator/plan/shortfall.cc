@@ -8,6 +8,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/plan/fitting_files.h"
+#include "replicator/plan/new_uploads.h"
 #include "replicator/plan/past_files.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
@@ -20,18 +21,6 @@ namespace {
 std::string NameOfNeeded(const NeededDocument& document) {
   if (document.item.empty()) return kAttachmentPrefix + document.table + "/" + document.number;
   return ParseItem(document.item).key;
-}
-
-// The end of the last transaction up to this record; 0: there is none.
-Result<uint64_t> TransactionEndUpTo(LogPast* log, uint64_t index) {
-  uint64_t end = 0;
-  if (index == 0) return end;
-  RETURN_IF_ERROR(
-      log->Versions({kNoPackage, kTransactionPrefix, index}, [&end](const PastVersion& one) {
-        if (!one.deleted) end = std::max(end, one.index);
-        return true;
-      }));
-  return end;
 }
 
 // Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
@@ -168,6 +157,9 @@ class SpoilFinder {
   Result<bool> FindHelp(const NeededDocument& document) {
     ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
     ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_to_));
+    ASSIGN_OR_RETURN(const bool is_new,
+                     all.empty() ? new_uploads_.Includes(document) : Result<bool>(false));
+    if (is_new) return false;
     if (fitting.empty()) return FindEarlierRows(document);
     ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
     if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
@@ -353,6 +345,7 @@ class SpoilFinder {
   Spoiled rows_;
   std::map<uint64_t, Needed> states_;  // by record
   Needed now_;
+  NewUploads new_uploads_{log_, package(), safe_, rows_to_};
   std::set<uint64_t> broken_;  // the records of contents of which this site lacks a part
 };
 

@@ -132,6 +132,19 @@ TEST_F(FindAccountTest, AQuickSearchCallsVeryManyPackagesUnknown) {
   EXPECT_FALSE(FindShortfallIfQuick(&past, search, {}).unknown.empty());
 }
 
+TEST_F(FindAccountTest, APackageIsNotReadAgainForEachOfItsNewBids) {
+  const auto picked_for = [this](int first, int end) {
+    for (int bid = first; bid < end; ++bid) Bid("p/1", "bid" + std::to_string(bid));
+    Report(kRows);
+    store_.picked.clear();
+    EXPECT_EQ(Account().missing.at("p/1").count, static_cast<uint64_t>(end));
+    return store_.picked.size();
+  };
+  const size_t for_ten = picked_for(0, 10);
+  EXPECT_GT(for_ten, 0U);
+  EXPECT_LT(picked_for(10, 40), 6 * for_ten);
+}
+
 TEST_F(FindAccountTest, AnUnfinishedInitialSyncProvesNoFile) {
   Rush();
   scope_.safe_until_us = 0;
