@@ -79,7 +79,9 @@ LoginVerdict JudgeAnswer(const FailedLogin& login) {
             Msg("set the password in ~/.pgpass or the configuration's DSN")};
   }
   if (has("3D000")) return {Code::kInvalid, Cause::kNoDatabase};
-  if (has("42501")) return {Code::kInvalid, Cause::kAccessLacking};
+  // The server has the same SQLSTATE for a file that it cannot open itself.
+  if (has("42501") && !HasAnyOf(login.error, {"base/", "global/", "pg_tblspc/"}))
+    return {Code::kInvalid, Cause::kAccessLacking};
   if (has("57P03")) return {.cause = Cause::kServerDown};
   if (has("53300") && HasAnyOf(login.error, {"max_wal_senders"}))
     return {.cause = Cause::kAccessLacking, .hint = Msg("raise max_wal_senders")};

@@ -212,6 +212,29 @@ LocalFault ServerLogNotFound(const std::string& place, Cause cause, const Msg& w
             "in the folder log of its data directory, or in the journal of its service")}});
 }
 
+// The data may be intact, if only the configuration has lost its place.
+LocalFault ClusterLacksData(const InstalledCluster& cluster) {
+  const std::filesystem::path file = cluster.config_dir / "postgresql.conf";
+  const std::string start = cluster.Systemctl("start");
+  const bool is_named = cluster.settings.values.contains("data_directory");
+  NextStep correct{.when = Msg("its data is in another directory"),
+                   .text = Msg("set data_directory in {} to that, and start PostgreSQL", {file}),
+                   .command = start};
+  if (!is_named && !IsKnownMissing(file)) {
+    correct.when = kDoesNotStart;
+    correct.text = Msg("restore {}, or set data_directory there, and start PostgreSQL", {file});
+    return FaultOfCluster(Msg("the file {} does not say where PostgreSQL's data is", {file}),
+                          Cause::kServerDown, {correct});
+  }
+  std::vector<NextStep> steps = {{.when = Msg("the disk of the database is not mounted"),
+                                  .text = Msg("mount it, and start PostgreSQL"),
+                                  .command = start}};
+  if (is_named) steps.push_back(correct);
+  return FaultOfCluster(
+      Msg("PostgreSQL's data directory {} is missing, or holds no cluster", {cluster.data_dir}),
+      Cause::kServerDown, std::move(steps));
+}
+
 LocalFault RunningClusterFails(const InstalledCluster& cluster) {
   return FaultOfCluster(
       Msg("PostgreSQL has a process, but the agent cannot connect; {}",
@@ -258,14 +281,7 @@ LocalFault ExplainServerDown(const std::string& place) {
   const std::optional<InstalledCluster> cluster = ClusterAtPlace(place);
   if (!cluster) return ServerLogNotFound(place, Cause::kServerDown, kDoesNotStart);
   const std::string start = cluster->Systemctl("start");
-  if (IsKnownMissing(cluster->data_dir / "PG_VERSION")) {
-    return FaultOfCluster(
-        Msg("PostgreSQL's data directory {} is missing, or holds no cluster", {cluster->data_dir}),
-        Cause::kServerDown,
-        {{.when = Msg("the disk of the database is not mounted"),
-          .text = Msg("mount it, and start PostgreSQL"),
-          .command = start}});
-  }
+  if (IsKnownMissing(cluster->data_dir / "PG_VERSION")) return ClusterLacksData(*cluster);
   if (std::optional<LocalFault> full = FindFullDatabaseDisk(cluster->data_dir))
     return *std::move(full);
   if (HasPostmaster(*cluster)) return RunningClusterFails(*cluster);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/postgres_probe.h"
 
+#include <algorithm>
 #include <filesystem>
 #include <map>
 #include <optional>
@@ -101,6 +102,34 @@ LocalFault NoConnectionLeft(const std::string& place) {
           {{.text = text, .command = "ps -fu postgres"}}};
 }
 
+// It is as good as down, so the takeover follows as the last step.
+LocalFault DatabaseDoesNotOpen(const std::string& database) {
+  const Status found(Code::kUnavailable,
+                     Msg("PostgreSQL cannot open database {}, even for its superuser", {database}));
+  return {found.Because(Cause::kServerDown),
+          Layer::kPostgres,
+          {},
+          {{.when = Msg("PostgreSQL is running"),
+            .text = Msg("correct the error above. If it names a file, check that its disk is "
+                        "mounted, and that it belongs to postgres")}}};
+}
+
+bool HasUnexplainedFault(const std::vector<Check>& checks) {
+  return std::ranges::any_of(checks, [](const Check& check) {
+    const Status& found = check.result;
+    return check.program == "kembar-agent" && check.blocks && !found.ok() &&
+           found.cause() == Cause::kNone && found.command().empty();
+  });
+}
+
+LocalFault SuperuserNeedsPassword() {
+  return {{Code::kPrecondition,
+           Msg("PostgreSQL could not be asked what is in the agent's way, because the role "
+               "postgres needs a password"),
+           Msg::Plain("read -s PGPASSWORD; export PGPASSWORD; kembarctl doctor")},
+          Layer::kUpkeep};
+}
+
 }  // namespace
 
 std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
@@ -120,10 +149,12 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
       ResultOfAgentCheck(checks, "access").ok()};
   std::vector<LocalFault> found;
   bool entered = false;
+  Status refused;
   // A lock on a catalog, or the database itself, may keep the superuser out too.
   for (const std::string& database : {agent->database, std::string("postgres")}) {
     if (!port) break;
     const auto connection = ConnectToLocal({database, *port});
+    if (database == agent->database) refused = connection.status();
     if (!connection.ok()) continue;
     entered = true;
     found = FindObstacles(connection->get(), obstructed);
@@ -131,8 +162,14 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
   }
   if (!found.empty()) return found;
   if (login.cause() == Cause::kServerFull) return {NoConnectionLeft(place)};
-  if (port && !entered && !login.ok() && login.cause() == Cause::kNone)
-    return {ExplainServerFailing(place)};
+  if (port && !login.ok() && login.cause() == Cause::kNone) {
+    if (!entered) return {ExplainServerFailing(place)};
+    if (!refused.ok() && refused.cause() == Cause::kNone)
+      return {DatabaseDoesNotOpen(agent->database)};
+  }
+  if (!entered && login.ok() && refused.cause() == Cause::kPasswordWanted &&
+      HasUnexplainedFault(checks))
+    return {SuperuserNeedsPassword()};
   return {};
 }
 

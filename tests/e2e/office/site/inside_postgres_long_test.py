@@ -79,6 +79,33 @@ class InsidePostgresTest(unittest.TestCase):
         self.restart_with("unix_socket_directories = '/tmp'")
         self.assertNotRegex(self.shown("doctor", "not where the agent connects"), "restart PostgreSQL|takeover")
 
+    def test_intact_data_has_a_step_before_the_takeover(self):
+        tebo = self.tebo
+        [oid] = tebo.sql("SELECT oid FROM pg_database WHERE datname = 'epns_prod'")
+        tebo.type(f"{PG_CTL} stop; chown root: /srv/pg/base/{oid}/pg_filenode.map; {PG_CTL} start")
+        doctor = self.shown("doctor", "cannot open database epns_prod")
+        self.assertRegex(doctor, "pg_filenode.map.*belongs to postgres.*keep the old data directory.*takeover")
+        self.assertNotIn("this, and then test again", doctor)
+
+        folder = "/etc/postgresql/15/main"  # as on Debian
+        tebo.type(f"{PG_CTL} stop; rm -rf /etc/postgresql/*; mkdir -p {folder}")
+        for line, fault in (("work_mem = 8MB", "does not say where"), ("data_directory = '/srv/gp'", "/srv/gp is")):
+            tebo.type(f'echo "{line}" >{folder}/postgresql.conf')
+            self.assertRegex(self.shown("doctor", fault), "set data_directory.*takeover")
+
+    def test_a_superuser_with_a_password(self):
+        tebo = self.tebo
+        tebo.sql("ALTER ROLE postgres PASSWORD 'secret'")
+        tebo.type(f"sed -i '1i local all postgres md5' /srv/pg/pg_hba.conf; {PG_CTL} reload")
+        self.assertNotIn("needs a password", str(tebo.ask("doctor")))
+        self.leave_open("user=postgres password=secret", "BEGIN; LOCK kembar.canary;")
+        try_lock = "psql 'user=postgres password=secret dbname=epns_prod' -c 'BEGIN; LOCK kembar.canary NOWAIT'"
+        wait_for("the lock", lambda: not tebo.works(try_lock))
+        tebo.type("systemctl restart kembar-agent")
+        self.shown("doctor", "export PGPASSWORD; kembarctl doctor")
+        tebo.login += "export PGPASSWORD=secret; "
+        self.repair("lock on kembar.canary", "pg_terminate_backend")
+
     def test_limits(self):
         tebo = self.tebo
         for harm, fault in (("DATABASE epns_prod ALLOW_CONNECTIONS false", "does not allow connections"),
