@@ -10,6 +10,7 @@
 #include "replicator/health/gaps.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/log/items.h"
+#include "replicator/text/file_names.h"
 
 namespace kembar {
 namespace {
@@ -73,7 +74,7 @@ struct BookParts {
                            {"rows", count(loss.rows)},
                            {"files", count(loss.files)},
                            {"accepted_by", loss.accepted_by}});
-      const Msg what = Capitalised(Msg::Finished(loss.what)),
+      const Msg what = Capitalised(Msg::Finished(ShownPath(loss.what))),
                 cost = RowsAndFilesMsg(loss.rows, loss.files);
       text = (cost.empty() ? what : Msg("{}. That concerns {}", {what, cost})) + ".";
       if (!loss.accepted_by.empty())

@@ -4,59 +4,16 @@
 #include <algorithm>
 #include <vector>
 
+#include "replicator/text/commands_in_text.h"
+
 namespace kembar {
 namespace {
 
 constexpr size_t kHelpTextColumn = 30;
-constexpr std::string_view kCommandWords[] = {
-    "kembarctl",     "kembard",     "kembar-agent", "kembar-certificates",
-    "kembar-notify", "sudo",        "psql",         "systemctl",
-    "journalctl",    "timedatectl", "createdb",     "chown",
-    "touch",         "runuser",     "install",      "sysctl"};
 
 size_t CharactersIn(std::string_view text) {
   return static_cast<size_t>(std::ranges::count_if(
       text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
-}
-
-// Where the word at `at` ends. In a command, blanks between quotes belong to the word.
-size_t EndOfWord(std::string_view text, size_t at, bool in_command) {
-  // A line of a configuration, such as `exclude = ["a b", "c"]`, is one word too.
-  if (text.substr(std::min(text.find(' ', at), text.size())).starts_with(" = [\"")) {
-    if (const size_t close = text.find("\"]", at); close != text.npos) at = close;
-  }
-  for (; at < text.size() && text[at] != ' '; ++at) {
-    if (!in_command || (text[at] != '"' && text[at] != '\'')) continue;
-    if (const size_t close = text.find(text[at], at + 1); close != text.npos) at = close;
-  }
-  return at;
-}
-
-// A word, or all words of a command. Each word has the blanks before it.
-using FoldPiece = std::vector<std::string_view>;
-
-std::vector<FoldPiece> PiecesOf(std::string_view text) {
-  std::vector<FoldPiece> pieces;
-  bool in_command = false;
-  for (size_t at = 0, begin = 0; (begin = text.find_first_not_of(' ', at)) != text.npos;) {
-    const size_t end = EndOfWord(text, begin, in_command);
-    const std::string_view word = text.substr(begin, end - begin);
-    if (word.starts_with('(')) in_command = false;
-    if (!in_command) pieces.emplace_back();
-    pieces.back().push_back(text.substr(at, end - at));
-    const bool after_colon = at > 0 && text[at - 1] == ':';
-    const std::string_view rest = text.substr(end);
-    // "kembard is stopping" is a sentence, and "kembard --check" is a command.
-    const bool needs_option =
-        word == "install" ||
-        (word.starts_with("kembar") && word != "kembarctl" && word != "kembar-certificates");
-    if (std::ranges::count(kCommandWords, word) != 0 && (!needs_option || rest.starts_with(" -"))) {
-      in_command = in_command || at == 0 || after_colon || word == "kembarctl";
-    }
-    if (std::string_view(";,.:").find(word.back()) != text.npos) in_command = false;
-    at = end;
-  }
-  return pieces;
 }
 
 // `head` begins the first line. The others begin with `indent` blanks.
@@ -70,10 +27,15 @@ std::string FoldOneLine(std::string_view head, std::string_view text, size_t ind
     line.assign(indent + more, ' ');
     has_word = false;
   };
-  for (const FoldPiece& piece : PiecesOf(text)) {
+  bool after_command = false;
+  for (const auto& [piece, offered] : PiecesOf(text)) {
+    // The sentence goes on after this command, so it gets a line of its own.
+    const bool enclosed = offered && piece.back().ends_with(';');
     size_t width = 0;
     for (const std::string_view word : piece) width += CharactersIn(word);
-    if (has_word && CharactersIn(line) + width > columns) next_line("", piece.size() > 1 ? 2 : 0);
+    if (has_word && (enclosed || after_command || CharactersIn(line) + width > columns))
+      next_line("", piece.size() > 1 ? 2 : 0);
+    after_command = enclosed;
     for (size_t i = 0; i < piece.size(); ++i) {
       const size_t backslash = i + 1 < piece.size() ? 2 : 0;
       const bool overflows = CharactersIn(line) + width - (has_word ? 0 : 1) > columns;
@@ -88,6 +50,21 @@ std::string FoldOneLine(std::string_view head, std::string_view text, size_t ind
   return out + line;
 }
 
+// The width of "- ", "12. " or "[3/7] " at the beginning of `text`; 0: it is no item of a list.
+size_t MarkerWidth(std::string_view text) {
+  const std::string_view word = text.substr(0, text.find(' '));
+  const bool is_number = word.size() > 1 && word.ends_with('.') &&
+                         word.find_first_not_of("0123456789") == word.size() - 1;
+  const bool is_step =
+      word.starts_with('[') && word.find_first_not_of("[0123456789/]") == word.npos;
+  return word.size() < text.size() && (word == "-" || is_number || is_step) ? word.size() + 1 : 0;
+}
+
+// As "Warning: " or "hint: " does.
+bool BeginsWithLabel(std::string_view text) {
+  return text.substr(0, text.find(' ')).ends_with(':');
+}
+
 std::string FoldLines(std::string_view text, size_t columns, bool help) {
   std::string out;
   for (size_t at = 0, end = 0; at < text.size(); at = end + 1) {
@@ -97,11 +74,13 @@ std::string FoldLines(std::string_view text, size_t columns, bool help) {
     if (columns == 0 || CharactersIn(line) <= columns || head == line.npos) {
       out += line;
     } else {
-      if (line.substr(head).starts_with("- ")) head += 2;
+      const size_t marker = MarkerWidth(line.substr(head));
+      const size_t hang = !help && marker == 0 && BeginsWithLabel(line.substr(head)) ? 2 : 0;
+      head += marker;
       if (help && head == 2 && line.size() > kHelpTextColumn && line[kHelpTextColumn - 1] == ' ') {
         head = kHelpTextColumn;
       }
-      out += FoldOneLine(line.substr(0, head), line.substr(head), head, columns);
+      out += FoldOneLine(line.substr(0, head), line.substr(head), head + hang, columns);
     }
     if (end < text.size()) out += '\n';
   }

@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "node/service/clock.h"
+#include "node/service/reader_clock.h"
 
 namespace kembar {
 
@@ -16,7 +16,7 @@ Language ReaderLanguage() {
   return Language::kEnglish;
 }
 
-Msg MomentMsg(int64_t time_us) { return MomentMsg(time_us, WallUs()); }
+Msg MomentMsg(int64_t time_us) { return MomentMsg(time_us, ReaderNowUs()); }
 
 Msg ParserMsg(std::string_view english) {
   static constexpr Words kOfParser[] = {Words("A subcommand is required"),

@@ -105,7 +105,7 @@ constexpr Row kUpkeepRows[] = {
         .Is(trait::kPublic)
         .Step(Words("see that kembar-drill.timer is enabled at the mirror site, and type there"),
               At::kAny, "kembarctl drill run{log}"),
-    Row(kNotReady, "not-ready", kWarning, Layer::kUpkeep, kDrill)
+    Row(kNotReady, "not-ready", kWarning, Layer::kUpkeep)
         .Says(Words("{} is not ready to take over: {}"), {Field::kSite, Field::kReason})
         .Means(Words("That site lacks something that it needs to run the office. On a bad day, the "
                      "takeover would stop there."))

@@ -6,6 +6,7 @@
 
 #include "replicator/base/join.h"
 #include "replicator/log/record.h"
+#include "replicator/text/file_names.h"
 #include "replicator/text/texts.h"
 
 namespace kembar {
@@ -27,25 +28,26 @@ Msg MissingSentence(const std::string& package, const MissingFiles& files) {
                        ? Msg("Outside the packages, {} {file|files} did not arrive intact", {count})
                        : Msg("In {}, {} {file|files} did not arrive intact", {package, count});
   if (files.paths.empty()) return what + ".";
-  return what + ": " +
-         SomeOfMissing({files.paths.begin(), files.paths.end()}, files.count, kMissingNamesShown) +
-         ".";
+  const Msg names =
+      SomeOfMissing({files.paths.begin(), files.paths.end()}, files.count, kMissingNamesShown);
+  return what + ": " + WithShownPaths(names) + ".";
 }
 
-void AddMissingSentences(const RecoveryAccount& account, size_t packages_max,
-                         std::vector<Msg>* sentences) {
+std::vector<Msg> MissingSentences(const RecoveryAccount& account, size_t packages_max) {
+  std::vector<Msg> sentences;
   std::vector<std::string> further;
   size_t seen = 0;
   for (const auto& [package, files] : account.missing) {
     if (package == kNoPackage || ++seen <= packages_max) {
-      sentences->push_back(MissingSentence(package, files));
+      sentences.push_back(MissingSentence(package, files));
     } else {
       further.push_back(package);
     }
   }
-  if (further.empty()) return;
-  sentences->push_back(Msg("These packages lack files too: {}.",
-                           {SomeOfMissing(further, further.size(), 10 * packages_max)}));
+  if (further.empty()) return sentences;
+  sentences.push_back(Msg("These packages lack files too: {}.",
+                          {SomeOfMissing(further, further.size(), 10 * packages_max)}));
+  return sentences;
 }
 
 Words CompleteRestWords(bool lacks, bool one_package) {
@@ -66,7 +68,8 @@ std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const Recover
   std::vector<Msg> sentences;
   if (rows_are_ahead)
     sentences.push_back(Msg("The recovery point of the database rows is {}.", {rows}));
-  AddMissingSentences(account, style.packages_max, &sentences);
+  for (const Msg& one : MissingSentences(account, style.packages_max))
+    sentences.push_back(style.as_list ? "- " + one : one);
   if (!rows_are_ahead) return sentences;
   if (account.safe_until_us == 0) {
     sentences.push_back(Msg("Files of any age may be missing."));

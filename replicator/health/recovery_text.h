@@ -17,6 +17,7 @@ struct RecoveryStyle {
   int64_t now_us = 0;         // a time of this day is shown without its date
   size_t packages_max = 100;  // further packages are named without their files
   bool one_package = false;   // the account has only the missing files of one package
+  bool as_list = false;       // the sentences about missing files begin with a dash
 };
 
 // What is known beyond the recovery point of everything, which the caller states first. Each

@@ -20,6 +20,7 @@
 
 #include "replicator/health/alarms.h"
 #include "replicator/health/runbook.h"
+#include "replicator/health/takeovers.h"
 
 namespace kembar {
 
@@ -53,6 +54,7 @@ struct SituationFacts {
   std::optional<Failover> primary_lost_data = {};
   std::string here = {};  // the site at whose server the reader types; empty: none
   bool probed = false;    // he has typed `doctor` there
+  std::optional<TakeoverRecord> takeover = {};  // the last one, if the reader has looked it up
 
   const Site* Find(const std::string& name) const;
   const std::string& Application() const;  // the site of SPSE's server

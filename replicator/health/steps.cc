@@ -11,7 +11,9 @@
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/causes.h"
 #include "replicator/health/gaps.h"
+#include "replicator/health/takeover_steps.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/commands_in_text.h"
 
 namespace kembar {
 namespace {
@@ -177,7 +179,8 @@ StepContext ContextOf(const SituationFacts& facts, const SituationFacts::Raised&
 std::vector<NextStep> StepsOfAlarm(const SituationFacts& facts,
                                    const SituationFacts::Raised& raised) {
   std::vector<NextStep> steps;
-  ContextOf(facts, raised).Add(RemedyOf(raised.alarm).steps, &steps);
+  const FixedList<StepRow, 7>* const known = StepsAfterTakeover(facts, raised.alarm);
+  ContextOf(facts, raised).Add(known != nullptr ? *known : RemedyOf(raised.alarm).steps, &steps);
   return steps;
 }
 
@@ -191,7 +194,7 @@ Msg AdviceOf(const Alarm& alarm) { return AdviceOf(StepsOfAlarm({}, {alarm})); }
 
 Msg StepSentence(const NextStep& step) {
   const Msg text = step.when.empty() ? step.text : Msg("if {}: {}", {step.when, step.text});
-  if (step.command.empty()) return text + ".";
+  if (step.command.empty()) return WithFullStop(text);
   return step.at.empty() ? text + ":" : Msg("{}. In {}:", {text, SiteName(step.at)});
 }
 

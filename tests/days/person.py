@@ -31,6 +31,7 @@ ELSEWHERE = re.compile(r"Run this on (\S+):")
 DOCTOR = re.compile(r"(sudo )?kembarctl doctor")
 HINT = re.compile(r"^error: .*hint: .*?((?:sudo|runuser|timedatectl|systemctl|kembar[\w-]+) "
                   r"""(?:"[^"]*"|'[^']*'|[^();])*)\)?$""")
+HINT_OF_LACK = re.compile(r"(?m)^ +hint:\s+((?:sudo|runuser|systemctl|kembarctl) .*)")
 FILLER = "/var/log/huge.log"
 # These words of a step ask for a chore that some days replace.
 MOUNT, UNPLUG = "mount it", "unplugged|off the network"
@@ -101,7 +102,7 @@ class Person:
             assert not ELSEWHERE.search(flat(shown)), f"what `{line}` has asked for was not enough"
         if "has taken over." in shown:
             self._finish_takeover(server, shown)
-        if "--dry-run" in line and (found := re.search(r"(?m)^hint: ((?:sudo|runuser|systemctl|kembarctl) .*)", shown)):
+        if "--dry-run" in line and (found := HINT_OF_LACK.search(re.sub(r" \\\n +", " ", shown))):
             self.type(server, found[1])
         if "package show" in line and (found := re.search(r"Next: (sudo kembarctl .*)", flat(shown))):
             self.type(server, found[1])

@@ -125,7 +125,7 @@ class ShortfallCase(TakeoverCase):
     def take_over_and_name(self, spoiled, incomplete):
         """Every outlet names the same packages. Returns the commands of the last lines."""
         def commands_in(text):
-            return [line.strip() for line in text.splitlines() if line.startswith("  kembarctl restore")]
+            return [line.strip() for line in text.splitlines() if line.startswith("    kembarctl restore")]
 
         planned = self.take_over(self.jambi, "--without", "tebo", "--dry-run").json()["shortfall"]
         self.assertEqual([one["package"] for one in planned["spoiled"]], [f"paket/{n}" for n in spoiled])

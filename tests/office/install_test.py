@@ -71,7 +71,8 @@ class InstallTest(OfficeTest):
         told = self.tebo.try_shell(printed(INSTALL, "kembarctl doctor"))
         self.assertEqual(told.code, 1, str(told))
         self.assertNotIn("Safe", told.out)
-        self.assertRegex(told.out, r"The agent does not run.*\n +sudo kembarctl protect\n")
+        self.assertRegex(told.out, r"(?s)The agent does not run.*\n +sudo kembarctl protect\n")
+        self.assertEqual(told.out.count("sudo kembarctl protect\n"), 1, told.out)
         self.assertFalse(json.loads(self.tebo.shell("kembarctl --yes --output json protect"))["restarted"])
         self.wait_safe(self.tebo)
 

@@ -65,7 +65,8 @@ class RedmineTakeoverTest(RedmineRunbookTest):
         for issue in issues:
             show = printed(INSTALL, "kembarctl package show *").replace("paket/4711", f"issues/{issue}")
             wait_for(f"issue {issue} to be complete", lambda: "Complete:" in self.tebo.shell(show), 60, poll_s=1)
-            shown = self.type("tebo", show)
+            self.type("tebo", show)
+            shown = self.tebo.shell(show)  # a terminal may be too narrow for the hashes
             self.assertCountEqual(re.findall(r"\b[0-9a-f]{12}\b", shown),
                                   [digest[:12] for digest in self.application.bids[issue].values()])
 

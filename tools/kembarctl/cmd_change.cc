@@ -264,7 +264,8 @@ Layout ShowWhatStays() {
        FirstRows("held_back", kValuesShown,
                  Each("held_back", Line("  {table} {key} ({package}): {why}"))),
        If("missing_files", Line("Warning: these files of the deleted rows are still missing:")),
-       FirstRows("missing_files", kRowsShown, Each("missing_files", Line("  {path}: {why}")))});
+       FirstRows("missing_files", kRowsShown,
+                 Each("missing_files", Line("  {path:file}: {why}")))});
 }
 
 Layout ShowUndoWarnings() {

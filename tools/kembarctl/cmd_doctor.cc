@@ -5,20 +5,19 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/cause.h"
 #include "replicator/health/alarms.h"
 #include "replicator/health/local_faults.h"
-#include "replicator/schema/items.h"
 #include "tools/common/status/log_view.h"
-#include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/cmd_archive.h"
+#include "tools/kembarctl/doctor_text.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
+#include "tools/kembarctl/status_recovery.h"
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
 #include "tools/office/site/first_copy.h"
@@ -57,6 +56,7 @@ Result<LogView> AskForView(Context* context) {
     RETURN_IF_ERROR(context->handle.Open());
     LogView view = MakeLogView(cluster->nodes(), context->handle.log());
     AddWhatReaderKnows(*context, &view);
+    AddLastTakeover(context->handle, &view);
     return view;
   }
   std::vector<std::pair<std::string, LogVerdict>> verdicts;
@@ -78,43 +78,6 @@ Result<LogView> AskForView(Context* context) {
   return view;
 }
 
-// What a check has looked at. A fault that does not block is no finding of a probe.
-LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
-  if (!check.blocks) return {check.result, Layer::kUpkeep};
-  if (check.program != "kembar-agent") return {check.result, Layer::kNode};
-  const std::string kind(check.what == "documents" ? kDocumentsSources : kDatabaseSources);
-  const auto source = facts.places.lower_bound(kind);
-  const bool is_known = source != facts.places.end() && source->first.starts_with(kind);
-  return {check.result, check.what == "running" ? Layer::kCapture : Layer::kAccess,
-          is_known ? source->first : kind};
-}
-
-std::vector<NextStep> NextAction(const Result<LogView>& view, const std::string& here,
-                                 const std::vector<Check>& checks, std::vector<LocalFault> faults) {
-  SituationFacts facts =
-      view.ok() ? FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
-  if (view.ok() && view->verdict.safe) facts.alarms.clear();
-  for (const Check& check : checks) {
-    if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
-  }
-  return StepsAfterProbes(std::move(facts), faults);
-}
-
-// The first lines of `doctor` for a server without faults. It may still protect nothing.
-std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& moment,
-                           size_t passed) {
-  const Language language = ReaderLanguage();
-  const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
-  if (!asked.ok()) {
-    return SeverityWord(Severity::kUnknown, language) + ": " +
-           Printable(Say(asked.status().what())) + ".\n" + checks + "\n";
-  }
-  std::string text = SeverityWord(asked->severity, language) + ": " +
-                     Printable(VerdictSentence(*asked, WallUs(), language)) + ".\n";
-  if (!asked->safe && !moment.empty()) text += Printable(moment) + "\n";
-  return text + checks + "\n";
-}
-
 // Returns the evidence of each alarm `source-in-doubt` as text, and adds it to the list `json`.
 std::string ExplainDoubts(const Context& context, const LogView& view, const std::string& dir,
                           Json* json, std::vector<NextStep>* steps) {
@@ -130,33 +93,6 @@ std::string ExplainDoubts(const Context& context, const LogView& view, const std
     AddLikelyDatabases(evidence, steps);
   }
   return text;
-}
-
-// The exit code stays that of the checks, because `check` is the command that tests the verdict.
-Answer WithVerdict(const Result<LogView>& view, const std::vector<Check>& checks,
-                   const std::string& doubts, const std::vector<NextStep>& steps) {
-  Answer answer = FaultsOf(checks);
-  const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
-  LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
-  const bool faultless = answer.code == kExitOk;
-  verdict.safe = verdict.safe && faultless;
-  answer.json.update(VerdictJson(verdict));
-  const std::string moment =
-      view.ok() ? RecoveryPointSentence(*view, WallUs(), ReaderLanguage()) : "";
-  std::string head = moment.empty() ? "" : Printable(moment) + "\n";
-  if (faultless) head = DoctorHeadline(asked, moment, answer.json["passed"].get<size_t>());
-  // A fault is a warning at least, and the first word is never milder than that of `status`.
-  const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
-  answer.json["next"] = StepsJson(steps);
-  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(StepsText(steps)));
-  answer.layout = [=, faults = answer.layout](const Json& json) {
-    const std::string text = faults(json);
-    const size_t second_line = text.find('\n') + 1;
-    const std::string count =
-        verdict.severity == Severity::kCritical ? critical(json) : text.substr(0, second_line);
-    return (faultless ? "" : count) + head + text.substr(second_line) + next;
-  };
-  return answer;
 }
 
 // The agent's own checks would advise to take the source back.
@@ -181,18 +117,6 @@ Check CheckOfDeparture(const Departure& departure) {
 bool HasTrouble(const Result<LogView>& view, const std::vector<Check>& checks) {
   return !view.ok() || !view->verdict.safe ||
          std::ranges::any_of(checks, [](const Check& check) { return !check.result.ok(); });
-}
-
-// Its steps become its hint, unless they are printed as the next steps.
-Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
-  const bool are_next = std::ranges::all_of(fault.steps, [&next](const NextStep& own) {
-    return std::ranges::any_of(next, [&own](const NextStep& step) {
-      return step.text == own.text && step.command == own.command;
-    });
-  });
-  return {.what = "PostgreSQL",
-          .result = are_next ? fault.found : fault.found.WithHint(AdviceOf(fault.steps)),
-          .program = "kembar-agent"};
 }
 
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
@@ -228,7 +152,7 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   std::vector<LocalFault> in_postgres;
   if (!departed && HasTrouble(view, checks))
     in_postgres = DiagnosePostgres(options.dir + "/agent.toml", checks);
-  std::vector<NextStep> steps = NextAction(view, context->globals.here, checks, in_postgres);
+  std::vector<NextStep> steps = DoctorSteps(view, context->globals.here, checks, in_postgres);
   // For a refused login, the agent only guesses at `protect`. The server has given the reason.
   for (Check& check : checks) {
     const Status& found = check.result;
@@ -239,44 +163,12 @@ Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
   Json in_doubt = Json::array();
   const std::string doubts =
       view.ok() ? ExplainDoubts(*context, *view, options.dir, &in_doubt, &steps) : "";
-  Answer answer = WithVerdict(view, checks, doubts, steps);
+  Answer answer = DoctorAnswer(view, checks, doubts, steps);
   answer.json["in_doubt"] = std::move(in_doubt);
   return answer;
 }
 
 }  // namespace
-
-Answer FaultsOf(const std::vector<Check>& checks) {
-  Json faults = Json::array(), notes = Json::array();
-  // `key` is "fault", or "warning" for a risk that a check names although it passes.
-  const auto add = [](const Check& check, const char* key, const Status& found, Json* list) {
-    if (found.ok()) return;
-    list->push_back({{"number", list->size() + 1},
-                     {"program", check.program},
-                     {"what", check.what},
-                     {key, Capitalised(found.what())},
-                     {"hint", found.advice()}});
-  };
-  for (const Check& check : checks) {
-    add(check, "fault", check.result, &faults);
-    if (check.result.ok()) add(check, "warning", check.warning, &notes);
-  }
-  const Json json = {{"faults", faults},
-                     {"count", faults.size()},
-                     {"passed", checks.size() - faults.size()},
-                     {"notes", notes}};
-  const Layout hint = If("hint", Line("   {hint}"));
-  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
-  const Layout again =
-      [line = Line("\nNext: type the commands, then kembarctl doctor")](const Json& all) {
-        return all.contains("next") && !all["next"].empty() ? "" : line(all);
-      };
-  if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
-  return Answer{json,
-                Stack({Line("Warning: {count} {fault|faults}, {passed} {check|checks} passed."),
-                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted, again}),
-                kExitFailed};
-}
 
 void AddDoctorCommand(CommandLine* line) {
   const auto o = std::make_shared<DoctorOptions>();

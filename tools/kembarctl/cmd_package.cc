@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_package.cc — `package list`, `find`, `show` and `history`.
-#include <absl/strings/str_join.h>
-
 #include <algorithm>
 #include <array>
 #include <set>
@@ -26,6 +24,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/package_needs.h"
+#include "tools/kembarctl/package_text.h"
 #include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/plan/cut.h"
@@ -313,18 +312,6 @@ void AddOwnNames(const v1::ShowPackageResponse& shown, Json* json) {
   }
 }
 
-std::string ListSites(std::vector<std::string> nodes) {
-  for (std::string& node : nodes) node = SiteName(node);
-  return absl::StrJoin(nodes, ", ");
-}
-
-// What the state of the log says about files that it does not have.
-struct UploadsState {
-  UploadBacklog backlog;
-  // With either of these, such a file may be in SPSE all the same.
-  bool unrecorded = false, stopped = false;
-};
-
 UploadsState UploadsStateOf(const client::LogHandle& handle) {
   using enum Condition;
   const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
@@ -337,96 +324,6 @@ UploadsState UploadsStateOf(const client::LogHandle& handle) {
   return {.backlog = BacklogOf(view.captures),
           .unrecorded = std::ranges::any_of(view.alarms, is_unrecorded),
           .stopped = std::ranges::any_of(view.captures, &PartProof::stalled)};
-}
-
-std::string MissingFileAdvice(const std::string& file, const UploadsState& uploads) {
-  if (uploads.unrecorded) {
-    return NextText(
-        Say("do not ask for a new upload yet. SPSE may have {} in a folder that "
-            "Kembar does not record. See: {}",
-            {file, "kembarctl status"}));
-  }
-  return NextText(uploads.stopped
-                      ? Say("do not ask for a new upload yet. SPSE may have {}, because "
-                            "not all of its uploads are copied. See: {}",
-                            {file, "kembarctl status"})
-                      : Say("ask the committee to upload {} again in SPSE.", {file}));
-}
-
-// `caveat` and `flaws` are in the reader's language.
-std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws,
-                     const UploadsState& uploads) {
-  const Json& deleted = json["deleted"];
-  const bool has_both = json["unit"] != Json("") && json["value"] != Json("");
-  const Layout unit_and_value =
-      has_both ? Line("{unit}, {value:rupiah}")
-               : Stack({If("unit", Line("{unit}")), If("value", Line("{value:rupiah}"))});
-  const Layout title =
-      If("title", Stack({Line("\n{title}"), unit_and_value, Fixed(std::string("\n"))}));
-  if (json["state"] == "regrouped") {
-    return Say("This is no package any more, because Kembar now groups its rows in another way. "
-               "That is no deletion in SPSE.") +
-           "\n" + title(json);
-  }
-  if (!deleted.is_null() && deleted["whole"] == true) {
-    return DeletionText(deleted) + title(json) + DeletionAdvice(deleted);
-  }
-  std::vector<std::string> asked;  // without those that do not answer, or refuse
-  for (const Json& site : json["sites"]) {
-    if (site["error"] == Json("")) asked.push_back(site["name"]);
-  }
-  Json files = Json::array();
-  uint64_t whole = 0;
-  std::string nowhere;
-  for (const Json& item : json["items"]) {
-    if (!item.contains("stored_in")) continue;
-    Json& file = files.emplace_back(Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
-    file.update(item);  // replaces the defaults, unless the document never arrived
-    const std::string name = item["item"];
-    if (!item.contains("name")) file["name"] = PercentToBytes(name.substr(name.rfind('/') + 1));
-    file["digest"] = file["sha256"].get<std::string>().substr(0, 12);
-    const auto sites = item["stored_in"].get<std::vector<std::string>>();
-    file["sites"] = sites.empty() ? Say("nowhere") : ListSites(sites);
-    const std::string flaw = file.value("flaw", "");
-    if (sites.size() == asked.size() && !flaw.ends_with("differs") && flaw != "emptied") ++whole;
-    if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
-  }
-  const std::initializer_list<Msg::Value> counts = {CountMsg(whole), CountMsg(files.size()),
-                                                    ListSites(asked)};
-  std::string text =
-      files.empty()                 ? Say("This package has no documents.")
-      : json["state"] == "complete" ? Say("Complete: {} of {} documents are stored in {}.", counts)
-      : json["state"] == "at-risk" && whole == files.size()
-          ? Say("Perhaps at one site only: {} of {} documents are stored in {}.", counts)
-          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
-  if (json["state"] == "deleted") {
-    text = Say("This package was deleted in SPSE, but some of its rows or files are left.");
-  } else if (json["state"] == "arriving") {
-    text = Say("Arriving") + ": " +
-           Say("{} {file is|files are} on {its|their} way. Nobody needs to upload anything again.",
-               {CountMsg(json["arriving_documents"].get<uint64_t>())});
-  } else if (json["state"] == "unproven" || (files.empty() && json["assignment"] == "none")) {
-    text = Say("Unproven: {}", {caveat});
-  } else if (!caveat.empty()) {
-    text += "\n" + caveat;
-  }
-  const bool waits = json["arriving_documents"] != 0 && uploads.backlog.bytes != 0;
-  if (waits) text += "\n" + Say(BacklogMsg(uploads.backlog));
-  text += "\n" + flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) +
-          title(json) +
-          Rows(
-              "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest} | "
-              "STORED IN {sites}")(files);
-  text += FormerDocumentsText(json);
-  if (!deleted.is_null()) {
-    if (deleted["standing"] == true)
-      return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
-    text += "\n" + DeletionText(deleted) + DeletionAdvice(deleted);
-  }
-  if (!json["earlier"].is_null()) return text + "\n" + EarlierAdvice(json["earlier"]);
-  if (!nowhere.empty()) return text + "\n" + MissingFileAdvice(nowhere, uploads);
-  const Msg advice = BacklogAdvice(uploads.backlog);
-  return waits && !advice.empty() ? text + "\n" + NextText(Say(advice) + ".") : text;
 }
 
 Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
@@ -459,11 +356,8 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   AddFormerDocuments(*context, request.package(), request.as_of(), &json);
   const UploadsState uploads = UploadsStateOf(context->handle);
   json["backlog"] = BacklogJson(uploads.backlog);
-  const auto text = [caveat = CaveatOf(shown.package()), flaws = FlawLines(shown),
-                     uploads](const Json& all) { return ShowText(all, caveat, flaws, uploads); };
   return Answer{std::move(json),
-                Stack({text, Each("sites", If("error", Line("{name}: {error}"))),
-                       Each("items", If("payload", Line("\n{item}:\n{payload}")))})};
+                PackageLayout(CaveatOf(shown.package()), FlawLines(shown), uploads)};
 }
 
 // ---- package history ---------------------------------------------------------------------------

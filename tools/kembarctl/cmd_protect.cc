@@ -13,6 +13,7 @@
 #include "node/service/host.h"
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/confirm_mapping.h"
+#include "tools/kembarctl/doctor_text.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/spse_is_here.h"
 #include "tools/office/site/first_copy.h"

@@ -48,6 +48,7 @@ Result<Answer> ShowStatus(Context* context) {
     RETURN_IF_ERROR(context->handle.cluster()->Refresh());
     ASSIGN_OR_RETURN(view, ViewOfLog(context));
   }
+  AddLastTakeover(context->handle, &view);
   Json json = StatusJson(view);
   json["next"] = StepsJson(NextSteps(SituationsIn(view)));
   const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);

@@ -5,6 +5,7 @@
 #include "tools/kembarctl/ask_rehearsal.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
+#include "tools/kembarctl/terminal/screen.h"
 #include "tools/office/drills/rehearsal.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/takeover.h"
@@ -38,8 +39,12 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
                       Msg::Plain("kembarctl takeover --help"));
   }
   ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
-  const Layout next = done.trouble.ok() ? NextIsStatus(*context) : Stack({});
-  return Answer{std::move(done.json), Stack({Fixed(done.text), next}), kExitOk, done.trouble};
+  const bool below_plan = OutputsShareScreen() && !done.text_below_plan.empty();
+  const Layout next =
+      done.trouble.ok() ? Stack({Fixed(std::string("\n")), NextIsStatus(*context)}) : Stack({});
+  return Answer{std::move(done.json),
+                Stack({Fixed(below_plan ? done.text_below_plan : done.text), next}), kExitOk,
+                done.trouble};
 }
 
 }  // namespace

@@ -70,7 +70,7 @@ std::string ReplacedFilesText(const Json& files) {
                          "name another folder after --to.") +
                      "\n";
   for (size_t i = 0; i < std::min(files.size(), kShown); ++i) {
-    text += Line("{path}, received at {time:time}, {bytes:bytes}:")(files[i]);
+    text += Line("{path:file}, received at {time:time}, {bytes:bytes}:")(files[i]);
     text += "  " + Printable(files[i]["command"].get<std::string>()) + "\n";
   }
   if (files.size() <= kShown) return text;

@@ -22,9 +22,6 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
                                    const std::string& address, const std::string& code,
                                    const std::string& allowed);
 
-// Returns the answer of `doctor` for these checks.
-Answer FaultsOf(const std::vector<Check>& checks);
-
 // The first questions of `protect`, for `kembar-try --here`.
 Result<Recorded> AskWhatToTry(const Terminal& terminal, const Recorded& given);
 // Runs `kembarctl --trial WORDS` (trial_steps.cc), and returns the exit code.

@@ -9,16 +9,41 @@
 #include "tools/restore/plan/asked_account.h"
 
 namespace kembar::admin {
+namespace {
+
+bool ViewHasAlarm(const LogView& view, Condition condition) {
+  return std::ranges::any_of(view.alarms, [condition](const AlarmRow& row) {
+    return row.alarm && row.alarm->condition == condition;
+  });
+}
+
+// A reader would wait for the index, and a log without captures has no rows that pass files.
+bool CanHaveAccount(const LogView& view) {
+  return !ViewHasAlarm(view, Condition::kIndexBuilding) && !view.captures.empty();
+}
+
+bool MayMissOldServer(const LogView& view) {
+  const bool alone = std::ranges::count(view.nodes, true, &NodeRow::counts) < 2;
+  return alone || ViewHasAlarm(view, Condition::kPackagesIncomplete);
+}
+
+}  // namespace
+
+void AddLastTakeover(const client::LogHandle& handle, LogView* view) {
+  if (!view->primary_reachable || !CanHaveAccount(*view)) return;
+  if (!MayMissOldServer(*view) && !ViewHasAlarm(*view, Condition::kWriterReplaced)) return;
+  const Result<TakeoverBook> book = ReadTakeoverBook(handle);
+  // A certificate for monitoring may read the status, but no records.
+  if (!book.ok() && book.status().code() != Code::kDenied) handle.audience()->Warn(book.status());
+  if (!book.ok() || book->takeovers.empty()) return;
+  const TakeoverRecord& last = book->takeovers.rbegin()->second;
+  if (last.site == view->primary && last.time_us >= WallUs() - kTakeoverIsNewsUs)
+    view->takeover = last;
+}
 
 std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
                                                  const LogView& view) {
-  const auto raises = [&view](Condition condition) {
-    return std::ranges::any_of(view.alarms, [condition](const AlarmRow& row) {
-      return row.alarm && row.alarm->condition == condition;
-    });
-  };
-  // A reader would wait for the index, and a log without captures has no rows that pass files.
-  if (raises(Condition::kIndexBuilding) || view.captures.empty()) return std::nullopt;
+  if (!CanHaveAccount(view)) return std::nullopt;
   const auto is_disaster = [](const Situation& one) {
     return one.kind == Situation::Kind::kPrimaryAway ||
            one.kind == Situation::Kind::kPrimaryLostData;
@@ -29,17 +54,9 @@ std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle
     return StatusRecovery{AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0)),
                           mirror->name};
   }
-  const bool alone = std::ranges::count(view.nodes, true, &NodeRow::counts) < 2;
-  if (!view.primary_reachable || (!alone && !raises(Condition::kPackagesIncomplete)))
-    return std::nullopt;
-  const Result<TakeoverBook> book = ReadTakeoverBook(handle);
-  // A certificate for monitoring may read the status, but no records.
-  if (!book.ok() && book.status().code() != Code::kDenied) handle.audience()->Warn(book.status());
-  if (!book.ok() || book->takeovers.empty()) return std::nullopt;
-  const TakeoverRecord& last = book->takeovers.rbegin()->second;
-  if (!last.until_us || last.site != view.primary || last.time_us < WallUs() - kTakeoverIsNewsUs)
-    return std::nullopt;
-  return StatusRecovery{last.Account(), last.site, last.time_us};
+  const std::optional<TakeoverRecord>& last = view.takeover;
+  if (!last || !last->until_us || !MayMissOldServer(view)) return std::nullopt;
+  return StatusRecovery{last->Account(), last->site, last->time_us};
 }
 
 }  // namespace kembar::admin

@@ -12,6 +12,9 @@
 
 namespace kembar::admin {
 
+// Sets `view->takeover`, if that is still news, and may explain what the view shows.
+void AddLastTakeover(const client::LogHandle& handle, LogView* view);
+
 // That of a takeover is given for 30 days, while its site is alone or packages are incomplete.
 std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
                                                  const LogView& view);

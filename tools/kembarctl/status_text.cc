@@ -3,27 +3,30 @@
 
 #include <absl/strings/str_join.h>
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <set>
 #include <utility>
 
-#include "node/service/clock.h"
 #include "node/service/fold_text.h"
+#include "node/service/reader_clock.h"
+#include "replicator/base/escape.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/health/site_contacts.h"
 #include "replicator/log/epoch_history.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/file_names.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/terminal/format.h"
+#include "tools/kembarctl/terminal/screen.h"
 
 namespace kembar::admin {
 namespace {
 
 constexpr size_t kAlarmsShown = 6;
-constexpr int kStatusScreenLines = 24;  // a longer answer repeats its verdict above the steps
 
 // Says what happened. It explains the alarms in `covered`, so they are not listed.
 struct Summary {
@@ -50,14 +53,14 @@ Summary ExplainSafe(const LogView& view) {
   std::ranges::stable_sort(verdict.sites, {}, [&view](const SiteProof& site) {
     return std::ranges::find(view.nodes, site.name, &NodeRow::name);
   });
-  Summary summary{.verdict = Printable(VerdictSentence(verdict, WallUs(), ReaderLanguage()))};
+  Summary summary{.verdict = Printable(VerdictSentence(verdict, ReaderNowUs(), ReaderLanguage()))};
   if (view.verdict.safe) summary.lines = {Say("There is nothing to do.")};
   return summary;
 }
 
 // Adds the moment up to which the other site has everything, if one is known.
 Summary WithMoment(const LogView& view, Summary summary) {
-  const std::string moment = RecoveryPointSentence(view, WallUs(), ReaderLanguage());
+  const std::string moment = RecoveryPointSentence(view, ReaderNowUs(), ReaderLanguage());
   if (!moment.empty()) summary.lines.insert(summary.lines.begin(), Printable(moment));
   return summary;
 }
@@ -98,8 +101,11 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   std::string text = Say(Msg::Finished(row.text));
   if (row.alarm) {
     Alarm alarm = *row.alarm;
-    for (std::string& value : alarm.values) {
+    const auto& fields = InfoOf(alarm.condition).fields;
+    for (size_t i = 0; i < alarm.values.size(); ++i) {
+      std::string& value = alarm.values[i];
       if (FindRow(view, value) != nullptr) value = SiteName(value);
+      if (i < fields.size() && fields.begin()[i] == Field::kExamples) value = ShownPath(value);
     }
     text = Say(NoteMsg(alarm));
   }
@@ -162,11 +168,17 @@ std::string OtherAlarms(const LogView& view, const Summary& summary) {
   return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
 }
 
-std::string RecoveryLines(const StatusRecovery& recovery) {
+// How much of an account is shown. A shorter one calls nothing complete.
+enum class AccountDetail : uint8_t { kAll, kMissingFiles, kRecoveryPoint };
+
+std::string RecoveryLines(const StatusRecovery& recovery, AccountDetail detail) {
   constexpr size_t kPackagesWithFiles = 5;
-  const RecoveryAccount& account = recovery.account;
-  std::vector<Msg> lines = RecoverySentences(account, {WallUs(), kPackagesWithFiles});
+  RecoveryAccount account = recovery.account;
+  if (detail == AccountDetail::kRecoveryPoint) account = {.safe_until_us = account.safe_until_us};
   const Msg until = MomentMsg(account.CompleteUntilUs());
+  if (detail != AccountDetail::kAll) account.rows_until_us = account.safe_until_us;
+  std::vector<Msg> lines = RecoverySentences(
+      account, {.now_us = ReaderNowUs(), .packages_max = kPackagesWithFiles, .as_list = true});
   const bool known = account.safe_until_us != 0;
   if (recovery.taken_over_us != 0) {
     const Msg time = MomentMsg(recovery.taken_over_us);
@@ -315,7 +327,7 @@ std::vector<Cells> Facts(const LogView& view) {
     table.push_back({Say(files ? Msg("Documents") : Msg("Database")),
                      name.substr(name.find('/') + 1),
                      Say("sent {} ago", {DurationMsg(source.silent_ms())}),
-                     Say(LastWriteMsg(LastWriteOf(view, name), WallUs()))});
+                     Say(LastWriteMsg(LastWriteOf(view, name), ReaderNowUs()))});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;
@@ -324,7 +336,7 @@ std::vector<Cells> Facts(const LogView& view) {
   }
   AddPackageCounts(view, &table);
   if (const Drill& last = view.drills.last; last.time_us != 0) {
-    const std::string age = DurationText((WallUs() - last.time_us) / 1'000, ReaderLanguage());
+    const std::string age = DurationText((ReaderNowUs() - last.time_us) / 1'000, ReaderLanguage());
     table.push_back({Say("Restore drill"), Say(DrillResultMsg(last)), Say("{} ago", {age}), ""});
   }
   for (const Evidence& one : view.verdict.evidence) {
@@ -334,6 +346,33 @@ std::vector<Cells> Facts(const LogView& view) {
                      one.ok ? "" : Say("does not work")});
   }
   return table;
+}
+
+// All that follows the verdict, up to the table.
+std::string ExplanationText(const LogView& view, const Summary& summary, AccountDetail detail) {
+  std::string text;
+  for (const std::string& line : summary.lines) text += line + "\n";
+  const std::optional<StatusRecovery>& told = summary.recovery;
+  if (told && told->taken_over_us == 0) text += RecoveryLines(*told, detail);
+  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
+  if (told && told->taken_over_us != 0) text += "\n" + RecoveryLines(*told, detail);
+  return text;
+}
+
+std::string FactsText(const LogView& view, const std::vector<Cells>& rows, bool is_cut) {
+  std::string title = Say("Log {}, {}", {view.log, MomentMsg(ReaderNowUs(), 0)});
+  if (is_cut) {
+    const std::string log = view.names_log ? " --log " + ShellWord(view.log) : "";
+    title = Say("{}. Details: {}", {title, "kembarctl status" + log + " | more"});
+  }
+  return "\n" + title + "\n" + FoldedTableText(rows, TerminalWidth());
+}
+
+// One line stays free for the shell's prompt.
+bool FitsScreen(const std::string& text) {
+  const size_t lines = LinesOf(STDOUT_FILENO);
+  return lines == 0 ||
+         std::cmp_less(std::ranges::count(FoldText(text, TerminalWidth()), '\n'), lines);
 }
 
 // Returns the plugin's performance data. Labels are quoted because of hyphens. U means unknown.
@@ -360,8 +399,9 @@ std::string Figures(const LogView& view, const Limits& limits) {
             limit(limits.warn_source_s) + ";" + limit(limits.crit_source_s) + ";0";
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
-    text += " 'drill_age'=" + FormatTenths(static_cast<double>(WallUs() - last.time_us) / 1e6) +
-            "s;;;0";
+    text +=
+        " 'drill_age'=" + FormatTenths(static_cast<double>(ReaderNowUs() - last.time_us) / 1e6) +
+        "s;;;0";
   }
   return fmt::format("'commit_index'={}c 'nodes_reachable'={};;;0;{} 'epoch'={} 'quarantines'={}",
                      view.commit_index, answering, view.nodes.size(), EpochNumber(view.epoch),
@@ -373,23 +413,27 @@ std::string Figures(const LogView& view, const Limits& limits) {
 
 std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery) {
   const std::vector<Situation> situations = SituationsIn(view);
-  const Summary summary = Summarise(view, situations);
+  Summary summary = Summarise(view, situations);
+  if (recovery) summary.recovery = recovery;
   const std::string verdict =
       SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
-  std::string text = verdict;
-  for (const std::string& line : summary.lines) text += line + "\n";
-  const std::optional<StatusRecovery>& told = recovery ? recovery : summary.recovery;
-  if (told && told->taken_over_us == 0) text += RecoveryLines(*told);
-  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
-  if (told && told->taken_over_us != 0) text += "\n" + RecoveryLines(*told);
-  text += "\n" + Say("Log {}, {}", {view.log, MomentText(WallUs(), 0, ReaderLanguage())}) + "\n" +
-          FoldedTableText(Facts(view), TerminalWidth());
-  if (situations.empty()) return text;
+  using enum AccountDetail;
+  const std::vector<Cells> facts = Facts(view);
+  std::string whole =
+      verdict + ExplanationText(view, summary, kAll) + FactsText(view, facts, /*is_cut=*/false);
+  if (situations.empty()) return whole;
   const std::string steps = "\n" + Say(StepsText(NextSteps(situations)));
-  const bool scrolls =
-      TerminalWidth() != 0 &&
-      std::ranges::count(FoldText(text + steps, TerminalWidth()), '\n') >= kStatusScreenLines;
-  return text + (scrolls ? "\n" + verdict : "") + steps;
+  if (FitsScreen(whole + steps)) return whole + steps;
+  // The verdict and the steps matter most, and the last rows of the table least.
+  for (const AccountDetail detail : {kAll, kMissingFiles, kRecoveryPoint}) {
+    const std::string head = verdict + ExplanationText(view, summary, detail);
+    for (auto rows = std::ssize(facts); rows >= 0; --rows) {
+      std::string shorter =
+          head + FactsText(view, {facts.begin(), facts.begin() + rows}, /*is_cut=*/true) + steps;
+      if (FitsScreen(shorter)) return shorter;
+    }
+  }
+  return whole + "\n" + verdict + steps;  // the first line leaves the screen
 }
 
 std::string PluginLine(Severity severity, std::string text, const std::string& figures) {

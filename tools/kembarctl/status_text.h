@@ -22,6 +22,7 @@ struct StatusRecovery {
 
 // Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
 // next. It says only what the nodes have answered, and it uses no terms of the protocol.
+// If the screen is too low for the verdict and the steps, details are left out.
 std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery = {});
 // Returns the line of a monitoring plugin: "KEMBAR CRITICAL - text | figures".
 std::string PluginLine(Severity severity, std::string text, const std::string& figures);

@@ -17,6 +17,7 @@
 
 #include "replicator/health/drill.h"
 #include "replicator/health/situation.h"
+#include "replicator/health/takeovers.h"
 #include "replicator/health/verdict.h"
 #include "replicator/schema/protocols.h"
 #include "tools/common/client/cluster.h"
@@ -109,6 +110,8 @@ struct LogView {
   std::string here = {};   // the site of the reader's server; empty: none
   // Set if the primary site responds, but has lost records. AskFailoverPlanner fills it in.
   std::optional<SituationFacts::Failover> primary_lost_data = {};
+  // The takeover by which the primary site runs the office. AddLastTakeover fills it in.
+  std::optional<TakeoverRecord> takeover = {};
 };
 
 // Unknown for a retired source, and for an agent of an older release.

@@ -14,7 +14,8 @@ SituationFacts FactsOfView(const LogView& view) {
                        .captures = !view.sources.empty(),
                        .names_log = view.names_log,
                        .primary_lost_data = view.primary_lost_data,
-                       .here = view.here};
+                       .here = view.here,
+                       .takeover = view.takeover};
   const NodeRow* const best = BestMirror(view);
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -11,9 +12,11 @@
 #include <cwchar>
 #include <memory>
 #include <sstream>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/fold_text.h"
+#include "node/service/reader_clock.h"
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
@@ -92,6 +95,42 @@ std::string RowsAsParagraphs(const std::vector<Cells>& rows) {
   return out;
 }
 
+// The width of the cells from `first` on, each after a gap, without padding.
+size_t WidthOfRest(const Cells& row, size_t first) {
+  size_t width = 0;
+  for (size_t c = first; c < row.size(); ++c)
+    width += row[c].empty() ? 0 : kGap.size() + DisplayWidth(row[c]);
+  return width;
+}
+
+// The widest of the cells in column `c` to which the others can be padded. `lines` have the columns
+// before it. A row that is too wide in any case does not count.
+size_t AlignedWidth(const std::vector<Cells>& rows, const std::vector<std::string>& lines, size_t c,
+                    size_t width_max) {
+  size_t room = SIZE_MAX, width = 0;
+  for (size_t r = 0; r < rows.size() && c > 0; ++r) {
+    const size_t rest = WidthOfRest(rows[r], c + 1), others = DisplayWidth(lines[r]) + rest;
+    if (rest > 0 && others + DisplayWidth(rows[r][c]) <= width_max)
+      room = std::min(room, width_max - others);
+  }
+  for (const Cells& row : rows) {
+    if (DisplayWidth(row[c]) <= room) width = std::max(width, DisplayWidth(row[c]));
+  }
+  return width;
+}
+
+// Breaks the row between its cells, and goes on below the second one.
+std::string BrokenRow(const Cells& row, size_t indent, size_t width) {
+  std::string out, line = row[0] + std::string(indent - DisplayWidth(row[0]), ' ');
+  for (size_t c = 1; c < row.size(); ++c) {
+    if (row[c].empty()) continue;
+    if (DisplayWidth(line) > indent && DisplayWidth(line) + WidthOfRest({row[c]}, 0) > width)
+      out += std::exchange(line, std::string(indent, ' ')) + "\n";
+    line.append(kGap).append(row[c]);
+  }
+  return out + line;
+}
+
 // The line that DrawProgress has drawn.
 struct ProgressLine {
   std::FILE* out = nullptr;  // null: nothing was drawn yet
@@ -114,7 +153,7 @@ std::string FormatCount(uint64_t count) { return Say(CountMsg(count)); }
 std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
 
 std::string FormatMoment(int64_t time_us) {
-  return MomentText(time_us, WallUs(), ReaderLanguage());
+  return MomentText(time_us, ReaderNowUs(), ReaderLanguage());
 }
 
 size_t DisplayWidth(std::string_view text) {
@@ -136,6 +175,24 @@ size_t ColumnsOf(int fd) {
   const char* const asked = std::getenv("COLUMNS");
   size_t columns = 0;
   return asked != nullptr && ReadNumber(asked, &columns) && columns >= kColumnsMin ? columns : 0;
+}
+
+size_t LinesOf(int fd) {
+  constexpr size_t kUsualLines = 24;
+  if (ColumnsOf(fd) == 0) return 0;
+  winsize size{};
+  if (isatty(fd) != 0)
+    return ioctl(fd, TIOCGWINSZ, &size) != 0 || size.ws_row == 0 ? kUsualLines : size.ws_row;
+  const char* const asked = std::getenv("LINES");
+  size_t lines = 0;
+  return asked != nullptr && ReadNumber(asked, &lines) ? lines : kUsualLines;
+}
+
+bool OutputsShareScreen() {
+  struct stat out {
+  }, err{};
+  return ::fstat(STDOUT_FILENO, &out) == 0 && ::fstat(STDERR_FILENO, &err) == 0 &&
+         out.st_dev == err.st_dev && out.st_ino == err.st_ino;
 }
 
 std::string ForScreen(const std::string& text, int fd) {
@@ -193,23 +250,34 @@ std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size
 }
 
 std::string FoldedTableText(std::vector<Cells> rows, size_t width) {
-  if (rows.empty()) return {};
+  if (rows.empty() || width == 0) return TableText(std::move(rows), 0);
   for (Cells& row : rows) std::ranges::transform(row, row.begin(), Printable);
-  std::vector<size_t> widths = FitWidths(rows, width, {});
-  widths.resize(rows.front().size(), kColumnWidthMin);  // if it cannot fit, it is narrow at least
-  std::vector<Cells> lines;
-  for (const Cells& row : rows) {
-    const size_t first = lines.size();
-    for (size_t c = 0; c < row.size(); ++c) {
-      std::istringstream parts(FoldText(row[c], widths[c]));
-      size_t at = first;
-      for (std::string part; std::getline(parts, part); ++at) {
-        if (at == lines.size()) lines.emplace_back(row.size());
-        lines[at][c] = part;
-      }
+  std::vector<std::string> lines(rows.size());
+  const size_t indent = AlignedWidth(rows, lines, 0, width);
+  for (size_t c = 0; c < rows.front().size(); ++c) {
+    const size_t aligned = AlignedWidth(rows, lines, c, width);
+    size_t second = aligned;  // cells that are a little wider line up with each other
+    for (const Cells& row : rows) {
+      const size_t cell = DisplayWidth(row[c]);
+      if (cell <= aligned + kColumnWidthMin) second = std::max(second, cell);
+    }
+    for (size_t r = 0; r < rows.size(); ++r) {
+      const size_t cell = DisplayWidth(rows[r][c]);
+      const bool fits_second =
+          DisplayWidth(lines[r]) + second + WidthOfRest(rows[r], c + 1) <= width;
+      const size_t padding =
+          std::max(cell > aligned && fits_second ? second : aligned, cell) - cell;
+      lines[r].append(rows[r][c]).append(padding, ' ').append(kGap);
     }
   }
-  return TableText(std::move(lines), 0);
+  std::string out;
+  for (size_t r = 0; r < rows.size(); ++r) {
+    std::string& line = lines[r];
+    line.erase(line.find_last_not_of(' ') + 1);
+    if (DisplayWidth(line) > width) line = BrokenRow(rows[r], indent, width);
+    if (!line.empty()) out += line + "\n";
+  }
+  return out;
 }
 
 std::string ProgressText(const std::string& label, uint64_t done, uint64_t total,

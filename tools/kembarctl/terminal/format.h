@@ -64,7 +64,8 @@ std::string Coloured(const std::string& text);
 // the table fits into `width`; 0: no limit.
 using Cells = std::vector<std::string>;
 std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers = {});
-// The same, but nothing is cut: a cell that is too wide goes on in the next line.
+// The same, but nothing is cut. The columns are aligned as far as that breaks no row. A row that is
+// too wide by itself goes on in the next line.
 std::string FoldedTableText(std::vector<Cells> rows, size_t width);
 
 // Describes the progress of a task and the time left in one line. `total` is 0 if it is unknown.

@@ -2,9 +2,12 @@
 #include "tools/kembarctl/terminal/layout.h"
 
 #include <algorithm>
+#include <set>
+#include <sstream>
 #include <utility>
 
 #include "replicator/base/check.h"
+#include "replicator/text/file_names.h"
 #include "tools/kembarctl/terminal/format.h"
 
 namespace kembar::admin {
@@ -61,6 +64,7 @@ std::string Text(const Json& json, std::string_view part) {
   if (!value.is_string()) return PlainText(value);
   const std::string text = value.get<std::string>();
   if (part.ends_with(":rupiah")) return FormatRupiah(text);
+  if (part.ends_with(":file")) return Printable(ShownPath(text));
   if (part.ends_with(":word")) return Say(Msg::Finished(text));
   if (!part.ends_with(":time")) return Printable(text);
   const Result<int64_t> time = ParseTime(text);
@@ -71,6 +75,35 @@ bool IsNothing(const Json& value) {
   if (value.is_boolean()) return !value.get<bool>();
   if (value.is_number()) return value.get<double>() == 0;
   return value.is_string() ? value.get<std::string>().empty() : value.empty();
+}
+
+std::string RowsAsTable(const Json& list, const std::string& columns, bool with_extra,
+                        size_t width) {
+  std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
+  std::set<size_t> numbers;
+  for (size_t at = 0; at < columns.size();) {
+    const size_t open = columns.find(" {", at);
+    const size_t close = columns.find('}', open);
+    CHECK(close != columns.npos);
+    const std::string part = columns.substr(open + 2, close - open - 2);
+    const std::string header = columns.substr(at, open - at);
+    at = close + std::string_view("} | ").size();
+    if (!with_extra && part.ends_with(":extra")) continue;
+    const bool amount = part.ends_with(":rupiah") || part.ends_with(":size");
+    for (size_t i = 0; i < list.size(); ++i) {
+      if (amount || At(list[i], part).is_number()) numbers.insert(rows[0].size());
+      rows[i + 1].push_back(Text(list[i], part));
+    }
+    rows[0].push_back(header);
+  }
+  return TableText(std::move(rows), width, numbers);
+}
+
+size_t WidestLine(const std::string& text) {
+  size_t widest = 0;
+  std::istringstream lines(text);
+  for (std::string line; std::getline(lines, line);) widest = std::max(widest, DisplayWidth(line));
+  return widest;
 }
 
 }  // namespace
@@ -88,22 +121,10 @@ Layout Rows(std::string path, const char* english) {
     const std::string columns(PatternIn(ReaderLanguage(), english));
     const Json& list = At(json, path);
     if (!list.is_array() || list.empty()) return "";
-    std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
-    std::set<size_t> numbers;
-    for (size_t at = 0; at < columns.size();) {
-      const size_t open = columns.find(" {", at);
-      const size_t close = columns.find('}', open);
-      CHECK(close != columns.npos);
-      const std::string part = columns.substr(open + 2, close - open - 2);
-      const bool amount = part.ends_with(":rupiah") || part.ends_with(":size");
-      for (size_t i = 0; i < list.size(); ++i) {
-        if (amount || At(list[i], part).is_number()) numbers.insert(rows[0].size());
-        rows[i + 1].push_back(Text(list[i], part));
-      }
-      rows[0].push_back(columns.substr(at, open - at));
-      at = close + std::string_view("} | ").size();
-    }
-    return TableText(std::move(rows), TerminalWidth(), numbers);
+    const size_t width = TerminalWidth();
+    const bool fits =
+        width == 0 || WidestLine(RowsAsTable(list, columns, /*with_extra=*/true, 0)) <= width;
+    return RowsAsTable(list, columns, /*with_extra=*/fits, width);
   };
 }
 

@@ -15,6 +15,8 @@
 //   size:bytes    "14.9 kB"
 //   index:plain   a number without separators, to be copied
 //   list:size     how many elements a list has
+//   path:file     an encoded path as people know it
+//   sha:extra     a column that is left out if the table would not fit the terminal
 //   state:word    English words that Kembar has stored or sent, in the reader's language
 //
 // Patterns and columns are literals in English, and replicator/text/id.po translates them. So does

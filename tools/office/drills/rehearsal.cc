@@ -79,7 +79,7 @@ class RehearsalRun {
     for (const Check& stop : Obstacles(found.losses, Restoring::kRehearsal, facts().accept_loss))
       AddTrouble(stop.result.what());
     for (const Loss& loss : Noted(found.losses, Restoring::kRehearsal, facts().accept_loss))
-      handle_.audience()->Note(Msg("Warning: {}", {LossText(loss)}));
+      handle_.audience()->Note(Msg("Warning: {}", {LossText(ForPeople(loss))}));
     return {};
   }
 

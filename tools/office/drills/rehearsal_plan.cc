@@ -7,6 +7,8 @@
 #include "node/service/language.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "replicator/text/file_names.h"
+#include "replicator/text/paragraphs.h"
 #include "tools/office/leftovers/rehearsal_database.h"
 #include "tools/office/leftovers/rehearsal_folder.h"
 #include "tools/office/rebuild/database_builder.h"
@@ -119,7 +121,7 @@ Msg OpeningTask(const client::LogHandle& handle, const RestorePlan& copy) {
   *request.mutable_as_of() = found.as_of;
   request.set_living(true);
   const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
-  std::string name = JsonPath(documents::FileName(oldest->path));
+  std::string name = ShownPath(JsonPath(documents::FileName(oldest->path)));
   if (shown.ok()) {
     if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
     for (const v1::NeededDocument& one : shown->documents()) {
@@ -179,9 +181,8 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
   if (facts.directory) text += Msg("SPSE's uploads: {}", {facts.directory->dir}) + "\n";
   for (const Msg& warning : LoginWarnings(plan.preflight))
     text += Msg("Note: {}", {warning}) + "\n";
-  text += Msg("Leave this terminal open, and do this in another one:") + "\n";
-  int number = 0;
-  const auto add = [&](const Msg& task) { text += std::to_string(++number) + ". " + task + "\n"; };
+  std::vector<Msg> tasks;
+  const auto add = [&tasks](const Msg& task) { tasks.push_back(task); };
   add(
       Msg("First cut SPSE on this server off from the outside. It must send no mail, and reach "
           "neither another system nor the office's database. No bidder may reach it. Kembar's port "
@@ -195,7 +196,8 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
   add(OpeningTask(handle, plan.preflight.plan) + " " + Msg("Open no bid that is still sealed."));
   add(Msg("Upload a file. Kembar records nothing that you do here."));
   add(Msg("Stop SPSE on this server. Then answer here, and the rehearsal's data is removed."));
-  return text;
+  return Paragraphs({text, Msg("Leave this terminal open, and do this in another one:") + "\n" +
+                               NumberedList(tasks)});
 }
 
 Msg TasksAfterRehearsal(const RehearsalPlan& plan) {

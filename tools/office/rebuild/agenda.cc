@@ -5,6 +5,7 @@
 
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "replicator/text/paragraphs.h"
 
 namespace kembar::admin {
 namespace {
@@ -326,23 +327,20 @@ Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses, Restoring co
 }
 
 Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done) {
-  Msg text;
-  int number = 0;
+  std::vector<Msg> steps;
   for (const PlannedStep& step : agenda.steps) {
     if (step.text.empty()) continue;
-    text += std::to_string(++number) + ". " + step.text;
-    if (done.contains(step.name)) text += " " + Msg("This is done.");
-    text += "\n";
+    steps.push_back(done.contains(step.name) ? step.text + " " + Msg("This is done.") : step.text);
   }
-  for (const Msg& warning : agenda.warnings) text += Msg("Note: {}", {warning}) + "\n";
-  return text;
+  return NumberedList(steps);
 }
 
 Msg LacksText(const std::vector<Check>& lacks) {
   Msg text;
   for (const Check& lack : lacks) {
-    text += "- " + lack.result.what() + "\n";
-    if (!lack.result.advice().empty()) text += Msg("hint: {}", {lack.result.advice()}) + "\n";
+    Msg item = lack.result.what();
+    if (!lack.result.advice().empty()) item += "\n" + Msg("hint: {}", {lack.result.advice()});
+    text += ListItem("- ", item);
   }
   return text;
 }

@@ -128,7 +128,7 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
 Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses = {},
                   Restoring command = Restoring::kTakeover);
 
-// The numbered steps and the warnings, for people. `done` names steps that have ended.
+// The numbered steps, for people. `done` names steps that have ended.
 Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done);
 // Each lack with its hint.
 Msg LacksText(const std::vector<Check>& lacks);

@@ -7,6 +7,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/file_names.h"
 #include "tools/common/past/log_reader.h"
 
 namespace kembar::admin {
@@ -18,7 +19,7 @@ std::vector<Msg> LateLines(const TakeoverBook& book, const std::string& only, co
     if (!only.empty() && package != only) continue;
     lines.push_back((package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) +
                     ": " + RowsAndFilesMsg(late.rows, late.files));
-    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(name));
+    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(ShownPath(name)));
     if (late.names.size() < late.rows + late.files) lines.push_back("  " + Msg::Plain("…"));
     for (const std::string& where : late.where) lines.push_back("  " + Msg("kept in: {}", {where}));
   }

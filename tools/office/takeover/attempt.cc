@@ -358,7 +358,7 @@ Result<TakenOver> TakeoverAttempt::KeepRunning() {
   if (facts.switches) {
     ASSIGN_OR_RETURN(switch_, PlanSwitch(setting_, facts));
     handle_.audience()->Note(Msg("Make {} the primary site.", {SiteName(options().to)}));
-    SayDoubts();
+    handle_.audience()->Note(DoubtsText());
     RETURN_IF_ERROR(
         handle_.audience()->Confirm(Msg("Type {} to continue:", {options().to}), options().to));
     RETURN_IF_ERROR(Switch());

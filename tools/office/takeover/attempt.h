@@ -68,9 +68,9 @@ class TakeoverAttempt {
   Status DraftJournal();
   void TakeLosses();
   void TakeAccount();
-  void SayDoubts() const;
+  Msg DoubtsText() const;
   bool IsOwnServer() const;  // SPSE has run here until now
-  void SayWhatCanBeLost();
+  Msg CautionsText() const;
   bool WasAgreed();
 
   void Announce(TakeoverAction action);

@@ -6,8 +6,8 @@
 #include "node/service/language.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/attempt.h"
-#include "tools/office/takeover/last_lines.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/repairs.h"
 #include "tools/restore/plan/asked_account.h"
 #include "tools/restore/plan/incidents.h"
@@ -242,10 +242,11 @@ void TakeoverAttempt::TakeAccount() {
                           : RecoveryAccount();
 }
 
-void TakeoverAttempt::SayDoubts() const {
-  if (!switch_.request.accept_loss) return;
-  handle_.audience()->Note(Msg("Warning: you accept that data may be lost. This is known:"));
-  for (const Msg& line : switch_.foreseen.lines) handle_.audience()->Note(Msg("  {}", {line}));
+Msg TakeoverAttempt::DoubtsText() const {
+  if (!switch_.request.accept_loss) return {};
+  Msg text = Msg("Warning: you accept that data may be lost. This is known:") + "\n";
+  for (const Msg& line : switch_.foreseen.lines) text += Msg("  {}", {line}) + "\n";
+  return text;
 }
 
 bool TakeoverAttempt::IsOwnServer() const {
@@ -254,26 +255,25 @@ bool TakeoverAttempt::IsOwnServer() const {
   });
 }
 
-void TakeoverAttempt::SayWhatCanBeLost() {
-  Audience* const audience = handle_.audience();
+Msg TakeoverAttempt::CautionsText() const {
   const bool waits = preflight_.facts.waits || (journal_.newest && !LeavesSiteOut() &&
                                                 lost_.size() + given_up_.size() < writers_.size());
-  if (!preflight_.facts.waits) audience->Note(AccountText(journal_.Account(), options().to));
+  Msg text;
+  if (options().accept_loss && waits) {
+    text = Msg("Warning: if its agent does not respond, you accept the loss of what it has not "
+               "recorded.") +
+           "\n";
+  }
+  Msg stop;
   if (IsOwnServer()) {
-    audience->Note(Msg("Stop SPSE on this server before you go on."));
+    stop = Msg("Stop SPSE on this server before you go on.") + "\n";
   } else if (preflight_.facts.waits && preflight_.plan.shortfall.unfinished.empty() &&
              blocked_.empty() && request_.doubted.empty()) {
-    audience->Note(Msg("Stop SPSE at the other site before you go on. Then nothing is lost."));
+    stop = Msg("Stop SPSE at the other site before you go on. Then nothing is lost.") + "\n";
   } else if (waits) {
-    audience->Note(Msg("Stop SPSE at the other site before you go on."));
+    stop = Msg("Stop SPSE at the other site before you go on.") + "\n";
   }
-  if (options().accept_loss && waits) {
-    audience->Note(
-        Msg("Warning: if its agent does not respond, you accept the loss of what it has not "
-            "recorded."));
-  }
-  SayDoubts();
-  audience->Note(choices_);
+  return stop + text + DoubtsText() + choices_;
 }
 
 bool TakeoverAttempt::WasAgreed() {
@@ -303,20 +303,25 @@ Status TakeoverAttempt::Agree() {
     if (agenda_.lacks.size() > 1) handle_.audience()->Note(LacksText(agenda_.lacks));
     return first.Prepend(Msg("{} cannot take over", {site}));
   }
-  handle_.audience()->Note(resumed ? Msg("The takeover by {} goes on:", {site})
-                                   : Msg("{} takes over:", {site}));
-  handle_.audience()->Note(AgendaText(agenda_, StepResults(journal_)));
-  handle_.audience()->Note(LacksText(agenda_.lacks));
-  if (!resumed) {
-    TakeAccount();
-    SayWhatCanBeLost();
+  TakeoverPreview preview{.site = options().to,
+                          .agenda = agenda_,
+                          .notes = preflight_.plan.notes,
+                          .losses = journal_.losses,
+                          .more_may_come = !resumed && journal_.newest,
+                          .repairs = journal_.repairs};
+  if (!resumed) TakeAccount();
+  if (!resumed && !preflight_.facts.waits) {
+    preview.account = journal_.Account();
+    journal_.shown_account = AccountText(*preview.account, options().to);
   }
-  if (!journal_.awaited.empty() && phase() < Phase::kMoved)
-    handle_.audience()->Note(Msg("Stop SPSE at the other site before you go on."));
-  handle_.audience()->Note(
-      PlanText(preflight_.plan.notes, {}) +
-      LossesText(journal_.losses, /*more_may_come=*/!resumed && journal_.newest) +
-      RepairsText(journal_.repairs, /*config_dir=*/""));
+  Msg cautions;
+  if (!resumed) {
+    cautions = CautionsText();
+  } else if (!journal_.awaited.empty() && phase() < Phase::kMoved) {
+    cautions = Msg("Stop SPSE at the other site before you go on.");
+  }
+  handle_.audience()->Note(QuestionText(
+      preview, cautions, resumed ? std::optional(StepResults(journal_)) : std::nullopt));
   journal_.repairs.shown = true;
   journal_.shown = journal_.losses;
   if (WasAgreed()) return {};

@@ -66,6 +66,7 @@ struct TakeoverJournal {
   // ---- For people
   Losses losses;      // those that were shown and agreed to, and those of the result
   Losses shown;       // those that this run has printed with its plan; the file does not keep them
+  Msg shown_account;  // the same for the text of the account
   Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
   std::vector<restore::RefusedPart> refused;  // without the SQL of rows
   std::vector<Msg> remarks;

@@ -9,12 +9,15 @@
 #include "node/service/clock.h"
 #include "node/service/host.h"
 #include "node/service/language.h"
+#include "node/service/reader_clock.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/recovery_text.h"
+#include "replicator/text/paragraphs.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_list.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/repairs.h"
 #include "tools/restore/rows/left_out.h"
 
@@ -55,43 +58,37 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
   std::vector<Msg> tasks;
   if (!journal.progress.agent_started) {
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
-                    ShellWord(config_dir + "/agent.toml") + "\n");
+                    ShellWord(config_dir + "/agent.toml"));
   }
-  for (const Msg& task : PasswordTasksOf(journal)) tasks.push_back(task + "\n");
+  for (const Msg& task : PasswordTasksOf(journal)) tasks.push_back(task);
   if (std::error_code error;
       config_dir == kConfigDir && !std::filesystem::exists(config_dir + "/notify.toml", error)) {
     tasks.push_back(
-        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3.") + "\n");
+        Msg("This server can tell nobody of an alarm. See page 3 of the guide, step 3."));
   }
   if (!journal.site_lost && !journal.former_host.empty()) {
     tasks.push_back(Msg("On {}, where SPSE was:", {journal.former_host}) +
-                    "\n  kembarctl source leave\n" +
-                    Msg("If its Kembar is older than 0.3.0, upgrade it first.") + "\n");
+                    "\n  kembarctl source leave");
   }
   if (AreManyRepairs(journal.repairs)) {
     tasks.push_back(Msg("Read this file, delete the commands that are not wanted, and run it:") +
-                    "\n  " + RunRepairsCommand(config_dir) + "\n");
+                    "\n  " + RunRepairsCommand(config_dir));
   } else if (!journal.repairs.commands.empty()) {
-    tasks.push_back(Msg("Type the commands above, which bring back what was spoiled.") + "\n");
+    tasks.push_back(Msg("Type the commands above, which bring back what was spoiled."));
   }
-  tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened.") +
-                  "\n");
+  tasks.push_back(Msg("Start SPSE. Let the committees check the tenders before it is opened."));
   if (journal.MayLackWork()) {
     tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
     const bool rolled_back = FindLoss(journal.losses, LossKind::kLaterWork) != nullptr;
-    if (const Msg ask = AskBiddersMsg(journal.Account(), WallUs(), rolled_back); !ask.empty())
+    if (const Msg ask = AskBiddersMsg(journal.Account(), ReaderNowUs(), rolled_back); !ask.empty())
       tasks.back() += " " + ask;
-    tasks.back() += "\n";
   }
   if (!journal.rebuilds) {
     tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
-                        {SiteName(journal.site)}) +
-                    "\n");
+                        {SiteName(journal.site)}));
   }
-  if (has_late) tasks.push_back(Msg("Give the list of late data to the committees.") + "\n");
-  Msg text = Msg("Only people can do the rest:") + "\n";
-  for (size_t i = 0; i < tasks.size(); ++i) text += std::to_string(i + 1) + ". " + tasks[i];
-  return text;
+  if (has_late) tasks.push_back(Msg("Give the list of late data to the committees."));
+  return Msg("Only people can do the rest:") + "\n" + NumberedList(tasks);
 }
 
 // After the takeover, nobody can wait or choose again. Only some faults of this server can be
@@ -106,25 +103,43 @@ Losses Settled(const TakeoverJournal& journal, const TakeoverOptions& command) {
   return losses;
 }
 
-}  // namespace
-
-Msg AccountText(const RecoveryAccount& account, const std::string& site) {
-  const std::string name = SiteName(site);
-  const Msg all = MomentMsg(account.safe_until_us);
-  std::vector<Msg> lines = RecoverySentences(account, {.now_us = WallUs()});
-  if (account.safe_until_us == 0) {
-    lines.insert(lines.begin(), Msg("The recovery point of {} is not known.", {name}));
-  } else if (lines.empty() || account.proof != FileProof::kFull) {
-    lines.insert(
-        lines.begin(),
-        Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.", {name, all}));
-  } else {
-    lines.insert(lines.begin(), Msg("{} gets all data up to {}.", {name, all}));
-    lines.push_back(Msg("What SPSE accepted after {} may be missing in {}.",
-                        {MomentMsg(account.CompleteUntilUs()), name}));
-  }
-  return Msg::Join(lines, "\n") + "\n";
+// A loss that was expected may not have come about, and the reader must then get the new list.
+bool AreLossesAsPlanned(const TakeoverJournal& journal) {
+  const auto covers = [](const Losses& all, const Losses& some) {
+    return std::ranges::all_of(some, [&all](const Loss& one) { return IsCovered(one, all); });
+  };
+  return covers(journal.shown, journal.losses) && covers(journal.losses, journal.shown);
 }
+
+// The lists may be long. They come first, so that the last screen has the result and the tasks.
+Msg EndText(const TakeoverJournal& journal, const Losses& losses, const TakeoverBook& late,
+            const std::string& config_dir, bool below_plan) {
+  // What the choice of last-good-files means is told once, unless it has grown since the plan.
+  Losses listed = losses;
+  std::erase_if(listed, [&journal](const Loss& one) {
+    return one.kind >= LossKind::kFilesLeftOut && one.kind <= LossKind::kUncheckedRows &&
+           IsCovered(one, journal.shown);
+  });
+  if (below_plan && AreLossesAsPlanned(journal))
+    std::erase_if(listed, [](const Loss& one) { return one.hint.empty(); });
+  Msg account;
+  if (journal.StatesRecoveryPoint()) {
+    account = AccountText(journal.Account(), journal.site);
+    listed = BeyondAccount(std::move(listed), journal.Account());
+  }
+  if (below_plan && account == journal.shown_account) account = {};
+  Msg result = Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
+  if (!journal.database.empty()) result += Msg("SPSE's database: {}", {journal.database}) + "\n";
+  if (!journal.dir.empty()) result += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
+  result += LossesAboveText(losses) + LateAboveText(late);
+  const bool has_office = !journal.database.empty() || !journal.dir.empty();
+  return Paragraphs(
+      {PlanText(journal.remarks, listed), LateText(late), RepairsText(journal.repairs, config_dir),
+       account, result,
+       has_office ? RestForPeople(journal, !late.Late().empty(), config_dir) : Msg()});
+}
+
+}  // namespace
 
 Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
                   int64_t start_ns) {
@@ -157,25 +172,11 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns) {
   const Losses losses = Settled(journal, command);
-  // The lists may be long. They come first, so that the last screen has the result and the tasks.
-  // What the choice of last-good-files means is told once, unless it has grown since the plan.
-  Losses listed = losses;
-  std::erase_if(listed, [&journal](const Loss& one) {
-    return one.kind >= LossKind::kFilesLeftOut && one.kind <= LossKind::kUncheckedRows &&
-           IsCovered(one, journal.shown);
-  });
-  Msg text = PlanText(journal.remarks, listed) + LateText(late) +
-             RepairsText(journal.repairs, ConfigDirOf(command));
-  if (!text.empty()) text += "\n";
-  if (journal.StatesRecoveryPoint()) text += AccountText(journal.Account(), journal.site) + "\n";
-  text += Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
-  if (!journal.database.empty()) text += Msg("SPSE's database: {}", {journal.database}) + "\n";
-  if (!journal.dir.empty()) text += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
-  text += LossesAboveText(losses) + LateAboveText(late);
-  if (!journal.database.empty() || !journal.dir.empty()) {
-    text += RestForPeople(journal, !late.Late().empty(), ConfigDirOf(command));
-  }
-  TakenOver answer{TakeoverJson(journal, StepResults(journal), start_ns), text};
+  const std::string dir = ConfigDirOf(command);
+  TakenOver answer{
+      .json = TakeoverJson(journal, StepResults(journal), start_ns),
+      .text = EndText(journal, losses, late, dir, /*below_plan=*/false),
+      .text_below_plan = "\n" + EndText(journal, losses, late, dir, /*below_plan=*/true)};
   for (const Loss& loss : losses) {
     if (PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kFail)
       answer.trouble = {Code::kDiverged, Msg("all else is done, but {}", {loss.what}), loss.hint};

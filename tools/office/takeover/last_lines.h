@@ -13,8 +13,6 @@
 
 namespace kembar::admin {
 
-// What `site` gets, and what it may lack. The plan, the dry run and the end all say this.
-Msg AccountText(const RecoveryAccount& account, const std::string& site);
 // `results` are those of the steps. `start_ns` is by the steady clock.
 Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, std::string>& results,
                   int64_t start_ns);

@@ -10,14 +10,15 @@
 #include "node/service/host.h"
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
+#include "replicator/text/paragraphs.h"
 #include "tools/office/leftovers/past_drills.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/rebuild/own_office.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/lost_agents.h"
-#include "tools/office/takeover/last_lines.h"
 #include "tools/office/takeover/login.h"
+#include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/repairs.h"
 #include "tools/restore/plan/asked_account.h"
 #include "tools/restore/plan/incidents.h"
@@ -204,25 +205,22 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   const Repairs repairs = RepairsOf(setting, preflight);
   const auto account = AccountOfDryRun(setting, request, preflight.plan, losses);
   json["recovery"] = account ? RecoveryJson(*account) : Json();
-  const Msg of_plan = (account ? AccountText(*account, site) : Msg()) +
-                      PlanText(preflight.plan.notes, {}) +
-                      LossesText(noted, /*more_may_come=*/options.as_of.empty()) +
-                      RepairsText(repairs, /*config_dir=*/"");
   json["shortfall"] = repairs.shortfall;
   json["expected_seconds"] = OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);
-  const std::string name = SiteName(site);
-  Msg text = AgendaText(agenda, {}) + of_plan + time.text + "\n";
+  TakeoverPreview preview{site,
+                          agenda,
+                          preflight.plan.notes,
+                          account,
+                          noted,
+                          /*more_may_come=*/options.as_of.empty(),
+                          repairs};
+  Msg text = DryRunText(preview, time.text,
+                        remembers ? setting.options.config_dir + "/" + kTakeoverFile : "");
   if (preflight.runs_here && agenda.lacks.empty()) {
-    text = RunsHereMsg(preflight) + "\n";
-    if (!options.as_of.empty()) text += of_plan;
-  } else if (agenda.lacks.empty()) {
-    text += (remembers ? Msg("{} could take over. Your choice is in {}.",
-                             {name, setting.options.config_dir + "/" + kTakeoverFile})
-                       : Msg("{} could take over. Nothing was changed.", {name})) +
-            "\n";
-  } else {
-    text += Msg("{} is not ready to take over:", {name}) + "\n" + LacksText(agenda.lacks);
+    preview.agenda = {};
+    text =
+        Paragraphs({RunsHereMsg(preflight), options.as_of.empty() ? Msg() : OutlookText(preview)});
   }
   return Readiness{std::move(json), text, agenda.lacks.empty()};
 }

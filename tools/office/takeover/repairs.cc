@@ -8,6 +8,7 @@
 #include "node/service/files.h"
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "replicator/text/paragraphs.h"
 #include "tools/common/settings/saved_sites.h"
 
 namespace kembar::admin {
@@ -76,7 +77,7 @@ Msg RepairsText(const Repairs& found, const std::string& config_dir) {
                  "names.") +
              "\n";
   for (const auto& [what, command] : found.commands) {
-    text += what + "\n  " + Msg::Plain(command) + "\n";
+    text += ListItem("- ", what + "\n  " + Msg::Plain(command));
     if (AreManyRepairs(found)) {
       return text +
              Msg("These are {} of {} commands. --output json lists all.", {CountMsg(1), count}) +

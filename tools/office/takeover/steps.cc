@@ -69,7 +69,9 @@ Status TakeoverSteps::Accept(const Losses& found) {
     (seen ? others : unseen).push_back(loss);
   }
   const bool accepts = setting_.options.accept_loss;
-  const std::vector<Check> stops = Obstacles(accepts ? unseen : found, Restoring::kTakeover, false);
+  Losses asked = accepts ? unseen : found;
+  for (Loss& loss : asked) loss = ForPeople(loss);
+  const std::vector<Check> stops = Obstacles(asked, Restoring::kTakeover, false);
   if (stops.empty()) {
     for (const Loss& loss : others) {
       if (!IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);

@@ -5,6 +5,7 @@
 //   attempt*     plans, asks, and fails over      journal.*   how far it has come
 //   steps*       restores, compares, configures   old_*       the old agents, and what is set aside
 //   readiness.*  the dry run                      repairs.*   the commands that people type later
+//   preview_text.*, last_lines.*  what people read before the question, and at the end
 //
 // tools/office/rebuild looks at this server (preflight.*, agenda.*), builds (*_builder.*) and
 // checks the result (restored_office.*). Drills and rehearsals (tools/office/drills) use it too.
@@ -21,6 +22,8 @@ struct TakenOver {
   Json json;
   Msg text;             // what was done, and what only people can do
   Status trouble = {};  // all else is done, but parts of the database were refused
+  // For a screen that still shows the plan: `text` without what that has told. Empty: all is new.
+  Msg text_below_plan = {};
 };
 // Shows its plan and what can be lost, and asks once. After an interruption, the same call
 // continues.

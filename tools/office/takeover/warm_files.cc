@@ -8,6 +8,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "replicator/text/file_names.h"
 #include "tools/office/rebuild/directory_builder.h"
 
 namespace kembar::admin {
@@ -47,7 +48,7 @@ Status TroubleOfTrusted(const client::LogHandle& handle,
   return {
       Code::kCorrupt,
       Msg("all else is done, but {} damaged {file was|files were} not repaired, such as {} ({})",
-          {CountMsg(report->damaged.size()), JsonPath(first.path), first.why}),
+          {CountMsg(report->damaged.size()), ShownPath(JsonPath(first.path)), first.why}),
       Msg("the log has the good version: {}", {command})};
 }
 
@@ -77,6 +78,7 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
   if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
   Audience* const audience = handle.audience();
   audience->Note(answer.text);
+  answer.text_below_plan = {};  // by the end, the plan has left the screen
   if (!answer.trouble.ok()) audience->Warn(answer.trouble);
   audience->Note(
       Msg("SPSE may start now. Do these tasks in a second terminal. Meanwhile this command "
@@ -86,7 +88,7 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
       documents::ReadOwedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
   const auto remark = [&answer](const Msg& text) {
     answer.json["remarks"].push_back(text);
-    answer.text += Msg("Note: {}", {text}) + "\n";
+    answer.text += Msg("Note: {}", {WithShownPaths(text)}) + "\n";
   };
   if (report.ok() && !report->repaired.empty()) {
     remark(

@@ -10,6 +10,9 @@
 #include "replicator/health/gaps.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/commands_in_text.h"
+#include "replicator/text/file_names.h"
+#include "replicator/text/paragraphs.h"
 
 namespace kembar::admin {
 namespace {
@@ -111,14 +114,13 @@ Msg CommandLinesOfLoss(const std::vector<std::string>& commands, bool all) {
   Msg lines;
   size_t shown = 0;
   for (size_t bytes = 0; shown < commands.size() && bytes < bytes_max; ++shown) {
-    lines += "  " + Msg::Plain(commands[shown]) + "\n";
+    lines += "\n  " + Msg::Plain(commands[shown]);
     bytes += commands[shown].size();
   }
   if (shown == commands.size()) return lines;
-  return lines +
+  return lines + "\n" +
          Msg("These are {} of {} commands. The takeover prints all of them when it ends.",
-             {CountMsg(shown), CountMsg(commands.size())}) +
-         "\n";
+             {CountMsg(shown), CountMsg(commands.size())});
 }
 
 Json CostJson(const Cost& cost) {
@@ -219,24 +221,34 @@ Status LossError(const Loss& loss) {
 
 Msg LossText(const Loss& loss) { return Capitalised(LossError(loss).what()) + "."; }
 
+Loss ForPeople(Loss loss) {
+  using enum LossKind;
+  // The other kinds name no file, or name it as the file system does.
+  constexpr LossKind kOfEncodedPaths[] = {
+      kGap,          kAcceptedGap, kFilesLeftOut, kSuspectFiles,  kReleased,
+      kMissingFiles, kMismatch,    kPassedOver,   kChangedTarget, kFilesDiffer};
+  if (std::ranges::count(kOfEncodedPaths, loss.kind) > 0) loss.what = WithShownPaths(loss.what);
+  return loss;
+}
+
 Msg LossesText(const Losses& losses, bool more_may_come, bool all_commands) {
   constexpr std::pair<LossHeading, Words> kHeadings[] = {
       {LossHeading::kLost, Words("Not everything comes back:")},
       {LossHeading::kOnItsWay, Words("This does not come back, unless it is still on its way:")},
       {LossHeading::kToCheck, Words("Check this before SPSE uses the data:")}};
-  Msg text;
+  std::vector<Msg> parts;
   for (const auto& [heading, words] : kHeadings) {
     Msg lines;
     for (const Loss& loss : losses) {
       if (HeadingOfLoss(loss.kind, more_may_come) != heading) continue;
-      lines += "- " + LossText(loss) + "\n";
-      if (const Msg hint = LossError(loss).advice(); !hint.empty())
-        lines += Msg("hint: {}", {hint}) + "\n";
-      lines += CommandLinesOfLoss(loss.commands, all_commands);
+      const Status error = LossError(ForPeople(loss));
+      Msg item = WithFullStop(Capitalised(error.what()));
+      if (!error.advice().empty()) item += "\n" + Msg("hint: {}", {error.advice()});
+      lines += ListItem("- ", item + CommandLinesOfLoss(loss.commands, all_commands));
     }
-    if (!lines.empty()) text += Msg(words) + "\n" + lines;
+    if (!lines.empty()) parts.push_back(Msg(words) + "\n" + lines);
   }
-  return text;
+  return Paragraphs(parts);
 }
 
 Msg LossesAboveText(const Losses& losses) {

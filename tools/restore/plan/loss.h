@@ -139,6 +139,8 @@ Msg CostMsg(const Cost& cost);
 // The loss with its cost and its hint, as an error and as sentences.
 Status LossError(const Loss& loss);
 Msg LossText(const Loss& loss);
+// The same loss for the screen: its sentence has the names of files as people know them.
+Loss ForPeople(Loss loss);
 // One line for each loss, under the heading of its kind; empty: there is none.
 // `more_may_come`: the takeover plans again when it has the last records of the other site.
 // Without `all_commands`, it shows only the first commands of a loss, as a takeover's preview does.

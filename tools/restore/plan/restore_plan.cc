@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "replicator/log/record.h"
+#include "replicator/text/paragraphs.h"
 #include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/log_losses.h"
 
@@ -172,7 +173,7 @@ Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, Rest
 Msg PlanText(const std::vector<Msg>& notes, const Losses& losses) {
   Msg text;
   for (const Msg& note : notes) text += Msg("Note: {}", {note}) + "\n";
-  return text + LossesText(losses, /*more_may_come=*/false, /*all_commands=*/true);
+  return Paragraphs({text, LossesText(losses, /*more_may_come=*/false, /*all_commands=*/true)});
 }
 
 Json UnknownsJson(const RestorePlan& plan) {

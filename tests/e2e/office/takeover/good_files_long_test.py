@@ -55,7 +55,7 @@ class GoodFilesLongTest(GoodFilesCase):
         done = self.cluster.ctl("--yes", *self.words(self.jambi, "--without", "tebo"), seconds=120)
         self.assertEqual((done.err + done.out).count("kembarctl restore"), 1)
         self.assertNotEqual(self.contents(self.jambi.dir), good)
-        script, = re.findall(r"(?m)^  sh (\S+)$", done.out)
+        script, = re.findall(r"(?m)^ +sh (\S+)$", done.out)
         subprocess.run(["sh", "-ec", 'kembarctl() { "$0" --node "$NODES" "$@"; }; . "$1"', program("kembarctl"),
                         script], env={**os.environ, "NODES": self.cluster.addresses}, check=True)
         self.assertEqual(self.contents(self.jambi.dir), good)

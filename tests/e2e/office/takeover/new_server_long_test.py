@@ -181,7 +181,7 @@ class ScriptTest(NewServerCase):
         waiting, words = self.invite(self.hub, "tebo", stdin=subprocess.PIPE)
         self.finish(self.begin(self.new, *words, *self.new.own))
         self.new.boot()
-        hint = next(line for line in waiting.stderr if line.startswith("hint:"))
+        hint = next(line for line in waiting.stderr if line.lstrip().startswith("hint:"))
         self.assertEqual(self.hub.status("tebo")["primary"], "tebo")
         wait_for("the new server", lambda: "link_up" in self.new.log_tail())
         done = run(program("kembarctl"), *self.hub.saved()[1:], "--yes", *shlex.split(hint.split("kembarctl ")[1]))

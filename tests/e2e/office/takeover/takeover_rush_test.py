@@ -92,7 +92,7 @@ class RushTest(ShortfallCase, ProxiedTest):
         safe, rows = (rf"[^.]*{account[key][13:19]}[^.]*" for key in ("safe_until", "rows_until"))
         for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala"), self.cluster.ctl("report").out):
             self.assertRegex(" ".join(text.split()), (
-                rf"database rows is{rows}\. In paket/1, 1 file did not arrive intact: besar\.rhs\. "
+                rf"database rows is{rows}\. (- )?In paket/1, 1 file did not arrive intact: besar\.rhs\. "
                 rf"Everything else in the packages is complete up to{rows}\..*replaced after{safe}older version"))
             self.assertNotRegex(text, "kecil|is not in Jambi|send again what")
         for path in ("/?lang=en", "/report?lang=en"):

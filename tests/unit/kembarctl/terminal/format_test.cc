@@ -125,11 +125,21 @@ TEST(TableTest, FoldedCellsLoseNothing) {
   const std::vector<Cells> table = {{"Tebo", "data up to 15 Nov 2023 05:13:17 WIB", "silent"},
                                     {"Jambi", "a\nb", ""}};
   EXPECT_EQ(FoldedTableText(table, 0), TableText(table, 0));
-  EXPECT_EQ(FoldedTableText(table, 40),
-            "Tebo   data up to 15 Nov 2023  silent\n"
-            "       05:13:17 WIB\n"
+  EXPECT_EQ(FoldedTableText(table, 60), TableText(table, 0));
+  EXPECT_EQ(FoldedTableText(table, 45),
+            "Tebo   data up to 15 Nov 2023 05:13:17 WIB\n"
+            "       silent\n"
             "Jambi  a b\n");
   EXPECT_NE(FoldedTableText(table, 10).find("05:13:17"), std::string::npos);
+}
+
+TEST(TableTest, OneWideCellBreaksNoOtherRow) {
+  const std::vector<Cells> table = {
+      {"a", "b", "a wide last cell"}, {"cc", "dd", "e"}, {"f", "a wide middle cell", "g"}};
+  EXPECT_EQ(FoldedTableText(table, 30),
+            "a   b   a wide last cell\n"
+            "cc  dd  e\n"
+            "f   a wide middle cell  g\n");
 }
 
 TEST(Coloured, MarksTheVerdictAndWhatToType) {

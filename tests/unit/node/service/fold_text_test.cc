@@ -14,9 +14,16 @@ TEST(FoldText, BreaksAtBlanksAndKeepsTheIndent) {
   EXPECT_EQ(FoldText("satuduatiga empat", 5), "satuduatiga\nempat");
 }
 
+TEST(FoldText, ItemsAndLabelsHaveAHangingIndent) {
+  EXPECT_EQ(FoldText("12. satu dua tiga", 12), "12. satu dua\n    tiga");
+  EXPECT_EQ(FoldText("[1/7] satu dua", 12), "[1/7] satu\n      dua");
+  EXPECT_EQ(FoldText("Note: satu dua", 12), "Note: satu\n  dua");
+  EXPECT_EQ(FoldText("12 satu dua tiga", 12), "12 satu dua\ntiga");
+}
+
 TEST(FoldText, KeepsACommandInOnePiece) {
   EXPECT_EQ(FoldText("if it is lost: kembarctl failover --to jambi; then wait", 40),
-            "if it is lost:\n  kembarctl failover --to jambi; then\nwait");
+            "if it is lost:\n  kembarctl failover --to jambi;\nthen wait");
   EXPECT_EQ(FoldText("  sudo psql -c 'SELECT a, b FROM c' -d epns", 30),
             "  sudo psql -c \\\n      'SELECT a, b FROM c' \\\n      -d epns");
 }

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/doctor_text.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/service/reader_clock.h"
+#include "replicator/schema/items.h"
+#include "tools/common/status/next_steps.h"
+#include "tools/common/status/verdict_facts.h"
+#include "tools/kembarctl/context.h"
+#include "tools/kembarctl/terminal/format.h"
+
+namespace kembar::admin {
+namespace {
+
+// What a check has looked at. A fault that does not block is no finding of a probe.
+LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
+  if (!check.blocks) return {check.result, Layer::kUpkeep};
+  if (check.program != "kembar-agent") return {check.result, Layer::kNode};
+  const std::string kind(check.what == "documents" ? kDocumentsSources : kDatabaseSources);
+  const auto source = facts.places.lower_bound(kind);
+  const bool is_known = source != facts.places.end() && source->first.starts_with(kind);
+  return {check.result, check.what == "running" ? Layer::kCapture : Layer::kAccess,
+          is_known ? source->first : kind};
+}
+
+// The first lines of `doctor` for a server without faults. It may still protect nothing.
+std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& moment,
+                           size_t passed) {
+  const Language language = ReaderLanguage();
+  const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
+  if (!asked.ok()) {
+    return SeverityWord(Severity::kUnknown, language) + ": " +
+           Printable(Say(asked.status().what())) + ".\n" + checks + "\n";
+  }
+  std::string text = SeverityWord(asked->severity, language) + ": " +
+                     Printable(VerdictSentence(*asked, ReaderNowUs(), language)) + ".\n";
+  if (!asked->safe && !moment.empty()) text += Printable(moment) + "\n";
+  return text + checks + "\n";
+}
+
+// A hint that has become a step is printed only there.
+Json WithoutHintsOf(const std::vector<NextStep>& steps, Json answer) {
+  for (Json& fault : answer["faults"]) {
+    const std::string hint = MsgOf(fault["hint"]).English();
+    const auto says_it = [&hint](const NextStep& step) {
+      return hint == step.command || hint == step.text.English();
+    };
+    if (std::ranges::any_of(steps, says_it)) fault["hint"] = nullptr;
+  }
+  return answer;
+}
+
+}  // namespace
+
+Answer FaultsOf(const std::vector<Check>& checks) {
+  Json faults = Json::array(), notes = Json::array();
+  // `key` is "fault", or "warning" for a risk that a check names although it passes.
+  const auto add = [](const Check& check, const char* key, const Status& found, Json* list) {
+    if (found.ok()) return;
+    list->push_back({{"number", list->size() + 1},
+                     {"program", check.program},
+                     {"what", check.what},
+                     {key, Capitalised(found.what())},
+                     {"hint", found.advice()}});
+  };
+  for (const Check& check : checks) {
+    add(check, "fault", check.result, &faults);
+    if (check.result.ok()) add(check, "warning", check.warning, &notes);
+  }
+  const Json json = {{"faults", faults},
+                     {"count", faults.size()},
+                     {"passed", checks.size() - faults.size()},
+                     {"notes", notes}};
+  const Layout hint = If("hint", Line("   {hint}"));
+  const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
+  const Layout again =
+      [line = Line("\nNext: type the commands, then kembarctl doctor")](const Json& all) {
+        return all.contains("next") && !all["next"].empty() ? "" : line(all);
+      };
+  if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
+  return Answer{json,
+                Stack({Line("Warning: {count} {fault|faults}, {passed} {check|checks} passed."),
+                       Each("faults", Stack({Line("\n{number}. {fault}."), hint})), noted, again}),
+                kExitFailed};
+}
+
+std::vector<NextStep> DoctorSteps(const Result<LogView>& view, const std::string& here,
+                                  const std::vector<Check>& checks,
+                                  std::vector<LocalFault> faults) {
+  SituationFacts facts =
+      view.ok() ? FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
+  if (view.ok() && view->verdict.safe) facts.alarms.clear();
+  for (const Check& check : checks) {
+    if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
+  }
+  return StepsAfterProbes(std::move(facts), faults);
+}
+
+Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
+  const bool are_next = std::ranges::all_of(fault.steps, [&next](const NextStep& own) {
+    return std::ranges::any_of(next, [&own](const NextStep& step) {
+      return step.text == own.text && step.command == own.command;
+    });
+  });
+  return {.what = "PostgreSQL",
+          .result = are_next ? fault.found : fault.found.WithHint(AdviceOf(fault.steps)),
+          .program = "kembar-agent"};
+}
+
+Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& checks,
+                    const std::string& doubts, const std::vector<NextStep>& steps) {
+  Answer answer = FaultsOf(checks);
+  const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
+  LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
+  const bool faultless = answer.code == kExitOk;
+  verdict.safe = verdict.safe && faultless;
+  answer.json.update(VerdictJson(verdict));
+  const std::string moment =
+      view.ok() ? RecoveryPointSentence(*view, ReaderNowUs(), ReaderLanguage()) : "";
+  std::string head = moment.empty() ? "" : Printable(moment) + "\n";
+  if (faultless) head = DoctorHeadline(asked, moment, answer.json["passed"].get<size_t>());
+  // A fault is a warning at least, and the first word is never milder than that of `status`.
+  const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
+  answer.json["next"] = StepsJson(steps);
+  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(StepsText(steps)));
+  answer.layout = [=, faults = answer.layout](const Json& json) {
+    const std::string text = faults(WithoutHintsOf(steps, json));
+    const size_t second_line = text.find('\n') + 1;
+    const std::string count =
+        verdict.severity == Severity::kCritical ? critical(json) : text.substr(0, second_line);
+    return (faultless ? "" : count) + head + text.substr(second_line) + next;
+  };
+  return answer;
+}
+
+}  // namespace kembar::admin

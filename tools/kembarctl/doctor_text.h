@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// doctor_text.h — the answer of `doctor`, made from its checks and from what the sites say.
+//
+// Thread-safety: as in tools/kembarctl/terminal/format.h.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "node/service/finding.h"
+#include "replicator/health/local_faults.h"
+#include "tools/common/status/log_view.h"
+#include "tools/kembarctl/terminal/layout.h"
+
+namespace kembar::admin {
+
+// The answer for these checks alone, without a verdict.
+Answer FaultsOf(const std::vector<Check>& checks);
+
+// `here` is the site of this server. `faults` are those that no check has.
+std::vector<NextStep> DoctorSteps(const Result<LogView>& view, const std::string& here,
+                                  const std::vector<Check>& checks, std::vector<LocalFault> faults);
+// Its steps become its hint, unless they are printed as the next steps.
+Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next);
+// The exit code stays that of the checks, because `check` is the command that tests the verdict.
+// `doubts` are lines in the reader's language.
+Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& checks,
+                    const std::string& doubts, const std::vector<NextStep>& steps);
+
+}  // namespace kembar::admin

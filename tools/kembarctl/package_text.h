@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// package_text.h — the answer of `package show` as people read it.
+//
+// Thread-safety: as in tools/kembarctl/terminal/format.h.
+#pragma once
+
+#include <string>
+
+#include "replicator/health/upload_backlog.h"
+#include "tools/kembarctl/terminal/layout.h"
+
+namespace kembar::admin {
+
+// What the state of the log says about files that it does not have.
+struct UploadsState {
+  UploadBacklog backlog = {};
+  // With either of these, such a file may be in SPSE all the same.
+  bool unrecorded = false, stopped = false;
+};
+
+// `caveat` and `flaws` are in the reader's language (package_needs.h).
+Layout PackageLayout(std::string caveat, std::string flaws, UploadsState uploads);
+
+}  // namespace kembar::admin

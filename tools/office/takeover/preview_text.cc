@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/takeover/preview_text.h"
+
+#include <algorithm>
+#include <set>
+
+#include "node/service/language.h"
+#include "node/service/reader_clock.h"
+#include "replicator/health/recovery_text.h"
+#include "replicator/text/paragraphs.h"
+#include "tools/office/takeover/repairs.h"
+#include "tools/restore/plan/restore_plan.h"
+
+namespace kembar::admin {
+
+Msg AccountText(const RecoveryAccount& account, const std::string& site) {
+  const std::string name = SiteName(site);
+  const Msg all = MomentMsg(account.safe_until_us);
+  std::vector<Msg> lines = RecoverySentences(account, {.now_us = ReaderNowUs(), .as_list = true});
+  if (account.safe_until_us == 0) {
+    lines.insert(lines.begin(), Msg("The recovery point of {} is not known.", {name}));
+  } else if (lines.empty() || account.proof != FileProof::kFull) {
+    lines.insert(
+        lines.begin(),
+        Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.", {name, all}));
+  } else {
+    lines.insert(lines.begin(), Msg("{} gets all data up to {}.", {name, all}));
+    lines.push_back(Msg("What SPSE accepted after {} may be missing in {}.",
+                        {MomentMsg(account.CompleteUntilUs()), name}));
+  }
+  return Msg::Join(lines, "\n") + "\n";
+}
+
+Losses BeyondAccount(Losses losses, const RecoveryAccount& account) {
+  std::set<std::string> paths, packages;
+  for (const auto& [package, files] : account.missing) {
+    packages.insert(package);
+    paths.insert(files.paths.begin(), files.paths.end());
+  }
+  std::erase_if(losses, [&](const Loss& one) {
+    return one.kind == LossKind::kMissingFiles && !one.subjects.empty() &&
+           std::ranges::includes(paths, one.subjects) &&
+           std::ranges::includes(packages, one.cost.packages);
+  });
+  return losses;
+}
+
+Msg OutlookText(const TakeoverPreview& preview) {
+  std::vector<Msg> notes = preview.agenda.warnings;
+  notes.insert(notes.end(), preview.notes.begin(), preview.notes.end());
+  const std::optional<RecoveryAccount>& account = preview.account;
+  const Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
+  return Paragraphs({PlanText(notes, {}), account ? AccountText(*account, preview.site) : Msg(),
+                     LossesText(losses, preview.more_may_come),
+                     RepairsText(preview.repairs, /*config_dir=*/"")});
+}
+
+Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
+                 const std::optional<std::map<std::string, std::string>>& done) {
+  const std::string site = SiteName(preview.site);
+  const Msg heading =
+      done ? Msg("The takeover by {} goes on:", {site}) : Msg("{} takes over:", {site});
+  const Msg steps = done ? AgendaText(preview.agenda, *done) : AgendaText(preview.agenda, {});
+  return Paragraphs({heading + "\n" + steps, LacksText(preview.agenda.lacks), OutlookText(preview),
+                     cautions}) +
+         "\n";
+}
+
+Msg DryRunText(const TakeoverPreview& preview, const Msg& duration, const std::string& saved_in) {
+  const std::string site = SiteName(preview.site);
+  const std::vector<Check>& lacks = preview.agenda.lacks;
+  Msg verdict, next;
+  if (!lacks.empty()) {
+    const Msg problems = Msg("{} {problem|problems}", {CountMsg(lacks.size())});
+    verdict = Msg("{} is not ready to take over: {}", {site, problems}) + ".";
+    next = Msg("Next: {}", {Msg("fix the following, and repeat the dry run.")}) + "\n" +
+           LacksText(lacks);
+  } else if (saved_in.empty()) {
+    verdict = Msg("{} could take over. Nothing was changed.", {site});
+  } else {
+    verdict = Msg("{} could take over. Your choice is in {}.", {site, saved_in});
+  }
+  const Msg steps = AgendaText(preview.agenda, {});
+  return Paragraphs(
+      {verdict, steps.empty() ? duration : steps + duration, OutlookText(preview), next});
+}
+
+}  // namespace kembar::admin

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+// preview_text.h — what a takeover shows before its question, and what its dry run answers.
+//
+// Thread-safety: none.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/office/rebuild/agenda.h"
+#include "tools/office/takeover/journal.h"
+
+namespace kembar::admin {
+
+// What a takeover would bring, and what not.
+struct TakeoverPreview {
+  std::string site;
+  Agenda agenda = {};
+  std::vector<Msg> notes = {};                  // of the plan
+  std::optional<RecoveryAccount> account = {};  // unset: it waits for the last row and file
+  Losses losses = {};
+  bool more_may_come = false;  // as in LossesText
+  Repairs repairs = {};
+};
+
+// What `site` gets, and what it may lack. The plan, the dry run and the end all say this.
+Msg AccountText(const RecoveryAccount& account, const std::string& site);
+// Without the loss of missing files, if the account names each of them.
+Losses BeyondAccount(Losses losses, const RecoveryAccount& account);
+
+// The notes, the account, the losses and the repairs.
+Msg OutlookText(const TakeoverPreview& preview);
+// `cautions` say what the person must do or know before he confirms. `done` is as in AgendaText,
+// and is set if an interrupted takeover goes on.
+Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
+                 const std::optional<std::map<std::string, std::string>>& done = {});
+// `saved_in` is the file that has got the options; empty: none has.
+Msg DryRunText(const TakeoverPreview& preview, const Msg& duration, const std::string& saved_in);
+
+}  // namespace kembar::admin
