@@ -1,0 +1,436 @@
+// SPDX-License-Identifier: Apache-2.0
+// screens_test.cc — the main screens, made from fixed facts by the functions that print them.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+
+#include "node/service/language.h"
+#include "proto/wire/convert.h"
+#include "replicator/base/cause.h"
+#include "replicator/health/causes.h"
+#include "replicator/health/gaps.h"
+#include "replicator/text/package_texts.h"
+#include "tests/unit/kembarctl/golden_screens.h"
+#include "tools/common/status/next_steps.h"
+#include "tools/kembarctl/doctor_text.h"
+#include "tools/kembarctl/package_text.h"
+#include "tools/kembarctl/status_text.h"
+#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/preview_text.h"
+
+namespace kembar::admin {
+namespace screens {
+namespace {
+
+using Nodes = std::vector<client::NodeView>;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+constexpr const char* kDatabase = "postgres/epns_prod";
+constexpr const char* kUploads = "documents/file_prod";
+constexpr char kLostBid[] = "2023/11/Penawaran%20CV%20Maju.pdf";
+constexpr char kOtherLostBid[] = "2023/11/Jaminan%20%28revisi%29.pdf";
+
+constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
+
+// ---- What the sites answer ----------------------------------------------------------------------
+
+Drill PassedDrill(DrillKind kind) {
+  Drill drill{.site = "jambi", .time_us = Ago(12 * 86'400), .result = DrillResult::kPassed};
+  drill.kind = kind;
+  drill.seconds = 94;
+  drill.files = 5'210;
+  return drill;
+}
+
+// For how many seconds a capture has sent nothing, and how old its recovery point is.
+struct CaptureAge {
+  int64_t silent = 0, point = 0;
+};
+
+void SetCaptures(client::NodeView* node, CaptureAge database, CaptureAge uploads) {
+  v1::LogStatus* const log = LogOf(node);
+  log->clear_sources();
+  log->mutable_proof()->clear_captures();
+  for (const auto& [name, age] : {std::pair(kDatabase, database), std::pair(kUploads, uploads)}) {
+    v1::SourceStatus* const source = log->add_sources();
+    source->set_source(name);
+    source->set_last_index(90);
+    source->set_silent_ms(age.silent * 1'000);
+    source->set_place(std::string_view(name) == kUploads
+                          ? "/home/file/file_prod"
+                          : "host=/var/run/postgresql port=5432 dbname=epns_prod");
+    v1::LogProof::Part* const capture = log->mutable_proof()->add_captures();
+    capture->set_name(name);
+    capture->set_time_us(Ago(age.point));
+    capture->set_fresh(age.point < 90);
+    capture->set_last_write_us(Ago(age.silent + 7));
+  }
+  for (v1::LogProof::Site& site : *log->mutable_proof()->mutable_sites())
+    site.set_until_us(Ago(std::max(database.point, uploads.point)));
+}
+
+Nodes Office(CaptureAge database = {2, 3}, CaptureAge uploads = {11, 12}) {
+  Nodes nodes = Both();
+  for (client::NodeView& node : nodes) {
+    SetCaptures(&node, database, uploads);
+    v1::LogStatus* const log = LogOf(&node);
+    log->set_home_site("tebo");
+    log->set_application_site("tebo");
+    log->set_drill(EncodeDrill(PassedDrill(DrillKind::kRehearsal)));
+    log->mutable_packages()->set_complete(1'412);
+  }
+  return nodes;
+}
+
+void RaiseAtEachSite(Alarm alarm, Nodes* nodes) {
+  alarm.log = "lpse";
+  for (client::NodeView& node : *nodes) {
+    if (node.reachable) ToProto(alarm, node.name, node.status.add_alarms());
+  }
+}
+
+LogView SeenAt(const std::string& site, const Nodes& nodes) {
+  LogView view = MakeLogView(nodes, "lpse");
+  view.here = site;
+  return view;
+}
+
+LogView Backlog() {
+  Nodes nodes = Office({2, 3}, {11, 200});
+  for (client::NodeView& node : nodes) {
+    v1::LogProof::Part* const uploads = LogOf(&node)->mutable_proof()->mutable_captures(1);
+    uploads->set_backlog_bytes(412'000'000);
+    uploads->set_backlog_s(700);
+    uploads->set_backlog_cause(std::string(CauseName(Cause::kBacklog)));
+    LogOf(&node)->mutable_packages()->set_complete(1'410);
+    LogOf(&node)->mutable_packages()->set_arriving(2);
+  }
+  Alarm stale{Condition::kSourceStale, {kUploads}};
+  stale.cause = Cause::kBacklog;
+  stale.since_us = Ago(200);
+  RaiseAtEachSite(stale, &nodes);
+  for (client::NodeView& node : nodes)
+    ToProto({Condition::kMomentWaits, {kLostBid, kUploads}, "lpse"}, node.name,
+            node.status.add_notes());
+  return SeenAt("tebo", nodes);
+}
+
+Status ServerIsDown() {
+  return Status(Code::kUnavailable,
+                Msg("{} is not running", {Msg("PostgreSQL on port {}", {5432})}))
+      .Because(Cause::kServerDown);
+}
+
+LogView PostgresDown() {
+  Nodes nodes = Office({1, 30});
+  Alarm fails{Condition::kCaptureFails, {ServerIsDown().message()}};
+  fails.source = kDatabase;
+  fails.since_us = Ago(27);
+  fails.cause = Cause::kServerDown;
+  RaiseAtEachSite(fails, &nodes);
+  return SeenAt("tebo", nodes);
+}
+
+// Two large bids were on the link, and the rows had passed them.
+RecoveryAccount AccountOfDisaster() {
+  RecoveryAccount account{Ago(740), Ago(543), FileProof::kFull};
+  account.AddMissing("paket/4711", kLostBid);
+  account.AddMissing("paket/4760", kOtherLostBid);
+  return account;
+}
+
+void MissTwoBids(Nodes* nodes) {
+  LogOf(&nodes->front())->mutable_packages()->set_complete(1'410);
+  LogOf(&nodes->front())->mutable_packages()->set_incomplete(2);
+  Alarm incomplete{Condition::kPackagesIncomplete, {"2"}};
+  incomplete.subjects = {MarkedSubject("paket/4711", "1"), MarkedSubject("paket/4760", "2")};
+  RaiseAtEachSite(incomplete, nodes);
+}
+
+LogView SiteLost() {
+  Nodes nodes = Office({542, 543}, {551, 740});
+  nodes[1] = Silent("tebo");
+  v1::LogStatus* const log = LogOf(&nodes[0]);
+  log->set_state(v1::LOG_STATE_NO_PRIMARY);
+  log->set_primary_contact_ms_ago(540'000);
+  log->set_in_sync_ms_ago(541'000);
+  log->mutable_proof()->mutable_sites()->DeleteSubrange(0, 1);
+  log->mutable_packages()->set_complete(1'410);
+  log->mutable_packages()->set_arriving(2);
+  RaiseAtEachSite({Condition::kNoPrimary}, &nodes);
+  return SeenAt("jambi", nodes);
+}
+
+TakeoverRecord TakeoverOfDisaster() {
+  return {.site = "jambi",
+          .from = "tebo",
+          .until_us = Ago(740),
+          .time_us = Ago(120),
+          .recovery = AccountOfDisaster()};
+}
+
+LogView AfterTakeover() {
+  Nodes nodes = Office();
+  nodes[1] = Silent("tebo");
+  v1::LogStatus* const log = LogOf(&nodes[0]);
+  log->set_role(v1::ROLE_PRIMARY);
+  log->set_state(v1::LOG_STATE_SOLO);
+  log->set_primary("jambi");
+  log->set_application_site("jambi");
+  v1::Config* const config = log->mutable_control()->mutable_config();
+  *config->add_left_out() = config->members(0);
+  config->mutable_members()->DeleteSubrange(0, 1);
+  log->mutable_proof()->mutable_sites()->DeleteSubrange(0, 1);
+  RaiseAtEachSite({Condition::kSolo}, &nodes);
+  RaiseAtEachSite({Condition::kOneCopy}, &nodes);
+  RaiseAtEachSite({Condition::kLeftOut, {"tebo"}}, &nodes);
+  MissTwoBids(&nodes);
+  log->mutable_packages()->set_complete(0);
+  log->mutable_packages()->set_at_risk(1'410);
+  LogView view = SeenAt("jambi", nodes);
+  view.takeover = TakeoverOfDisaster();
+  return view;
+}
+
+// ---- status and doctor --------------------------------------------------------------------------
+
+// As `doctor` goes on when its checks and its probe of PostgreSQL have ended.
+std::string Doctor(const LogView& view, std::vector<Check> checks = {},
+                   const std::vector<LocalFault>& in_postgres = {}) {
+  checks.resize(view.here == view.office.application ? 32 : 14);
+  const std::vector<NextStep> steps = DoctorSteps(view, view.here, checks, in_postgres);
+  for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
+  const Answer answer = DoctorAnswer(view, checks, "", steps);
+  return answer.layout(answer.json);
+}
+
+Check TeboIsUnreachable() {
+  return {"peer",
+          Status(Code::kUnavailable,
+                 Msg("{} is not responding: {}", {"10.1.0.5:7401", Msg("no response")}),
+                 Msg("start kembard there, let this server through its firewall, and trust this "
+                     "site's CA there"))
+              .Because(Cause::kNodeUnreachable),
+          {},
+          "kembard"};
+}
+
+TEST_F(GoldenScreens, Safe) {
+  Expect("status-safe", [] { return StatusText(SeenAt("tebo", Office())); });
+  Expect("doctor-safe", [] { return Doctor(SeenAt("tebo", Office())); });
+}
+
+TEST_F(GoldenScreens, Backlog) {
+  Expect("status-backlog", [] { return StatusText(Backlog()); });
+  Expect("doctor-backlog", [] { return Doctor(Backlog()); });
+}
+
+TEST_F(GoldenScreens, PostgresDown) {
+  Expect("status-postgres-down", [] { return StatusText(PostgresDown()); });
+  Expect("doctor-postgres-down", [] {
+    const Msg error = Msg("the last error in PostgreSQL's log ({}) is: {}",
+                          {"/var/log/postgresql/postgresql-15-main.log",
+                           "FATAL:  invalid value for parameter \"shared_buffers\": \"2GBB\""});
+    const NextStep step{.when = kDoesNotStart,
+                        .text = Msg("correct the error in its log, and start PostgreSQL again"),
+                        .command = "systemctl start postgresql@15-main"};
+    return Doctor(PostgresDown(), {{"database", ServerIsDown(), {}, "kembar-agent"}},
+                  {{Status(Code::kUnavailable, error).Because(Cause::kServerDown),
+                    Layer::kPostgres,
+                    {},
+                    {step}}});
+  });
+}
+
+TEST_F(GoldenScreens, SiteLost) {
+  Expect("status-site-lost", [] {
+    return StatusText(SiteLost(), StatusRecovery{AccountOfDisaster(), "jambi"});
+  });
+  Expect("doctor-site-lost", [] { return Doctor(SiteLost(), {TeboIsUnreachable()}); });
+  Set("LINES", "50");
+  Expect(
+      "status-site-lost-tall",
+      [] {
+        return StatusText(SiteLost(), StatusRecovery{AccountOfDisaster(), "jambi"});
+      },
+      2 * kLines);
+}
+
+TEST_F(GoldenScreens, AfterTakeover) {
+  Expect("status-after-takeover", [] {
+    return StatusText(AfterTakeover(), StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});
+  });
+  Expect("doctor-after-takeover", [] { return Doctor(AfterTakeover(), {TeboIsUnreachable()}); });
+}
+
+TEST_F(GoldenScreens, FilesThatATakeoverLostGetOnlyTheirOwnSteps) {
+  Nodes nodes = Office();
+  MissTwoBids(&nodes);
+  LogView view = SeenAt("jambi", nodes);
+  view.takeover = TakeoverOfDisaster();
+  Expect("status-files-lost", [&view] {
+    return StatusText(view, StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});
+  });
+  view.takeover->recovery->RemoveMissing(kLostBid);
+  EXPECT_THAT(StepsText(NextSteps(SituationsIn(view))).English(), HasSubstr("deleted by mistake"));
+}
+
+TEST_F(GoldenScreens, OnlyAPlannedFailbackLeavesNoDoubtWhereSpseWorks) {
+  Nodes nodes = Office();
+  Alarm replaced{Condition::kWriterReplaced, {"spse-jambi", "/home/file/file_prod"}};
+  RaiseAtEachSite(replaced, &nodes);
+  LogView view = SeenAt("tebo", nodes);
+  view.takeover = TakeoverRecord{.site = "tebo", .from = "jambi"};
+  Expect("status-after-failback", [&view] { return StatusText(view); });
+  view.takeover->until_us = Ago(740);
+  EXPECT_THAT(StepsText(NextSteps(SituationsIn(view))).English(), HasSubstr("--spse-is-here"));
+}
+
+TEST_F(GoldenScreens, StatusLosesRowsOrRepeatsItsVerdictOnlyOnALowScreen) {
+  const auto on_screen_of = [this](const char* lines) {
+    Set("LINES", lines);
+    return Screen("en", [] { return StatusText(PostgresDown()); });
+  };
+  const auto repeats = ::testing::ContainsRegex("^Warning: postgres.*\n\nWarning: postgres");
+  EXPECT_THAT(on_screen_of("50"), ::testing::AllOf(HasSubstr("Restore drill"), Not(repeats)));
+  EXPECT_THAT(on_screen_of("10"), ::testing::AllOf(HasSubstr("Restore drill"), repeats));
+}
+
+// ---- takeover -----------------------------------------------------------------------------------
+
+TakeoverFacts FactsOfJambi() {
+  TakeoverFacts facts{.site = "jambi", .lost = {"tebo"}, .switches = true, .starts_agent = true};
+  facts.database = {.name = "epns_prod", .office_version = 150'004, .version = 150'004};
+  facts.directory = {.dir = "/home/file/file_prod",
+                     .files = 5'388,
+                     .lacking_bytes = 8'200'000'000,
+                     .owner = "appserv:appserv"};
+  return facts;
+}
+
+TakeoverPreview PreviewOfDisaster(const TakeoverFacts& facts) {
+  const std::set<std::string> lost = {kLostBid, kOtherLostBid};
+  const std::set<std::string> differing = {"2023/10/Daftar%20Harga.xlsx"};
+  const Losses losses = {
+      {LossKind::kMissingFiles,
+       Msg("the log lacks these needed files: {}", {FirstNames(lost)}),
+       lost,
+       {.files = 2, .packages = {"paket/4711", "paket/4760"}}},
+      {LossKind::kPassedOver,
+       Msg("these files come back in an earlier version, because the rows of their last change "
+           "have not arrived: {}",
+           {FirstNames(differing)}),
+       differing,
+       {.files = 1, .packages = {"paket/4698"}}}};
+  return {.site = "jambi",
+          .agenda = MakeAgenda(facts, losses),
+          .account = AccountOfDisaster(),
+          .losses = losses,
+          .more_may_come = true};
+}
+
+std::string DryRun(const TakeoverFacts& facts, const TakeoverPreview& preview) {
+  const PastDrills past = {{80, PassedDrill(DrillKind::kWhole)}};
+  return Say(DryRunText(preview, ExpectTakeoverTime(past, facts).text, ""));
+}
+
+TEST_F(GoldenScreens, DryRun) {
+  TakeoverFacts facts = FactsOfJambi();
+  const auto after_disaster = [&facts] { return DryRun(facts, PreviewOfDisaster(facts)); };
+  Expect("takeover-dry-run", after_disaster, 2 * kLines);
+  facts.lost.clear();
+  facts.database->occupant = Occupant::kForeign;
+  Expect("takeover-dry-run-not-ready", [&facts] {
+    return DryRun(facts, {"jambi", MakeAgenda(facts)});
+  });
+}
+
+TEST_F(GoldenScreens, TakeoverWithALoss) {
+  // The command for the password names psql by its path, unless PATH leads to it.
+  const std::filesystem::path programs =
+      ::testing::TempDir() + "kembar-screens-" + std::to_string(getpid());
+  std::filesystem::create_directories(programs);
+  std::ofstream(programs / "psql").put('\n');
+  Set("PATH", programs);
+  const TakeoverPreview preview = PreviewOfDisaster(FactsOfJambi());
+  TakeoverJournal journal;
+  journal.site = "jambi";
+  journal.site_lost = journal.newest = journal.progress.agent_started = true;
+  journal.database = "epns_prod";
+  journal.dir = "/home/file/file_prod";
+  journal.place = "host=/var/run/postgresql port=5432 dbname=epns_prod";
+  journal.logins = {"epns"};
+  journal.recovery = AccountOfDisaster();
+  journal.safe_until_us = journal.recovery.safe_until_us;
+  journal.shown = journal.losses = preview.losses;
+  journal.shown_account = AccountText(journal.Account(), journal.site);
+  const auto end = [&journal] { return LastLines(journal, {}, {.config_dir = "/srv/kembar"}, 0); };
+  Expect(
+      "takeover-plan", [&preview] { return Say(QuestionText(preview, {})); }, 2 * kLines);
+  Expect("takeover-end", [&end] { return Say(end().text_below_plan); });
+  Expect(
+      "takeover-end-without-plan", [&end] { return Say(end().text); }, 2 * kLines);
+
+  // What differs from the plan is told in full.
+  journal.recovery.AddMissing("paket/4698", "late%0A%1B.pdf");
+  journal.losses.erase(journal.losses.begin());
+  EXPECT_THAT(end().text_below_plan.English(),
+              ::testing::AllOf(HasSubstr("late%0A%1B.pdf"), HasSubstr("Daftar Harga.xlsx")));
+  std::filesystem::remove_all(programs);
+}
+
+// ---- package show -------------------------------------------------------------------------------
+
+Json StoredDocument(const std::string& path, int64_t time_us, uint64_t bytes, const char* sha256,
+                    const Json& sites) {
+  return {{"item", "document/" + path},
+          {"time", JsonTime(time_us)},
+          {"bytes", bytes},
+          {"sha256", sha256},
+          {"stored_in", sites}};
+}
+
+Json PackageStoredIn(const std::vector<std::string>& sites) {
+  Json json = {{"title", "Jembatan Sumay"},
+               {"unit", "Dinas PUPR"},
+               {"value", "625000000"},
+               {"state", "complete"},
+               {"assignment", "by-rows"},
+               {"arriving_documents", 0},
+               {"rows", 9U},
+               {"deleted", nullptr},
+               {"earlier", nullptr}};
+  for (const char* list : {"earlier_files", "replaced_files", "removed_documents"})
+    json[list] = Json::array();
+  for (const std::string& site : sites) json["sites"].push_back({{"name", site}, {"error", ""}});
+  json["items"] = {StoredDocument("2023/10/Dokumen%20Pemilihan.pdf", Ago(20 * 86'400), 1'480'000,
+                                  "60232349e565a1", sites),
+                   StoredDocument("2023/11/Penawaran%20CV%20Tebo%20Jaya.pdf", Ago(3'000),
+                                  22'100'000, "4801de0993d3b2", sites)};
+  return json;
+}
+
+TEST_F(GoldenScreens, PackageShow) {
+  Expect("package-complete", [] {
+    return PackageLayout("", "", {})(PackageStoredIn({"jambi", "tebo"}));
+  });
+  Json json = PackageStoredIn({"jambi"});
+  const std::string item = std::string("document/") + kLostBid;
+  json["state"] = "incomplete";
+  json["sites"].push_back({{"name", "tebo"}, {"error", Msg("nothing listens there")}});
+  json["items"].push_back({{"item", item}, {"missing", true}, {"stored_in", Json::array()}});
+  NeededDocument lost;
+  lost.item = item;
+  lost.flaw = Flaw::kNoFile;
+  Expect("package-incomplete",
+         [&] { return PackageLayout("", Say(FlawMsg(lost)) + "\n", {})(json); });
+}
+
+}  // namespace
+}  // namespace screens
+}  // namespace kembar::admin
