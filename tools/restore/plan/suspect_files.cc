@@ -13,6 +13,7 @@
 #include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
+#include "replicator/text/texts.h"
 
 namespace kembar::admin {
 namespace {
@@ -70,9 +71,11 @@ Result<std::vector<SuspectFile>> FindSuspectFiles(PlanPast* past, const PlanRequ
     std::erase_if(items, [&restored](const std::string& item) { return !restored.contains(item); });
   if (items.empty()) return suspects;
   ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(past, client::AllRows(), found));
-  // A file that was deleted together with its row was deleted by the application.
+  // A file that was deleted together with its row was deleted by the application. If no row names
+  // any file, nothing tells such a deletion from the ransomware's renaming.
+  const bool rows_name_files = !needs.documents.empty();
   std::erase_if(items, [&](const std::string& item) {
-    return !restored.contains(item) && !needs.documents.contains(item);
+    return rows_name_files && !restored.contains(item) && !needs.documents.contains(item);
   });
   ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past, items));
   for (const auto& [item, versions] : histories) {

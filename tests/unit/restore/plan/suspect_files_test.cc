@@ -54,7 +54,15 @@ TEST_F(SuspectFilesTest, UploadsRepairsAndWithdrawalsAreNotSuspect) {
   for (const uint64_t size : {1U, 2U}) past_.Write(kCanaryFile, size);
   past_.Write("withdrawn", 1);
   past_.Delete("paket/1", "document/withdrawn");
+  past_.needs.documents["document/uploaded"] = {"paket/1", {StatedFile()}};
   EXPECT_EQ(Commands(), "");
+}
+
+TEST_F(SuspectFilesTest, ARenamedFileIsSuspectIfNoRowNamesAnyFile) {
+  past_.Write("a", 1);
+  past_.Delete("paket/1", "document/a");
+  past_.Write("a.locked", 2);
+  EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
 }
 
 TEST_F(SuspectFilesTest, AFileThatArrivedDuringTheAttackGetsItsOwnCommand) {
