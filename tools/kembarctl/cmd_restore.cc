@@ -416,6 +416,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     CountOnlyReplaced(&log, request, {.files = report->written}, &plan);
   }
   AcceptFilesInPlace(options.dir, &plan);
+  if (NamesSingleFiles(options.paths, options.dir, found))  // the rest of a sync is no loss then
+    std::erase_if(plan.losses, [](const Loss& one) { return one.kind == LossKind::kFirstCopy; });
   const bool is_back = is_own && rules.whole && report->missing.empty() && report->refused.empty();
   if (is_back) MarkUploadsAgain(context->handle, options.dir);
   if (is_back && context->selected.as_of == kLastGood)
@@ -427,9 +429,8 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
   const Json inexact = WarnOfInexact(found.documents);
   if (report->files == 0 && found.released.empty()) NoteDeletions(*context, packages);
   if (owner) Note(Msg("The restored files belong to {}.", {owner->Text()}));
-  if (!owner && geteuid() == 0 && report->files > 0) {
+  if (!owner && geteuid() == 0 && report->files > 0)
     Note(Msg("The files belong to root. For the application, add --owner USER, or use chown -R."));
-  }
   Answer answer{{{"files", report->files},
                  {"bytes", report->bytes},
                  {"skipped", report->skipped},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
+#include <set>
 #include <utility>
 
 #include "node/service/language.h"
@@ -81,6 +82,16 @@ Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
     }
   }
   return found;
+}
+
+bool NamesSingleFiles(const std::vector<std::string>& paths, const std::string& dir,
+                      const DocumentsOfMoment& found) {
+  std::set<std::string> files;
+  for (const documents::PlacedDocument& one : found.documents) files.insert(one.document.path);
+  const auto is_file = [&files](const std::string& path) { return files.contains(path); };
+  return !paths.empty() && std::ranges::all_of(paths, [&](const std::string& typed) {
+    return std::ranges::any_of(MeantPaths(typed, dir), is_file);
+  });
 }
 
 }  // namespace kembar::admin

@@ -57,5 +57,8 @@ Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const s
 Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
                                                const std::vector<std::string>& paths,
                                                const std::string& dir, const v1::AsOf& as_of);
+// Whether each of these paths names one of the files that were found, and no folder.
+bool NamesSingleFiles(const std::vector<std::string>& paths, const std::string& dir,
+                      const DocumentsOfMoment& found);
 
 }  // namespace kembar::admin

@@ -75,7 +75,8 @@ class RemovedDocuments(AttachmentsCase):
             self.assertEqual((removed["path"], removed["replaced"], removed["file_only"]),
                              (f"{number}.pdf", number >= 5, number == 6))
             for command in removed["commands"]:
-                self.assertNotIn("incomplete", self.type(command).out)
+                done = self.type(command)
+                self.assertNotRegex(done.err + done.out, "incomplete|Not everything comes back")
             self.assertEqual(read(f"{self.uploads}/{number}.pdf"), self.sent[f"{number}.pdf"])
         assert_keys_kept("package show with a removed document", "package show", {"removed_documents": [removed]})
         self.settle()
