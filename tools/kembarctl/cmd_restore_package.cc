@@ -412,7 +412,7 @@ class PackageRestorer {
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
                        !rows_.tied.empty() || !files_.taken.empty() || removed_ != Json::array() ||
-                       !wanted_.rekeyed.empty();
+                       !replaced_.empty() || !wanted_.rekeyed.empty();
     const Layout summary =
         nothing && lacks ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")

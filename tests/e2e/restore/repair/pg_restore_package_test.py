@@ -151,6 +151,7 @@ class RestorePackageTest(AttachmentsCase):
         words = ["3", "--as-of", str(self.cluster.status()["commit_index"]), "--overwrite"]
         offer = [*words, "--dry-run", "--output", "json"]
         self.assertEqual(len(self.restore(*offer).json()["replaced_files"]), 1)
+        self.assertNotIn("lacks nothing", self.restore(*words, "--dry-run").out)
         self.sql("UPDATE peserta SET lls_id = 2, rkn_id = 2 WHERE psr_id = 3")
         self.wait_recorded()
         self.assertEqual(self.restore(*offer).json()["replaced_files"], [])
