@@ -121,6 +121,8 @@ class HarmCounter {
       (row.deleted ? open_deletions_ : unknown_)[row.item] = row.package;
     } else if (last < open_from_) {
       writes_.push_back({.before = writes_[std::exchange(last, next)].after});
+    } else if (!row.deleted) {
+      unknown_.insert(open_deletions_.extract(row.item));  // it may be back with the same values
     }
     ASSIGN_OR_RETURN(writes_[last].after, StateOf(row));
     return {};

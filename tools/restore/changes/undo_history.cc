@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "tools/common/sql/row_item.h"
-#include "tools/restore/changes/saved_form.h"
 #include "tools/restore/plan/item_versions.h"
 #include "tools/restore/repair/old_rows.h"
 
@@ -269,6 +268,7 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
       const ItemName name = ParseItem(pair.inserted.item);
       reinserted_.push_back({pair.inserted.package, name.table, name.key});
     }
+    RETURN_IF_ERROR(FollowNewKeys(form));
   }
   std::map<TableName, TableName> heads;
   std::set<TableName> adds, removes;
@@ -299,9 +299,32 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
   return taken.Prepend(Msg("cannot undo change {}", {change.end.index}));
 }
 
+// A row that a form has saved again keeps its wrong values, so its history goes to the new key.
+Status UndoHistory::FollowNewKeys(const SavedForm& form) {
+  for (const restore::ReinsertedRow& pair : form.reinserted) {
+    const ItemName was = ParseItem(pair.deleted.item), name = ParseItem(pair.inserted.item);
+    if (!names_.contains(name.table)) continue;
+    ASSIGN_OR_RETURN(const Fitted fitted, Fit(pair.inserted, pair.inserted.index));
+    if (Tracked(fitted.fit, was.key) == nullptr || Tracked(fitted.fit, name.key) != nullptr)
+      continue;
+    const TableShape& today = fitted.fit->today();
+    std::map<std::string, KeyHistory>& keys = tables_.at(today.name).keys;
+    KeyHistory& history = keys[name.key] = std::move(keys.extract(was.key).mapped());
+    ASSIGN_OR_RETURN(history.key, restore::KeyOf(fitted.row, today.key));
+  }
+  return {};
+}
+
 // `rows` has the last record of each item. After a rename, one key has two items.
 Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
                                const Transaction& other) {
+  const auto saved = std::ranges::find_if(rows, [&other](const auto& one) {
+    return one.second.deleted && other.mixed_tables.contains(ParseItem(one.first).table);
+  });
+  if (other.is_change && saved != rows.end()) {
+    ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log_, other, {}, saved->second.package));
+    RETURN_IF_ERROR(FollowNewKeys(form));
+  }
   for (const auto& [item, row] : rows) {
     const ItemName name = ParseItem(item);
     const std::optional<KeylessKey> keyless = ParseKeylessKey(name.key);

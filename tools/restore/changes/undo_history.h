@@ -19,6 +19,7 @@
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/restore/changes/exact_fit.h"
 #include "tools/restore/changes/row_undo.h"
+#include "tools/restore/changes/saved_form.h"
 #include "tools/restore/changes/transactions.h"
 #include "tools/restore/rows/float_text.h"
 
@@ -100,6 +101,7 @@ class UndoHistory {
   Status TakeInserted(const Version& after);
   Status TakeChanged(const ChangedKey& key, const Transaction& change);
   Status TakeDeleted(const Version& version, const Fitted& before, const Transaction& change);
+  Status FollowNewKeys(const SavedForm& form);
   Status TakeOthers(const std::map<std::string, Version>& rows, const Transaction& other);
 
   LogReader* const log_;

@@ -37,7 +37,7 @@ class SavedForm(UndoCase):
         then = self.cluster.status()["commit_index"]
         form = "".join(save(table, 1) for table in KEYS)
         wrong = self.slip("UPDATE paket SET nama = 'salah' WHERE id = 1;" + form)
-        self.slip(form + "UPDATE tawar SET harga = harga")
+        self.slip(form + "UPDATE tawar SET harga = harga; DELETE FROM kode; INSERT INTO kode VALUES (1, 1)")
         two = self.slip("UPDATE tawar SET harga = 0 WHERE id IN (11, 12)")
         listed = self.cluster.ctl("change", "list").out
         self.assertEqual([int(number) for number in re.findall(r"Change (\d+) at", listed)], [two, wrong])
@@ -71,6 +71,15 @@ class SavedForm(UndoCase):
             with self.subTest(name):
                 self.assert_refused("both removes and adds keys", self.slip(change))
         self.check_rows_in_doubt()
+        self.check_a_form_that_saves_wrong_values_again()
+
+    def check_a_form_that_saves_wrong_values_again(self):
+        wrong = self.slip("UPDATE jadwal SET isi = 'salah ' || isi WHERE paket = 8")
+        also_wrong = self.slip("UPDATE paket SET nama = 'salah' WHERE id = 8;" + save("jadwal", 8))
+        self.slip(save("jadwal", 8))
+        answer = self.undo(wrong, also_wrong)
+        self.assertEqual((answer["values"], answer["returned"], answer["deleted_later"]), (3, 0, []))
+        self.assertEqual(self.sql("SELECT isi FROM jadwal WHERE paket = 8 ORDER BY 1").splitlines(), ["a", "b"])
 
     def check_rows_in_doubt(self):
         self.slip("UPDATE tawar SET id = 500 WHERE id = 9")
