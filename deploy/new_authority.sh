@@ -202,7 +202,8 @@ renew_with_new_authority() {  # receipt (optional)
   institution=$(institution_of authority.pem)
   rm -rf "$pending.draft"  # of a run that was interrupted
   if [ ! -d "$pending" ] && (find_authority) 2>/dev/null; then
-    echo "authority.key is in $PWD, so no new CA is needed."
+    echo "authority.key is in $PWD, so no new CA is needed, unless somebody else may have a copy of it."
+    echo "In that case, move it off this server, and repeat the command. Until then, the copy keeps working."
     renew authority.key
     [ ! -e authority.pem.before-1 ] || say_what_is_left "$institution"
     return
