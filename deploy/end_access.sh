@@ -316,13 +316,16 @@ say_distrusted() {  # the arguments for the other sites
   say_effect
   echo "Other machines are not changed. Run at each other site that is to end this access:"
   echo "  sudo $self distrust $*"
-  [ -z "$is_last" ] ||
+  if [ -n "$is_last" ]; then
     echo "Kembar 0.7.0 and earlier cannot do that, and STILL ACCEPT these keys. Upgrade such a site first."
+  elif [ -n "$stolen" ]; then
+    echo "With Kembar 0.7.0, leave out --stolen. If that is refused, the site STILL ACCEPTS these keys: upgrade it."
+  fi
 }
 
 # The rights stay, because they belong to names, which the institution's next CA uses again.
 distrust_key() {  # key ID
-  local file institution='' key_ids='' is_last='' member effect
+  local file institution='' key_ids='' is_last='' member its effect
   local question if_stolen="if its server was stolen or broken into, add --stolen"
   draft_without_cas "$1"
   if [ -z "$institution" ]; then
@@ -342,7 +345,9 @@ distrust_key() {  # key ID
   if [ -n "$stolen" ] || command -v "$kembarctl" >/dev/null; then  # in the source tree, it works without
     find_files_of_node
     find_members "$institution"
-    while IFS='|' read -r member _ effect; do
+    while IFS='|' read -r member its effect; do
+      [[ $effect != unknown || $its != "$institution" || -n $stolen ]] ||
+        echo "Warning: the member $member could not be asked. It is locked out if it still uses this CA."
       [ "$effect" = refused ] || continue
       [ -n "$stolen" ] || fail "the member $member uses that CA (hint: compare kembarctl access; $if_stolen)"
       echo "Warning: the member $member is running with this CA. Replication with it will stop."

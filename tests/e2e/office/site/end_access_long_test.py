@@ -24,6 +24,7 @@ from releases import programs_of  # noqa: E402
 LEAVE_A_HUB = "docs/more/sites.md#An office joins a hub, or leaves it"
 REISSUE = printed(RUNBOOK, "kembar-certificates renew --revoke-old *", replace={"/DISK": "/mnt/disk/offline-tebo"})
 REVOKE_BUDI = printed(RUNBOOK, "kembar-certificates revoke *", NAME="budi")
+UPGRADE = "ln -sf /mnt/bin/* /usr/bin; systemctl restart kembard"
 
 
 def command_in(said, beginning="kembar-certificates"):
@@ -69,8 +70,16 @@ class EndAccessTest(unittest.TestCase):
         self.wait_safe(self.tebo)
         self.tebo.type("kembarctl prove --package paket/1 --to old.proof; kembarctl checkpoint --keys >keys.txt")
 
-    def add_mirror(self):
-        spare = self.bed.add_server("spare")
+    def use_0_7_0(self, *servers):
+        old = pathlib.Path(programs_of("6ac8d3f8"))
+        (self.bed.mnt / "old").mkdir()
+        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates", "../share/kembar/new_authority.sh"):
+            shutil.copy(old / name, self.bed.mnt / "old")
+        for server in servers:
+            server.type("ln -sf /mnt/old/* /usr/bin")
+
+    def add_mirror(self, spare=None):
+        spare = spare or self.bed.add_server("spare")
         self.join(self.tebo, "invite spare", spare)
         self.join(self.jambi, "invite spare", spare)
         self.bed.do_without_notifier("spare", "tebo")
@@ -125,8 +134,9 @@ class EndAccessTest(unittest.TestCase):
             path.write_text(re.sub(rf', "{address}"|,{address}', "", text))
         server.type("systemctl reload kembard; [ ! -e /etc/kembar/agent.toml ] || systemctl restart kembar-agent")
 
-    def distrust_stolen(self, server, institution):
-        key_id = re.search(rf"{institution}, key ID (\w+)", agree(server, printed(RUNBOOK, "kembarctl access")))[1]
+    def distrust_stolen(self, server, institution, unused=False):
+        shown = agree(server, printed(RUNBOOK, "kembarctl access"))
+        key_id = re.search(rf"{institution}, key ID (\w+)" + r"\n.*\n +used by no member" * unused, shown)[1]
         return agree(server, printed(RUNBOOK, "kembar-certificates distrust * --stolen", ID=key_id))
 
     def test_a_person_with_root_leaves(self):
@@ -143,15 +153,9 @@ class EndAccessTest(unittest.TestCase):
 
     def test_the_installer_leaves_while_the_mirror_has_0_7_0(self):
         tebo, jambi = self.tebo, self.jambi
-        old = pathlib.Path(programs_of("6ac8d3f8"))
-        (self.bed.mnt / "old").mkdir()
-        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates"):
-            shutil.copy(old / name, self.bed.mnt / "old")
-        for server in (tebo, jambi):
-            server.type("ln -sf /mnt/old/* /usr/bin")
+        self.use_0_7_0(tebo, jambi)
         self.install()
-        upgrade = "ln -sf /mnt/bin/* /usr/bin; systemctl restart kembard"
-        tebo.type(f"{upgrade}; systemctl restart kembar-agent; cmp {{old-tebo,/etc/kembar}}/person-agus.pem")
+        tebo.type(f"{UPGRADE}; systemctl restart kembar-agent; cmp {{old-tebo,/etc/kembar}}/person-agus.pem")
         self.assertIn("--revoke-old", tebo.begin("kembar-certificates revoke person/agus --yes").end()[1])
         for line in (REVOKE_BUDI, REISSUE):
             said = agree(tebo, line)
@@ -163,12 +167,13 @@ class EndAccessTest(unittest.TestCase):
         self.assertIn("person-agus.pem was not renewed", tebo.type("kembar-certificates renew offline-tebo"))
         self.assert_office_is_well(tebo)
         self.assert_accepted(["budi.pem"], jambi)  # Tebo does not know its serial number
-        jambi.type(upgrade)
+        jambi.type(UPGRADE)
         self.assert_refused(["budi.pem"], tebo, jambi)
 
     def replace_jambi(self):
         self.jambi.type("systemctl stop kembard; rm -r /etc/kembar/* /var/lib/kembar/*")
-        wait_for("Tebo to miss Jambi", lambda: self.tebo.ask("status")["state"] != "protected", 90, poll_s=1)
+        missed = 'kembar_log_peer_connected{log="tebo",peer="jambi"} 0'
+        wait_for("Tebo to miss Jambi", lambda: missed in self.tebo.page(7481, "/metrics"), 90, poll_s=1)
         said = self.join(self.tebo, "invite jambi", self.jambi)
         self.bed.do_without_notifier("jambi", "tebo")
         return said
@@ -190,6 +195,35 @@ class EndAccessTest(unittest.TestCase):
         self.assert_refused(self.keys_of("jambi"), tebo)
         self.replace_jambi()
         self.assert_refused(self.keys_of("jambi"), tebo, jambi)
+        self.assert_office_is_well(tebo)
+
+    def test_a_server_is_stolen_and_an_institution_leaves_while_a_mirror_has_0_7_0(self):
+        tebo, jambi, spare = self.tebo, self.jambi, self.bed.add_server("spare")
+        self.use_0_7_0(spare)
+        self.install()
+        self.add_mirror(spare)
+        keys = self.keys_of("jambi")
+        self.replace_jambi()
+        said = self.distrust_stolen(tebo, "jambi.go.id", unused=True)
+        self.assertIn("With Kembar 0.7.0, leave out --stolen. If that is refused, the site STILL ACCEPTS", said)
+        without_option = command_in(said).replace("--stolen", "--yes")
+        self.assertIn("only CA", spare.begin(without_option).end()[1])
+        self.assert_accepted(keys, spare)
+        self.join(spare, "invite jambi", jambi)
+        spare.type(without_option)
+        self.assert_refused(keys, tebo, jambi, spare)
+        self.assert_office_is_well(tebo)
+
+        jambi.type("rm -r old-jambi; cp -a /etc/kembar old-jambi")
+        said = agree(tebo, command_in(agree(tebo, printed(RUNBOOK, "kembarctl member remove *"), "jambi")))
+        self.assertIn("0.7.0 and earlier cannot do that, and STILL ACCEPT", said)
+        self.assertFalse(spare.works(command_in(said) + " --yes"))
+        self.assert_accepted(keys, spare)
+        spare.type(UPGRADE)
+        agree(spare, command_in(said))
+        for server in (tebo, spare):
+            self.forget_peer(server, "jambi")
+        self.assert_refused(keys, tebo, spare)
         self.assert_office_is_well(tebo)
 
     def test_the_server_of_spse_is_stolen(self):
