@@ -18,6 +18,7 @@
 #include "tools/office/site/join.h"
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/running_site.h"
+#include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_look.h"
 
 namespace kembar::admin {
@@ -137,6 +138,15 @@ void TellOfOldAccess(const std::string& dir, const SiteFiles& before, const v1::
   Note(Msg::Plain("  sudo kembar-certificates renew --revoke-old /DISK/authority.key"));
 }
 
+// A new server may keep the CA of its predecessor, and then needs that CA's revocations too.
+v1::Site DescribeToInvited(const SiteFiles& site, const std::string& name) {
+  v1::Site self = site.Describe(site.name);
+  const auto peer = site.peers.find(name);
+  if (peer != site.peers.end() && peer->second.institution != site.institution)
+    *self.mutable_authority() += RevocationLinesOf(site.authorities, peer->second.institution);
+  return self;
+}
+
 Status CheckInviteOptions(const InviteOptions& options) {
   for (const Status& checked : {kValidName.check(options.name), CheckMailReceivers(options.mail)}) {
     if (!checked.ok()) return WrongUsage(checked.what(), checked.advice());
@@ -177,7 +187,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   Invitation settled;
   std::set<std::string> office_leads;
   bool is_new_server = false;
-  JoinHost host{.self = site.Describe(site.name), .code = code};
+  JoinHost host{.self = DescribeToInvited(site, plan.name), .code = code};
   host.on_listening = [&] {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
     AdviseDiskIfSlow(here, plan, options.dir);

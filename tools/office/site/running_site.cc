@@ -24,6 +24,7 @@
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/site_edits.h"
+#include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_look.h"
 #include "tools/office/site/this_server.h"
 
@@ -90,7 +91,9 @@ v1::Site SiteFiles::Describe(const std::string& site) const {
   v1::Site described;
   described.set_name(site);
   described.set_address(known.address);
-  described.set_authority(absl::StrJoin(AuthoritiesOf(authorities, known.institution), ""));
+  const std::string cas = absl::StrJoin(AuthoritiesOf(authorities, known.institution), "");
+  if (!cas.empty())
+    described.set_authority(cas + RevocationLinesOf(authorities, known.institution));
   return described;
 }
 
@@ -183,7 +186,10 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
     return WithAccess(text, institution, sharing.log, sharing.administer);
   }));
   RETURN_IF_ERROR(Edit(site.authorities_file, [&](std::string pem) {
-    return WithAuthorities(std::move(pem), other.authority(), institution);
+    // If none is left, a person has allowed them: see LookAtNewcomer.
+    const std::string cas = WithoutDistrustedCas(other.authority(), institution, pem);
+    pem = WithAuthorities(std::move(pem), cas.empty() ? other.authority() : cas, institution);
+    return WithRevocations(std::move(pem), other.authority(), institution, dir);
   }));
   RETURN_IF_ERROR(Edit(dir + "/" + kSavedSitesFile, [&](const std::string& text) {
     return sharing.ask_it ? WithSeed(moved(text), other.address()) : moved(text);

@@ -23,6 +23,7 @@
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/certificates.h"
 #include "tools/office/site/service_folders.h"
+#include "tools/office/site/shared_trust.h"
 
 namespace kembar::admin {
 namespace {
@@ -198,8 +199,11 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
                           const std::string& draft) {
   ASSIGN_OR_RETURN(const std::string institution,
                    InstitutionOf((other.name().empty() ? self : other).authority()));
-  RETURN_IF_ERROR(WriteSiteFile(draft, "authorities.pem",
-                                WithAuthorities(self.authority(), other.authority(), institution)));
+  std::string trusted = WithAuthorities(self.authority(), other.authority(), institution);
+  for (const std::string& whose : {institution, site.institution}) {
+    ASSIGN_OR_RETURN(trusted, WithRevocations(trusted, other.authority(), whose, draft));
+  }
+  RETURN_IF_ERROR(WriteSiteFile(draft, "authorities.pem", trusted));
   if (!site.recorded.empty()) {
     RETURN_IF_ERROR(
         WriteAgent(draft, AgentSections(LocalAddressOf(site.listen), other.address(), site.log),

@@ -16,6 +16,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
 #include "tools/common/settings/site_edits.h"
+#include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_draft.h"
 
 namespace kembar::admin {
@@ -162,6 +163,13 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
     return Status(Code::kPrecondition, Msg("{} knows another site called {}", {own.name, name}),
                   Msg("another office needs another name and its own domain. To replace a lost "
                       "server, see docs/more/sites.md"));
+  }
+  if (!allowed && WithoutDistrustedCas(other.authority(), its, own.authorities).empty()) {
+    return Status(Code::kPrecondition,
+                  Msg("{} still uses a CA that was distrusted at {}", {name, own.name}),
+                  Msg("if its keys were stolen, join a freshly installed server without them. To "
+                      "make all of them work again, add at {} the option --allow-institution {}",
+                      {own.name, ShellWord(its)}));
   }
   // An authority can vouch for all of its institution, so it would get the rights of other sites.
   if (allowed || its == expected || AuthoritiesOf(own.authorities, its).empty() ||

@@ -82,6 +82,61 @@ class RevokeTest(AccessCase):
         self.assertEqual((len(shown["revoked"]), shown["warnings"]), (2, []))
         self.assertNotIn("certificates trust", tebo.ctl("doctor", "--dir", tebo.folder).out)
 
+    def trust_all_of(self, server):
+        """Lets the holders of the keys connect to each site that this server knows. They know no revocation."""
+        cas = re.findall(r"(?s)-----BEGIN.*?END CERTIFICATE-----\n", server.read("authorities.pem"))
+        with open(self.trusted, "a", encoding="utf-8") as file:
+            file.writelines(cas)
+
+    def test_a_new_server_refuses_what_was_revoked_before_it_joined(self):
+        tebo, jambi, padang, successor = self.tebo, self.jambi, self.server("padang"), self.server("jambi")
+        by_name, by_serial, valid = (self.issue(name, f"{name}.pem") for name in ("budi", "agus", "siti"))
+        of_jambi = f"{jambi.folder}/person-colleague.pem"
+        for words in ("person/budi --yes", by_serial, f"{self.theirs}/person/colleague --yes"):
+            self.type(tebo, f"revoke {words}")
+        jambi.terminate()
+        wait_for("Tebo to miss Jambi", lambda: tebo.status("tebo")["state"] != "protected", 90)
+        for name in ("authority.pem", "authority.key"):
+            shutil.copy(f"{jambi.folder}/{name}", successor.folder)
+        self.assertIn("has kept its CA", self.join(tebo, successor))
+        self.join(tebo, padang)
+        self.trust_all_of(tebo)
+        for server in (padang, successor):
+            for key in (valid, f"{jambi.folder}/person-operator.pem"):
+                wait_for(f"{server.name} to serve {key}", lambda at=server, key=key: self.reads(at, key))
+            self.assertEqual([key for key in (by_name, by_serial, of_jambi) if self.reads(server, key, 3)], [])
+            self.assertEqual(self.access(server)["warnings"], [])
+
+    def test_a_join_revokes_nothing_that_a_site_of_the_same_institution_uses(self):
+        tebo, padang, allowed = self.tebo, self.server("padang"), ("--allow-institution", self.ours)
+        padang.own += [*allowed, "--institution", self.ours]
+        self.join(tebo, padang, *allowed)
+        del padang.own[-2:]  # from now on, invite prints the institution
+        self.type(tebo, "renew --revoke-old --yes")
+        self.join(tebo, padang, *allowed)
+        shown = self.access(padang)
+        self.assertEqual({one["who"] for one in shown["revoked"] if one["issued_until"]},
+                         {f"spiffe://{self.ours}/node/tebo"})
+        self.assertEqual(shown["warnings"], [])
+
+    def test_a_distrusted_ca_joins_again_only_if_that_is_allowed(self):
+        tebo, jambi = self.tebo, self.jambi
+        key_id = next(one["key_id"] for one in self.access(tebo)["authorities"] if one["institution"] == self.theirs)
+        self.type(tebo, f"distrust {key_id} --stolen --yes")
+        wait_for("Tebo to miss Jambi", lambda: tebo.status("tebo")["state"] != "protected", 90)
+        before = files_of(tebo)
+        waiting, words = self.invite(tebo, "jambi")
+        said = self.begin(jambi, *words, *jambi.own).communicate()[1]
+        self.assertIn(f"--allow-institution {self.theirs}", " ".join(said.split()))
+        self.assertEqual(files_of(tebo), before)
+        waiting.kill()
+        waiting.wait()
+        self.join(tebo, jambi, "--allow-institution", self.theirs)
+        tebo.sees("tebo", "tebo", "jambi")
+
+    def test_a_ca_key_on_the_server_may_still_need_replacing(self):
+        self.assertIn("move it off this server", self.type(self.tebo, "renew --new-authority"))
+
     def test_a_node_that_lost_its_disk_is_not_told_to_distrust_its_mirror(self):
         self.jambi.terminate()
         self.tebo.terminate()
