@@ -29,17 +29,6 @@ bool HasPrintedColumns(std::string_view output) {
   return false;
 }
 
-// A browser may end a line after any hyphen, and a reader would then type "-- site".
-std::string WithWholeOptions(std::string_view code) {
-  std::string out;
-  while (!code.empty()) {
-    const std::string word(code.substr(0, std::max<size_t>(code.find_first_of(" \n"), 1)));
-    out += word.starts_with('-') ? "<span class=w>" + word + "</span>" : word;
-    code.remove_prefix(word.size());
-  }
-  return out;
-}
-
 std::string WithCodeForPhones(std::string_view html) {
   std::string out(CutOffAt("<code", &html));
   while (!html.empty()) {
@@ -53,6 +42,16 @@ std::string WithCodeForPhones(std::string_view html) {
 }
 
 }  // namespace
+
+std::string WithWholeOptions(std::string_view code) {
+  std::string out;
+  while (!code.empty()) {
+    const std::string word(code.substr(0, std::max<size_t>(code.find_first_of(" \n"), 1)));
+    out += word.starts_with('-') ? "<span class=w>" + word + "</span>" : word;
+    code.remove_prefix(word.size());
+  }
+  return out;
+}
 
 std::vector<ManualSection> ManualPage::Sections(Language language) const {
   const ManualText& text = language == Language::kEnglish ? english : indonesian;

@@ -42,6 +42,10 @@ std::span<const ManualPage> ManualPages();
 // Null: there is none.
 const ManualPage* FindManualPage(std::string_view name);
 
+// Keeps each option of a command on one line. A browser may end a line after any hyphen, and a
+// reader would then type "-- site". `code` is escaped already.
+std::string WithWholeOptions(std::string_view code);
+
 class ManualWriter {
  public:
   // In the runbook, a link to another of its sections stays in the runbook.

@@ -4,8 +4,10 @@
 #include <algorithm>
 #include <vector>
 
+#include "node/http/manual.h"
 #include "node/view/disturbance.h"
 #include "replicator/health/place_alarms.h"
+#include "replicator/health/situation_sites.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -27,15 +29,18 @@ void AlarmForStaff(const Alarm& alarm, HtmlPage* page) {
   if (alarm.Has(trait::kIncident)) page->Paragraph(page->AlarmSentence(alarm, /*see_all=*/true));
 }
 
+// Steps with a condition are alternatives. Numbers would tell the reader to do them all.
 void StepsForStaff(const std::vector<NextStep>& steps, HtmlPage* page) {
-  page->Html("<ol class=steps>");
+  const bool is_sequence = std::ranges::all_of(steps, &Msg::empty, &NextStep::when);
+  page->Html(is_sequence ? "<ol class=steps>" : "<ul class=steps>");
   for (size_t i = 0; i < steps.size(); ++i) {
     page->Html("<li>{} ", {TextIn(page->language, Capitalised(StepSentence(steps[i])))});
-    if (!steps[i].command.empty()) page->Html("<pre>{}</pre>", {steps[i].command});
+    if (!steps[i].command.empty())
+      page->Trusted("<pre>" + WithWholeOptions(EscapeHtml(steps[i].command)) + "</pre>");
     if (i + 1 == steps.size() || steps[i + 1].page != steps[i].page)
       LinkToRunbook(steps[i].page, page);
   }
-  page->Html("</ol>\n");
+  page->Html(is_sequence ? "</ol>\n" : "</ul>\n");
 }
 
 // `line` has one place, for the time and the result.
@@ -114,7 +119,14 @@ void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
     const std::vector<NextStep>& steps = situation.steps;
     const bool shown =
         std::search(next.begin(), next.end(), steps.begin(), steps.end()) != next.end();
-    if (!shown) StepsForStaff(steps, page);
+    if (shown) continue;
+    if (const std::string away = AwaitedSite(facts, situations, situation); away.empty()) {
+      StepsForStaff(steps, page);
+    } else {
+      page->Html(
+          "<small>{}</small>\n",
+          {page->Say(Words("The steps for this must wait until {} responds."), {SiteName(away)})});
+    }
   }
   page->EndSection();
 }

@@ -368,9 +368,7 @@ class StatusPage : HtmlPage {
   // Shows the primary, then the line, then the mirrors.
   void SitesSection() {
     const std::vector<Site> sites = SitesOf(node_, facts_);
-    const auto is_stale = [](const Evidence& one) { return !one.ok && one.name == "sites"; };
-    const bool fine = std::ranges::none_of(sites, &Site::silent) &&
-                      std::ranges::none_of(verdict_.evidence, is_stale);
+    const bool connected = std::ranges::none_of(sites, &Site::silent);
     Html("<section class=sites>");
     for (const Site& site : sites) {
       const bool here = site.name == node_.node, first = &site == &sites.front();
@@ -381,7 +379,7 @@ class StatusPage : HtmlPage {
             site.silent ? Say(Words("Not responding")) : Say(Words("Connected")));
       Html("</div>");
       if (!first || sites.size() < 2) continue;
-      Html("<div class=\"between {}\"></div>", {fine ? "ok" : "bad"});
+      Html("<div class=\"between {}\"></div>", {connected ? "ok" : "bad"});
     }
     EndSection();
   }

@@ -266,6 +266,19 @@ std::vector<Situation> SituationsOfSites(const SituationFacts& facts) {
   return found;
 }
 
+// A site that is left out may have no node any more, although people work on its server.
+std::string AwaitedSite(const SituationFacts& facts, const std::vector<Situation>& all,
+                        const Situation& one) {
+  using enum Situation::Kind;
+  if (one.kind != kAlarm) return {};
+  for (const Situation& away : all) {
+    if (away.kind != kPrimaryAway && away.kind != kMirrorAway) continue;
+    if (away.site == facts.here || facts.Find(away.site)->left_out) continue;
+    if (std::ranges::count(one.steps, away.site, &NextStep::at) > 0) return away.site;
+  }
+  return {};
+}
+
 bool SitesExplain(Situation::Kind kind, const Alarm& alarm) {
   using enum Condition;
   constexpr Condition kOfTwoLogs[] = {kLogStopped,  kPeerTrouble,    kTwoHistories,

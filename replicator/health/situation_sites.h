@@ -5,6 +5,7 @@
 // Pure.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "replicator/health/situation.h"
@@ -15,5 +16,8 @@ namespace kembar {
 std::vector<Situation> SituationsOfSites(const SituationFacts& facts);
 // Whether a situation of this kind explains the alarm.
 bool SitesExplain(Situation::Kind kind, const Alarm& alarm);
+// The site that is away, if a step for an alarm would have to be done there; empty: there is none.
+std::string AwaitedSite(const SituationFacts& facts, const std::vector<Situation>& all,
+                        const Situation& one);
 
 }  // namespace kembar

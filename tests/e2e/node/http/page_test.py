@@ -44,6 +44,17 @@ CONTRAST = """(() => {
   return lowest;
 })()"""
 
+# The options of the steps' commands that lie on two lines.
+BROKEN_OPTIONS = """[...document.querySelectorAll('.steps pre')].flatMap(pre => {
+  const texts = document.createTreeWalker(pre, NodeFilter.SHOW_TEXT), range = new Range(), broken = [];
+  while (texts.nextNode()) for (const option of texts.currentNode.data.matchAll(/--[a-z-]+/g)) {
+    range.setStart(texts.currentNode, option.index);
+    range.setEnd(texts.currentNode, option.index + option[0].length);
+    if (range.getClientRects().length > 1) broken.push(option[0]);
+  }
+  return broken;
+})"""
+
 
 class GuideTest(ClusterTest):
     def test_each_link_of_the_guide_leads_somewhere(self):
@@ -110,6 +121,7 @@ class PageTest(ClusterTest):
                     self.browser.open(f"{address}/?log={log}&lang={language}")
                     self.browser.picture(os.path.join(self.pictures, f"{reader}-{name}-{language}-{width}.png"))
                     self.assertLessEqual(self.browser.ask("document.documentElement.scrollWidth"), width)
+                    self.assertEqual(self.browser.ask(BROKEN_OPTIONS), [])
                 if reader == "staff" and alarm:
                     step = "document.querySelector('.steps > li')"
                     self.assertTrue(self.browser.ask(f"{step}?.checkVisibility()"), "the first step is hidden")

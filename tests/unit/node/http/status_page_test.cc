@@ -100,7 +100,53 @@ TEST(StatusPage, ShowsTheStepsForAHubsOwnAlarmUnfolded) {
   snapshot.logs["lpse-alor"] = snapshot.logs["lpse-tebo"];
   EXPECT_FALSE(Shows(Page(snapshot, "en"), "Next steps"));
   snapshot.page_fault = "no port";
-  EXPECT_TRUE(Shows(Unfolded(Page(snapshot, "en")), "<ol class=steps><li>"));
+  EXPECT_TRUE(Shows(Unfolded(Page(snapshot, "en")), " class=steps><li>"));
+}
+
+// SPSE's server is Tebo.
+NodeSnapshot NodeWithAgentAlarm(LogState state, Condition condition) {
+  NodeSnapshot snapshot = Node(state);
+  const Alarm alarm{.condition = condition, .values = {"a reason"}, .source = "postgres/epns"};
+  snapshot.logs["lpse-tebo"].sources = {{.source = "postgres/epns", .alarms = {alarm}}};
+  return snapshot;
+}
+
+TEST(StatusPage, NumbersOnlyStepsThatAreAllToBeDone) {
+  const std::string choice =
+      Page(NodeWithAgentAlarm(LogState::kProtected, Condition::kSourceInDoubt), "en");
+  EXPECT_TRUE(Shows(choice, "<ul class=steps><li>Check which database")) << choice;
+  EXPECT_TRUE(Shows(choice, "<li>If SPSE&#39;s configuration still names"));
+  EXPECT_FALSE(Shows(choice, "<ol"));
+  const std::string plain =
+      Page(NodeWithAgentAlarm(LogState::kProtected, Condition::kCaptureBlocked), "en");
+  EXPECT_TRUE(Shows(plain, "<ol class=steps><li>")) << plain;
+}
+
+TEST(StatusPage, DrawsTheLinkBrokenOnlyIfASiteIsSilent) {
+  NodeSnapshot stale = Node(LogState::kProtected);
+  auto& proof = stale.logs["lpse-tebo"].proof;
+  proof.captures[0].fresh = proof.sites[0].fresh = proof.sites[1].fresh = false;
+  const std::string page = Page(stale, "en");
+  EXPECT_FALSE(Shows(page, "class=\"verdict ok")) << page;
+  EXPECT_TRUE(Shows(page, "class=\"between ok\""));
+  EXPECT_TRUE(Shows(Page(Node(LogState::kNoPrimary), "en"), "class=\"between bad\""));
+}
+
+TEST(StatusPage, AsksNobodyToRepairAnAlarmOnALostServer) {
+  const std::string page =
+      Page(NodeWithAgentAlarm(LogState::kNoPrimary, Condition::kSourceInDoubt), "en");
+  const std::string alarms = page.substr(page.find(">Open alarms<"));
+  EXPECT_TRUE(Shows(alarms, "SPSE seems to work somewhere else")) << alarms;
+  EXPECT_TRUE(Shows(alarms, "must wait until Tebo responds"));
+  EXPECT_FALSE(Shows(alarms, "In Tebo:"));
+  EXPECT_TRUE(Shows(page, "kembarctl takeover"));
+}
+
+TEST(StatusPage, KeepsEachOptionOfACommandOnOneLine) {
+  NodeSnapshot snapshot = Node(LogState::kNoPrimary);
+  snapshot.logs["lpse-tebo"].primary = "<b>";
+  const std::string page = Page(snapshot, "en");
+  EXPECT_TRUE(Shows(page, " <span class=w>--without</span> &#39;&lt;b&gt;&#39;</pre>")) << page;
 }
 
 TEST(StatusPage, LeadsToTheSamePageInTheOtherLanguage) {

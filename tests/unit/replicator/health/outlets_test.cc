@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 
+#include "node/http/manual.h"
 #include "node/http/pages.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/proof.h"
@@ -245,7 +246,7 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm, const std::vector<Next
     }
     for (const NextStep& step : steps) {
       EXPECT_THAT(body, HasSubstr(EscapeHtml(TextIn(language, Capitalised(StepSentence(step))))));
-      EXPECT_THAT(body, HasSubstr(EscapeHtml(step.command)));
+      EXPECT_THAT(body, HasSubstr(WithWholeOptions(EscapeHtml(step.command))));
     }
   }
 }
