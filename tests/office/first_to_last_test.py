@@ -34,6 +34,7 @@ class FirstToLastTest(OfficeTest):
         reader = Reader(self.servers, self.application)
         reader.install(self.systems)
         reader.set_up()
+        self.assert_test_mails()
         tebo.shell("systemctl stop kembar-agent")
         self.assertIn("The initial sync is finished", tebo.shell("kembarctl --yes protect"))
         self.application.stop()

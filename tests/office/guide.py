@@ -38,9 +38,9 @@ def commands(number, language="en"):
     return found
 
 
-def inits_without_mail():
-    """The commands of section 2, as an older release takes them."""
-    return [(site, line.split(" --mail-to")[0]) for site, line in commands(2)]
+def receivers_of(site):
+    """The answers to the questions of `init` about the alarm emails."""
+    return {r"(by commas|dipisahkan koma), .*: ": f"piket@{site}.example", r"Mail server .*\]: ": ""}
 
 
 class Reader:
@@ -55,8 +55,8 @@ class Reader:
         self.typed[site].append(line)
         return Terminal(self.servers[site], f"export KEMBAR_LANG={self.language}; {line}")
 
-    def _finish(self, terminal, site, line):
-        self.shown[site, line] = self.screen.note(line, terminal.finish())
+    def _finish(self, terminal, site, line, answers=None):
+        self.shown[site, line] = self.screen.note(line, terminal.finish(answers=answers))
 
     def install(self, systems, for_drills=False):
         """`systems` says for each site which row of the table is its system."""
@@ -67,26 +67,27 @@ class Reader:
             terminal.finish()
 
     def set_up(self, mail=True):
-        """Accepts each proposal of `init` that is right, and reads the code to the other site."""
-        first, second = commands(2, self.language) if mail else inits_without_mail()
+        """Accepts each proposal of `init` that is right, and reads the code to the other site. Without `mail`, it
+        names no receivers."""
+        first, second = commands(2, self.language)
         tebo = self._type(*first)
         accept_site(tebo)
         code = tebo.expect(r"(?:this code|kode ini): +(\S+)\n").group(1)
         jambi = self._type(*second)
         accept_site(jambi, "jambi" if self.servers["jambi"].host == self.servers["tebo"].host else "")
         jambi.answer("(Code that the other site shows|Kode yang .*): ", code + "\n")
-        self._finish(jambi, *second)
+        self._finish(jambi, *second, receivers_of("jambi") if mail else None)
         tebo.answer(r"(SPSE's database|Database SPSE).*\]: ", "\n")
         tebo.answer(r"(SPSE's uploads|unggahan SPSE).*: ", self.application.typed_folder + "\n")
         tebo.expect("SPSE has no database during this restart|SPSE tidak dapat mengakses database")
         with self.application.paused():
             tebo.answer("(Type yes or no|Ketik ya atau tidak): ", YES[self.language])
             tebo.expect("PostgreSQL (runs again|berjalan lagi)")
-        self._finish(tebo, *first)
+        self._finish(tebo, *first, receivers_of("tebo") if mail else None)
         self.first_init = self.shown[first]
 
     def add_receivers(self, *sites):
-        """Step 3, for servers that were set up without --mail-to."""
+        """Step 3, for servers that were set up without receivers."""
         for site in sites:
             self.servers[site].shell(printed(NOTIFY, "install *"))
             enter_address(self.servers[site], printed(NOTIFY, "vi *").split()[1])

@@ -57,6 +57,7 @@ class Mailbox:
 
     def __init__(self, server):
         self.file = tempfile.NamedTemporaryFile("w", prefix="kembar-mail-")
+        self.deleted = 0
         self.process = subprocess.Popen(
             ["nsenter", "--target", str(server.place.holder.pid), "--net", sys.executable, "-B",
              os.path.join(os.path.dirname(os.path.abspath(__file__)), "mailbox_server.py")],
@@ -64,7 +65,10 @@ class Mailbox:
 
     def messages(self):
         with open(self.file.name, encoding="utf-8") as lines:
-            return [json.loads(line) for line in lines if line.endswith("\n")]
+            return [json.loads(line) for line in lines if line.endswith("\n")][self.deleted:]
+
+    def empty(self):
+        self.deleted += len(self.messages())
 
     def end(self):
         self.process.kill()
@@ -175,6 +179,10 @@ class OfficeTest(unittest.TestCase):
         return self.tebo.shell(f"ls -ld /home/file {UPLOADS} {UPLOADS}/[0-9]* {UPLOADS}/[0-9]*/* | cut -c 1-11;"
                                f" stat -c '%U %G' /home/file {UPLOADS} {UPLOADS}/[0-9]*/*")
 
+    def assert_test_mails(self):
+        for site, mailbox in self.mailboxes.items():
+            self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
+
     def follow_the_guide(self, language="en"):
         """From the packages to a restore drill. Returns the reader."""
         rights = self.rights_of_uploads()
@@ -187,9 +195,11 @@ class OfficeTest(unittest.TestCase):
         self.assertRegex(reader.first_init,
                          r"(?s)Initial sync: 100 %.*initial sync is finished|Sinkronisasi awal: 100 %.*awal selesai")
         self.assertEqual(self.tebo.shell("stat -c '%U %G %a' /etc/kembar/notify.toml"), "root kembar 640\n")
+        self.assert_test_mails()
+        for mailbox in self.mailboxes.values():
+            mailbox.empty()
         reader.follow(3)
-        for site, mailbox in self.mailboxes.items():
-            self.assertIn(f"piket@{site}.example", [message["to"] for message in mailbox.messages()])
+        self.assert_test_mails()
         reader.follow(4)
         self.assertLessEqual(sum(len(set(lines)) for lines in reader.typed.values()), 8, reader.typed)
         self.step("the guide is at its end")

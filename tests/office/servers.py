@@ -274,7 +274,7 @@ class Terminal:
         self.process.wait()
 
     def finish(self, code=0, seconds=240, answers=None):
-        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages. It names no tender.
+        """Waits for the end, and says yes if apt asks, or if Kembar asks about three packages. It skips what it may.
         Returns all that the command has shown. With the code None, it may end in any way.
         `answers` has the line to type for the pattern of each further question."""
         deadline = time.monotonic() + seconds * PATIENCE

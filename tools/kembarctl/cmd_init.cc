@@ -9,12 +9,14 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <functional>
 
 #include "node/service/config_file.h"
 #include "node/service/host.h"
 #include "node/service/own_address.h"
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/access.h"
+#include "tools/kembarctl/ask_receivers.h"
 #include "tools/kembarctl/page.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/office/site/join.h"
@@ -124,16 +126,22 @@ Status AskAll(Context* context, InitOptions* site) {
 // Goes on with `protect`. The sites are joined in any case, so it is not a failure of `init` if
 // nobody agrees to the plan.
 Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::string& address,
-                        Json json) {
+                        Json json, const std::function<void()>& ask_receivers) {
   const client::LogHandle handle = context->handle.OfNodes(address);
   const Recorded named{given.recorded.database, given.recorded.documents, /*port=*/""};
   const Result<Protection> agreed = AgreeOnProtection(context, handle, named, kAnswerWait);
   if (!agreed.ok()) {
     Note(agreed.status().Told());
+    ask_receivers();
     return {json, Stack({Line("Warning: SPSE is not protected yet."),
                          Fixed(NextText("sudo kembarctl protect"))})};
   }
-  const Result<Answer> done = ProtectAndCheck(context, *agreed);
+  bool started = false;
+  const Result<Answer> done = ProtectAndCheck(context, *agreed, [&] {
+    started = true;
+    ask_receivers();
+  });
+  if (!started) ask_receivers();
   if (!done.ok())
     return {json, Fixed(NextText("sudo kembarctl protect")), kExitFailed, done.status()};
   json.update(done->json);
@@ -182,6 +190,12 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   v1::Site other;
   ASSIGN_OR_RETURN(const bool leads, SetUpSite(context->handle, &site, &other));
   if (!leads && !site.hub) PrepareTakeover(site.dir, site.log, &context->terminal);
+  const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
+                           (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
+  const bool protects = may_protect && site.answered;
+  // This is the last question, because scripts answer the others in their order.
+  const auto ask_receivers = [&] { AskForReceivers(context->terminal, site, other); };
+  if (!protects) ask_receivers();
   if (given.hub) {
     return Answer{{{"site", site.site}, {"dir", site.dir}},
                   Stack({Line("{site} is a hub, and waits for its offices."),
@@ -205,15 +219,13 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
              Line("A person gets an account with: sudo kembarctl account add NAME --all"),
              Line("Move {dir}/authority.key to a disk that you keep offline.")});
   if (site.replaces) return Answer{json, Stack({joined, AfterReplacement(site)})};
-  const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
-                           (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
-  if (!may_protect || !site.answered) {
+  if (!protects) {
     const char* const next = may_protect ? "protect" : "doctor";
     return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
   // This is said now, because the person may not wait for the end of the first copy.
   NoteText(joined(json));
-  return ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json);
+  return ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json, ask_receivers);
 }
 
 }  // namespace

@@ -221,14 +221,15 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
   return Status(Code::kCancelled, Msg("not confirmed; nothing was changed"));
 }
 
-Result<Answer> ProtectAndCheck(Context* context, const Protection& protection) {
+Result<Answer> ProtectAndCheck(Context* context, const Protection& protection,
+                               const std::function<void()>& started) {
   RETURN_IF_ERROR(PrepareProtection(protection, &context->terminal));
   if (protection.proposes_mapping) {
     // The office is protected also without an answer.
     if (const Status asked = ConfirmProposal(context->terminal); !asked.ok())
       context->terminal.Warn(asked);
   }
-  RETURN_IF_ERROR(StartProtection(protection, &context->terminal));
+  RETURN_IF_ERROR(StartProtection(protection, &context->terminal, started));
   const Recorded& recorded = protection.recorded;
   ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(kConfigDir));
   Answer answer = FaultsOf(checks);

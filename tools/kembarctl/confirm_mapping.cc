@@ -16,6 +16,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/kembarctl/ask_example.h"
+#include "tools/kembarctl/ask_units.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/this_server.h"
@@ -107,6 +108,33 @@ Result<std::optional<Likeness>> OfferExample(const Terminal& terminal, propose::
   return std::optional(answer.said);
 }
 
+Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, capture::Mapping mapping,
+                       const std::string& file) {
+  ASSIGN_OR_RETURN(const MappingAnswer answer,
+                   AskAboutPackages(terminal, survey, mapping, {}, kCompareWait));
+  if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
+    RETURN_IF_ERROR(ReplaceMapping(file, text));
+  Likeness said = answer.said;
+  // This comes second, because scripts answer the questions in their order.
+  ASSIGN_OR_RETURN(mapping, ReadMappingFile(file));
+  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, mapping));
+  if (better && better->package.empty()) {
+    RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
+  } else if (better) {
+    ASSIGN_OR_RETURN(const std::optional<Likeness> anew,
+                     OfferExample(terminal, survey, *better, mapping, file));
+    said = anew.value_or(said);
+  }
+  if (said == Likeness::kSame) return {};
+  if (said == Likeness::kDifferent) {
+    Note(
+        Msg("All files are copied, but packages are unproven until the rules are right. See "
+            "docs/reference/mapping.md."));
+  }
+  Note(Msg("To compare packages later, type: sudo kembarctl mapping check {}", {file}));
+  return {};
+}
+
 }  // namespace
 
 std::string ExamplesText(std::vector<propose::PreviewPackage> packages) {
@@ -175,29 +203,10 @@ Status ConfirmProposal(const Terminal& terminal) {
   ASSIGN_OR_RETURN(capture::Mapping mapping, ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto survey,
                    OpenSurvey({agent.dsn, agent.documents}, propose::TablesOfMapping(mapping)));
-  ASSIGN_OR_RETURN(const MappingAnswer answer,
-                   AskAboutPackages(terminal, survey.get(), mapping, {}, kCompareWait));
-  if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
-    RETURN_IF_ERROR(ReplaceMapping(agent.mapping, text));
-  Likeness said = answer.said;
-  // This comes last, because scripts answer the other questions in their order.
+  RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), mapping, agent.mapping));
   ASSIGN_OR_RETURN(mapping, ReadMappingFile(agent.mapping));
-  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey.get(), mapping));
-  if (better && better->package.empty()) {
-    RETURN_IF_ERROR(ReplaceMapping(agent.mapping, better->mapping.text()));
-  } else if (better) {
-    ASSIGN_OR_RETURN(const std::optional<Likeness> anew,
-                     OfferExample(terminal, survey.get(), *better, mapping, agent.mapping));
-    said = anew.value_or(said);
-  }
-  if (said == Likeness::kSame) return {};
-  if (said == Likeness::kDifferent) {
-    Note(
-        Msg("All files are copied, but packages are unproven until the rules are right. See "
-            "docs/reference/mapping.md."));
-  }
-  Note(Msg("To compare packages later, type: sudo kembarctl mapping check {}", {agent.mapping}));
-  return {};
+  ASSIGN_OR_RETURN(const std::string with_units, AskForUnits(terminal, survey.get(), mapping));
+  return with_units.empty() ? Status() : ReplaceMapping(agent.mapping, with_units);
 }
 
 }  // namespace kembar::admin

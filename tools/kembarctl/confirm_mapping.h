@@ -40,7 +40,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for
 // files become doubtful. Then it asks for one tender (ask_example.h). The mapping of that
-// example needs a yes if it assigns fewer files.
+// example needs a yes if it assigns fewer files. The work units come last (ask_units.h).
 Status ConfirmProposal(const Terminal& terminal);
 
 }  // namespace kembar::admin

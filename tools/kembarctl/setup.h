@@ -2,6 +2,7 @@
 // setup.h — what the commands about this server share: `init`, `protect`, `doctor` and `support`.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -32,8 +33,9 @@ int RunTrialStep(const std::vector<std::string>& words);
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
                                      const Recorded& given, client::Millis wait);
 // Follows the plan, settles the mapping, starts the agent, and waits for the first copy. The checks
-// come last, when nothing changes any more.
-Result<Answer> ProtectAndCheck(Context* context, const Protection& protection);
+// come last, when nothing changes any more. `started` is as in StartProtection.
+Result<Answer> ProtectAndCheck(Context* context, const Protection& protection,
+                               const std::function<void()>& started = {});
 
 // For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,
 // because scripts of a mirror need its rights. A warning says so.

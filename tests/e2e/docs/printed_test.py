@@ -46,7 +46,6 @@ def taken_by_calls():
 def taken_by_steps():
     """The office types every block of the guide's numbered sections, and of some steps of the runbook."""
     lines = [line for number in guide.TYPED_SECTIONS for _, line in guide.commands(number)]
-    lines += [line for _, line in guide.inits_without_mail()]
     lines += [guide.install_command(system) for system in office.PACKAGES]
     lines += [line for number, typed in runbook.TYPED_STEPS for step, _, line in runbook.commands("en", number)
               if step == typed]

@@ -72,7 +72,9 @@ Result<std::string> Terminal::Ask(const Msg& question, const std::string& propos
             << std::flush;
   pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
   std::string typed;
-  if (::poll(&input, 1, static_cast<int>(std::min<int64_t>(wait.count(), INT_MAX))) != 1 ||
+  // A terminal tells the end of its input only once.
+  if (std::cin.eof() ||
+      ::poll(&input, 1, static_cast<int>(std::min<int64_t>(wait.count(), INT_MAX))) != 1 ||
       !std::getline(std::cin, typed)) {
     std::cerr << "\n";
     return Status(Code::kCancelled, Msg("nobody has answered; nothing was changed"));

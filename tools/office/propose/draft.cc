@@ -63,7 +63,7 @@ class Proposer {
     ListUnassignedTables();
     RETURN_IF_ERROR(study_->times.status());
     proposal_.has_packages = !placed_.empty();
-    return RuleDraft{std::move(proposal_), std::move(states_), doubts_};
+    return RuleDraft{std::move(proposal_), std::move(states_), doubts_, std::move(units_)};
   }
 
  private:
@@ -424,14 +424,14 @@ class Proposer {
           child->tie == Tie::kPackage || std::ranges::any_of(links_.found, to_package);
       const Field* const title = near ? TitleOf(fields_, link.parent, use_) : nullptr;
       if (title == nullptr || use_.naming.contains(link.parent)) continue;
+      units_.push_back({&link, title});
       tables += (tables.empty() ? "" : "; ") + fields_.NameOf(*link.field) + " leads to " +
                 fields_.NameOf(*title);
     }
     if (tables.empty() || given_.unit_table()) return;
     proposal_.notes.push_back(
-        "The data does not show which table has the work units. To name them, add [[unit]] and the "
-        "key unit. These may be they: " +
-        tables + ".");
+        std::string(kUnitNoteBegins) +
+        " To name them, add [[unit]] and the key unit. These may be they: " + tables + ".");
   }
 
   // ---- Folders that rows name, and folders that are named after packages ----
@@ -557,6 +557,7 @@ class Proposer {
   std::set<size_t> numbered_;               // tables that have got [[files]] or [[linked]]
   std::set<const FileTable*> written_;      // those that a link has given their [[files]]
   std::map<size_t, std::string> outside_;  // what tables outside the packages have to do with files
+  std::vector<UnitLink> units_;
   Proposal proposal_;
 };
 

@@ -185,7 +185,8 @@ Status PrepareProtection(const Protection& protection, Audience* audience) {
   return {};
 }
 
-Status StartProtection(const Protection& protection, Audience* audience) {
+Status StartProtection(const Protection& protection, Audience* audience,
+                       const std::function<void()>& started) {
   ASSIGN_OR_RETURN(const CopyAmount amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartInstalledAgent());
   ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
@@ -198,6 +199,7 @@ Status StartProtection(const Protection& protection, Audience* audience) {
     if (Status marked = MarkUploads(file.documents, file.config.log); !marked.ok())
       audience->Warn(marked);
   }
+  if (started) started();
   if (file.http.empty()) {
     return Status(Code::kPrecondition,
                   Msg("the agent runs, but it cannot be asked for its progress"),

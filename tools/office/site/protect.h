@@ -5,6 +5,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -46,7 +47,9 @@ Status CheckRoomForProtection(const client::LogHandle& handle, Protection* prote
 Status PrepareProtection(const Protection& protection, Audience* audience);
 // Unmasks, enables and starts the service. One that runs is left alone.
 Status StartInstalledAgent();
-// Starts the agent, and returns when the first copy is finished.
-Status StartProtection(const Protection& protection, Audience* audience);
+// Starts the agent, and returns when the first copy is finished. It calls `started`, if there is
+// one, as soon as the agent works.
+Status StartProtection(const Protection& protection, Audience* audience,
+                       const std::function<void()>& started);
 
 }  // namespace kembar::admin

@@ -35,16 +35,25 @@ std::string AddressesKey(std::vector<std::string> addresses) {
 
 }  // namespace
 
-Status CheckMailReceivers(const MailReceivers& mail) {
+std::optional<std::string> WrongMailAddress(const MailReceivers& mail) {
   for (const std::string& address : SingleReceivers(mail)) {
     const size_t at = address.find('@');
-    if (at != address.npos && IsMailWord(address.substr(0, at), ".-_+='&#%") &&
-        IsMailWord(address.substr(at + 1), ".-"))
-      continue;
-    return {Code::kInvalid, Msg("--mail-to has {}, which is no mail address", {Quoted(address)})};
+    if (at == address.npos || !IsMailWord(address.substr(0, at), ".-_+='&#%") ||
+        !IsMailWord(address.substr(at + 1), ".-"))
+      return address;
   }
-  const Result<HostPort> server = ParseHostPort(mail.server);
-  if (server.ok() && server->port != 0 && IsMailWord(server->host, ".-_:")) return {};
+  return std::nullopt;
+}
+
+bool IsMailServer(const std::string& host_port) {
+  const Result<HostPort> server = ParseHostPort(host_port);
+  return server.ok() && server->port != 0 && IsMailWord(server->host, ".-_:");
+}
+
+Status CheckMailReceivers(const MailReceivers& mail) {
+  if (const std::optional<std::string> address = WrongMailAddress(mail))
+    return {Code::kInvalid, Msg("--mail-to has {}, which is no mail address", {Quoted(*address)})};
+  if (IsMailServer(mail.server)) return {};
   return {Code::kInvalid,
           Msg("--mail-server has {}, which is not HOST:PORT", {Quoted(mail.server)})};
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// receivers.h — who gets alarms by mail, as the options of `init` and `invite` say.
+// receivers.h — who gets alarms by mail, as a person tells `init` and `invite`.
 //
 // Pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,9 @@ struct MailReceivers {
   std::string server = "localhost:25";
 };
 
+// The first receiver that is no mail address.
+std::optional<std::string> WrongMailAddress(const MailReceivers& mail);
+bool IsMailServer(const std::string& host_port);
 // kInvalid: an address or the server cannot be right.
 Status CheckMailReceivers(const MailReceivers& mail);
 // The keys `to` and `server` of notify.toml.

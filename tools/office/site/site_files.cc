@@ -121,13 +121,7 @@ Status WriteNotifyFiles(const NewSite& site, const v1::Site& other, const std::s
   RETURN_IF_ERROR(
       WriteSiteFile(draft, "notify.draft.toml",
                     NotifyFileText(site, other, MailReceiverKeys(sample) + MailVerifyKey(sample))));
-  if (site.mail.to.empty()) return {};
-  std::string keys = MailReceiverKeys(site.mail) + MailVerifyKey(site.mail);
-  if (ReaderLanguage() == Language::kIndonesian) keys += "language = \"id\"\n";
-  std::optional<SystemUser> owner = ServiceUser();
-  if (owner) owner->user = 0;  // the service's group may only read it
-  return WriteFile(draft + "/notify.toml", NotifyFileText(site, other, keys),
-                   {.mode = 0640, .owner = owner});
+  return site.mail.to.empty() ? Status() : WriteReceivers(site, other, draft);
 }
 
 // The name of a source has fewer kinds of characters than that of a database or a folder.
@@ -215,6 +209,15 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
       draft, {AddressesOf(site, other), site.site, site.dir + "/person-operator.pem",
               site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
   return WriteNode(site, other, institution, draft);
+}
+
+Status WriteReceivers(const NewSite& site, const v1::Site& other, const std::string& dir) {
+  std::string keys = MailReceiverKeys(site.mail) + MailVerifyKey(site.mail);
+  if (ReaderLanguage() == Language::kIndonesian) keys += "language = \"id\"\n";
+  std::optional<SystemUser> owner = ServiceUser();
+  if (owner) owner->user = 0;  // the service's group may only read it
+  return WriteFile(dir + "/notify.toml", NotifyFileText(site, other, keys),
+                   {.mode = 0640, .owner = owner});
 }
 
 // While PostgreSQL is down, any user could put a socket of his own into /tmp.

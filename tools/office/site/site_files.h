@@ -61,6 +61,8 @@ Status PrepareData(const NewSite& site);
 // Writes all files of the configuration into `draft`. A new hub has an empty `other`, and no log.
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
                           const std::string& draft);
+// Writes notify.toml into `dir`, with the receivers of `site`.
+Status WriteReceivers(const NewSite& site, const v1::Site& other, const std::string& dir);
 
 // The part of a DSN that names this folder of sockets. Pure.
 std::string SocketKeywords(const std::string& socket_dir);

@@ -189,6 +189,24 @@ class ProtectMappingTest(ServerCase):
         self.assertIn("The initial sync is finished", shown)
         return " ".join(shown.split()), self.machine.shell("cat /etc/kembar/spse-mapping.toml")
 
+    def test_the_chosen_work_units_reach_the_packages(self):
+        self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
+                           " REFERENCES satuan_kerja'")
+        shown, mapping = self.answer_protect("yes", "yes", "", "Dinas", "0", "99", "1")
+        self.assertRegex(shown, r"1\. Dinas Nomor 1; Dinas Nomor 2.* from public.satuan_kerja, through public.paket.st")
+        self.assertEqual(shown.count("is not a number in this list"), 3, shown)
+        self.assertNotIn("does not show which table", mapping)
+        self.wait_complete()
+        for package in json.loads(self.machine.shell("kembarctl --output json package list")):
+            self.assertRegex(package["unit"], r"^Dinas Nomor \d+$")
+
+    def test_the_work_units_can_be_skipped(self):
+        self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
+                           " REFERENCES satuan_kerja'")
+        shown, mapping = self.answer_protect("yes", "yes", "", "")
+        self.assertRegex(shown, "Which are the work units.*The packages have no work units")
+        self.assertNotRegex(mapping, r"(?m)^(unit =|\[\[unit)")
+
     def name_a_plan(self, answer):
         self.path("shared/plans.sql", PLANS)
         self.machine.shell("runuser -u appserv -- psql epns_prod </mnt/plans.sql")

@@ -220,7 +220,7 @@ class RightsTest(NewServerCase):
     def test_a_hub_that_is_not_upgraded(self):
         self.lose_node()
         self.assertEqual(self.hub.ctl("failover", "--to", "hub", "--without", "tebo").code, 0)
-        for stdin, of_mirror in ((self.terminal("hub\n"), False), (subprocess.DEVNULL, True)):
+        for stdin, of_mirror in ((self.terminal("hub\n\n"), False), (subprocess.DEVNULL, True)):
             new = self.server("tebo")
             with using(self.released):
                 waiting, words = self.invite(self.hub, "tebo")
