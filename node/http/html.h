@@ -52,7 +52,7 @@ class HtmlPage : public Wording {
 
   // Adds `html`, in which each "{}" stands for one of the texts. The texts are escaped.
   void Html(std::string_view html, std::vector<std::string> texts = {});
-  // Adds what a library has made of the project's own Markdown.
+  // Adds HTML as it is: what a library has made of our own Markdown, or text that is escaped.
   void Trusted(std::string_view html) { out_ += html; }
   // Begins a section. It must be closed with EndSection.
   void Section(const Words& heading, const std::string& below = {});
