@@ -78,13 +78,29 @@ const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<Loca
   return faults.empty() ? nullptr : &*std::ranges::min_element(faults, {}, order);
 }
 
+// If every site that is away has been left out, the sites' own steps say how to bring it back.
+std::vector<LocalFault> WithoutLeftOutSites(const std::vector<Situation>& situations,
+                                            std::vector<LocalFault> faults) {
+  const auto is_left_out = [](const Situation& one) {
+    return one.kind == Situation::Kind::kMirrorAway && one.layer == Layer::kUpkeep;
+  };
+  if (std::ranges::any_of(situations, is_left_out) &&
+      std::ranges::count(situations, Layer::kLink, &Situation::layer) == 0) {
+    std::erase_if(faults, [](const LocalFault& fault) {
+      return fault.found.cause() == Cause::kNodeUnreachable;
+    });
+  }
+  return faults;
+}
+
 }  // namespace
 
 std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
                                        const std::vector<LocalFault>& faults) {
   facts.probed = true;
   const std::vector<Situation> situations = SituationsOf(facts);
-  const LocalFault* const fault = FirstFault(facts, faults);
+  const std::vector<LocalFault> unexplained = WithoutLeftOutSites(situations, faults);
+  const LocalFault* const fault = FirstFault(facts, unexplained);
   const auto first = std::ranges::find_if(
       situations, [](const Situation& one) { return !one.Has(trait::kBlocksSpse); });
   // The probes know more of this server than an alarm of its agent, which may also be out of date.
