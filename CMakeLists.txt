@@ -2,7 +2,7 @@
 # Kembar: a replicated, mirrored tender data log. deploy/layers.cmake has its layers. In short:
 #   replicator (pure)  <-  proto/wire (gRPC)  <-  node (RocksDB, HTTP), tools       tests see all
 cmake_minimum_required(VERSION 3.25)
-project(kembar VERSION 0.7.0 LANGUAGES CXX)
+project(kembar VERSION 0.8.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
