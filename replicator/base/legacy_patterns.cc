@@ -273,6 +273,7 @@ constexpr RewordedPattern kRewordedPatterns[] = {
     {"the CA certificate of {} must be renewed here before {}",
      "the certificate of the authority of {} must be renewed here before {}"},
     {"the CA of {} in {} has expired", "the authority of {} in {} has ended"},
+    {"the database is lost, and cannot be repaired", "the database is lost"},
     {"the database {} is a warm standby, and this log does not have its state",
      "the database {} is a warm copy, and this log does not have its state"},
     {"the directory is not empty, and is not a warm standby: it holds {}",
@@ -513,7 +514,6 @@ constexpr RewordedPattern kCorrectedPatterns[] = {
      "institution, that peer is refused. The node ignores any other such line.",
      "A line of kembard.toml is well formed, but can never apply. The node runs as if it were not "
      "there."},
-    {"the database is lost, and cannot be repaired", "the database is lost"},
     {"wait. New data has no second copy", "wait. Nothing is lost"},
 };
 
