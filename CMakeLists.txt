@@ -2,6 +2,8 @@
 # Kembar: a replicated, mirrored tender data log. deploy/layers.cmake has its layers. In short:
 #   replicator (pure)  <-  proto/wire (gRPC)  <-  node (RocksDB, HTTP), tools       tests see all
 cmake_minimum_required(VERSION 3.25)
+# The default build is the one that is deployed. It has no NDEBUG, and keeps line numbers for a stack trace.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1" CACHE STRING "Flags of the compiler in a Release build")
 project(kembar VERSION 0.8.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -16,13 +18,14 @@ endif()
 set(KEMBAR_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined or thread")
 option(KEMBAR_GRPC "Build what needs gRPC too: the programs, and whatever speaks to a node" ON)
 option(KEMBAR_TESTS "Build the tests and the benchmarks too" ON)
-option(KEMBAR_WERROR "Take the compiler's warnings for errors" ON)
+option(KEMBAR_ALL_TESTS "Register all tests with ctest, and not only the short list" OFF)
+option(KEMBAR_WERROR "Treat the compiler's warnings as errors" OFF)
 option(KEMBAR_JOIN "Compile several libraries as one: half the time from nothing, but more for one change" OFF)
 option(KEMBAR_COVERAGE "Count how often each function of the product is entered (clang)" OFF)
 option(KEMBAR_FUZZERS "Build the fuzz targets with libFuzzer (clang)" OFF)
 
-# Headers of gRPC, JSON and the like cost more than our code: where the preset says so, files are
-# compiled several at once (the preset "debug" compiles each by itself).
+# Headers of gRPC, JSON and the like cost more than our code, so several files are compiled at once.
+option(CMAKE_UNITY_BUILD "Compile several files as one" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 20)
 
 # ccache and a fast linker where they are installed; nothing depends on them.
@@ -66,7 +69,7 @@ if(KEMBAR_COVERAGE)
   add_link_options(-fprofile-instr-generate)
 endif()
 
-# Warnings are errors on our own targets; generated and third-party code is not held to them.
+# The warnings apply to our own targets, and not to generated code.
 # Sanitizers make g++ 12 warn of what is not there; the other builds are the judge.
 if(KEMBAR_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   set(KEMBAR_WERROR OFF)

@@ -76,7 +76,9 @@ def progress(passed: float, in_all: float) -> str:
 
 def build(options: argparse.Namespace, log: IO[str]) -> bool:
     folder = os.path.abspath(options.dir)
-    if subprocess.run(["cmake", "--preset", options.preset, "-B", folder], cwd=ROOT, stdout=log, stderr=log,
+    # A plain `cmake -B build` leaves Makefiles, and the presets use Ninja.
+    fresh = [] if os.path.exists(os.path.join(folder, "build.ninja")) else ["--fresh"]
+    if subprocess.run(["cmake", "--preset", options.preset, "-B", folder, *fresh], cwd=ROOT, stdout=log, stderr=log,
                       check=False).returncode:
         return False
     work = planned_work(folder, options.targets)

@@ -31,8 +31,7 @@ portable_release=1.$(date -u -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}" +%Y%m%d%H%M
 
 deploy/install-deps.sh "${kinds[@]/#/package-}"
 if [ -z "${KEMBAR_BIN:-}" ]; then
-  cmake --preset release
-  cmake --build build --target "${programs[@]}"
+  deploy/build.py release build "${programs[@]}"
   KEMBAR_BIN=$PWD/build/bin
 fi
 for program in "${programs[@]}"; do

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every *_test.cc of a folder is compiled in, so that none can be forgotten. ctest labels: unit, sim,
 # e2e, fuzz; long, for the second tier; ci-only, for the first tier outside its short list; and the subject.
+# Without KEMBAR_ALL_TESTS, only the short list is registered.
 find_package(GTest REQUIRED)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
@@ -16,6 +17,9 @@ function(kembar_test name program)
     set(program $<TARGET_FILE:${program}>)
   endif()
   add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/cpu_time.py ${program} ${ARGN})
+  # The last line of unittest or GoogleTest, if a case was skipped. After a failure, cpu_time.py prints a line between.
+  set_property(TEST ${name} PROPERTY SKIP_REGULAR_EXPRESSION
+    "\n(OK .skipped=[0-9]+.|.  SKIPPED . [0-9]+ tests?\\.)\n\nCPU time: [0-9.]+ s\n$")
 endfunction()
 
 # A test belongs to these folders, and to those above them. Each is a subject, by its name and by its path.
@@ -25,7 +29,7 @@ function(kembar_subjects test)
 endfunction()
 
 # Tests are optimised less than what they test: they are half of all there is to compile.
-set(test_optimisation $<$<CONFIG:Release>:-O1>)
+set(test_optimisation $<$<CONFIG:Release>:-O0>)
 
 # GoogleTest's headers are compiled once, without gRPC's and with them.
 function(kembar_gtest_pch name)
@@ -120,10 +124,12 @@ if(KEMBAR_GRPC)
   kembar_unit(agent agent agent/postgres)
   kembar_unit(health replicator/health WITH kembar_http kembar_ctl kembar_agent_core)
 
-  foreach(name tally lint_scripts)
-    kembar_test(${name} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
-  endforeach()
-  set_tests_properties(tally lint_scripts PROPERTIES LABELS "unit;ci-only")  # they test the tools of the tests
+  if(KEMBAR_ALL_TESTS)
+    foreach(name tally lint_scripts)
+      kembar_test(${name} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py -v)
+    endforeach()
+    set_tests_properties(tally lint_scripts PROPERTIES LABELS "unit;ci-only")  # they test the tools of the tests
+  endif()
 
   add_subdirectory(e2e)
 
@@ -146,7 +152,7 @@ if(KEMBAR_GRPC)
   target_link_libraries(kembar-peer-load PRIVATE kembar_allocator gRPC::grpc++ PostgreSQL::PostgreSQL kembar_warnings)
 endif()
 
-if(NOT KEMBAR_SANITIZE)
+if(KEMBAR_ALL_TESTS AND NOT KEMBAR_SANITIZE)
   add_subdirectory(model)
 endif()
 add_subdirectory(sim)

@@ -27,6 +27,8 @@ def main() -> int:
     code = test.returncode = os.waitstatus_to_exitcode(ended[1])
     if code < 0:
         print(f"\nkilled by signal {-code}: {signal.strsignal(-code)}")
+    elif code > 0:
+        print(f"\nexited with {code}")
     used = resource.getrusage(resource.RUSAGE_CHILDREN)
     print(f"\nCPU time: {used.ru_utime + used.ru_stime:.1f} s")
     return code if code >= 0 else 128 - code

@@ -111,7 +111,7 @@ def run(ctest: list[str], build: pathlib.Path, left: dict[str, Test], shared: Sh
                 if ended[3] and not skipped_cases(output) and keys[name] == key_of(left[name], shared_key(build)):
                     (build / "passed" / name).write_text(keys[name])
                     del left[name]
-                print(line if ended[3] else line + output, end="", flush=True)
+                print(line if ended[3] or "***Skipped" in line else line + output, end="", flush=True)
             elif re.match(r" +Start +\d+: ", line):
                 print(line, end="", flush=True)
     return process.returncode

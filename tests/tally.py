@@ -76,7 +76,8 @@ def add_report(tally: Tally, path: str) -> None:
             output = output[:cost.start()]
         skipped = skipped_cases(output)
         tally.skipped += [f"{name}: {reason}" for reason in skipped]
-        if test.get("status") != "run":  # also a program that is missing or disabled
+        has_skips = test.find("skipped[@message='SKIP_REGULAR_EXPRESSION_MATCHED']") is not None
+        if test.get("status") != "run" and not has_skips:  # also a program that is missing or disabled
             tally.failed.append("\n  ".join([name, *why_failed(output)]))
         elif unlisted := [reason for reason in skipped if not any(words in reason for words in allowed)]:
             tally.failed.append(f"{name}: {MANUAL} does not list this reason for a skip: {unlisted[0]}")

@@ -23,6 +23,7 @@ PROJECT = """
 cmake_minimum_required(VERSION 3.25)
 project(tiny NONE)
 enable_testing()
+set(KEMBAR_ALL_TESTS ON)
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
 foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks kembard
@@ -33,7 +34,7 @@ add_custom_target(kembar_grpc_pch COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken
 file(WRITE ${CMAKE_BINARY_DIR}/compile_commands.json "[]")
 add_subdirectory(tests/e2e)
 kembar_test(google ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=-*Fails)
-kembar_test(google_fails ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=*Fails)
+kembar_test(google_fails ${PROJECT_SOURCE_DIR}/google --gtest_brief=1 --gtest_filter=*Fails:*Skips)
 kembar_test(missing ${PROJECT_SOURCE_DIR}/missing)
 set_tests_properties(google google_fails missing PROPERTIES LABELS sim)
 kembar_long(google_fails missing)
@@ -166,6 +167,19 @@ class Run(unittest.TestCase):
                    "SKIPPED: e2e_some_test: root's right is missing\n", "SKIPPED: e2e_none_test: no server\n",
                    "SKIPPED: google: may not mount\n", "SKIPPED: e2e_kill_primary_test: rounds 5\n")
 
+    def test_ctest_reports_a_skip_and_does_not_hide_a_failure_behind_it(self):
+        said = self.check("-L e2e sim", 0, "5 passed, 0 failed, 4 skipped")
+        self.assertCountEqual(re.findall(r"- (\w+) \(Skipped\)", said),
+                              ["e2e_some_test", "e2e_none_test", "google", "e2e_kill_primary_test"])
+        said = self.check("-L sim --long", 1, "0 passed, 2 failed, 1 skipped")
+        self.assertRegex(said, r"google_fails \.+\*\*\*Failed")
+
+    def test_a_preset_takes_over_the_folder_of_a_plain_build(self):
+        shutil.rmtree(self.root / "build", ignore_errors=True)
+        subprocess.run(["cmake", "-B", "build", "-G", "Unix Makefiles"], cwd=self.root, check=True,
+                       stdout=subprocess.DEVNULL)
+        self.check("--long bench", 0, "1 passed, 0 failed, 0 skipped")
+
     def test_long_runs_the_second_tier_only(self):
         self.check("--long -L e2e", 1, "4 passed, 2 failed, 3 skipped", "FAILED: formats_slow_long_test\n",
                    "a row is lost", "SKIPPED: e2e_kill_primary_test_full: rounds all\n")
@@ -206,7 +220,7 @@ class Run(unittest.TestCase):
         self.assertIn("0 left", self.check("--long bench", 0, "1 passed, 0 failed, 0 skipped"))
 
     def test_a_missing_program_has_failed(self):
-        self.check("-L sim --long", 1, "0 passed, 2 failed, 0 skipped", "FAILED: missing", "the sum is wrong")
+        self.check("-L sim --long", 1, "0 passed, 2 failed, 1 skipped", "FAILED: missing", "the sum is wrong")
 
     def test_a_failed_build_is_counted(self):
         (self.root / "broken").touch()

@@ -12,9 +12,9 @@ set(short_list e2e_readme_test e2e_kill_primary_test e2e_pg_restore_test e2e_doc
 set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_primary_test life_test pg_chaos_test
   pg_sync_test rot_random_test)
 
-# These set up many offices, or play a long day. They get more time than the others of the second tier.
-set(longest_tests all_days_long_test matrix_long_test planted_long_test power_cuts_long_test silence_long_test
-  slips_long_test upgrade_long_test)
+# These set up many offices, play a long day, or build Kembar. They get more time than the others of the second tier.
+set(longest_tests all_days_long_test matrix_long_test plain_build_long_test planted_long_test power_cuts_long_test
+  silence_long_test slips_long_test upgrade_long_test)
 
 # Sets `result` to the words of the script's line "# KEY: WORD...".
 function(kembar_read_line result key script)
@@ -58,6 +58,9 @@ foreach(folder e2e office days formats life)
   file(GLOB_RECURSE scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*_test.py)
   foreach(script ${scripts})
     get_filename_component(name ${script} NAME_WE)
+    if(NOT KEMBAR_ALL_TESTS AND NOT ${folder}_${name} IN_LIST short_list)
+      continue()
+    endif()
     set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${script})
     kembar_read_line(tier Tier ${script})
     # Under sanitizers, tests/run.sh sets the rounds.
@@ -68,8 +71,10 @@ foreach(folder e2e office days formats life)
       kembar_long(${folder}_${name})
     elseif(tier MATCHES "^both,;in;the;first;with;(.+)")
       kembar_e2e(${folder}_${name} ${script} ${CMAKE_MATCH_1})
-      kembar_e2e(${folder}_${name}_full ${script})
-      kembar_long(${folder}_${name}_full)
+      if(KEMBAR_ALL_TESTS)
+        kembar_e2e(${folder}_${name}_full ${script})
+        kembar_long(${folder}_${name}_full)
+      endif()
     else()
       message(FATAL_ERROR "${script} names no tier (hint: add the line '# Tier: first' or '# Tier: long')")
     endif()

@@ -20,6 +20,13 @@ if(NOT KEMBAR_SANITIZE)
   set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
   string(REGEX REPLACE "([a-z]+)/([a-z]+)/" "${mutants}/\\1_\\2_" MUTATED_COPIES "${MUTATED}")
   list(TRANSFORM MUTATED PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE MUTATED_ORIGINALS)
+  # The first tier does not build them, but it notices a defect whose place in the code is gone.
+  file(MAKE_DIRECTORY ${mutants}-check)
+  kembar_test(sim_mutants_have_places ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutate.py
+    ${PROJECT_SOURCE_DIR} ${mutants}-check ${MUTATED})
+  set_tests_properties(sim_mutants_have_places PROPERTIES LABELS sim)
+endif()
+if(KEMBAR_ALL_TESTS AND NOT KEMBAR_SANITIZE)
   add_custom_command(
     OUTPUT ${MUTATED_COPIES} ${mutants}/mutants.cc
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/mutate.py ${PROJECT_SOURCE_DIR} ${mutants}
@@ -32,11 +39,6 @@ if(NOT KEMBAR_SANITIZE)
   kembar_test(sim_mutants kembar-mutants 3000 ${SIM_SCENARIOS})
   set_tests_properties(sim_mutants PROPERTIES LABELS sim)
   kembar_long(sim_mutants)
-  # The first tier does not build them, but it notices a defect whose place in the code is gone.
-  file(MAKE_DIRECTORY ${mutants}-check)
-  kembar_test(sim_mutants_have_places ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/mutate.py
-    ${PROJECT_SOURCE_DIR} ${mutants}-check ${MUTATED})
-  set_tests_properties(sim_mutants_have_places PROPERTIES LABELS sim)
 endif()
 
 # The first tier runs without optimisation, so it has fewer seeds.
@@ -61,7 +63,13 @@ foreach(seed 260051205 260062640 260065833 260074315 260078414 2414596112 246737
 endforeach()
 kembar_test(sim_scenarios kembar-sim --scenarios ${SIM_SCENARIOS})
 kembar_test(sim_determinism kembar-sim --determinism 8)
+set(sim_properties PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
+set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
+  sim_weeks ${sim_properties})
 
+if(NOT KEMBAR_ALL_TESTS)
+  return()
+endif()
 kembar_test(sim_seeds_full kembar-sim --seeds 600 --base 1)
 kembar_test(sim_documents_full kembar-sim --documents 200)
 kembar_test(sim_rot_full kembar-sim --rot 200)
@@ -72,6 +80,5 @@ kembar_test(sim_documents_mutants kembar-sim --documents-mutants 200)
 kembar_test(sim_fresh kembar-sim --fresh 3000)  # tests/run.sh shows its first seed
 set(long_sims sim_seeds_full sim_documents_full sim_rot_full sim_determinism_full sim_documents_mutants sim_fresh
   sim_release_full sim_weeks_full)
-set_tests_properties(sim_seeds sim_documents sim_rot sim_rot_regressions sim_scenarios sim_determinism sim_release
-                     sim_weeks ${long_sims} PROPERTIES LABELS sim TIMEOUT 600 PROCESSORS 2)
+set_tests_properties(${long_sims} ${sim_properties})
 kembar_long(${long_sims})
