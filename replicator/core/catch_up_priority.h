@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// catch_up_priority.h — decides whether a mirror catches up so fast that its processors are the
-// limit. Its views wait then, so that the records are on its disk sooner. On a thin line this never
+// catch_up_priority.h — decides whether a mirror catches up so fast that it is CPU-bound. Its
+// derived views then wait, so that the records are on its disk sooner. On a slow link this never
 // happens.
 //
 // Thread-safety: none.

@@ -3,7 +3,7 @@
 // lacks the records of all offices, and each primary would fill its window at once.
 //
 // A few logs have a turn, and those that lack the least get the next one. While the disk keeps up,
-// the lines are the limit. Then one more log begins each second, so a slow office holds up nobody.
+// the links are the limit. Then one more log begins each second, so a slow office holds up nobody.
 //
 // The records of a log that waits are dropped, and its positions say "busy". So its primary sends
 // nothing more. The protocol tolerates both. The first position is never changed, so the primary

@@ -151,7 +151,7 @@ Result<RecordsOrGap> ReadRecordsOrGap(const LogStore& store, const std::string& 
     const Result<bool> readable = IsReadable(store, log, found.last + 1);
     if (readable.status().code() == Code::kNotFound && found.last >= from) break;
     RETURN_IF_ERROR(readable.status());
-    // The record was mended a moment ago.
+    // The record was repaired just now.
     if (*readable && found.last < from) return ReadRecordsOrGap(store, log, from, to, bytes_max);
     if (*readable) break;
     ++found.last;

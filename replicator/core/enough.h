@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// enough.h — the check that every new epoch must pass: are these promises enough to begin the epoch
-// with this candidate, and is every acknowledged record kept? Nodes, kembarctl and the simulator
-// all call this function. docs/internals/protocol.md says why it is correct.
+// enough.h — the quorum check of every new epoch: are these promises enough to begin the epoch with
+// this candidate, and is every acknowledged record kept? Nodes, kembarctl and the simulator all
+// call this function. docs/internals/protocol.md says why it is correct.
 //
 // The judgement is cautious. It never assumes that a silent node holds nothing more.
 //

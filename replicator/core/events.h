@@ -43,12 +43,12 @@ struct Disconnected {
 struct Received {
   std::string peer;
   Message message;
-  // The peer's line is so long that it may be silent this much beyond ReplicaOptions::silence_ms.
-  // Nothing: as before.
+  // The peer's latency is so high that it may be silent this much beyond
+  // ReplicaOptions::silence_ms. Nothing: as before.
   std::optional<int64_t> late_ms = {};
 };
 // Bytes of the peer have arrived until `heard_ms`. But what it has said since `queued_ms`, or its
-// answer to what was sent since then, may still wait in the line. Both are like Now::mono_ms.
+// answer to what was sent since then, may still be queued on the link. Both are like Now::mono_ms.
 struct LineBusy {
   std::string peer;
   int64_t queued_ms = -1, heard_ms = -1;
@@ -66,11 +66,11 @@ struct ReadDone {
   size_t bytes = 0;
 };
 struct Tick {};
-// Tells the replica whether there is room for more records of this log.
+// Tells the replica whether there is disk space for more records of this log.
 struct DiskSpace {
-  std::string refused;                // why new records are refused; empty: there is room
-  uint64_t spare_bytes = 0;           // what frees room may take this much; see SpareUsed
-  bool catches_up = false;            // this node will free room as soon as it holds all records
+  std::string refused;                // why new records are refused; empty: there is disk space
+  uint64_t spare_bytes = 0;           // what frees space may take this much; see SpareSpaceUsed
+  bool catches_up = false;            // this node will free space as soon as it holds all records
   std::string contents_refused = {};  // why contents of documents are refused; empty: they are not
   bool operator==(const DiskSpace&) const = default;
 };

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-// mender.h — knows which records of one log the disk has damaged, and gets them from other nodes.
+// mender.h — tracks the corrupt records of one log, and repairs them from other nodes.
 //
 //     the damaged node                 any other node of the log
-//       MendRequest    ──▶
-//                      ◀──   MendAnswer: the first of these frames, or none
+//       RecordRepairRequest ──▶
+//                           ◀──   RecordRepairAnswer: the first of these frames, or none
 //
-// The mender believes nobody. It begins where its own tree is whole, adds the frames, and goes on
-// to the next record at which it still knows its own root. Only if that root comes out does it have
-// the frames written. So they are exactly what this node held, whoever has sent them and whatever
-// the epoch is, and a repair needs no agreement with the replica. The frames of one proof may come
-// from several nodes, and from this one: if a peer lacks a record whose frame is sound here, that
-// frame mends the tree nodes that are stored with it. What no node can give is skipped, and is
-// asked for again later.
+// The repairer trusts no peer. It begins where its own Merkle tree is intact, adds the frames, and
+// goes on to the next record at which it still knows its own root. Only if that root comes out does
+// it have the frames written. So they are exactly what this node held, whoever has sent them and
+// whatever the epoch is, and a repair needs no agreement with the replica. The frames of one proof
+// may come from several nodes, and from this one: if a peer lacks a record whose frame is sound
+// here, that frame repairs the tree nodes that are stored with it. What no node can give is
+// skipped, and is asked for again later.
 //
 // Messages may be lost, repeated and reordered. Pure: the owner sends, writes and tells the time.
 //
@@ -45,14 +45,14 @@ MendAnswer AnswerMend(const LogStore& store, const std::string& log, const std::
                       const MendRequest& request, size_t bytes_max);
 
 struct MenderOptions {
-  int64_t answer_ms = 3'000;  // how long it first waits for an answer; a slow line gets more
-  int64_t rest_ms = 2'000;    // the first pause after a round that has left something unmended
+  int64_t answer_ms = 3'000;  // how long it first waits for an answer; a slow link gets more
+  int64_t rest_ms = 2'000;    // the first pause after a round that has left something unrepaired
   size_t unproven_bytes_max = size_t{256} << 20;
 };
 
 class Mender {
  public:
-  // `store` outlives the mender, which only reads it.
+  // `store` outlives the repairer, which only reads it.
   Mender(std::string log, const LogStore* store, MenderOptions options = {})
       : log_(std::move(log)), store_(store), options_(options) {}
 
@@ -82,7 +82,7 @@ class Mender {
  private:
   // The frames that were gathered for one proof.
   struct Attempt {
-    uint64_t place = 0;  // the first damaged record that it is to mend
+    uint64_t place = 0;  // the first damaged record that it is to repair
     FrameBatch batch = {};
     merkle::Frontier frontier = {};  // after the batch
     std::vector<merkle::Node> nodes = {};

@@ -50,7 +50,7 @@ struct Position {
   // The link has sent the last heartbeat ahead of records that it still had to send. So records
   // that are missing here are not lost. The primary's link sets this; it is not sent.
   bool overtook = false;
-  std::string no_room = {};      // why the sender takes only what frees room; empty: it has room
+  std::string no_room = {};      // why the sender takes only what frees space; empty: it has space
   std::string no_contents = {};  // as DiskSpace::contents_refused
 };
 
@@ -65,7 +65,7 @@ struct Entries {
   // The code that limits the memory for records puts a claim here, and counts them until the last
   // copy of the claim is destroyed. A mirror keeps the claim until they are durable. May be null.
   std::shared_ptr<void> claim;
-  uint64_t frees_to = 0;  // a mirror without room takes the records up to this one
+  uint64_t frees_to = 0;  // a mirror without disk space takes the records up to this one
 };
 
 struct Ack {

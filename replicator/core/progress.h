@@ -6,7 +6,7 @@
 //   kProbing      The primary does not know yet where the two logs part. It sends heartbeats that
 //                 ask for it, and no records.
 //   kReplicating  The peer's log equals ours up to `match`. Records go out from `next` on, without
-//                 waiting for each acknowledgement, while the window has room.
+//                 waiting for each acknowledgement, until the window is full.
 //   kDiverged     The logs differ where they should be equal. An operator has to decide.
 //
 // The model is tracker/progress.go of etcd's raft.
@@ -25,7 +25,7 @@ class Progress {
  public:
   enum class State : uint8_t { kProbing, kReplicating, kDiverged };
 
-  // What the primary knows at the moment of a change.
+  // What the primary knows at the time of a change.
   struct Moment {
     int64_t now_ms = 0;       // the time by the monotonic clock
     uint64_t next_seq = 1;    // the number that the next heartbeat will have

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// pump.h — all replicas of one node. The pump passes events on to them, and it carries out what
-// they ask for, in the right order. kembard runs it on a thread of its own (node/engine), and the
+// pump.h — drives all replicas of one node: it dispatches events to them, and carries out their
+// actions in the right order. kembard runs it on a thread of its own (node/engine), and the
 // simulator in virtual time (tests/sim).
 //
 // A turn: Step for each event that waits, then Finish. Finish gives everything that the turn has

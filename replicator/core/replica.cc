@@ -317,7 +317,7 @@ bool Replica::IsRecent(const std::string& peer, int64_t time_ms, Now now) const 
   return time_ms >= 0 && now.mono_ms - time_ms <= options_.silence_ms + late_ms;
 }
 
-// When this peer was last heard. While its next words wait behind its own bytes, these count.
+// When this peer was last heard. While its next messages wait behind its own bytes, these count.
 int64_t Replica::HeardMs(const std::string& peer, int64_t contact_ms, Now now) const {
   const auto linked = links_.find(peer);
   if (linked == links_.end() || IsRecent(peer, contact_ms, now)) return contact_ms;

@@ -72,7 +72,7 @@ struct ReplicaStatus {
   Digest durable_root{};
   uint64_t primary_last_index = 0;  // at a mirror: the last index that the primary stated
   int64_t primary_contact_ms_ago = -1;
-  bool news_wait = false;  // at a mirror: what the primary has stated since then waits in the line
+  bool news_wait = false;  // at a mirror: what the primary has stated since is queued on the link
   int64_t in_sync_ms_ago = -1;  // at a mirror: the time since it was last in sync
   ControlState control;
   uint64_t control_index = 0;
@@ -103,8 +103,8 @@ struct ReplicaOptions {
   size_t sources_max = 10'000;  // a primary refuses a new source when the log has this many
 
   // The interval between the ticks, and so between the heartbeats, of an idle log. These are most
-  // of the packets on an idle line. So they may be rarer than three in `silence_ms`, as long as one
-  // may be late by two of TCP's timeouts on a good line, and they spare the link its pings.
+  // of the packets on an idle link. So they may be rarer than three in `silence_ms`, as long as one
+  // may be late by two of TCP's timeouts on a good link, and they spare the link its pings.
   int64_t rest_ms() const {
     constexpr int64_t kLateMs = 1'100, kBelowPingMs = 900;
     return std::max({heartbeat_ms, silence_ms / 3, std::min(silence_ms - kLateMs, kBelowPingMs)});
@@ -333,7 +333,7 @@ class Replica {
   Status OnNote(AppendNote* order);
   Status OnRepair(const RepairRequest& order);
 
-  // replica_room.cc
+  // replica_space.cc
   void OnDiskSpace(DiskSpace room);
   std::string NoRoomToTell() const;
   const Peer* NeededMirrorWithoutRoom() const;  // null: no commit waits for such a mirror
@@ -378,7 +378,7 @@ class Replica {
   bool resume_ = true;  // the replica has just started, and must still call Resume
   Status stopped_;      // not OK: a write has failed, and this replica does nothing more
   DiskSpace room_;
-  SpareUsed used_to_free_, used_to_serve_;  // by RoomUse
+  SpareUsed used_to_free_, used_to_serve_;  // by SpaceUse
   uint64_t frees_to_ = 0;                   // for Entries::frees_to
   std::map<std::string, Link> links_;       // the connected nodes
   std::string trouble_;

@@ -34,7 +34,7 @@ void Replica::BeginEpoch(PromoteRequest order) {
     }
   } else {
     primary_ = Primary{};
-    frees_to_ = last_index_ + 1;  // any earlier record may free room
+    frees_to_ = last_index_ + 1;  // any earlier record may free space
     primary_->enough_mirrors_ms = primary_->last_heartbeat_ms = now_.mono_ms;
   }
   primary_->epoch = order.epoch;

@@ -268,7 +268,7 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries) {
 }
 
 // The sender's disk has lost these records. This node leaves a gap for them, so that it can take
-// the records after them. Its mender fills the gap if any node has them.
+// the records after them. Its repairer fills the gap if any node has them.
 void Replica::AppendLost(const std::string& from, const Entries& entries) {
   // This node may hold the first of these records, and keeps them.
   const SharedBatch rest = Behind(frontier_, entries.batch);

@@ -255,7 +255,7 @@ SharedBatch Replica::FindInTail(uint64_t first_index) const {
   return it != primary_->tail.end() && (*it)->first_index == first_index ? *it : nullptr;
 }
 
-// Batches stay in memory while they are not durable here, and the latest as long as there is room.
+// Batches stay in memory while they are not durable here, and the latest as long as they fit.
 void Replica::TrimTail() {
   while (primary_->tail.size() > 1 && primary_->tail_bytes > options_.tail_bytes &&
          primary_->tail.front()->last_index() <= durable_index_) {

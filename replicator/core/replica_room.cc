@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_room.cc — a log without room. What frees room must still reach every site.
+// replica_room.cc — a log without disk space. Records that free space must still reach every site.
 //
 // A mirror cannot skip records. So its primary says up to which record it must take them. If the
 // primary needs this mirror for each commit, it also lets new data wait at the sources.
@@ -12,10 +12,10 @@
 namespace kembar {
 namespace {
 
-// As Entries::frees_to: these records free no room, but a deletion may wait for their commit.
+// As Entries::frees_to: these records free no space, but a deletion may wait for their commit.
 constexpr uint64_t kOnlyServes = UINT64_MAX;
 
-// Reports come day and night, so they are counted apart from what frees room.
+// Reports come day and night, so they are counted apart from what frees space.
 uint64_t SpareLimit(const DiskSpace& room, bool frees) {
   return frees ? room.spare_bytes : room.spare_bytes / 2;
 }
@@ -40,7 +40,7 @@ void Replica::OnDiskSpace(DiskSpace room) {
   }
 }
 
-// Without spare room, a mirror only refuses the records that come.
+// Without spare space, a mirror only refuses the records that come.
 std::string Replica::NoRoomToTell() const {
   return room_.spare_bytes == 0 ? std::string() : room_.refused;
 }

@@ -35,7 +35,7 @@ enum class SendKind : uint8_t {
   kChunkAnswer,   // small; dropped when too many bytes of them wait: a peer may ask without reading
   kEntries,       // Entries that were just appended
   kCatchUp,       // Entries that were read back from disk
-  kLargeAnswer,   // offers of chunks, and mended records; dropped like kChunkAnswer
+  kLargeAnswer,   // offers of chunks, and repaired records; dropped like kChunkAnswer
   kChunkContent,  // pieces of documents
 };
 
@@ -91,7 +91,7 @@ class SendQueue {
 
   explicit SendQueue(SendLimits limits) : limits_(limits) {}
 
-  // False: there is no room, and the item is dropped.
+  // False: the queue is full, and the item is dropped.
   bool Add(Item item) {
     switch (item.kind) {
       case SendKind::kEntries:

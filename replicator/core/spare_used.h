@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// spare_used.h — how much of its spare room a full log has used
+// spare_used.h — how much of its spare disk space a full log has used
 // (docs/internals/operating-rules.md).
 //
 // A site may be full for months, and must then still take a deletion or a signature. So what was

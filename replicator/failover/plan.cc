@@ -37,7 +37,7 @@ void JudgeDocuments(const NodeFact& candidate, const std::vector<NodeFact>& prom
   result->doubts.push_back(std::move(doubt));
 }
 
-// Damage that another node can still mend is a doubt too, because nothing proves that it can.
+// Damage that another node can still repair is a doubt too, because nothing proves that it can.
 void JudgeDamage(const NodeFact& candidate, Completeness* result) {
   const DocumentsHeld& held = candidate.documents;
   if (held.damaged_records > 0) {
@@ -198,7 +198,7 @@ std::vector<std::string> WithoutContact(const std::vector<NodeFact>& nodes) {
 
 std::string SecondsAgo(int64_t ms) { return std::to_string(ms / 1000) + " s ago"; }
 
-// Logs keep these words, and AccountMisses reads them there.
+// Logs keep this text, and AccountMisses reads them there.
 constexpr char kSilentInAccount[] = "does not answer";
 constexpr char kEmptyInAccount[] = "answers, but holds nothing of this log";
 

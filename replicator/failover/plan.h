@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // plan.h — decides from the nodes' status, before anything is changed, whether a failover can be
-// carried out and how, and writes the account that the operator reads before saying yes.
+// carried out and how, and writes the summary (account) that the operator reads before saying yes.
 //
 // Pure functions; no I/O, no clock.
 #pragma once
@@ -23,7 +23,7 @@ struct DocumentsHeld {
   uint64_t checked_to = 0;            // the node has checked the documents up to this record
   uint64_t missing = 0;               // documents that are not whole at the node
   std::vector<std::string> packages;  // some of the packages that these documents belong to
-  // What its disk has damaged, and is not mended yet.
+  // What its disk has damaged, and is not repaired yet.
   uint64_t damaged_records = 0;
   std::vector<std::string> damaged_packages = {};  // some of the packages of all its damage
   std::string damaged_files = {};

@@ -118,7 +118,7 @@ Proposer::Next Proposer::OnLook(const Answer& answer) {
   return Do(Confirm{AccountLines(nodes, request_, plan_)}, &Proposer::OnConfirmed);
 }
 
-// The tool's own view is not enough to leave a node out. So it looks again until no node is linked
+// The tool's own view is not enough to leave a node out. So it polls again until no node is linked
 // to that one, or has heard it for long. Returns nothing when the wait is over, or has failed.
 Proposer::Next Proposer::Listen(const std::vector<NodeFact>& nodes, Handler again) {
   if (!listening_since_ms_) listening_since_ms_ = now_ms_;
@@ -129,7 +129,7 @@ Proposer::Next Proposer::Listen(const std::vector<NodeFact>& nodes, Handler agai
   return Do(AskStatus{}, again, kListenEveryMs);
 }
 
-// While records still arrive, the candidate's check of its documents is always a moment behind. It
+// While records still arrive, the candidate's check of its documents is always slightly behind. It
 // is enough that the check has reached what was committed when we first asked.
 void Proposer::ForgiveLag(std::vector<NodeFact>* nodes) {
   for (NodeFact& node : *nodes) {
@@ -140,7 +140,7 @@ void Proposer::ForgiveLag(std::vector<NodeFact>* nodes) {
   }
 }
 
-// The candidate looks at its documents in the background, and is at times a moment behind.
+// The candidate checks its documents in the background, and is at times slightly behind.
 bool Proposer::AwaitsDocuments(const Completeness& proof) const {
   return proof.checking && !request_.accept_loss && now_ms_ < phase_until_ms_;
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// proposer.h — carries a failover or switchover out, as the proposer of flexible Paxos: looks at
-// the nodes, lets the operator decide, collects promises, and promotes the candidate. kembarctl and
-// the simulator drive the same object.
+// proposer.h — carries a failover or switchover out, as the proposer of flexible Paxos: polls the
+// nodes, lets the operator decide, collects promises, and promotes the candidate. kembarctl and the
+// simulator drive the same object.
 //
 // A Proposer is a state machine without I/O, threads and clock. Its owner carries out one action at
 // a time and gives the answer back:

@@ -24,7 +24,7 @@ class Endpoint {
   // The numbers of its parcels begin at `now_us`, above those of any earlier endpoint.
   Endpoint(std::unique_ptr<Codec> codec, int64_t now_us);
 
-  // False: there is no room, and the message is dropped.
+  // False: the queue is full, and the message is dropped.
   bool Add(Sender::Queue::Item message) { return sender_.Add(std::move(message)); }
   // The next packet leaves even if the window is full. It shows that this end is alive.
   void KeepAlive() { link_.must_answer = true; }

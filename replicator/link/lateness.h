@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// lateness.h — how much longer than on a good line a living peer may be silent.
+// lateness.h — the extra timeout for a silent peer on a link with high latency.
 //
 // TCP sends a lost packet again after the round trip and 200 ms, and doubles that time with each
 // further loss. Nothing passes the lost packet meanwhile. With the default `silence_ms`, this
-// allowance covers three losses in a row on a line with a round trip of 300 ms to one second.
+// allowance covers three losses in a row on a link with a round trip of 300 ms to one second.
 //
 // Pure.
 #pragma once
@@ -15,7 +15,7 @@ namespace kembar::link {
 
 class Lateness {
  public:
-  // The shortest one counts, so that a full queue does not make a good line a long one. 0: not
+  // The shortest one counts, so that a full queue does not make a fast link seem slow. 0: not
   // known.
   void NoteRoundTrip(int64_t us) {
     if (us > 0 && (shortest_us_ == 0 || us < shortest_us_)) shortest_us_ = us;

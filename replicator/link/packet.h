@@ -48,7 +48,7 @@ struct Head {
 
 struct Piece {
   uint64_t parcel = 0;
-  uint64_t size = 0;        // in the first piece: the parcel's bytes on the line; otherwise 0
+  uint64_t size = 0;        // in the first piece: the parcel's bytes on the wire; otherwise 0
   uint64_t plain_size = 0;  // in the first piece of a compressed parcel: the message's size
   std::string_view data;
 };

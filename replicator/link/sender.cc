@@ -14,10 +14,10 @@ constexpr size_t kBeyondWindowMin = size_t{8} << 10;
 constexpr size_t kHeadersBytes = 40;  // what gRPC, HTTP/2 and TLS add to a packet
 constexpr size_t kPassedPiecesMax = 4;
 
-// On a line as short as this, compressing so few bytes costs more time than it saves.
+// With a round trip as short as this, compressing so few bytes costs more time than it saves.
 constexpr int64_t kShortLineUs = 1'000;
 constexpr size_t kFewBytes = size_t{2} << 10;
-// Nobody waits for a control message after such a pause, and on an idle line these are all bytes.
+// Nobody waits for a control message after such a pause, and on an idle link these are all bytes.
 constexpr int64_t kIdleLinkUs = 100'000;
 // An end that sends no records spends the memory of a compressor only after this many packets.
 constexpr uint64_t kLastingLinkPackets = 16;

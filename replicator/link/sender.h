@@ -43,7 +43,7 @@ class Sender {
   // `codec` outlives this object. No earlier parcel for this peer had `first_parcel` or more.
   Sender(Codec* codec, uint64_t first_parcel) : codec_(codec), next_parcel_(first_parcel) {}
 
-  // False: there is no room, and the item is dropped.
+  // False: the queue is full, and the item is dropped.
   bool Add(Queue::Item item);
   // Appends a body to the head in `packet`. False: nothing may leave now.
   bool Fill(int64_t now_us, bool catch_up_may_go, std::string* packet);

@@ -13,7 +13,7 @@ constexpr size_t kPiecesInWindow = 12;
 constexpr size_t kSmallestPieceBytes = 2'700;  // with its headers, it fills two segments of TCP
 constexpr size_t kLargestPieceBytes = size_t{256} << 10;
 
-constexpr double kShortestQueueUs = 5'000;  // a sender that wakes late still finds the line busy
+constexpr double kShortestQueueUs = 5'000;  // a sender that wakes late still finds the link busy
 constexpr int64_t kFlightsInStepMin = 4;
 constexpr double kSlowGrowth = 1.0 / 16;
 constexpr double kFastGrowth = 1.0 / 2;
@@ -28,7 +28,7 @@ constexpr double kTripMinUs = 50'000;
 constexpr double kTestShareMin = 0.4;
 constexpr double kTestShareMax = 0.85;
 constexpr double kTestShareAgain = 0.7;
-constexpr double kFirstQueueUs = 30'000;  // the first window may be too large for a thin line
+constexpr double kFirstQueueUs = 30'000;  // the first window may be too large for a slow link
 
 constexpr double kPace = 1.25;          // windows that may leave in one base round trip
 constexpr double kPacedFromUs = 4'000;  // timers are too coarse for a shorter round trip
@@ -111,7 +111,7 @@ void Window::Adjust(const Means& means, int64_t now_us) {
     tested_us_ = now_us;
   }
   if (trip_us < base_us_) base_us_ = (base_us_ + trip_us) / 2;
-  // A window that was not used says nothing about the line.
+  // A window that was not used says nothing about the link.
   if (step_.most_in_flight < bytes() * 3 / 4) return;
 
   const double queue_us = trip_us - base_us_;

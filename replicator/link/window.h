@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // window.h — decides how many bytes may be in flight on a link, and how fast they may leave.
 //
-// The window is large enough to fill the line, and so small that only a short queue stands before
-// the line. A new record waits in that queue, wherever it is: in gRPC, in the kernel or in a
+// The window is large enough to fill the link, and so small that only a short queue stands before
+// the link. A new record waits in that queue, wherever it is: in gRPC, in the kernel or in a
 // router.
 //
 // The window changes in steps. Each step measures the mean round trip of about one window of bytes.
 // What exceeds the *base*, the round trip without our own queue, is taken for the queue. But
-// jitter, loss, busy processors and other traffic lengthen a round trip too, and sending less does
-// not help against them. So the base is not the shortest round trip that was seen. It is measured
-// by a *test*: the window shrinks for one step by a little more than the supposed queue. The round
-// trip of that step is the new base. If it has shrunk as much as the window, a queue is left, and
-// the test goes on.
+// jitter, loss, busy CPUs and other traffic lengthen a round trip too, and sending less does not
+// help against them. So the base is not the shortest round trip that was seen. It is measured by a
+// *test*: the window shrinks for one step by a little more than the supposed queue. The round trip
+// of that step is the new base. If it has shrunk as much as the window, a queue is left, and the
+// test goes on.
 //
 // Thread-safety: none.
 #pragma once
@@ -39,7 +39,7 @@ class Window {
   size_t piece_bytes() const;
   // The next piece should not leave before this time. A whole window at once would be a long queue.
   int64_t free_at_us() const { return free_at_us_; }
-  // Whether the line has lately carried bytes so fast that compression would only slow them down.
+  // Whether the link has lately carried bytes so fast that compression would only slow them down.
   bool IsFast(int64_t now_us) const { return now_us < fast_until_us_; }
 
   void Sent(size_t bytes, int64_t now_us);

@@ -92,11 +92,11 @@ struct ItemRange {
   // The visitor needs only `package`, `item`, `index`, `time_us`, `kind` and `refers`. The rest may
   // be left out.
   bool brief = false;
-  bool statements = false;  // also visit the names that begin with kStatement
-  // Only items that are not deleted as of `as_of`, and only the statements of their packages. Such
+  bool statements = false;  // also visit the names that begin with kAttributeMark
+  // Only items that are not deleted as of `as_of`, and only the attributes of their packages. Such
   // a visit costs nothing for the deletions and the older versions up to `as_of`.
   bool living = false;
-  bool all_statements = false;      // with `living` and `statements`: those of all packages
+  bool all_statements = false;      // with `living` and `attributes`: those of all packages
   std::string package_prefix = {};  // only packages whose name begins with this
 };
 // What a visitor wants to see next.
@@ -117,8 +117,8 @@ class ItemIndex {
   virtual Status CheckIndexed(const std::string& /*log*/) const { return {}; }
 
   // Visits the versions of items in `range`, ordered by package and item, the newest version first.
-  // Items and packages that the visitor skips cost little, however many versions they have.
-  // A few documents are found by their names without a look into every package.
+  // Items and packages that the visitor skips cost little, however many versions they have. A few
+  // documents are found by their names without searching every package.
   using ItemVisitor = std::function<Visit(const ItemVersion&)>;
   virtual Status VisitItems(const std::string& log, const ItemRange& range,
                             const ItemVisitor& each) const = 0;

@@ -67,9 +67,9 @@ Result<Record> ReadRecord(const LogStore& store, const std::string& log, uint64_
 Result<uint64_t> FindBatch(const Store& store, const std::string& log, const std::string& source,
                            uint64_t position, const std::vector<Draft>& drafts);
 
-// The index of the last record up to `last` that was appended at or before `time_us`; 0 if none.
-// It reads some dozen records of a million. The time of a record is that of RecordTime. Records of
-// a clock that was ahead count from the moment when it was set back.
+// The index of the last record up to `last` that was appended at or before `time_us`; 0 if none. It
+// reads some dozen records of a million. The time of a record is that of RecordTime. Records of a
+// clock that was ahead count from the time when it was set back.
 Result<uint64_t> IndexAtTime(const LogStore& store, const std::string& log, uint64_t last,
                              int64_t time_us);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// lost_end.h — a node has found at its start that its disk has lost writes which were synced. Any
-// of its logs may then lack acknowledged records at its end, until another site has confirmed it.
+// lost_end.h — a node has found at startup that its disk has lost fsynced writes. Any of its logs
+// may then lack acknowledged records at its tail, until another site has confirmed it.
 //
 // Pure.
 #pragma once

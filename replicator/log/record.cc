@@ -171,7 +171,7 @@ Result<RecordView> ViewRecord(std::string_view frame) {
 Result<std::vector<RecordView>> ViewRecords(const FrameBatch& batch) {
   std::vector<RecordView> records(batch.frames.size());
   for (size_t i = 0; i < records.size(); ++i) {
-    // Another thread has written the frames, so they are not in this processor's cache.
+    // Another thread has written the frames, so they are not in this CPU's cache.
     if (i + 4 < records.size()) __builtin_prefetch(batch.frames[i + 4].data());
     if (!batch.frames[i].empty()) RETURN_IF_ERROR(ReadFrame(batch.frames[i], &records[i]));
   }

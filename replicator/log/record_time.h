@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// record_time.h — the one time of a record.
+// record_time.h — the timestamp of a record.
 //
-// A frame's `time_us` orders the log, so it never goes back. After a clock was ahead, it stands
-// still until the clock reaches it, which may take years. It is therefore no time to show or to
-// compare with. An ItemVersion carries the time of RecordTime.
+// A frame's `time_us` orders the log, so it never goes back. After a clock was ahead, it stalls
+// until the clock reaches it, which may take years. It is therefore no time to show or to compare
+// with. An ItemVersion carries the time of RecordTime.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_book.h — what the records of a log say about its releases
+// release_book.h — the erasure orders of a log and their state, read from its records
 // (replicator/schema/release_order.h). An export, an archive and a proof need nothing else to learn
 // why a content is gone.
 //
@@ -7,7 +7,7 @@
 // site has sealed it. A later version of an item takes nothing back, not even a deletion.
 //
 // Each site deletes after its own wait. So one may have deleted while another still holds the
-// content. A reader first tries to get it, and asks the book only why it is absent.
+// content. A reader first tries to get it, and asks here only why it is absent.
 //
 // Thread-safety: none.
 #pragma once
@@ -24,13 +24,13 @@
 
 namespace kembar {
 
-// The indices of puts, each with the id of the order that releases it.
+// The indices of puts, each with the id of the order that erases it.
 using ReleasedPuts = std::map<uint64_t, std::string>;
 
 // The puts whose contents the sites have agreed to delete, as one node knows them.
 struct ReleasedContents {
-  ReleasedPuts here = {};      // this node has let them go, after its own wait
-  ReleasedPuts anywhere = {};  // these, and those that another site may have let go already
+  ReleasedPuts here = {};      // this node has erased them, after its own wait
+  ReleasedPuts anywhere = {};  // these, and those that another site may have erased already
   uint64_t shown_at = 0;       // the records up to this index show the orders of `here` as agreed
 };
 
@@ -45,7 +45,7 @@ struct ReleaseEntry {
   ReleaseOrder order;
   Act ordered;
   std::map<std::string, Act> signatures;  // by site
-  // Signatures whose key the book was not given. A site with a new disk has lost its old keys.
+  // Signatures whose key is not known here. A site with a new disk has lost its old keys.
   std::map<std::string, Act> unchecked;
   std::map<std::string, Act> done;  // by site. Only a primary can say so in the log
   Act cancelled;
@@ -84,7 +84,7 @@ class ReleaseBook {
   ReleasedPuts Ordered() const;
 
  private:
-  // kDenied: no key that the book has for this site has signed.
+  // kDenied: no known key of this site has signed.
   Status CheckSeal(const ReleaseEntry& entry, const ReleaseName& name,
                    const ReleaseSeal& seal) const;
 
@@ -93,7 +93,7 @@ class ReleaseBook {
   std::map<std::string, ReleaseEntry> entries_;
 };
 
-// Reads all records of releases up to `as_of`, or only those of the order `id`. It ignores an order
+// Reads all records of erasures up to `as_of`, or only those of the order `id`. It ignores an order
 // that was made for another log.
 Result<ReleaseBook> ReadReleaseBook(const Store& store, const std::string& log, uint64_t as_of,
                                     std::vector<NoteKey> keys, const std::string& id = {});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// room_use.h — which appends a log still takes when it has no room
+// room_use.h — which appends a log accepts when it is out of disk space
 // (docs/internals/operating-rules.md).
 //
 // Pure.
@@ -16,8 +16,8 @@ namespace kembar {
 
 enum class RoomUse : uint8_t {
   kTakes,   // new data
-  kServes,  // the agent of the uploads, or a guard of a release, cannot go on without it
-  kFrees,   // the deletion of a file, or a step of a release
+  kServes,  // the agent of the uploads, or a guard of an erasure, cannot go on without it
+  kFrees,   // the deletion of a file, or a step of an erasure
 };
 RoomUse RoomUseOf(std::string_view source, std::span<const Draft> drafts);
 bool IsSourceOfUploads(std::string_view source);

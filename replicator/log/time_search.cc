@@ -30,9 +30,9 @@ struct TimeSearch {
     return yes;
   }
 
-  // The time_us at which the log stands still, if a clock was set back at most `within_us` after
-  // the record that follows `after`. The steps grow with the distance, so a standstill is found if
-  // it has at least one record for every 64 before it, or if it still lasts.
+  // The time_us at which the log stalls, if a clock was set back at most `within_us` after the
+  // record that follows `after`. The steps grow with the distance, so a stall is found if it has at
+  // least one record for every 64 before it, or if it still lasts.
   Result<std::optional<int64_t>> FindStandstill(uint64_t after, int64_t within_us) const {
     std::optional<int64_t> first_us;
     for (uint64_t at = after; at < last;) {

@@ -26,10 +26,10 @@ class CatchUpPriorityTest : public ::testing::Test {
 };
 
 TEST_F(CatchUpPriorityTest, ViewsWaitOnlyWhileAMirrorIsFarBehindAndFast) {
-  EXPECT_EQ(WaitedOf(10, 5'000, 1'000'000), 0);  // a thin line
+  EXPECT_EQ(WaitedOf(10, 5'000, 1'000'000), 0);  // a slow link
   EXPECT_EQ(WaitedOf(10, 100'000, 500), 0);      // a busy log
   EXPECT_EQ(WaitedOf(10, 100'000, 1'000'000), 10);
-  EXPECT_EQ(WaitedOf(10, 0, 1'000'000), 0);  // the line is cut
+  EXPECT_EQ(WaitedOf(10, 0, 1'000'000), 0);  // the link is cut
 }
 
 TEST_F(CatchUpPriorityTest, ViewsWaitAMinuteAtMostForEachCatchUp) {

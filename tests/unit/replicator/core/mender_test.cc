@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Mender: what it does with a damaged record that a peer lacks. tests/sim/rot.h tests the rest.
+// RecordRepairer with a damaged record that a peer lacks. tests/sim/rot.h tests the rest.
 #include "replicator/core/mender.h"
 
 #include <gtest/gtest.h>
@@ -69,7 +69,7 @@ class MenderDisk final : public MemoryStore {
   const Harm harm_;
 };
 
-// Runs one round of the mender, in which only the peer "holder" has the damaged record.
+// Runs one round of the repairer, in which only the peer "holder" has the damaged record.
 std::optional<LogWrite> MendOneRound(const MenderDisk& disk,
                                      const std::vector<std::string>& peers) {
   Mender mender("tebo", &disk);

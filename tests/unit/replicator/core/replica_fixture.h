@@ -149,7 +149,7 @@ class ReplicaTest : public ::testing::Test {
     return nodes_[name].pump_->Find(kLog)->status(now_);
   }
 
-  int64_t late_ms_ = 0;  // of all lines
+  int64_t late_ms_ = 0;  // of all links
   Now now_{1'000, 1'700'000'000'000'000};
   std::map<std::string, ReplicaNode> nodes_;
   std::deque<std::pair<std::string, kembar::Event>> queue_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replica_room_test.cc — what a log without room still takes.
+// replica_room_test.cc — what a log without disk space still takes.
 #include "tests/unit/replicator/core/replica_fixture.h"
 
 #include "replicator/base/cause.h"
@@ -79,7 +79,7 @@ TEST_F(ReplicaRoomTest, ALackOfSpaceIsNamedWhateverItsWordsAre) {
 }
 
 TEST_F(ReplicaRoomTest, AMirrorThatRefusesRecordsOnlyLacksSpace) {
-  full_ = {"other words"};  // without spare room, it tells nothing before records come
+  full_ = {"other words"};  // without spare space, it tells nothing before records come
   Fill("b");
   EXPECT_FALSE(Acknowledged(Append("a", 1)));
   EXPECT_EQ(Status_("a").peers.at(0).trouble, "other words");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// lateness_test.cc — which lines may be silent for longer.
+// lateness_test.cc — which links may be silent for longer.
 #include "replicator/link/lateness.h"
 
 #include <gtest/gtest.h>

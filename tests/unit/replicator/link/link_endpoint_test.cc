@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The scheduler of a link and its window, on a simulated line; and what a receiver refuses.
+// The scheduler of a link and its window, on a simulated link; and what a receiver refuses.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -25,11 +25,11 @@ std::vector<std::string> NamesAt(const SimulatedLine::End& end) {
 }
 
 struct Beside {
-  double use = 0;  // of the line
+  double use = 0;  // of the link
   int64_t median_us = 0, most_us = 0;
 };
 
-// Sends a small new record every 100 ms. Returns how much later than on an idle line they arrive.
+// Sends a small new record every 100 ms. Returns how much later than on an idle link they arrive.
 Beside NewRecordsBeside(SimulatedLine* line, int64_t count) {
   const size_t bytes_before = line->far.arrived_bytes;
   const int64_t began_us = line->now_us;
@@ -81,7 +81,7 @@ TEST(LinkWindow, FollowsALineThatChanges) {
     line.Run(10 * kOneSecondUs);
     const Beside beside = NewRecordsBeside(&line, 40);
     EXPECT_GE(beside.use, 0.93);
-    // For a minute, a line that has become longer is taken for one with jitter.
+    // For a minute, a link that has become longer is taken for one with jitter.
     EXPECT_LE(beside.median_us, shape.trip_ms == 120 ? 70'000 : 30'000);
   }
 }

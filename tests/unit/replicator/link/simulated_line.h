@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// simulated_line.h — two ends of a link, and a line between them with a rate, a round trip, jitter
+// simulated_line.h — two ends of a link, and a network between with a rate, a round trip, jitter
 // and loss. Time is virtual, and a seed decides all chance.
 //
 // TCP runs below a link. So a lost segment arrives a little more than a round trip later, and holds
-// up all that follows it. The queue before the line has no limit.
+// up all that follows it. The queue before the link has no limit.
 #pragma once
 
 #include <gtest/gtest.h>
@@ -87,7 +87,7 @@ class SimulatedLine {
     }
     now_us = until_us;
   }
-  // What is on the line is lost, and a new link begins.
+  // What is in transit is lost, and a new link begins.
   void Cut() {
     ++link_;
     for (End* end : {&near, &far}) {
@@ -97,11 +97,11 @@ class SimulatedLine {
     Write(&near);
     Write(&far);
   }
-  // This end forgets everything. Cut the line after it.
+  // This end forgets everything. Cut the link after it.
   void Restart(End* end) {
     end->endpoint = std::make_unique<Endpoint>(std::make_unique<PlainCodec>(), now_us);
   }
-  // The share of the line that this many bytes take in this time.
+  // The share of the link that this many bytes take in this time.
   double Use(size_t bytes, int64_t time_us) const {
     return static_cast<double>(bytes) * 8 / static_cast<double>(shape.mbit * time_us);
   }
