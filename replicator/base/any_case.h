@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// any_case.h — searches a text as people do, to whom upper and lower case are the same.
+// any_case.h — case-insensitive search for a substring.
 //
 // Pure.
 #pragma once

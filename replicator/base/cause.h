@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cause.h — why something has failed, as data. A Status and an alarm carry it beside their
-// sentence, so that no decision has to read words.
+// sentence, so that no decision has to read the text.
 //
 // Pure.
 #pragma once

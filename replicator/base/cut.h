@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cut.h — takes a text apart from its beginning, one field at a time. Pure.
+// cut.h — splits a text at a delimiter, one field at a time. Pure.
 #pragma once
 
 #include <algorithm>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// escape.h — one function for each outlet where text from outside could become something else.
+// escape.h — escapes untrusted text, with one function for each kind of output.
 //
 // Names of tables, files and packages are chosen by others. Whoever writes such a name into a
-// terminal, an SQL file, a Markdown page, a proposed command or a message calls the function of
-// that outlet. HTML has EscapeHtml (node/http/html.h), and SQL statements have QuoteIdent and
+// terminal, an SQL file, a Markdown page, a proposed command or a message calls the function for
+// that output. HTML has EscapeHtml (node/http/html.h), and SQL statements have QuoteIdent and
 // QuoteLiteral (tools/common/postgres/connection.h).
 //
 // Pure functions. They take any bytes, and return valid UTF-8.

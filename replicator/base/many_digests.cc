@@ -22,8 +22,8 @@ constexpr size_t kSideBySideTextsMin = 8;
 // A longer text would hold its lane long after the others have ended.
 constexpr size_t kLaneBytesMax = size_t{8} << 10;
 
-// These are what the processor names. The library does not ask whether the system has switched the
-// wide registers on, but __builtin_cpu_supports does.
+// These are what the CPU names. The library does not ask whether the system has switched the wide
+// registers on, but __builtin_cpu_supports does.
 uint64_t ProcessorFeatures() {
   static const uint64_t features = imb_get_feature_flags();
   return features;

@@ -15,7 +15,7 @@
 
 namespace kembar {
 
-// Sha256({prefix, text}) for each text, in the way that is fastest on this processor.
+// Sha256({prefix, text}) for each text, in the way that is fastest on this CPU.
 std::vector<Digest> Sha256Each(std::string_view prefix, std::span<const std::string_view> texts);
 
 // The same, side by side even where that is slower. For tests; CanHashSideBySide must be true.

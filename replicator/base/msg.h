@@ -36,7 +36,7 @@ class Msg {
   // The numbers are sent between programs.
   enum class Kind : uint8_t {
     kPattern = 0,
-    kPlain = 1,     // a name, a path, a command, or the words of another program
+    kPlain = 1,     // a name, a path, a command, or the text of another program
     kLayout = 2,    // blanks, line breaks and signs between other messages
     kFinished = 3,  // an English sentence that Kembar has sent or stored with its values in it
     kNumber = 4,    // its points and commas are those of English
@@ -53,7 +53,7 @@ class Msg {
   Msg(Kind kind, std::string text, std::vector<Msg> values = {});
 
   static Msg Plain(std::string_view text) { return {Kind::kPlain, std::string(text)}; }
-  // Its pattern is looked for when it is shown. So a person's own words must be Plain.
+  // Its pattern is looked for when it is shown. So text that a person has typed must be Plain.
   static Msg Finished(std::string_view english) { return {Kind::kFinished, std::string(english)}; }
   static Msg Join(const std::vector<Msg>& parts, std::string_view between);
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// quota_allowance.h — how far records may go above a quota, at which contents stop.
+// quota_allowance.h — how far records may exceed a quota. File contents stop at the quota.
 #pragma once
 
 #include <algorithm>

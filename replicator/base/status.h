@@ -47,7 +47,7 @@ enum class Code : uint8_t {
 // A stable lower-case name such as "not-primary", for messages and JSON.
 std::string_view CodeName(Code code);
 
-// Tells failures of one code apart; see cause.h. No decision looks at the words.
+// Tells failures of one code apart; see cause.h. No decision depends on the text.
 enum class Cause : uint8_t;
 
 class [[nodiscard]] Status {

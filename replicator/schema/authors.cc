@@ -354,7 +354,7 @@ Status CheckAuthor(const KnownCaller* caller, std::string_view source, std::stri
             Msg("docs/auditor/security.md says who may write what")};
   }
   if (caller == nullptr) return {};
-  // A warm copy only reads, so its sign of life is a report, too.
+  // A warm standby only reads, so its sign of life is a report, too.
   if (caller->only_reports && rule.needs != WriteNeeds::kReport && rule.about != About::kAgent) {
     return LacksRightToWrite(*caller, item, Msg("more than the right \"report\""));
   }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// facts.cc — see facts.h. The JSON library throws when a member is missing or has another type.
-// Members are written in one order, so that equal facts have equal bytes.
+// facts.cc — see database_items.h. The JSON library throws when a member is missing or has another
+// type. Members are written in one order, so that equal facts have equal bytes.
 #include "replicator/schema/facts.h"
 
 #include <algorithm>

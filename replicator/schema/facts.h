@@ -108,7 +108,7 @@ struct SqlTables {
 std::string EncodeSqlTables(const SqlTables& tables);
 Result<SqlTables> DecodeSqlTables(std::string_view payload);
 
-// Rows were replaced or deleted while these tables awaited their first copy. So what the log had
+// Rows were replaced or deleted while these tables awaited their initial sync. So what the log had
 // may now be only there. A name that is not known is "?". An empty list ends the mark.
 std::string UncopiedItem(const std::string& source);
 std::string EncodeUncopied(const std::set<TableName>& tables);

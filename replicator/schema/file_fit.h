@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// file_fit.h — whether a content is the one that a row means. A package's state and each plan of a
-// restore ask here, so they agree.
+// file_fit.h — whether a file matches the row that refers to it. A package's state and each plan of
+// a restore ask here, so they agree.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// fit.h — fits a row that was recorded in one shape of its table to another shape.
+// fit.h — converts a row from one definition (shape) of its table to another.
 //
 // A column is known by its number. Where the numbers are not known, or belong to another table or
 // database, it is known by its name. Nothing is guessed: a value that does not follow from the row

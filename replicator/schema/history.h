@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// history.h — what the records of a log's tables add up to: the names of each table, its shape at
-// an index, its last whole copy, and its open mark.
+// history.h — the schema history in a log: the names of each table, its shape at an index, its last
+// whole copy, and its open mark.
 //
 // A *copy* says that the log has all rows of the table. A *mark* says that the table awaits a copy.
 //
@@ -84,7 +84,7 @@ class SchemaHistory {
   std::set<TableName> NamesOf(const TableId& table) const;
   std::vector<const TableRecord*> RecordsOf(const TableId& table) const;  // the oldest first
   const TableRecord* LastCopyOf(const TableId& table) const;
-  // Several identities are one table after a dump, or if it was made anew under its name.
+  // Several identities are one table after a dump, or if it was recreated under its name.
   TableCourse CourseOf(const std::set<TableId>& tables) const;
   // Whether one table has had both names.
   bool ShareTable(const TableName& a, const TableName& b) const;

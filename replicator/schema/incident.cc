@@ -92,7 +92,7 @@ Incident DecodeIncident(const std::string& name, const IncidentJson& json, int64
   return incident;
 }
 
-// The end of an expiry must not end the incident into which it grows at the same moment.
+// The end of an expiry must not end the incident into which it grows at the same time.
 std::string NameOfIncidentEnd(const Incident& incident) {
   return incident.id + (incident.expiry ? "-expiry/" : "/") + incident.source;
 }

@@ -72,7 +72,7 @@ struct Incident {
 inline constexpr size_t kIncidentRowsMax = 400;
 
 // False: the newest state of the log has all that the source has lost, and recording goes on. Then
-// no warm copy must stand still, and no restore needs a choice.
+// no warm standby must pause, and no restore needs a choice.
 inline bool SpoilsNewest(const Incident& incident) {
   if (incident.expiry) return false;
   return incident.kind != IncidentKind::kRowsVanished || incident.held < incident.lost;
@@ -149,7 +149,7 @@ class IncidentBook {
   std::set<std::string> routines_;
 };
 
-// Returns the incident with the earliest last good moment; null if `incidents` is empty.
+// Returns the incident with the earliest last good time; null if `incidents` is empty.
 const Incident* EarliestIncident(const std::vector<Incident>& incidents);
 // The last good record of a log with these open incidents; 0 if none spoils its newest state.
 uint64_t LastGoodIndex(const std::vector<Incident>& open);

@@ -28,7 +28,7 @@ enum class Flaw : uint8_t {
   kNotWhole,     // this node lacks a part of the content
   kSizeDiffers,  // the application states another size
   kHashDiffers,  // the application states another hash
-  kReleased,     // the sites have agreed to delete the content. Only a past moment shows this
+  kReleased,     // the sites have agreed to delete the content. Only seen as of a past time
   kEmptied,      // the file had a content and is empty now, while its row states no size
 };
 // Whether a package with such a document is incomplete.
@@ -50,10 +50,10 @@ struct NeededDocument {
   Digest sha256{};             // of the whole file
   uint64_t stated_size = 0;    // set for kSizeDiffers: what the application states
   std::string algorithm = {};  // of the hash that the application states; empty: it states none
-  // Its row is newer than the moment of the documents, so the flaw is no lack yet.
+  // Its row is newer than the recovery point of the files, so the flaw is no lack yet.
   bool arriving = false;
   std::string name = {};     // what the application calls the file; empty: the mapping does not say
-  std::string release = {};  // set for kReleased: the id of the order
+  std::string release = {};  // set for kErased: the id of the order
 
   bool lacks() const { return IsLack(flaw) && !arriving; }
 };

@@ -17,7 +17,7 @@ constexpr Feature kFeatures[] = {
     {"kept-keys", 2},
     // A link waits for a record as long as its bytes arrive. Protocol 1 waits for 5 seconds.
     {"slow-records", 2},
-    // Nodes tell each other of damage and mend it. A mirror can leave a gap for lost records.
+    // Nodes tell each other of damage and repair it. A mirror can leave a gap for lost records.
     {"repairs", 2},
     // A link sends small pieces by priority, compresses new records, and goes on after a cut.
     {"packets", kPacketsProtocol},

@@ -48,7 +48,7 @@ struct Feature {
   std::string_view name;  // for programs, such as "kept-keys"
   uint32_t protocol;      // the first protocol that has it
 };
-// Nodes let contents of documents go. An older one would ask for them for ever.
+// Nodes erase contents of documents. An older one would ask for them for ever.
 inline constexpr Feature kReleaseFeature{"release", 4};
 // One record holds the reports of both captures. An older node would miss that of the database.
 inline constexpr Feature kJointReportsFeature{"joint-reports", 4};

@@ -16,7 +16,7 @@ constexpr size_t kReleaseIdDigits = 16;
 constexpr size_t kReleaseSitesMax = 128;
 constexpr size_t kReleaseOrderBytesMax = 21 * kReleasePutsMax + (size_t{256} << 10);
 constexpr size_t kReleaseSealBytesMax = size_t{32} << 10;
-// In the order of ReleaseAct.
+// In the order of ErasureAct.
 constexpr std::array<std::string_view, 4> kReleasePrefixes = {
     kReleasePrefix, kReleaseSignedPrefix, kReleaseCancelledPrefix, kReleaseDonePrefix};
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_order.h — the items with which the sites of a log agree to let contents of documents go.
+// release_order.h — the items with which the sites of a log agree to erase contents of documents.
 //
 //   release/ID                 the order: which puts, and why. ID begins its payload's SHA-256
 //   release-signed/ID/SITE     a person of that site has signed it at that site's node
 //   release-cancelled/ID       a person has cancelled it
-//   release-done/ID/SITE       that site has let the contents go
+//   release-done/ID/SITE       that site has erased the contents
 //
 // All are in the package "-". No record can order a node to delete. Each node decides by what it
 // has stored itself (replicator/release/rules.h).
@@ -44,7 +44,7 @@ struct ReleaseOrder {
   std::string reason;              // one line of UTF-8
   bool operator==(const ReleaseOrder&) const = default;
 };
-// kInvalid says which rule of ReleaseOrder it breaks.
+// kInvalid says which rule of ErasureOrder it breaks.
 Status ValidateReleaseOrder(const ReleaseOrder& order);
 std::string EncodeReleaseOrder(const ReleaseOrder& order);
 // Accepts any bytes. kCorrupt: it is no valid order. An unknown key makes it invalid too, because
@@ -63,7 +63,7 @@ struct ReleaseName {
   bool operator==(const ReleaseName&) const = default;
 };
 std::string ReleaseItem(const ReleaseName& name);
-// Nothing: ReleaseItem has not made this name.
+// Nothing: ErasureItem has not made this name.
 std::optional<ReleaseName> ParseReleaseItem(std::string_view item);
 
 // What a person signs with his certificate (SignOrder in proto/wire/signed_order.h).
@@ -75,7 +75,7 @@ std::string ReleaseTextOfSite(ReleaseAct act, const Digest& digest, std::string_
 // The payload of a signature, and of the item that says that a site is done.
 struct ReleaseSeal {
   std::string person;             // who has signed at that site
-  std::string note;               // ReleaseTextOfSite as a signed note (replicator/log/note.h)
+  std::string note;               // ErasureTextOfSite as a signed note (replicator/log/note.h)
   std::string signed_order = {};  // the person's own signature; empty without certificates
   bool operator==(const ReleaseSeal&) const = default;
 };

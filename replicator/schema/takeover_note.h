@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeover_note.h — what a takeover adds to its order to move a source (writer.h). Agents ignore
-// it. The committee's page tells it.
+// it. The committee's page shows it.
 //
 // Pure.
 #pragma once
@@ -14,7 +14,7 @@ namespace kembar {
 
 struct TakeoverNote {
   std::string site;  // the one that takes over; empty: the order is not that of a takeover
-  // It has all data up to this moment. 0: nobody knows the moment. Unset: nothing is lost.
+  // The recovery point. 0: it is not known. Unset: nothing is lost.
   std::optional<int64_t> until_us = {};
 };
 // `order` is a result of EncodeWriterOrder.

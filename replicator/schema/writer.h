@@ -18,7 +18,7 @@
 namespace kembar {
 
 enum class WriterItem : uint8_t {
-  kClaim,     // by the writer: a Claim
+  kClaim,     // by the writer: a WriterClaim
   kReply,     // by the writer: a WriterReply
   kQuestion,  // by another agent: is the writer alive?
   kFlush,     // by a person: record all that the source has accepted
@@ -63,7 +63,7 @@ struct WriterOrder {
   std::string of;         // the id of the claim that it is about; empty: there was no claim
   std::string host = {};  // only for a move: the only machine that may take the source; empty: any
   int64_t time_us = 0;    // when it was appended; it is not in the payload
-  // Only for a move: the new place lacks the files that the first copy had not sent.
+  // Only for a move: the new place lacks the files that the initial sync had not sent.
   bool first_copy_lost = false;
   // Its TakeoverNote says that it is no takeover. An order of an older release may be one.
   bool plain = false;
