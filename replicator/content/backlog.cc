@@ -27,7 +27,7 @@ void Backlog::Add(std::span<const DocumentChunks> documents, std::span<const Dig
   for (const DocumentChunks& document : documents) {
     if (!LacksAChunk(document, not_held) || !missing_.insert(document.index)) continue;
     shared_.reset();
-    // When such a record is mended, the ledger goes back to it.
+    // When such a record is repaired, the ledger goes back to it.
     if (!HasUnreadableRecord(document)) Enter(document, not_held, listed_ < open_max_);
   }
 }
@@ -242,7 +242,8 @@ void Backlog::GiveNew(size_t max, int64_t now_us, std::vector<Digest>* out) {
   }
 }
 
-// Chunks that no site has are asked for again and again. They leave half of the room to the others.
+// Chunks that no site has are asked for again and again. They leave half of the capacity to the
+// others.
 std::vector<Digest> Backlog::Next(size_t max, int64_t since_us, int64_t now_us) {
   std::vector<Digest> digests;
   const auto repeat = [&, last_turn = turns_](size_t most) {

@@ -19,7 +19,7 @@ constexpr size_t kAwaitedChunksMax = 16'384;
 constexpr int64_t kAsksRepeatedUs = 600'000'000;  // an upload that still waits asks again by then
 constexpr size_t kUploadersHeardMax = 16;
 constexpr size_t kUnwantedChunksMax = 262'144;
-// As ChunkMark::since_us: it has arrived after it was released or given up, so it gets no week.
+// As ChunkMark::since_us: it has arrived after it was erased or given up, so it gets no week.
 constexpr int64_t kCameLateUs = 1;
 // As ChunkMark::since_us: it was found in a pack, and its week has not begun.
 constexpr int64_t kFoundInPackUs = INT64_MAX - 1;
@@ -59,8 +59,8 @@ Status ForEachUnneeded(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<con
     if (!sweep.MayGo(chunk, mark)) return {};
     ASSIGN_OR_RETURN(const bool is_named, shelf->IsNamed(chunk));
     if (!is_named) return act(chunk);
-    // Its record came first. Before its week ends, a mark may still guard a record against a
-    // release.
+    // Its record came first. Before its week ends, a mark may still guard a record against an
+    // erasure.
     using enum ChunkSweep::Cause;
     if (sweep.cause != kGivenUp && sweep.cause != kNoRoom) shelf->SetMark(chunk, std::nullopt);
     return {};
@@ -105,7 +105,7 @@ ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh) 
   if (!before) return fresh;
   if (fresh.since_us == kCameLateUs) return *before;
   fresh.asked = fresh.asked || before->asked;
-  // Whoever has asked for it is in the mark already. A copy that was still on the line adds nobody.
+  // Whoever has asked for it is in the mark already. A copy that was still in transit adds nobody.
   fresh.claim = fresh.claim.uploader == 0 ? before->claim : JointClaim(before->claim, fresh.claim);
   return fresh;
 }
@@ -128,7 +128,7 @@ Status ChunkUploads::Ask(ChunkShelf* shelf, const Digest& chunk, blob::UploadCla
   ASSIGN_OR_RETURN(const std::optional<ChunkMark> before, shelf->MarkOf(chunk));
   ASSIGN_OR_RETURN(const bool is_held, shelf->IsHeld(chunk));
   if (!is_held) Await(chunk, claim, now_us);
-  // A chunk that is here without a mark has its record, so only a release can take it.
+  // A chunk that is here without a mark has its record, so only an erasure can take it.
   if (!before && (!is_held || !notes_asks_)) return {};
   ChunkMark mark = before ? RenewedMark(*before, now_us) : ChunkMark{.since_us = now_us};
   mark.asked = mark.asked || notes_asks_;
@@ -161,7 +161,7 @@ ChunkMark ChunkUploads::FreshMark(const Digest& chunk, int64_t now_us) const {
   return {.since_us = now_us, .asked = notes_asks_, .claim = awaited->second};
 }
 
-// A chunk may have been on the line while it was given up.
+// A chunk may have been in transit while it was given up.
 void ChunkUploads::Stored(const Digest& chunk) {
   if (unwanted_.erase(chunk) > 0) came_late_ = true;
   const auto awaited = awaited_.extract(chunk);
@@ -245,7 +245,7 @@ bool RecordsHere::HasAllRecords(const ReplicaStatus& status) const {
          ledger_to >= status.commit_index;
 }
 
-// A log that is over its quota gains nothing from the room of another log.
+// A log that is over its quota gains nothing from the disk space of another log.
 std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs) {
   const bool disk_lacks = std::ranges::any_of(logs, [](const auto& log) {
     return log.second.waits && log.second.disk_refuses && !log.second.over_quota;

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-// chunk_rule.h — the one rule that says whether a site may delete a chunk. The node and the
-// simulator both call it, each with its own ChunkShelf.
+// chunk_rule.h — garbage collection: when a site may delete a chunk. The node and the simulator
+// both call it, each with its own ChunkShelf.
 //
 // A chunk never goes while a record needs it: one in the ledger, one after it, or one in
 // quarantine. Between an upload's question and its record, only the chunk's *mark* protects it. A
 // chunk that no record needs goes for one of four causes:
 //
 //   the week     nobody has stored it or asked for it for a week
-//   a release    its records are released, and no upload has asked for it since the order
+//   an erasure   its records are erased, and no upload has asked for it since the order
 //   given up     one uploader alone has asked for it and has given it up, and this site holds all
 //                records that the primary had then
-//   no room      only `import contents` has asked for it, and needed data lacks the room
+//   no space     only `import contents` has asked for it, and needed data lacks disk space
 //
 // A chunk that was *found* in a pack may belong to a record that has not come back yet. So its week
 // begins only when the site has proven that it holds the records of the log.
@@ -39,7 +39,7 @@ struct ReplicaStatus;
 // Says that a chunk waits for a record. docs/internals/formats.md has its bytes.
 struct ChunkMark {
   int64_t since_us = 0;
-  bool asked = false;            // an upload has asked for it while a release was open
+  bool asked = false;            // an upload has asked for it while an erasure was open
   blob::UploadClaim claim = {};  // the newest one, if all who have asked are one uploader
   bool operator==(const ChunkMark&) const = default;
 };
@@ -53,7 +53,7 @@ ChunkMark DecodeChunkMark(std::string_view bytes, std::string_view claim = {});
 ChunkMark MarkOfStored(const std::optional<ChunkMark>& before, ChunkMark fresh);
 // The mark of a chunk that the index has lacked, and that was found in a pack.
 ChunkMark MarkOfFound(const std::optional<ChunkMark>& before, const ChunkMark& fresh);
-// Whether this record takes the marks of its chunks away. `ordered_to` is as in ReleaseNews.
+// Whether this record takes the marks of its chunks away. `ordered_to` is as in ErasureNews.
 bool RecordEndsMarks(uint64_t index, uint64_t ordered_to);
 
 // The chunks of one log at one site. It decides nothing.
@@ -88,20 +88,20 @@ struct RecordsHere {
   bool HasAllRecords(const ReplicaStatus& status) const;
 };
 
-// The room of one log at a site.
+// The disk space of one log at a site.
 struct RoomOfLog {
   bool over_quota = false;
-  bool disk_refuses = false;  // the disk with the chunks of all logs has no room for this log
+  bool disk_refuses = false;  // the disk with the chunks of all logs has no space for this log
   bool waits = false;         // it needs chunks that are not here, or its records are refused
 };
 // The logs whose carried chunks must go. All of them go at once: nobody knows which disk was the
-// wrong one, and a pack that loses all its chunks gives room back without needing any.
+// wrong one, and a pack that loses all its chunks frees space without needing any.
 std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs);
 
 // What a site remembers about the uploads of one log. A restart may forget all of it.
 class ChunkUploads {
  public:
-  // Whether a release is open, as in ReleaseNews::notes_asks.
+  // Whether an erasure is open, as in ErasureNews::notes_asks.
   void NoteAsks(bool on) { notes_asks_ = on; }
 
   // An upload asks for a chunk. Call this from ChangeEach, before the upload gets its answer.
@@ -111,8 +111,8 @@ class ChunkUploads {
   // The `fresh` for MarkOfStored. Call Stored when the chunk has its mark.
   ChunkMark FreshMark(const Digest& chunk, int64_t now_us) const;
   void Stored(const Digest& chunk);
-  // This chunk is released or given up. A copy may still be on the line, and must then go as soon
-  // as it is here. Call this from ChangeEach.
+  // This chunk is erased or given up. A copy may still be in transit, and must then go as soon as
+  // it is here. Call this from ChangeEach.
   Status NoteUnwanted(ChunkShelf* shelf, const Digest& chunk);
 
   void Hear(blob::Abandon abandon, int64_t now_us);
@@ -154,7 +154,7 @@ struct ChunkSweep {
     kGivenUp,
     kNoRoom,
     kRelease,
-    kReleaseAgain,  // a release that was carried out earlier, so that uploads were not noted since
+    kReleaseAgain,  // an erasure that was carried out earlier, so that uploads were not noted since
   };
   Cause cause = Cause::kWeek;
   int64_t now_us = 0;
@@ -166,11 +166,11 @@ struct ChunkSweep {
 
 // Takes out the chunks that records outside the ledger need (outside_ledger.h). May be empty.
 using SpareChunks = std::function<Status(std::set<Digest>* chunks)>;
-// For all causes but a release. A chunk that is spared waits for another week.
+// For all causes but an erasure. A chunk that is spared waits for another week.
 Status SweepMarked(ChunkShelf* shelf, const ChunkSweep& sweep, const SpareChunks& spare);
 // Begins the week of the found chunks that the ledger does not name. HasAllRecords must hold.
 Status BeginWeekOfFound(ChunkShelf* shelf, int64_t now_us);
-// For a release. Its keeper has spared what records outside the ledger need.
+// For an erasure. Its coordinator has spared what records outside the ledger need.
 Status SweepThese(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<const Digest> chunks);
 
 }  // namespace kembar

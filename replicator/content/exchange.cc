@@ -146,7 +146,8 @@ struct Exchange::Impl {
     if (wanted.assigned.empty()) Assign(id);
   }
 
-  // Asks the next source that is linked and has room. If there is none, the chunk is forgotten.
+  // Asks the next source that is linked and can take more. If there is none, the chunk is
+  // forgotten.
   void Assign(const ChunkId& id) {
     const auto it = wanted_.find(id);
     Wanted& wanted = it->second;
@@ -348,7 +349,7 @@ struct Exchange::Impl {
     return std::min({most, kPieceBytesMax, first.chunk->size() - first.offset});
   }
 
-  // Whether a piece is ready and the link has room for it. The rate is checked apart.
+  // Whether a piece is ready and the link can take it. The rate is checked apart.
   bool MaySend(const Peer& peer) const {
     const Outgoing& out = peer.out;
     if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;

@@ -57,7 +57,7 @@ struct Received {
   std::string peer;
   Message message;
 };
-struct Looked {  // the answer to a Look; empty when this node does not know the log
+struct Looked {  // the answer to a Lookup; empty when this node does not know the log
   std::string peer;
   std::string log;
   std::vector<Digest> held;
@@ -116,7 +116,7 @@ struct Send {
   std::string peer;
   Message message;
 };
-struct Look {  // Which of these chunks are held here? Looked answers it.
+struct Look {  // Which of these chunks are held here? LookupDone answers it.
   std::string peer;
   std::string log;
   std::vector<Digest> digests;
@@ -137,7 +137,7 @@ struct Ensured {  // enough mirrors hold all chunks of this Ensure
 struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
   Msg lacking;           // which mirror lacks how many chunks, and why if that is known
-  bool no_room = false;  // too few mirrors have room for them
+  bool no_room = false;  // too few mirrors have disk space for them
   Cause cause = {};      // kNoSpace: at least one has none
 };
 

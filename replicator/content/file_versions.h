@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// file_versions.h — what the earlier versions of files tell where no row states anything: which
-// files a folder has lost, and whether an empty file once had a content.
+// file_versions.h — reads earlier versions to find damage that no row's size or hash shows: files
+// deleted from a folder, and files that were truncated to zero.
 //
 // Thread-safety: pure functions over a Store, which may be read from any thread.
 #pragma once

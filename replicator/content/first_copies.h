@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// first_copies.h — which first copies of a log are unfinished, so that a package may lack something
-// that no record tells of.
+// first_copies.h — which initial syncs of a log are unfinished, so that a package may lack data
+// without any record showing it.
 //
 // Thread-safety: a pure function over a Store, which may be read from any thread.
 #pragma once
@@ -15,7 +15,7 @@ namespace kembar {
 
 struct InitialSyncs {
   bool of_rows = false;   // a database has not copied each of its tables once
-  bool of_files = false;  // a directory has not named a moment
+  bool of_files = false;  // a directory has not reported a recovery point
   bool by_paths = false;  // and its files may belong to a package whose rows do not name them
   uint64_t lost_at = 0;   // the record at which a takeover has given up rows or such files, or 0
   bool operator==(const InitialSyncs&) const = default;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // history.h — all that has happened to one package: its own records, each version of the files to
-// which its rows have led, and the rows on the way. `package history`, the page, the statement and
-// `restore package` all show this. A proof follows the same links (replicator/proof/links.h).
+// which its rows have led, and the rows on the way. `package history`, the page, the outage report
+// and `restore package` all show this. A proof follows the same links (replicator/proof/links.h).
 //
 // Time and memory follow the versions of this package and of its files, not the size of the log.
 //

@@ -79,7 +79,7 @@ struct PackageInfo {
   // With InventoryScope::mark_lacks: a number for each document that the log lacks, or that
   // differs. It is the same at all sites, and changes if the file comes back and is lost again.
   std::vector<NameId> lacks = {};
-  bool awaits_first_copy = false;  // it may get more than its records tell; see first_copies.h
+  bool awaits_first_copy = false;  // it may get more than its records tell; see initial_syncs.h
   // The items of files that its rows lead to, although no rule assigns them to it.
   std::vector<std::string> unassigned_documents = {};
 };

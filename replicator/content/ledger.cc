@@ -110,7 +110,7 @@ Result<LedgerStep> StepBack(const Store& store, const std::string& log, const Le
   const Result<Digest> root = store.RootAt(log, at.index);
   const bool only_mended = at.unreadable != 0 && root.ok() && *root == at.root;
   if (to >= at.index && !only_mended) to = 0;
-  // A damaged record may have been mended, so it must be read again.
+  // A damaged record may have been repaired, so it must be read again.
   if (at.unreadable != 0) to = std::min(to, at.unreadable - 1);
   LedgerStep back{.cut = true, .position = {.index = to, .root = merkle::EmptyRoot()}};
   if (to == 0) return back;
@@ -162,7 +162,7 @@ Told Ledger::Others() const {
   return others;
 }
 
-// A node does not list a document as missing that it has released.
+// A node does not list a document as missing that it has erased.
 bool Ledger::CanBeFilledBy(const std::set<std::string>& nodes,
                            const std::set<uint64_t>* released) const {
   for (const auto& [node, holding] : Others()) {

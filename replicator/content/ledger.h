@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // ledger.h — the ledger of one log's documents. It knows which of them are whole at this node, and
-// what other nodes said about theirs. "Whole" means that the node holds all chunks of the document.
+// what other nodes report about theirs. "Whole" means that the node holds all its chunks.
 //
 // It is a fold over the log (replicator/log/fold.h): it can be applied, rewound and rebuilt. Its
 // position says up to which record it has come, and which Merkle root the log has there. StepOf
@@ -35,25 +35,25 @@
 
 namespace kembar {
 
-// The documents of one log at this node, at one moment.
+// A snapshot of the documents of one log at this node.
 struct DocumentsHere {
   uint64_t checked_to = 0;                       // records up to this index were checked; 0: none
   std::shared_ptr<const PackedIndices> missing;  // indices of documents that are not whole
   // The packages of records that this node cannot read; null: there are none. The empty name says
   // that any package may be among them.
   std::shared_ptr<const std::set<std::string>> damaged = nullptr;
-  // The puts whose contents this node has let go on purpose, each with the id of its order; null:
-  // there are none. They are not among `missing`.
+  // The puts whose contents this node has erased, each with the id of its order; null: there are
+  // none. They are not among `missing`.
   std::shared_ptr<const std::map<uint64_t, std::string>> released = nullptr;
   bool operator==(const DocumentsHere&) const = default;  // compares the pointers
 };
 
 // What a node says about its documents of one log.
 struct Holding {
-  uint64_t known_to = 0;          // the statement covers records up to this index; 0: none
+  uint64_t known_to = 0;          // the report covers records up to this index; 0: none
   uint64_t epoch = 0;             // the epoch of record known_to
   std::vector<uint64_t> missing;  // indices of documents that are not whole there, ascending
-  // The releases that are cancelled there. So a cancel reaches the other sites without a record.
+  // The erasures that are cancelled there. So a cancel reaches the other sites without a record.
   std::vector<std::string> cancelled = {};
 
   // Whether the document of this record is known to be whole there.
@@ -114,7 +114,7 @@ class Ledger {
   void Stored(std::span<const Digest> digests) { backlog_.Stored(digests); }
   // Notes that this chunk is not held any more. `documents` are the records that refer to it.
   void Lost(const Digest& digest, std::span<const uint64_t> documents);
-  // Notes that these documents do not need their chunks any more, because they are released.
+  // Notes that these documents do not need their chunks any more, because they are erased.
   void Drop(std::span<const DocumentChunks> documents) { backlog_.Drop(documents); }
 
   DocumentsHere Documents() const { return {position_.index, backlog_.Shared()}; }
@@ -135,7 +135,7 @@ class Ledger {
   // with loss, an index can mean another record. Two logs are equal up to a record if both have a
   // record with its index and epoch (docs/internals/protocol.md).
   Told Others() const;
-  // Whether one of `nodes` holds a document that is missing here. `released` may be null.
+  // Whether one of `nodes` holds a document that is missing here. `erased` may be null.
   bool CanBeFilledBy(const std::set<std::string>& nodes, const std::set<uint64_t>* released) const;
 
  private:

@@ -75,7 +75,7 @@ struct PieceAck {  // the highest Piece::sent that has arrived
   uint64_t sent = 0;
 };
 struct DiskFull {  // the sender refuses chunks
-  // Both are set if this lasts until somebody makes room. An older node sets neither.
+  // Both are set if this lasts until somebody frees disk space. An older node sets neither.
   std::string log = {};
   std::string why = {};
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// push.h — an Ensure that has no answer yet: what each mirror still lacks. A part of exchange.cc.
+// push.h — a pending push of chunks (Ensure): what each mirror still lacks. A part of exchange.cc.
 //
 // Pure.
 #pragma once
@@ -56,7 +56,7 @@ struct Push {
     if (refusal.log == log && target != mirrors.end()) target->second.no_room = refusal.why;
   }
 
-  // Whether it cannot succeed until somebody makes room.
+  // Whether it cannot succeed until somebody frees disk space.
   bool LacksRoom() const {
     size_t full = 0;
     for (const auto& [name, target] : mirrors) {

@@ -44,7 +44,7 @@ class Rewrites::Reader {
   Reader(const Store& store, std::string log, uint64_t as_of)
       : store_(store), log_(std::move(log)), as_of_(as_of) {}
 
-  // `home` is the package whose history is asked for.
+  // `asked_package` is the package whose history is asked for.
   Result<MaybeVersion> OriginOf(const ItemVersion& put, const ItemVersion* before,
                                 const std::string& home) {
     const bool is_row = IsRowItem(put.item);
@@ -90,7 +90,7 @@ class Rewrites::Reader {
   }
 
  private:
-  // Empty if it is damaged, or is not in sight.
+  // Empty if it is damaged, or is not visible.
   Result<Record> RecordAt(uint64_t index) const {
     Result<Record> record =
         index == 0 || index > as_of_ ? Record() : ReadRecord(store_, log_, index);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// rewrites.h — tells the records that changed nothing in the application from those that did.
+// rewrites.h — distinguishes real changes from records that only repeat a row or a file.
 //
 // The agent writes a row or a file again after a new mapping, a migration or a lost slot. Real
 // changes may come in the same batch, so only the values decide. A put is a rewrite if the version

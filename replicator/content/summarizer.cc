@@ -68,7 +68,7 @@ Result<bool> PackageSummarizer::Walk(const std::string& only, bool with_gone,
   return going;
 }
 
-// Adds the newest version of a living item, or of a statement.
+// Adds the newest version of a living item, or of a package's attribute.
 void PackageSummarizer::Add(const ItemVersion& version, PackageSummary* summary) {
   if (version.item == kTitleItem) {
     summary->title = version.title;

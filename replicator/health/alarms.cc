@@ -28,7 +28,8 @@ std::string Mebibytes(uint64_t bytes) { return std::to_string(bytes >> 20); }
 
 uint64_t PercentOf(uint64_t part, uint64_t all) { return all == 0 ? 0 : part * 100 / all; }
 
-// A few new files on their way are daily work. Damage and a lack of room have their own alarms.
+// A few new files on their way are daily work. Damage and a lack of disk space have their own
+// alarms.
 bool IsBeingFilled(const NodeFacts& node, const LogFacts& log) {
   if (node.documents_refused || !log.space.refused.empty()) return false;
   const auto site = std::ranges::find(log.proof.sites, node.node, &SiteProof::name);

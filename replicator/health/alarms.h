@@ -44,7 +44,7 @@ struct SourceSeen {
 // Where an office works. Each is empty if it is not known.
 struct OfficeSites {
   std::string home = {};         // the log's first primary site
-  std::string application = {};  // SPSE runs there: at home, or at the site of the last takeover
+  std::string application = {};  // SPSE runs there: the original site, or the last takeover's
   bool after_incident = false;   // that takeover has answered one (MayFollowBreakIn)
 };
 
@@ -94,7 +94,7 @@ struct LogFacts : ReplicaStatus {
   std::shared_ptr<const AcceptedGaps> accepted = {};  // by people of this site; may be null
   // The node has not looked at the packages that it had at its start, or their count has failed.
   bool uncounted = false;
-  std::vector<Alarm> releases = {};  // about orders to let contents go
+  std::vector<Alarm> releases = {};  // about orders to erase contents
   // While the log's index is being made: how many records it has. Then `followed` is false.
   std::optional<uint64_t> indexed_to = {};
   // While its packs are read for the index of chunks: how much of that is done.
@@ -111,7 +111,7 @@ struct LogFacts : ReplicaStatus {
 // The bucket in which a node keeps its packs.
 struct BucketFacts {
   std::string fault;         // why it cannot be used; empty: it can
-  bool room_full = false;    // new chunks are refused, because the local room is full
+  bool room_full = false;    // new chunks are refused, because the local limit is reached
   uint64_t room_bytes = 0;   // how much the packs on the local disk may take
   uint64_t local_bytes = 0;  // how much they take
   uint64_t packs = 0;        // how many packs are in the bucket
@@ -149,7 +149,7 @@ struct NodeFacts {
   CertificateExpiries ends = {};      // of the other certificates of this server
   std::string access_unreadable;      // why access.toml cannot be used; empty: it can
   std::string access_mistake;         // its entries that have no effect; empty: none
-  std::string revocation_mistake;     // in the file of authorities; empty: none
+  std::string revocation_mistake;     // in the file of CA certificates; empty: none
   std::string config_mistake;         // the same for the configuration
   std::string page_fault;             // why the committee cannot use its page; empty: it can
   std::string not_mounted;            // the mount point of the data directory, if it is bare

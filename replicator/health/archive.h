@@ -38,7 +38,7 @@ std::string EncodeArchiveReport(const ArchiveReport& report);
 ArchiveReport DecodeArchiveReport(std::string_view payload);
 
 // The alarms of one archive, the worst first. A run that fails is no alarm until the archive is
-// overdue, because a thin line is often cut.
+// overdue, because a slow link is often cut.
 std::vector<Alarm> ArchiveAlarms(const ArchiveReport& report, int64_t now_us);
 // Returns the first of these alarms that is about this archive; null: none is.
 const Alarm* FindArchiveAlarm(const std::vector<Alarm>& alarms, const std::string& name);

@@ -203,12 +203,12 @@ enum class Demand : uint8_t {
 enum class Field : uint8_t {
   kNumber,  // a count, a size or a duration
   kDate,
-  kReason,    // the words of an error, for people only
+  kReason,    // the text of an error, for people only
   kExamples,  // some files, tables or packages, for people only
   kSite,
   kSource,
   kHost,
-  kName,  // of an archive, a warm copy, an erasure, a program or an institution
+  kName,  // of an archive, a warm standby, an erasure, a program or an institution
   kIncident,
   kPackages,  // how many an incident concerns
   kWorth,
@@ -303,7 +303,7 @@ bool CountsFor(const Alarm& alarm, const std::string& log);
 bool IsNote(const Alarm& alarm);
 // The capture that it is about; empty: none.
 std::string CaptureOf(const Alarm& alarm);
-// For an alarm of another program. One of an older release names no cause, so its words are read.
+// For an alarm of another program. One of an older release names no cause, so its text is read.
 Alarm WithCause(Alarm arrived, std::string_view cause_name);
 // What to do about this alarm alone, as one line. situation.h also knows the office.
 Msg AdviceOf(const Alarm& alarm);

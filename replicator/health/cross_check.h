@@ -105,7 +105,7 @@ class CrossCheck {
 
   // Call it at the end of the log. `other_until_us` is the recovery point of the other capture.
   const Doubt& Decide(int64_t other_until_us, int64_t now_us);
-  // Whether Decide has stopped for lack of Start::known. Then begin again at Doubt::from.
+  // Whether Decide has stopped for lack of Start::known. Then begin again at SourceDoubt::from.
   bool needs_census() const { return needs_census_; }
   const Start& state() const { return state_; }
 
@@ -143,7 +143,7 @@ class CrossCheck {
 
   Start state_;
   int64_t last_other_write_us_;  // it is later than that of `state_` if it has come too late
-  bool before_confirmation_;     // the records before Doubt::confirmed_at are being read again
+  bool before_confirmation_;     // the records before SourceDoubt::confirmed_at are read again
   std::vector<Half> halves_;     // in the order of the log
   size_t most_bids_ = 0;         // the most overdue bids that this alarm has had
   size_t with_known_files_ = 0;  // transactions among the halves that name files which the log has

@@ -11,7 +11,7 @@
 
 namespace kembar {
 
-// What one disk has damaged of one log, and is not mended yet. Nodes tell each other.
+// What one disk has damaged of one log, and is not repaired yet. Nodes tell each other.
 struct DamageReport {
   uint64_t records = 0;
   uint64_t documents = 0;
@@ -29,8 +29,8 @@ struct LogDamage {
 };
 
 struct DiskHealth {
-  std::string files = {};     // damaged files that are not mended yet; empty: none
-  uint64_t repairs = 0;       // how often damage was mended in this data directory
+  std::string files = {};     // damaged files that are not repaired yet; empty: none
+  uint64_t repairs = 0;       // how often damage was repaired in this data directory
   int64_t scrubbed_us = 0;    // all data was read from the disk since this time; 0: not known
   int64_t scrub_every_s = 0;  // how old that reading may get; 0: any age
 };

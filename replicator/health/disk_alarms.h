@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_alarms.h — the alarms about the room on a node's disk (docs/more/space.md).
+// disk_alarms.h — the alarms about the free space on a node's disk (docs/more/space.md).
 //
 // Pure.
 #pragma once

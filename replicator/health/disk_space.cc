@@ -15,7 +15,7 @@ namespace {
 // A refused log is accepted again when this fraction of the node's reserve is free in addition.
 constexpr uint64_t kSlackDivisor = 8;
 constexpr double kDaysMax = 3'650;
-// What frees room may use this fraction of the node's reserve. It leaves as much free, or
+// What frees space may use this fraction of the node's reserve. It leaves as much free, or
 // kLastFreeBytes if that is less.
 constexpr uint64_t kSpareDivisor = 4;
 constexpr uint64_t kLastFreeBytes = uint64_t{256} << 20;
@@ -73,7 +73,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     const LogShare share = limits.Of(log);
     const auto was = before.logs.find(log);
     const bool was_refused = was != before.logs.end() && !was->second.refused.empty();
-    const uint64_t own = Owed(share, space.bytes);  // a log with unused reserve has room
+    const uint64_t own = Owed(share, space.bytes);  // a log with unused reserve has disk space
     const uint64_t others = own == 0 ? owed : 0;
     space.quota_bytes = share.quota_bytes;
     const uint64_t allowance = QuotaAllowance(share.quota_bytes);

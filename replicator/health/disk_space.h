@@ -3,7 +3,8 @@
 //
 // A log may have a quota: above it, its contents are refused, and after an allowance its records
 // too. It may also have a reserve: free space that other logs must not use. When less than the
-// node's reserve is free, all are refused. A refused log keeps some spare room for what frees room.
+// node's reserve is free, all are refused. A refused log keeps a spare allowance for records that
+// free space.
 //
 // Pure.
 #pragma once
@@ -33,7 +34,7 @@ struct LogSpace {
   uint64_t quota_bytes = 0;           // 0: no quota
   std::string refused = {};           // why new records are refused; empty: they are accepted
   std::string contents_refused = {};  // the same for the contents of documents
-  uint64_t spare_bytes = 0;  // while records are refused, what frees room may take this much
+  uint64_t spare_bytes = 0;  // while records are refused, what frees space may take this much
 };
 
 // With fewer free inodes, every log is refused: a write that fails would close the store.
@@ -60,7 +61,7 @@ struct DiskUse {
 };
 
 // Fills in `now`, in which the caller has set only the bytes. A log that was refused in `before`
-// needs some extra room to be accepted again, so that its state does not flap.
+// needs some extra space to be accepted again, so that its state does not flap.
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now);
 
 // Estimates when less than `reserve_bytes` will be free. `free_by_day` maps days since 1970 to the

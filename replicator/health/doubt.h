@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // doubt.h — what a capture reports about the application itself: when it last wrote, and whether it
-// seems to have left the other source (cross_check.h).
+// seems to have stopped using the other source (cross_check.h).
 //
 // Pure: value types.
 #pragma once

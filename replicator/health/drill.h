@@ -30,7 +30,7 @@ struct Drill {
   int64_t time_us = 0;    // when it began; 0: there was no drill
   DrillResult result = DrillResult::kPassed;
   double seconds = 0;                      // how long it took to restore and check everything
-  double age_seconds = 0;                  // how old the restored moment was
+  double age_seconds = 0;                  // how old the restored recovery point was
   uint64_t as_of = 0;                      // the record up to which it restored
   uint64_t rows = 0;                       // rows that were restored and compared with the log
   uint64_t files = 0;                      // files that were restored and compared

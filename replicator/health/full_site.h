@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// full_site.h — programs know a full site as `log-stopped`, too. People read only the alarm that
-// names the cause.
+// full_site.h — programs also get `log-stopped` for a site without disk space. People see only the
+// alarm with the cause.
 //
 // Pure.
 #pragma once

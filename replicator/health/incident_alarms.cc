@@ -37,7 +37,7 @@ Alarm IncidentAlarm(const Incident& incident) {
     alarm.values.erase(alarm.values.begin() + 3);
     return alarm;
   }
-  // The log has lost nothing, so the alarm names the rows' place instead of a last good moment.
+  // The log has lost nothing, so the alarm names the rows' place instead of a last good time.
   alarm.condition = Condition::kRowsVanished;
   std::string packages = incident.examples.empty() ? "-" : Join(incident.examples, ", ");
   if (incident.packages > incident.examples.size()) packages += ", …";
@@ -54,7 +54,7 @@ std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {
   constexpr size_t kShownMax = 16;  // every status of a node lists them
   std::vector<Alarm> alarms;
   std::vector<Incident> open = book.Open();
-  // The oldest has the last good moment, and the newest ones are news.
+  // The oldest has the last good time, and the newest ones are news.
   if (open.size() > kShownMax) open.erase(open.begin() + 1, open.end() - (kShownMax - 1));
   alarms.reserve(open.size());
   for (const Incident& incident : open) alarms.push_back(IncidentAlarm(incident));

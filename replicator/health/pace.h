@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// pace.h — how long a copy will still take, at the pace of its last minutes.
+// pace.h — how long a copy will still take, at the rate of its last minutes.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -13,9 +13,9 @@ class CopyPace {
  public:
   static constexpr int64_t kWindowUs = 300'000'000;
 
-  // Notes that so many more bytes have crossed the line.
+  // Notes that so many more bytes have crossed the link.
   void Add(uint64_t bytes, int64_t now_us);
-  // 0: not known, because the copy has only just begun, or stands still.
+  // 0: not known, because the copy has only just begun, or is stalled.
   int64_t SecondsFor(uint64_t bytes, int64_t now_us) const;
 
  private:

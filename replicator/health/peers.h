@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// peers.h — the alarms of a node about other sites, and who may hear of them.
+// peers.h — the alarms of a node about other sites, and who may see them.
 //
 // Such an alarm has no `log`, but it counts only for the logs of those sites. So one office of a
 // hub cannot make the others unsafe. A peer without a log raises its alarm too, which counts for no
@@ -21,7 +21,7 @@ bool IsSiteOfLog(const std::string& site, const ReplicaStatus& log);
 
 // About refused links and wrong clocks.
 std::vector<Alarm> PeerAlarms(const NodeFacts& facts);
-// RenewalAlarms, in which the authority of a foreign peer concerns only that institution's logs.
+// RenewalAlarms, in which the CA of a foreign peer concerns only that institution's logs.
 std::vector<Alarm> RenewalAlarmsOfNode(const NodeFacts& facts);
 
 // For a reader who sees only the logs that are left in `facts`. Removes what is known about every

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// place_alarms.h — the alarm and the notes that ask whether SPSE still works where it is captured.
+// place_alarms.h — the alarm and notes that SPSE may have left the captured database or folder.
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// proof.h — the facts about a log from which its verdict follows (verdict.h). A node finds them in
-// the log, and sends them with its status. Times are microseconds since 1970 UTC; 0: not known.
+// proof.h — the evidence from which a log's verdict follows (verdict.h). A node finds them in the
+// log, and sends them with its status. Times are microseconds since 1970 UTC; 0: not known.
 //
 // Pure.
 #pragma once
@@ -22,7 +22,7 @@ struct PartProof {
   // its last report.
   int64_t time_us = 0;
   bool fresh = false;    // that time is as recent as it is when all works
-  uint64_t copied = 0;   // rows or files of the first copy that are done
+  uint64_t copied = 0;   // rows or files of the initial sync that are done
   uint64_t to_copy = 0;  // how many there are; 0: not known
   // What a standby has reported. A status has these among the node's alarms instead.
   std::vector<Alarm> alarms = {};
@@ -39,14 +39,14 @@ struct PartProof {
 // point.
 UploadBacklog BacklogOf(const std::vector<PartProof>& captures);
 
-// In daily work, a site may lack so many documents for a moment.
+// In daily work, a site may briefly lack so many documents.
 inline constexpr uint64_t kDocumentsUnderWayMax = 16;
 
 // The documents of a log that one site lacks.
 struct Filling {
   uint64_t documents = 0;
   uint64_t bytes = 0;   // at most so much must still come; 0: not known
-  bool coming = false;  // a linked site holds some of them, and this site has room
+  bool coming = false;  // a linked site holds some of them, and this site has disk space
   int64_t left_s = 0;   // how long they need at the recent pace; 0: not known
 };
 

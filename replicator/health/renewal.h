@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// renewal.h — the alarms about certificates that no running program shows, and about authorities.
+// renewal.h — alarms about the expiry of CAs, and of certificates that no running program uses.
 //
 // Pure.
 #pragma once
@@ -28,7 +28,7 @@ struct CertificateExpiries {
   std::map<std::string, int64_t> authorities = {};  // by institution
 };
 
-// One alarm for all files, because one command renews them, and one for each authority.
+// One alarm for all files, because one command renews them, and one for each CA.
 std::vector<Alarm> RenewalAlarms(const CertificateExpiries& ends, int64_t now_us);
 
 }  // namespace kembar

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// room.h — decides whether the sites have room for what is still to be copied
+// room.h — decides whether the sites have disk space for what is still to be copied
 // (docs/internals/operating-rules.md). `protect`, `doctor` and the agent all ask this one function.
 //
 // Pure.
@@ -17,9 +17,9 @@ namespace kembar {
 struct SiteRoom {
   std::string name;
   bool known = true;      // false: it does not answer, or is too old to say
-  std::string disk = {};  // sites with the same disk share its room; empty: not known
+  std::string disk = {};  // sites with the same disk share its space; empty: not known
   uint64_t free_bytes = 0, free_inodes = UINT64_MAX;
-  uint64_t reserve_bytes = 0;                  // with less free room, its node refuses documents
+  uint64_t reserve_bytes = 0;                  // with less free space, its node refuses documents
   uint64_t quota_bytes = 0;                    // 0: the log has no quota there
   uint64_t record_bytes = 0, chunk_bytes = 0;  // what it holds of the log
   bool has_bucket = false;                     // chunks do not stay on its disk
@@ -36,7 +36,7 @@ struct PostgresRoom {
 struct RoomFacts {
   std::vector<SiteRoom> sites = {};
   std::optional<PostgresRoom> postgres = {};
-  // All captured tables, without their indexes. 0 when the log has its first copy of them.
+  // All captured tables, without their indexes. 0 when the log has its initial sync of them.
   uint64_t rows = 0, table_bytes = 0;
   // The uploads that the log does not list yet.
   uint64_t files = 0, file_bytes = 0;
@@ -46,7 +46,7 @@ struct RoomFacts {
 
 struct RoomPlan {
   Status fault = {};              // kFull: it does not fit at a site. The hint says what to do
-  bool of_first_copy = false;     // the fault is about a first copy
+  bool of_first_copy = false;     // the fault is about an initial sync
   Status fault_at_postgres = {};  // the same, for the disk that PostgreSQL shares
   Status warning = {};
   uint64_t beside_postgres_bytes = 0;  // what will be stored on that disk

@@ -61,8 +61,8 @@ void AddSearch(const StepContext& away, Steps* steps) {
            steps);
 }
 
-// The earliest open incident, whose number is the first record after its last good moment. Null:
-// an incident has damaged rows.
+// The earliest open incident, whose number is the first record after its last good time. Null: an
+// incident has damaged rows.
 const Alarm* FirstIncidentOfFiles(const SituationFacts& facts) {
   const auto number = [](const Alarm& alarm) {
     return std::pair(alarm.Get(Field::kIncident).size(), alarm.Get(Field::kIncident));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeovers.h — what a log keeps of each takeover, and of the data that came too late for it
-// (docs/internals/formats.md). The status, the pages, the statements and `quarantine list` all read
-// it with the one fold here.
+// (docs/internals/formats.md). The status, the pages, the outage reports and `quarantine list` all
+// read it with the one fold here.
 //
 // Pure. The fold accepts any bytes, and skips unknown keys.
 #pragma once
@@ -40,7 +40,7 @@ struct TakeoverRecord {
   std::string site = {};    // SPSE runs there since
   std::string from = {};    // empty: the primary site has stayed the same
   uint64_t as_of = 0;       // the restored record
-  // It has all data up to this moment. 0: nobody knows the moment. Unset: up to the very end.
+  // The recovery point. 0: it is not known. Unset: up to the very end.
   std::optional<int64_t> until_us = {};
   std::vector<RecordedLoss> losses = {};
   // These two are those of its record.
@@ -75,7 +75,7 @@ struct LateFind {
   std::string source = {};      // or kQuarantineFind
   std::string site = {};        // its people are warned; empty: those of the primary site
   std::string where = {};       // the data lies there now
-  bool given_up = false;        // a takeover has begun to replace it, so this is the last look
+  bool given_up = false;        // a takeover has begun to replace it, so this is the last check
   std::string unexamined = {};  // why it could not be compared; empty: it was
   std::map<std::string, LatePackage> packages = {};
   // The place is a copy of one that is still recorded, so no takeover has left this data behind.
@@ -100,7 +100,7 @@ struct TakeoverBook {
   // The one list of what came too late, by package. A quarantine holds a part of what the old
   // server holds, so it counts only where no database or folder has shown anything.
   std::map<std::string, LateEntry> Late() const;
-  // The same book, with only the finds of clones, or with only the others.
+  // The same history, with only the finds of clones, or with only the others.
   TakeoverBook Part(bool of_clones) const;
   // One sentence for each place that could not be compared, and for each of `UnfinishedSites`.
   std::vector<Msg> Unexamined() const;

@@ -8,7 +8,7 @@
 namespace kembar {
 namespace {
 
-// The words of the evidence.
+// The sentences of the evidence.
 constexpr Words kFedBy = Words("the log is fed by {}");
 constexpr Words kCapturesNothing =
     Words("the log captures nothing: only imports and appends feed it");
@@ -126,8 +126,8 @@ class SafetyJudge {
             {capture.name, MomentMsg(capture.time_us, 0)}));
   }
 
-  // The moment is that of all mirrors that keep up. If these are too few, it is that of the mirrors
-  // which hold the most.
+  // The recovery point is that of all mirrors that keep up. If these are too few, it is that of the
+  // mirrors which hold the most.
   void JudgeSites() {
     std::vector<SiteProof> mirrors;
     bool primary_whole = true;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// verdict.h — whether a log is safe, and up to which moment (docs/internals/operating-rules.md).
+// verdict.h — whether a log is safe, and its recovery point (docs/internals/operating-rules.md).
 //
 // "Safe" must be proven. It needs every piece of evidence, and no open alarm. Every place that says
-// "Safe" or names a moment takes both from here: a node with VerdictOf, kembarctl and kembar-notify
-// from LogView::verdict (tools/common/status/log_view.h).
+// "Safe" or names a recovery point takes both from here: a node with VerdictOf, kembarctl and
+// kembar-notify from LogView::verdict (tools/common/status/log_view.h).
 //
 // Pure.
 #pragma once
@@ -45,17 +45,17 @@ struct LogVerdict {
   bool safe = false;
   Severity severity = Severity::kUnknown;  // kOk exactly if it is safe
   // Everything that SPSE accepted before this time can be restored at the other site. This is true
-  // also while the log is not safe. 0: no such moment is known.
+  // also while the log is not safe. 0: no such recovery point is known.
   int64_t safe_until_us = 0;
   std::string primary = {};
   std::vector<std::string> mirrors = {};  // the other sites that hold everything up to then
-  std::vector<SiteProof> sites = {};      // each site with its own moment, the primary first
+  std::vector<SiteProof> sites = {};      // each with its own recovery point, the primary first
   bool captures_nothing = false;          // only imports and appends feed the log
   std::vector<Evidence> evidence = {};
   // Why it is not safe, the worst first: the open alarms, and the evidence that is missing.
   std::vector<Alarm> reasons = {};
 
-  // The moment of one site; 0: not known. After a failover, this is the moment that counts.
+  // The recovery point of one site; 0: not known. After a failover, this is the one that counts.
   int64_t UntilAt(const std::string& site) const;
 };
 
@@ -66,9 +66,9 @@ LogVerdict JudgeSafety(const VerdictFacts& facts);
 LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
                      const std::vector<Alarm>& alarms);
 
-// The moment up to which a complete package is known to be complete, if SPSE may have gone on
-// since: the moment is old, or too few sites answer. 0: no moment is known. Nothing: the evidence
-// is fresh.
+// The time up to which a complete package is known to be complete, if SPSE may have gone on since:
+// the recovery point is old, or too few sites answer. 0: no recovery point is known. Nothing: the
+// evidence is fresh.
 std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdict);
 
 // Whether this reason is evidence that is missing, and so no alarm of a node.
@@ -79,7 +79,7 @@ PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vect
 // The verdict in one sentence, without the severity and the full stop: "all tender data up to
 // 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
 std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language);
-// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no moment is known.
+// "Data up to 13:56:04 WIB is safe in Jambi." Empty: no recovery point is known.
 std::string MomentSentence(const LogVerdict& verdict, int64_t now_us, Language language);
 
 }  // namespace kembar

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// file_version.h — which version of a file comes back (docs/internals/recovery.md).
+// file_version.h — which version of a file a restore takes (docs/internals/recovery.md).
 //
 // A file and its row reach the log apart. So the row may choose among the versions that were in
 // transit at the restored record, and among no others:
 // - A later version counts if it was written at most two seconds after the last restored
 //   transaction. None counts if an incident may have spoiled it.
-// - An earlier version counts only if the file was replaced after the moment up to which all rows
+// - An earlier version counts only if the file was replaced after the time up to which all rows
 //   have arrived. The row must state its size or its hash.
 //
 // Pure.

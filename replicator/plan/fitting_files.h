@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// fitting_files.h — what rows state about a file, and which earlier version fits that. A takeover
-// and `package show` offer the same version.
+// fitting_files.h — the size and hash that rows give for a file, and which earlier version matches.
+// A takeover and `package show` offer the same version.
 //
 // Pure.
 #pragma once

@@ -17,7 +17,7 @@ Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
     const auto report = DecodeCaptureReport(one.payload);
     return report && report->until_us >= scope.safe_until_us;
   };
-  std::set<std::string> behind;  // the items of those reports that have not passed the moment
+  std::set<std::string> behind;  // the items of the reports that have not passed the restore target
   const PastQuery reports{.package = kNoPackage,
                           .prefix = kProgressPrefix + std::string(kDocumentsSources),
                           .as_of = scope.as_of,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_past.h — the questions that shortfall.h asks of a log. A node answers them from its store,
-// and a tool by calls to a node of any release. So both come to the same result.
+// log_past.h — reads the history of a log, for shortfall.h. A node answers from its store, and a
+// tool by calls to a node of any release. So both come to the same result.
 //
 // Pure: an interface.
 #pragma once
@@ -22,11 +22,11 @@ struct PastVersion {
   int64_t time_us = 0;
   bool deleted = false;
   std::string payload = {};
-  // Only LogPast::Versions sets these three.
+  // Only LogHistory::Versions sets these three.
   uint64_t bytes = 0;
   Digest sha256{};
   std::vector<std::string> documents = {};
-  std::string source = {};  // only LogPast::Records sets it
+  std::string source = {};  // only LogHistory::Records sets it
 };
 
 // For a tool that has chosen no record: the last one that the node has committed.

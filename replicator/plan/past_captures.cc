@@ -14,7 +14,7 @@
 namespace kembar {
 namespace {
 
-// 0: the first copy is not finished. An agent of version 0.1.0 does not say that.
+// 0: the initial sync is not finished. An agent of version 0.1.0 does not say that.
 int64_t MomentOfPastReport(const PastVersion& version) {
   if (version.deleted) return 0;
   const std::optional<CaptureReport> report = DecodeCaptureReport(version.payload);
@@ -34,7 +34,7 @@ Result<CaptureSigns> AskForSigns(LogPast* log, uint64_t last) {
   return signs;
 }
 
-// The report that ends a first copy comes a little after its last file.
+// The report that ends an initial sync comes a little after its last file.
 Result<bool> OnlyItsReportFollows(LogPast* log, const std::string& source, uint64_t as_of,
                                   uint64_t last) {
   const std::string report = kProgressPrefix + source, canary = DocumentItem(kCanaryFile);
@@ -103,7 +103,7 @@ Result<PastCaptures> FindPastCaptures(LogPast* log, uint64_t as_of, uint64_t las
   const auto lower = [](auto* least, auto value) {
     if (*least == 0 || value < *least) *least = value;
   };
-  bool has_schema = false;  // the first copy of a database ends with it
+  bool has_schema = false;  // the initial sync of a database ends with it
   RETURN_IF_ERROR(log->Versions({kNoPackage, kPostDataItem, as_of}, [&](const PastVersion& one) {
     has_schema = !one.deleted;
     return false;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// past_captures.h — which captures had finished their first copy at some record of a log.
+// past_captures.h — which captures had finished their initial sync at some record of a log.
 //
 // Pure.
 #pragma once
@@ -40,8 +40,8 @@ bool AwaitsCopy(std::string_view table);
 
 struct PastCaptures {
   std::vector<std::string> unfinished = {};  // the names of the sources
-  // Of the newest reports with a moment, one for each capture: the earliest moment, and the
-  // earliest record of a folder's report. 0: there is none.
+  // Of the newest reports with a recovery point, one for each capture: the earliest such time, and
+  // the earliest record of a folder's report. 0: there is none.
   int64_t until_us = 0;
   uint64_t folders_reported_at = 0;
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// past_files.h — the contents that a path has had in a log, for shortfall.h.
+// past_files.h — the successive contents of a file in a log, for shortfall.h.
 //
 // Pure.
 #pragma once

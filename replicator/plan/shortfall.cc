@@ -26,8 +26,8 @@ std::string NameOfNeeded(const NeededDocument& document) {
 // Judges one package. A document is "lost" if no content in the log fits it, not even a later one.
 class SpoilFinder {
  public:
-  // What was lost already at the record `safe` was not whole at the moment. The rows are restored
-  // as of the record `rows_to`.
+  // What was lost already at the record `safe` was not whole at the recovery point. The rows are
+  // restored as of the record `rows_to`.
   SpoilFinder(LogPast* log, PastFiles* files, const std::string& package,
               const ShortfallScope& scope, uint64_t safe, uint64_t rows_to)
       : log_(log),
@@ -163,8 +163,8 @@ class SpoilFinder {
     if (fitting.empty()) return FindEarlierRows(document);
     ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
     if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
-    // The file had this content before the moment, so that is what was promised. And an emptied
-    // file is no half of a change. So an earlier version is only offered.
+    // The file had this content before the recovery point, so that is what was promised. And an
+    // emptied file is no half of a change. So an earlier version is only offered.
     ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, rows_to_));
     const bool emptied = MismatchOf(*std::ranges::find(all, restored, &PastContent::index),
                                     stated) == Flaw::kEmptied;
@@ -177,7 +177,7 @@ class SpoilFinder {
   }
 
   // The end of the last transaction before the document was lost. It is lost at the record `lost`.
-  // 0: there is none, or it was lost at the moment already.
+  // 0: there is none, or it was lost at the recovery point already.
   Result<uint64_t> BeforeLoss(const std::string& name, uint64_t lost) {
     if (lost <= safe_) return uint64_t{0};
     ASSIGN_OR_RETURN(const bool always, IsLostAt(name, safe_));
@@ -306,8 +306,8 @@ class SpoilFinder {
     return rekeyed;
   }
 
-  // Going back must not spoil something else. A file from before the moment may be recorded after
-  // that record, and a row may have left a file since that never arrived.
+  // Going back must not spoil something else. A file from before the recovery point may be recorded
+  // after that record, and a row may have left a file since that never arrived.
   Status FindKept() {
     ASSIGN_OR_RETURN(const Needed* const then, At(rows_.as_of));
     ASSIGN_OR_RETURN(std::set<std::string> keep, RekeyedRows());
@@ -349,7 +349,7 @@ class SpoilFinder {
   std::set<uint64_t> broken_;  // the records of contents of which this site lacks a part
 };
 
-// What the records after the moment have done.
+// What the records after the recovery point have done.
 struct LateChanges {
   std::map<std::string, PastVersion> deleted;                 // documents, by item
   std::map<std::string, std::pair<Digest, int64_t>> written;  // the same: content and mtime
@@ -376,7 +376,7 @@ struct LateChanges {
 Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges* changes) {
   for (const auto& [package, prefix] : changes->naming) {
     if (changes->deleted.empty()) break;
-    std::string ended;  // the item whose version of the moment has come
+    std::string ended;  // the item whose version at the recovery point has come
     const PastQuery query{package, prefix, as_of, /*older=*/true, prefix != kRowPrefix};
     RETURN_IF_ERROR(log->Versions(query, [&](const PastVersion& one) {
       if (one.item == ended) return true;
@@ -395,14 +395,15 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
   return {};
 }
 
-// The last record before which all rows have arrived. On a thin line that is long after the moment.
+// The last record before which all rows have arrived. On a slow link that is long after the
+// recovery point.
 Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
   ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
   return until_us ? log->IndexAt(*until_us, as_of) : Result<uint64_t>(as_of);
 }
 
 // The contents of the files that lie in this package. For the files of no package, which are many,
-// it takes only those that came after the moment.
+// it takes only those that came after the recovery point.
 Result<std::set<Digest>> ContentsLeftIn(LogPast* log, const std::string& package, uint64_t as_of,
                                         const LateChanges& changes) {
   std::set<Digest> contents;
@@ -485,7 +486,8 @@ Status FindShrunkRows(LogPast* log, uint64_t safe, uint64_t as_of, const LateCha
 
 Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies,
                       Shortfall* found) {
-  // What happened after the moment was recorded after it. The report limits a wrong clock's harm.
+  // What happened after the recovery point was recorded after it. The report limits a wrong clock's
+  // harm.
   const int64_t moment_us = scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
   uint64_t safe = copies.folders_reported_at != 0 ? copies.folders_reported_at : scope.as_of;
   if (copies.until_us != 0) {

@@ -2,16 +2,17 @@
 // shortfall.h — what the newest state of a log lacks, and which earlier version makes up for it
 // (docs/reference/limits.md, "What it will not bring").
 //
-// Rows and files travel apart. So after the safe moment the log may have one half of a change: the
-// row without its new file, or the end of a file without its row. That half spoils what was whole.
+// Rows and files travel apart. So after the recovery point the log may have one half of a change:
+// the row without its new file, or the end of a file without its row. That half spoils what was
+// whole.
 //
-// Three signs after the moment only suggest such a half, so they are doubtful:
+// Three signs after the recovery point only suggest such a half, so they are doubtful:
 // - A new row leads to a file that has not arrived, and another row of its package was deleted or
 //   shortened.
 // - A row that names no file has lost half of its bytes, and at least 1 kB.
 // - A file that no row names was deleted, and its package has that content under no other name.
 //
-// The cost follows the records after the safe moment, and the packages that lack a document.
+// The cost follows the records after the recovery point, and the packages that lack a document.
 //
 // Pure.
 #pragma once
@@ -33,7 +34,7 @@ struct Spoiled {
     kReplaced,  // their newest versions are not whole, or are not those that the rows describe
     kRows,      // changed rows lead to these files, which the log lacks
     kShrunk,    // a row has lost a large value, which may be in a file that no rule ties to it
-    kLate,      // the file was written before the chosen moment, and recorded after it
+    kLate,      // the file was written before the restore target, and recorded after it
     kUnfit,     // the office's own newest versions do not fit their rows, and earlier ones do
   };
   Kind kind = Kind::kRows;
@@ -63,7 +64,7 @@ struct ReleasedFile {
 };
 
 struct Shortfall {
-  std::vector<std::string> unfinished = {};  // as in PastCaptures
+  std::vector<std::string> unfinished = {};  // as in CapturesAsOf
   std::vector<ReleasedFile> released = {};
   std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
   std::vector<LackedFiles> incomplete = {};  // no earlier version surely makes up for these

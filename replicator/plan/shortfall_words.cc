@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The sentences and commands of shortfall.h, which a takeover and the statement share.
+// The sentences and commands of shortfall.h, which a takeover and the outage report share.
 #include <map>
 #include <set>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_causes.h — what brings about each condition about what a node's disk holds, or has room for.
+// disk_causes.h — a cause for each condition about the data or the free space on a node's disk.
 #pragma once
 
 #include <functional>

@@ -59,7 +59,7 @@ TEST(DiskSpace, AReserveIsLeftToItsLogEvenBeforeItComes) {
   EXPECT_EQ(later.logs["tebo"].refused, "");
   DiskUse again = With(7 * kGiB, {{"alor", 90 * kGiB}, {"tebo", 2 * kGiB}});
   JudgeDisk(limits, later, &again);
-  EXPECT_NE(again.logs["alor"].refused, "");  // it needs some more room
+  EXPECT_NE(again.logs["alor"].refused, "");  // it needs some more space
 }
 
 TEST(DiskSpace, WhoeverIsWithinHisReserveIsNeverRefusedForOthers) {

@@ -90,7 +90,7 @@ TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
   node_.documents_refused = true;
   EXPECT_EQ(Said().find("being filled"), std::string::npos);
   node_.documents_refused = false;
-  log_.filling.coming = false;  // the line is cut
+  log_.filling.coming = false;  // the link is cut
   EXPECT_EQ(Said(), "alarm: 2 packages are incomplete: paket/1, paket/2\n");
   EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(0)).English().find("accept"), std::string::npos);
 }

@@ -232,7 +232,7 @@ const std::map<Condition, NodeCause>& LogCauses() {
 
 void ExpectOnPage(const ConditionInfo& info, Alarm alarm, const std::vector<NextStep>& steps,
                   const std::function<HttpAnswer(const HttpQuery&)>& page) {
-  alarm.since_us = 0;  // the page has words of its own for that
+  alarm.since_us = 0;  // the page has a text of its own for that
   const std::string colour = info.severity == Severity::kWarning ? "warn" : "bad";
   for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
     const bool english = language == Language::kEnglish;
@@ -496,7 +496,7 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
   }
 }
 
-// The agent writes its alarms into the log, and the node raises them with the same words.
+// The agent writes its alarms into the log, and the node raises them with the same text.
 TEST(Outlets, ShowAtTheNodesWhatACaptureReports) {
   for (const auto& [condition, alarms] : AgentAlarms()) {
     const ConditionInfo& info = InfoOf(condition);

@@ -14,7 +14,7 @@ using ::testing::HasSubstr;
 
 constexpr uint64_t kGB = 1'000'000'000;
 
-// Tebo shares its disk with PostgreSQL. 100 GB of uploads wait for their first copy.
+// Tebo shares its disk with PostgreSQL. 100 GB of uploads wait for their initial sync.
 RoomFacts OfficeWithFree(uint64_t tebo_gb, uint64_t jambi_gb) {
   return {
       .sites =

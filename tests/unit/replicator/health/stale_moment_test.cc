@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// stale_moment_test.cc — when a package is complete only up to a moment.
+// stale_moment_test.cc — when a package is complete only up to an old recovery point.
 #include <gtest/gtest.h>
 
 #include "replicator/health/verdict.h"

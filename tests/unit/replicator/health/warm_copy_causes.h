@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// warm_copy_causes.h — a cause for each alarm of a warm copy, for outlets_test.cc.
+// warm_copy_causes.h — a cause for each alarm of a warm standby, for outlets_test.cc.
 #pragma once
 
 #include <functional>
