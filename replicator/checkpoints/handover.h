@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// handover.h — a node on a new disk gets the notes and the public keys from before its time
+// handover.h — a node on a new disk fetches the earlier signed checkpoints and public keys
 // (docs/internals/operating-rules.md, "A new disk").
 //
 // Each node asks each other site once, page by page. That site could make all of it up. So what was
@@ -26,7 +26,7 @@ struct Handover {
   std::vector<NoteKey> keys = {};
 };
 // Returns the notes of the page that the node must store. `own_from` is the size of its own oldest
-// note: nobody may state other times for what came later. `room` is how many notes it may add.
+// note: nobody may state other times for what came later. `notes_max` is how many notes it may add.
 std::vector<CheckpointNote> TakeHandedPage(const KeptCheckpoints& page, uint64_t own_from,
                                            size_t room, Handover* handover);
 

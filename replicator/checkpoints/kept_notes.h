@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// kept_notes.h — which cosigned notes a node keeps. A note proves that both sites held a record at
-// its time, so an auditor wants the first note after the record. The older the notes are, the fewer
-// of them stay.
+// kept_notes.h — the retention of cosigned checkpoints (notes). A note proves that both sites held
+// a record at its time, so an auditor wants the first note after the record. The older the notes
+// are, the fewer of them stay.
 //
 // These functions read notes whose signatures were verified before. Pure.
 #pragma once

@@ -6,7 +6,7 @@
 // it holds these records durably, and sends the note back. No node signs what does not extend its
 // last signature. Messages may be lost, repeated and reordered.
 //
-// Use: call Look after the log has changed, after any other method that is not const, and at the
+// Use: call Poll after the log has changed, after any other method that is not const, and at the
 // time that it asks for. Make state() and keys() durable before a message or a note leaves.
 //
 // Pure; not thread-safe.
@@ -59,7 +59,7 @@ struct SignerWorld {
 struct SignerEffects {
   std::vector<std::pair<std::string, CheckpointMessage>> sends;  // each with its peer
   std::vector<CheckpointNote> cosigned;  // new notes, or notes with a new signature, to be kept
-  int64_t wake_ms = INT64_MAX;           // when Look must be called at the latest
+  int64_t wake_ms = INT64_MAX;           // when Poll must be called at the latest
   Status fault;                          // why the log could not be read
 };
 
@@ -78,7 +78,7 @@ class LogSigner {
   SignerEffects Look(const HeldLog& held, const SignerWorld& world);
 
   // A person of this site has chosen the history that the node holds. That ends the alarms about
-  // other histories. If the log lacks what this node has signed last, it signs anew from here.
+  // other histories. If the log lacks what this node has signed last, it signs again from here.
   void Settle(const HeldLog& held);
   // Settles, if one of the alarms has this key. False: none has.
   bool Acknowledge(const std::string& key, const HeldLog& held);
@@ -106,7 +106,7 @@ class LogSigner {
     std::string peer;
     CheckpointNote note;
   };
-  // What one call of Look works with.
+  // What one call of Poll works with.
   struct Turn {
     const HeldLog& held;
     const SignerWorld& world;
@@ -131,9 +131,9 @@ class LogSigner {
   SigningState state_;
   std::vector<NoteKey> keys_;
 
-  std::set<std::string> nodes_;  // the nodes of the log, at the last Look
+  std::set<std::string> nodes_;  // the nodes of the log, at the last Poll
   std::map<std::string, Peer> peers_;
-  std::vector<Letter> received_;  // what Look has not seen yet
+  std::vector<Letter> received_;  // what Poll has not seen yet
   // Notes of the primary that wait for records: the oldest one and the newest one. So a mirror
   // that is always behind still cosigns.
   std::vector<Shown> offers_;

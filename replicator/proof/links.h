@@ -3,8 +3,8 @@
 //
 // A document belongs to a package while its own record is in it, while a row of the package names
 // it, or while the items `attachment/…` lead to it (docs/reference/mapping.md). All records of one
-// such way must be the newest versions of their items at the same moment. So a path or a number
-// that another package uses later does not give this package a further file.
+// such way must be the newest versions of their items at the same index. So a path or a number that
+// another package uses later does not give this package a further file.
 //
 // The node that makes a proof and the auditor who checks it both ask here.
 //

@@ -59,7 +59,7 @@ std::vector<uint64_t> IndicesOf(const Gathered& gathered) {
   return indices;
 }
 
-// Adds the agreed orders that release one of the gathered puts, with their signatures.
+// Adds the agreed orders that erase one of the gathered puts, with their signatures.
 Status AddReleaseRecords(const Store& store, const std::string& log, uint64_t as_of,
                          const std::vector<NoteKey>& keys, Gathered* gathered) {
   ASSIGN_OR_RETURN(const ReleaseBook book, ReadReleaseBook(store, log, as_of, keys));

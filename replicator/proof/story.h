@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// story.h — what the records of a proof tell about each document of its package: which contents it
-// has had, and what became of them. Moments are indices of records.
+// story.h — the history of each document of a package, by the records of a proof: which contents it
+// has had, and what became of them. Points in time are record indices.
 //
 // Pure.
 #pragma once

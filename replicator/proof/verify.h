@@ -46,7 +46,7 @@ struct Verified {
   // The orders among these records by which a site may have deleted contents.
   std::vector<Release> releases;
 
-  // The order that releases the content of this put; null: there is none.
+  // The order that erases the content of this put; null: there is none.
   const Release* ReleaseOf(uint64_t put) const;
 
   // Since when two institutions have held this record. `index` is that of an entry.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a keeper does by itself. keeper_calls.cc has what people ask of it.
+// The periodic work of ErasureCoordinator. coordinator_calls.cc has the operator's calls.
 #include "replicator/release/keeper.h"
 
 #include <algorithm>
@@ -12,7 +12,7 @@ namespace kembar {
 namespace {
 
 constexpr char kJoinedName[] = "joined";
-// More than this between two looks was no running time: the process was stopped, or the clock lies.
+// More than this between two polls was no running time: the process was stopped, or the clock lies.
 constexpr int64_t kCountedAtOnceMs = 5'000;
 constexpr int64_t kHearsPrimaryMs = 60'000;  // a new mirror hears of the log's length within this
 constexpr int64_t kTryAgainMs = 2'000;
@@ -62,7 +62,7 @@ Status ReleaseKeeper::Start(const std::map<std::string, std::string>& saved, boo
   return status;
 }
 
-// The keeper acts on a change only when it is durable.
+// The coordinator acts on a change only when it is durable.
 Status ReleaseKeeper::Remember(const std::string& id, OwnRelease own) {
   RETURN_IF_ERROR(host_->Save(id, EncodeOwnRelease(own)));
   Order& order = orders_[id];
@@ -160,7 +160,7 @@ void ReleaseKeeper::Publish() {
       news_.cancelled.push_back(id);
     }
     if (entry == nullptr) {
-      // After a start, the ledger may read the log before the book has the order.
+      // After a start, the ledger may read the log before logged_orders_ has the order.
       if (is_signed) news_.ordered_to = std::max(news_.ordered_to, begun_with_);
       continue;
     }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// keeper.h — carries the releases of one log out at one node: the signature, the wait, the last
+// keeper.h — carries out one log's erasure orders at a node: the signature, the wait, the last
 // checks and the deletion (docs/more/release.md). It does no input or output itself, so that
 // kembard and the simulator run the same code.
 //
-// A deletion has three steps, and each may be repeated after a crash. The keeper stores that the
-// order is done. The ledger drops the puts. The chunks that no other put names are deleted. People
-// read "done" only when none of these is left.
+// A deletion has three steps, and each may be repeated after a crash. The coordinator stores that
+// the order is done. The ledger drops the puts. The chunks that no other put names are deleted.
+// People read "done" only when none of these is left.
 //
 // Every error means that the contents stay.
 //
@@ -29,17 +29,17 @@ namespace kembar {
 // What the other parts of a node must know.
 struct ReleaseNews {
   std::shared_ptr<const ReleasedPuts> released;      // the ledger leaves these out; null: none
-  std::shared_ptr<const std::set<uint64_t>> agreed;  // another site may have let these puts go
+  std::shared_ptr<const std::set<uint64_t>> agreed;  // another site may have erased these puts
   std::vector<std::string> cancelled;                // for Holding::cancelled
   bool notes_asks = false;  // a chunk that an upload asks for must be marked; see Delete
-  // An open order may release the records up to this one. They must not take a chunk's mark away
-  // when the ledger reads them late or again, because the upload's own record is still to come.
+  // An open order may erase the records up to this one. They must not take a chunk's mark away when
+  // the ledger reads them late or again, because the upload's own record is still to come.
   uint64_t ordered_to = 0;
   std::vector<Alarm> alarms;
   bool due = false;  // the wait of an order is over, and its contents are still here
 };
 
-// The node around a keeper.
+// The node around a coordinator.
 class ReleaseHost {
  public:
   virtual ~ReleaseHost() = default;
@@ -103,7 +103,7 @@ struct ReleasePlan {
 
 class ReleaseKeeper {
  public:
-  // `store` and `host` must outlive the keeper.
+  // `store` and `host` must outlive the coordinator.
   ReleaseKeeper(const Store* store, std::string log, ReleaseHost* host, int64_t now_ms)
       : store_(store), log_(std::move(log)), host_(host), begun_ms_(now_ms) {}
 
@@ -111,7 +111,7 @@ class ReleaseKeeper {
   // `damaged`: a value may be lost. It may have been a cancel, so no signature counts any more.
   Status Start(const std::map<std::string, std::string>& saved, bool damaged);
   // Does what is due. Call it about once a second while busy(). Call it with `changed` after a
-  // record of a release, after a new epoch, and after the log was truncated.
+  // record of an erasure, after a new epoch, and after the log was truncated.
   Status Look(bool changed);
   bool busy() const { return busy_; }
   // Stores the running time. A crash loses a little of it, so the wait only gets longer.
@@ -129,13 +129,13 @@ class ReleaseKeeper {
     OwnRelease own;
     // The rest is lost with a restart.
     int64_t saved_wait_ms = 0;
-    bool waits = false;             // at the last look, all sites had signed
+    bool waits = false;             // at the last poll, all sites had signed
     int64_t try_ms = 0;             // when the next costly step may be tried
     Msg held;                       // why the last one has failed; empty: it has not
     bool dropped = false;           // the ledger is rid of own.puts
     bool swept = false;             // their chunks are deleted
     size_t left = 0;                // how many of them the last sweep had to leave to an upload
-    std::optional<bool> holds;      // after WasReleasedBefore: whether some content is here
+    std::optional<bool> holds;      // after WasErasedBefore: whether some content is here
     std::optional<uint64_t> bytes;  // for an order that has no own.bytes
   };
   struct ChunksOfRelease {
@@ -181,14 +181,14 @@ class ReleaseKeeper {
 
   ReleaseFacts facts_;
   ReleaseBook book_{std::vector<NoteKey>()};
-  bool stale_ = true;  // the book must be read again
+  bool stale_ = true;  // logged_orders_ must be read again
   std::map<std::string, Order> orders_;
-  std::map<std::string, size_t> fitting_;  // how many puts each order adds to news_.released
+  std::map<std::string, size_t> fitting_;  // how many puts each order adds to news_.erased
   const int64_t begun_ms_;
   std::optional<uint64_t> joined_at_;
   uint64_t begun_with_ = UINT64_MAX;  // no later record was in the log at the start
   std::optional<int64_t> looked_ms_;
-  uint64_t last_seen_ = UINT64_MAX;  // the log's last record at the look before this one
+  uint64_t last_seen_ = UINT64_MAX;  // the log's last record at the poll before this one
   ReleaseNews news_;
   bool busy_ = true;
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What people ask of a keeper: to plan, list, sign and cancel.
+// The operator's calls to ErasureCoordinator: plan, list, sign and cancel an erasure order.
 #include <algorithm>
 #include <map>
 #include <utility>

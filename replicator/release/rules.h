@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// rules.h — what a node remembers about a release, and when it may delete
+// rules.h — a node's own state of an erasure order, and when it may delete
 // (docs/internals/copies.md).
 //
 // The primary can write or hide any record, and can set its clock. So a node counts only the
@@ -31,10 +31,10 @@ struct OwnRelease {
   std::string person;  // who has signed at this node; empty: nobody
   int64_t waited_ms = 0;
   std::string cancelled_by;  // empty: it is not cancelled
-  uint64_t bytes = 0;        // the room that it frees
+  uint64_t bytes = 0;        // the disk space that it frees
   bool done = false;         // the node has decided to delete. Nothing takes that back
   bool swept = false;        // it has deleted
-  // The puts that it has let go, in the log that has `root` at `size`. Without `done`, these are
+  // The puts that it has erased, in the log that has `root` at `size`. Without `done`, these are
   // the ones that were gone before this node came.
   std::vector<uint64_t> puts;
   uint64_t size = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// survey.h — finds in a node's own records what a release concerns, and who still needs it. Nothing
-// here believes the order, except for its list of puts.
+// survey.h — finds in a node's own records what an erasure concerns, and who still needs it.
+// Nothing here believes the order, except for its list of puts.
 //
 // A record that cannot be read is an error, because it may be the one that needs the content.
 //

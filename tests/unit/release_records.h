@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_records.h — the items of a release, for the tests of its readers.
+// release_records.h — the items of an erasure, for the tests of its readers.
 #pragma once
 
 #include <string>

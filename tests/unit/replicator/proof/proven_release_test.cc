@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// proven_release_test.cc — a proof names the order that has released a content, and believes it
-// only if two institutions have sealed it.
+// proven_release_test.cc — a proof names the order that has erased a content, and believes it only
+// if two institutions have sealed it.
 #include "replicator/log/control.h"
 #include "tests/unit/release_records.h"
 #include "tests/unit/replicator/proof/proven_log.h"

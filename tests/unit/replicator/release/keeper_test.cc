@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// keeper_test.cc — each guard of a release, one at a time, at two sites in memory.
+// keeper_test.cc — each guard of an erasure, one at a time, at two sites in memory.
 #include "replicator/release/keeper.h"
 
 #include <gmock/gmock.h>
@@ -259,7 +259,7 @@ TEST_F(ReleaseKeeperTest, AContentStaysForAnUploadAlsoIfTheLedgerIsMadeAgain) {
     site->Ask(dump_);
     ASSERT_OK(site->RestartLedger());
   }
-  ASSERT_OK(jambi_.Start());  // its ledger reads the log before its keeper does
+  ASSERT_OK(jambi_.Start());  // its ledger reads the log before its coordinator does
   EXPECT_EQ(KeptAt(), "tebo jambi ");
   for (ReleaseSite* site : both_) EXPECT_EQ(View(site).state, ReleaseState::kWaiting);
   // The upload's own record ends the protection.
