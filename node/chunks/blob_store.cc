@@ -96,7 +96,7 @@ struct BlobStore::Parts {
 
   Quotas* quotas = nullptr;
   std::atomic<uint64_t> reserve_bytes = 0;
-  // The largest Put that has found no room. While it would not fit, the disk counts as full.
+  // The largest Put that has found no space. While it would not fit, the disk counts as full.
   std::atomic<uint64_t> refused_bytes = kChunkBytesMax;
   std::atomic<uint64_t> doubts = 0;  // how often a file was rescued since CheckAll has ended
   // What was rescued since RescueFiles last ran: anything, the ledgers, the places of chunks.
@@ -187,7 +187,7 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
                                               if (store->on_stored_)
                                                 store->on_stored_(log, digests);
                                             });
-  // Replacing a pack gives room back, so it may use nearly all of the reserve.
+  // Replacing a pack frees space, so it may use nearly all of the reserve.
   collector = std::make_unique<Collector>(Collector::Parts{
       .index = index.get(),
       .packs = packs.get(),
@@ -443,7 +443,7 @@ std::set<ChunkId> BlobStore::Damaged() const { return parts_->checks->Damaged();
 uint64_t BlobStore::FailedChecks() const { return parts_->checks->failed_checks(); }
 Rescue& BlobStore::files() const { return *parts_->files; }
 
-// ---- Giving room back --------------------------------------------------------------------------
+// ---- Reclaiming space --------------------------------------------------------------------------
 
 void BlobStore::NoteAsks(const std::string& log, bool on) { parts_->collector->NoteAsks(log, on); }
 

@@ -6,7 +6,7 @@
 // Each chunk is written once, into a pack of its log (pack_store.h). A RocksDB database in
 // DATA/blobs is the index of the packs, and can be made again from them. Chunks that an earlier
 // version has put into the blob files of that database stay there. A chunk that a record has named
-// goes only by a release, so every other version of a document stays readable.
+// goes only by an erasure, so every other version of a document stays readable.
 // docs/internals/formats.md has the bytes.
 //
 // Crash contract: when Put returns OK, its chunks are durable. After a crash, a Put that did not
@@ -133,12 +133,12 @@ class BlobStore {
   Result<std::vector<Digest>> PutAsked(const std::string& log,
                                        std::span<const std::string_view> chunks,
                                        const blob::UploadClaim& claim);
-  // See ReleaseHost::Delete. The saved ledger must cover all records. `digests` are ascending.
+  // See ErasureHost::Delete. The saved ledger must cover all records. `digests` are ascending.
   Status DeleteReleased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);
   // Deletes the log's chunks that the saved ledger has not named within a week. If there are any,
-  // `spare` first takes out those that other records need; these wait for another week.
+  // `keep_needed` first takes out those that other records need; these wait for another week.
   using Spare = std::function<Status(std::set<Digest>* chunks)>;
   Status CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare = {});
   // Chunks that were found in packs wait for this call. See RecordsHere::HasAllRecords.
@@ -196,7 +196,7 @@ class BlobStore {
 
   // SaveLedger makes one step of a log's ledger durable. LoadLedger returns all saved steps as one
   // step, which lists only the documents and chunks that are missing here, or has them `unread`.
-  // The records up to `ordered_to` do not remove the marks of NoteAsked (see ReleaseNews).
+  // The records up to `ordered_to` do not remove the marks of NoteAsked (see ErasureNews).
   Status SaveLedger(const std::string& log, const LedgerStep& step, uint64_t ordered_to = 0);
   Result<LedgerStep> LoadLedger(const std::string& log) const;
   // Takes these documents out of the saved ledger. No chunk is deleted.

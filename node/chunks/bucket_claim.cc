@@ -176,7 +176,7 @@ Status BucketClaim::Renew() {
   const std::string token = state_.token;
   lock.Unlock();
   ASSIGN_OR_RETURN(std::string version, bucket_->Put(kOwners + folder_, token, 0));
-  // A bucket with versions would keep each token. One that stays only takes a little room.
+  // A bucket with versions would keep each token. One that stays only takes a little space.
   std::swap(version, version_);
   if (!version.empty()) bucket_->Delete({kOwners + folder_, version}).IgnoreError();
   lock.Lock();

@@ -191,7 +191,7 @@ Status BucketPacks::TakeRoom(uint64_t bytes) {
       refused_ = true;
       return {Code::kFull, Msg("{}, and {}", {full, BucketNotNow(fault).what()}), fault.advice()};
     }
-    // Without a sealed pack no room comes free, until the owner has sealed one.
+    // Without a sealed pack no space is freed, until the owner has sealed one.
     if (!in_time || stopping_ || room_.sealed_bytes() == 0) {
       return {Code::kUnavailable, Msg("{} until the bucket has taken more packs", {full}),
               Msg("if this lasts, raise blobs.local_room")};
@@ -366,13 +366,13 @@ Status BucketPacks::CheckClaim() {
   if (!renews) return checked;
   const Status renewed = claim_->Renew();
   if (renewed.ok()) renew_at_ms_ = MonoMs() + options_.renew_ms;
-  // Erasing may be what makes room in a full bucket.
+  // Erasing may be what frees space in a full bucket.
   const bool may_erase = renewed.code() == Code::kFull && !claim_->Condemned().empty();
   return may_erase ? Status() : renewed;
 }
 
-// Erasing comes first, unless it has just failed. A pack whose key is condemned waits, so the packs
-// of a log that was removed and created again never meet.
+// Erasing comes first, unless it has just failed. A pack whose key is marked for erasure waits, so
+// the packs of a log that was removed and created again never meet.
 Result<bool> BucketPacks::Step() {
   std::optional<PackId> pack;
   std::set<std::string> condemned;
@@ -447,8 +447,8 @@ Status BucketPacks::Erase(const std::string& key) {
   return claim_->Erased(key);
 }
 
-// If a log that cannot be erased has come back, its old packs are condemned one by one. None of its
-// new packs was sent yet, and no number of a pack is used twice.
+// If a log that cannot be erased has come back, its old packs are marked for erasure one by one.
+// None of its new packs was sent yet, and no number of a pack is used twice.
 Status BucketPacks::MakeWayForSuccessor(const std::string& key) {
   const auto is_successor = [&key](const PackInfo& pack) { return KeyOfLog(pack.id.log) == key; };
   if (std::ranges::none_of(local_->ListLocal(), is_successor)) return {};
@@ -465,12 +465,12 @@ Status BucketPacks::MakeWayForSuccessor(const std::string& key) {
   return {};
 }
 
-// If the pack is deleted meanwhile, it is condemned, and the next step erases it.
+// If the pack is deleted meanwhile, it is marked for erasure, and the next step erases it.
 Status BucketPacks::Upload(const PackId& pack) {
   const Result<std::string> bytes = local_->Read(pack, 0, kObjectBytesMax + 1, PackRead::kCached);
   if (bytes.status().code() == Code::kUnavailable) return bytes.status();
   if (!bytes.ok() && bytes.status().code() != Code::kNotFound) {
-    // The scrub finds this damage, and then the pack is written anew.
+    // The scrub finds this damage, and then the pack is rewritten.
     LogError("pack_not_sent error=\"{}\"", bytes.status().ToString());
     unreadable_.insert(pack);
     return {};

@@ -3,13 +3,13 @@
 //
 // A pack is written and synced on the local disk. Once it is sealed, a thread sends it to the
 // bucket, and deletes the local file after the bucket has confirmed it. So each byte is durable in
-// one of the two places at all times. pack_room.h bounds the local files.
+// one of the two places at all times. pack_space.h bounds the local files.
 // The pack's table of contents follows it. If that fails, the scrub writes the table later.
 //
-// A bucket that is away is no damage. Reads of its packs are kUnavailable then, appends go on until
-// the room is full, and deletions are noted for later. A pack counts as lost only if the bucket
-// says so, and also proves to be the right one (bucket_claim.h). An erasure that fails is tried
-// again later, and holds up no upload.
+// An unreachable bucket is not damage. Reads of its packs are kUnavailable then, appends go on
+// until the local space is full, and deletions are noted for later. A pack counts as lost only if
+// the bucket says so, and also proves to be the right one (bucket_claim.h). An erasure that fails
+// is tried again later, and holds up no upload.
 //
 // Thread-safety: see pack_store.h. The other methods from any thread; Start and Stop by one.
 #pragma once
@@ -36,7 +36,7 @@ struct BucketPacksOptions {
   std::string data;  // the node's data directory
   std::string node;  // its name
   RoomLimits room;
-  int64_t wait_ms = 5'000;    // how long Append waits for room while the bucket works
+  int64_t wait_ms = 5'000;    // how long Append waits for space while the bucket works
   int64_t check_ms = 10'000;  // how often the bucket is asked whether it is there
   int64_t retry_ms = 1'000;   // the same, while it is away
   int64_t renew_ms = 60'000;  // how often the claim is renewed
@@ -121,7 +121,7 @@ class BucketPacks final : public PackStore {
   PackRoom room_ GUARDED_BY(mutex_);
   bool has_work_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
-  bool refused_ GUARDED_BY(mutex_) = false;  // an Append found no room, and none was freed since
+  bool refused_ GUARDED_BY(mutex_) = false;  // an Append found no space, and none was freed since
   int64_t check_at_ms_ GUARDED_BY(mutex_) = 0;
   Status away_ GUARDED_BY(mutex_);         // of the last check
   Status write_fault_ GUARDED_BY(mutex_);  // of the last turn of Work

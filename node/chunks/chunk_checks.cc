@@ -54,7 +54,7 @@ Status ChunkChecks::Load() {
     const std::string log = keys::Parser(aside.key()).Log();
     if (aside.key().size() != 1 + log.size() + sizeof(Digest)) continue;
     const ChunkId chunk{log, DigestFromBytes(aside.key().substr(1 + log.size()))};
-    const MutexLock lock(&mutex_);  // so that Mended comes afterwards, if the chunk is just stored
+    const MutexLock lock(&mutex_);  // so that NoteRepaired comes afterwards, if it is just stored
     ASSIGN_OR_RETURN(const auto place, index_->Find(chunk));
     if (!place) damaged_.insert(chunk);
   }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// chunk_checks.h — reads chunks, checks each against its name, and sets damaged ones aside.
+// chunk_checks.h — reads chunks, checks each against its hash, and sets damaged ones aside.
 //
 // A chunk that is set aside counts as missing, so that it is fetched again. What could still be
 // read of it is kept as evidence, and its pack becomes wasteful.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// chunk_index.h — says which chunks a node holds, and where. It also lists the packs. All writes to
-// the database of chunks pass through it. docs/internals/formats.md lists the keys.
+// chunk_index.h — the index of a node's chunks and their places. It also lists the packs. All
+// writes to the database of chunks pass through it. docs/internals/formats.md lists the keys.
 //
 // A change counts at once, but is durable only after the next Save. Changes become durable in their
 // order. So a new chunk costs no sync of the database: its pack is durable, and after a crash the
@@ -61,7 +61,7 @@ struct HeldChunk {
 struct IndexedPack {
   PackId id;
   uint64_t bytes = 0;     // the index has all chunks before this offset
-  bool wasteful = false;  // it has bytes that nobody needs, or damage; it will be written anew
+  bool wasteful = false;  // it has bytes that nobody needs, or damage; it will be rewritten
 };
 
 class ChunkIndex {

@@ -261,7 +261,7 @@ Status Collector::ReplaceSomePacks() {
   auto next = wasteful.upper_bound({replaced_log_, UINT64_MAX});
   if (next == wasteful.end()) next = wasteful.begin();
   const std::string log = replaced_log_ = next->log;
-  // A release may empty hundreds of packs. All of these go at once, but only a few are copied.
+  // An erasure may empty hundreds of packs. All of these go at once, but only a few are copied.
   std::set<uint64_t> unused, packs;
   for (; next != wasteful.end() && next->log == log; ++next) {
     RETURN_IF_ERROR(parts_.writer->Seal(*next));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// collector.h — gives room back. It deletes the chunks that replicator/content/chunk_rule.h lets
-// go, and replaces wasteful packs: their chunks are appended to the open pack of the log, and then
+// collector.h — garbage collection. It deletes the chunks that replicator/content/chunk_rule.h lets
+// go, and compacts wasteful packs: their chunks are appended to the open pack of the log, and then
 // the old pack is deleted.
 //
 // A crash in between leaves a chunk in two packs. The old pack is still wasteful then, so the work

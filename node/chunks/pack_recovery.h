@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// pack_recovery.h — puts chunks into the index that only their packs know of.
+// pack_recovery.h — adds to the index the chunks that are in packs but not indexed.
 //
 // After a crash these are the last chunks of the open packs, and Start reads them. If the index was
 // lost or damaged, or if somebody has put a pack back, whole packs must be read. That may take
@@ -42,7 +42,7 @@ class PackRecovery {
   Status Start(bool new_index);
   // The index has lost entries, and nobody knows which.
   void ReadAllAgain();
-  // Chunks of this pack were set aside. Somebody may have mended or replaced it since.
+  // Chunks of this pack were set aside. Somebody may have repaired or replaced it since.
   void ReadAgain(const PackId& pack);
   // Whether the mark of MarkUnlisted is set.
   bool unlisted() const;

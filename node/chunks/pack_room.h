@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// pack_room.h — decides how the packs of a hub share the room on its own disk.
+// pack_room.h — decides how the packs of a hub share the space on its local disk.
 //
-// Open packs may take half of the room, however many logs there are. Beyond that some are sealed
-// early: first those that have taken most room for the longest time, so that a busy log still fills
-// its packs. The other half is for sealed packs on their way to the bucket.
+// Open packs may take half of the space, however many logs there are. Beyond that some are sealed
+// early: first those that have taken most space for the longest time, so that a busy log still
+// fills its packs. The other half is for sealed packs on their way to the bucket.
 //
 // Pure: the caller passes the time in. Thread-safety: none.
 #pragma once
@@ -23,7 +23,7 @@ struct RoomLimits {
   int64_t open_ms = 0;  // a pack is sealed when it has been open for this long
 };
 
-// The size at which a pack is sealed, so that several of them fit into this room.
+// The size at which a pack is sealed, so that several of them fit into this space.
 uint64_t PackBytesFor(uint64_t room_bytes);
 
 class PackRoom {
@@ -60,8 +60,8 @@ class PackRoom {
   std::map<PackId, OpenPack> open_;
   std::map<PackId, uint64_t> sealed_;
   uint64_t open_bytes_ = 0, sealed_bytes_ = 0, writing_ = 0;
-  // A node that has just got its bucket has more packs than its room takes. New chunks must not
-  // wait until all have left. So until then this bound counts, which sinks as they leave.
+  // A node that has just got its bucket has more packs than its space takes. New chunks must not
+  // wait until all have left. So until then this bound counts, which falls as they leave.
   uint64_t ceiling_ = 0;
 };
 

@@ -87,7 +87,7 @@ class PackStore {
   virtual Status WriteTable(const PackId& /*pack*/, std::string_view /*table*/) {
     return NeedsNoTable();
   }
-  // The open packs that should be sealed before they are full, because local room is short. The
+  // The open packs that should be sealed before they are full, because local space is short. The
   // owner asks before each write and once in a second, so this must be quick.
   virtual std::vector<PackId> WantedSealed() { return {}; }
 

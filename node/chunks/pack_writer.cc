@@ -76,7 +76,7 @@ Status PackWriter::WriteGroup(const std::string& log, const std::vector<Job*>& j
   RETURN_IF_ERROR(index_->failure());
   Status appended = Append(log, jobs, open);
   if (appended.code() == Code::kCorrupt && open->number != 0) {
-    // What is left of this pack is checked when it is written anew.
+    // What is left of this pack is checked when it is rewritten.
     LogError("file_damaged error=\"{}\"", appended.message());
     index_->MarkWasteful({log, open->number});
     RETURN_IF_ERROR(SealOpen(log, open));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_summary.h — the file LOG.summary of an export. It spares the next export the reading of the
+// copy_summary.h — the file LOG.summary of an export. With it, the next export need not read the
 // whole copy. Nothing else reads it, and it may be deleted.
 //
 // Pure.

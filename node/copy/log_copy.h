@@ -5,12 +5,12 @@
 //   LOG.records   its committed records, as frames (replicator/log/record.h), from the first one on
 //   LOG.chunks    the contents of its documents, each chunk once
 //   LOG.end       how many records the last finished export had, their Merkle root, and the format
-//   LOG.released  the orders of releases that the maker of the copy has checked, if there are any
+//   LOG.released  the erasure orders that the maker of the copy has checked, if there are any
 //   LOG.summary   what the next export needs to know of the first two files (copy_summary.h)
 // The first two files are lists of parts. Each part follows its size (four bytes, big-endian).
 // A gap in LOG.records stands for records that no site could read (docs/internals/formats.md).
 // A later export adds what is new, and an interrupted one continues. LOG.end reveals damage, and
-// then an export writes LOG.records anew. Records refer to chunks by their SHA-256.
+// then an export rewrites LOG.records. Records refer to chunks by their SHA-256.
 //
 // Thread-safety: none; used by one thread.
 #pragma once
@@ -63,10 +63,10 @@ class LogCopy {
   Status NoteReleased(const ReleasedPuts& released) const;
   // For a reader: if chunks are missing, it leaves out the puts of the orders in LOG.released.
   Status LeaveOutReleased();
-  // Gives all records to the book.
+  // Gives all records to `orders`.
   Status ReadReleases(ReleaseBook* book);
   bool IsLeftOut(uint64_t put) const { return released_.contains(put); }
-  // The chunks that the copy holds, and that LeaveOut has found to belong to released puts only.
+  // The chunks that the copy holds, and that LeaveOut has found to belong to erased puts only.
   const std::set<Digest>& held_released() const { return held_released_; }
 
   // Call this before records are added. It compares the records that LOG.end does not vouch for

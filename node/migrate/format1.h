@@ -21,7 +21,7 @@ struct Conversion {
 
 // When this returns OK, the new directory is durable and closed. It was opened a second time, and
 // all its records and chunks were compared with the old ones. Chunks that the old directory lacks
-// are no error, because a mirror may not have fetched them yet; `say` names their documents.
+// are no error, because a mirror may not have fetched them yet; `print` names their documents.
 Status ConvertDirectory(const Conversion& conversion);
 
 }  // namespace kembar::format1

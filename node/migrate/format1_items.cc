@@ -21,7 +21,7 @@ using OldJson = nlohmann::ordered_json;
 
 constexpr std::string_view kReferencePrefix = "reference/";
 constexpr std::string_view kCutPrefix = "cut/";
-// With this line the mapping differs from its file. So the agent assigns all rows anew, once.
+// With this line the mapping differs from its file. So the agent assigns all rows again, once.
 constexpr char kChangedRules[] = "\n# The rules for documents were changed in format 1.\n";
 
 // The payload of a put, if it is a JSON object; otherwise null. Kembar's own are hardly nested.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // format1_items.h — turns the items of a log of format 1 into today's. Each record becomes exactly
-// one record, so that indices, the positions of sources and warm copies stay valid.
+// one record, so that indices, the positions of sources and warm standbys stay valid.
 //
 //   row/…           gets the documents that the mapping's [[document_column]] finds in it
 //   reference/…     becomes a note. If it changes what its row needs, it becomes that row again.

@@ -129,7 +129,7 @@ Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store
   return std::move(held.frontier);
 }
 
-// The node's newer records may release contents that the copy still holds.
+// The node's newer records may erase contents that the copy still holds.
 Result<ReleasedPuts> LeaveOutReleasedSince(const RocksStore& store, CopiedLog* log) {
   if (log->own_records.value_or(0) <= log->records) return ReleasedPuts();
   ASSIGN_OR_RETURN(const ReleaseBook book,

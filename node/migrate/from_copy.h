@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// from_copy.h — fills a stopped node with the logs of a copy in files (node/copy/log_copy.h).
+// from_copy.h — restores the logs of a stopped node from an export (node/copy/log_copy.h).
 //
 // The frames are stored as they are, so times, indices, Merkle roots and proofs stay valid. No
 // epoch of the log names the new data directory. So the node serves the records, but becomes the

@@ -3,7 +3,7 @@
 // formats, and only the main function of kembard includes it. docs/reference/old-releases.md is the
 // manual.
 //
-// A directory of format 1 is copied, which takes time and room, so an operator must ask for it.
+// A directory of format 1 is copied, which takes time and space, so an operator must ask for it.
 // From format 5 on, a directory is migrated in place (steps.h).
 //
 // Every function may be killed at any point, and called again. Thread-safety: none.
@@ -33,7 +33,7 @@ Check CheckFormatOf(const std::string& dir);
 
 // For `kembard --migrate`. It changes nothing if the directory is current, or does not exist. If
 // root calls it for a directory of another user, the process becomes that user. kUnavailable: a
-// node uses the directory. kFull: there is no room for the copy. kInvalid: an unknown format.
+// node uses the directory. kFull: there is no space for the copy. kInvalid: an unknown format.
 Status Migrate(const std::string& dir, const std::string& node,
                const std::function<void(const Msg& line)>& say);
 

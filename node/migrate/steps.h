@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// steps.h — brings a database from one format to the next, in place. A node does this by itself
-// when it starts.
+// steps.h — migrates a database from one format to the next, in place. A node does this itself when
+// it starts.
 //
 // Before a step begins, the format is stored as "5>6". Programs that know only format 5 then refuse
 // the database, and this one repeats the step after a crash. "6" is stored when the step has ended.

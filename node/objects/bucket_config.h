@@ -23,7 +23,7 @@ struct BucketConfig {
   std::string access_key;
   std::string secret_key_file;
   std::string region = "us-east-1";
-  std::string authorities;      // a file with certificate authorities; empty: those of the system
+  std::string authorities;      // a file with CA certificates; empty: those of the system
   bool bucket_in_host = false;  // requests go to BUCKET.HOST, and not to HOST/BUCKET
 };
 

@@ -132,7 +132,7 @@ class ObjectDirectory final : public ObjectStore {
   }
 
   // Removes what a killed program has left. A younger file may belong to one that still runs. A
-  // file that stays only takes room, so errors do not count.
+  // file that stays only takes space, so errors do not count.
   void RemoveUnfinished() const {
     std::error_code error;
     for (std::filesystem::directory_iterator it(dir_, error), end; !error && it != end;

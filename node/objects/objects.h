@@ -11,17 +11,16 @@
 // A directory has one version of each object, whose id is empty, and it has no locks.
 //
 // Errors of all methods:
-//   kNotFound     the store was reached, and has no such object or version
-//   kUnavailable  the store cannot be used now, although the request was repeated
-//   kDenied       the access key or its secret is wrong, or it lacks the right, or a lock forbids
-//   it kPrecondition the bucket or the directory is missing, it has no object lock, the clocks
-//   differ,
-//                 or the server's certificate is not trusted
-//   kFull         the store has no room
-//   kInvalid      the request is wrong
-//   kUnimplemented the server does not know the request, such as a listing of versions
-//   kCancelled    Stop was called
-//   kIo           the disk has failed
+//   kNotFound       the store was reached, and has no such object or version
+//   kUnavailable    the store cannot be used now, although the request was repeated
+//   kDenied         the access key or its secret is wrong, it lacks the right, or a lock forbids it
+//   kPrecondition   the bucket or the directory is missing, it has no object lock, the clocks
+//                   differ, or the server's certificate is not trusted
+//   kFull           the store has no space
+//   kInvalid        the request is wrong
+//   kUnimplemented  the server does not know the request, such as a listing of versions
+//   kCancelled      Stop was called
+//   kIo             the disk has failed
 // Only kNotFound says anything about an object.
 //
 // Crash contract: when Put returns OK, the object is durable. It is never seen in part.

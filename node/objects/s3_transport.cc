@@ -56,7 +56,7 @@ std::string AddressOf(const BucketConfig& config, const Request& request, bool i
   return url;
 }
 
-// Bytes that wait in the kernel look like a stall on a thin line, so few may wait there.
+// Bytes that wait in the kernel look like a stall on a slow link, so few may wait there.
 int KeepLittleUnsent(void*, curl_socket_t socket, curlsocktype) {
   const int bytes = kBufferBytes;
   ::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes);

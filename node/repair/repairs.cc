@@ -175,7 +175,7 @@ Status Repairs::RescueFiles() {
   return store_->log_files().has_lost() || must_survey_ ? Survey() : Status();
 }
 
-// It pauses after the time of a turn, so that the damage of other logs is mended meanwhile.
+// It pauses after the time of a turn, so that the damage of other logs is repaired meanwhile.
 bool Repairs::BuildIndex() {
   for (const std::string& log : engine_->Logs()) {
     if (store_->IndexedTo(log)) gaps_unknown_.insert(log);
@@ -298,7 +298,7 @@ Status Repairs::Name(const std::string& name, Log* log) {
   return needs;
 }
 
-// ---- Mending -----------------------------------------------------------------------------------
+// ---- Repairs -----------------------------------------------------------------------------------
 
 std::vector<std::string> Repairs::PeersOf(const ReplicaStatus& status) const {
   std::vector<std::string> peers;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// repairs.h — deals with the damage that anybody has met on this node's disk.
+// repairs.h — repairs the corruption that was found on this node's disk.
 //
 //   1. The stores note what a reader, a compaction or the scrub could not read.
 //   2. A damaged file is rescued (node/store/rescue.h). That turns its bad blocks into gaps.
-//   3. The log's mender (replicator/core/mender.h) fills a gap with records of another node. A
+//   3. A RecordRepairer (replicator/core/mender.h) fills a gap with records of another node. A
 //      damaged chunk counts as missing, and comes like any other. The index is made again.
 //
 // Meanwhile it knows what is damaged, and of which packages. It keeps that in the file DATA/damage,
@@ -38,7 +38,7 @@ using RepairMessage = std::variant<DamageReport, MendRequest, MendAnswer>;
 inline constexpr char kScrubFile[] = "/scrub";   // in the data directory
 inline constexpr uint32_t kRepairsProtocol = 2;  // the first one with these messages
 inline constexpr size_t kReportedPackagesMax = 200;
-// An answer ends with the frame that reaches this size. Records wait behind it on the line.
+// An answer ends with the frame that reaches this size. Records wait behind it on the link.
 inline constexpr size_t kMendAnswerBytes = size_t{64} << 10;
 
 struct RepairsOptions {
@@ -86,11 +86,11 @@ class Repairs {
   }
   // See CatchUpReader::IsLostFn.
   bool IsLost(const std::string& peer, const std::string& log, uint64_t index) const;
-  std::string files() const;  // the damaged files that are not mended yet; empty: none
+  std::string files() const;  // the damaged files that are not repaired yet; empty: none
   uint64_t count() const { return count_; }  // how often this directory had damage
 
  private:
-  // A log that has damage, or had some a moment ago.
+  // A log that has damage, or had some recently.
   struct Log {
     Log(const std::string& log, const LogStore* store) : mender(log, store) {}
     Mender mender;
@@ -125,7 +125,7 @@ class Repairs {
   void Tell();
   Status Save();
   void Note(const Status& status);
-  // The linked nodes of a log that can help to mend it.
+  // The linked nodes of a log that can help to repair it.
   std::vector<std::string> PeersOf(const ReplicaStatus& status) const;
 
   const RepairsOptions options_;

@@ -70,7 +70,7 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
   send_(mirror, log, question);
 }
 
-// A mirror with a shorter wait has let a released content go before this node does.
+// A mirror with a shorter wait has erased a content before this node does.
 bool SpotChecks::MustHold(const std::string& log, const Digest& chunk) const {
   const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, chunk);
   return documents.ok() && !std::ranges::all_of(*documents, [&](uint64_t put) {

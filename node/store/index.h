@@ -8,8 +8,8 @@
 //
 // An item has one entry for each version. While it is not deleted, family `newest` repeats the
 // newest one. So a reader of the living items scans neither older versions nor deleted items. For
-// an earlier moment it also reads the deletions since then, which are listed in the order of the
-// log (index_walk.cc). docs/internals/formats.md has the keys.
+// an earlier state it also reads the deletions since then, which are listed in the order of the log
+// (index_walk.cc). docs/internals/formats.md has the keys.
 #pragma once
 
 #include <atomic>

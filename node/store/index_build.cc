@@ -148,7 +148,7 @@ Result<bool> RocksStore::IndexMore(const std::string& log) {
     // A damaged table may hide records that are in other tables.
     if (stretch.records.empty() && log_files_->Run()) return false;
     if (stretch.records.empty()) entries.AddGap(log, from, stretch.last);
-    // With an unknown root, a crash at this moment makes the next start begin again.
+    // With an unknown root, a crash at this point makes the next start begin again.
     const Result<Digest> root =
         stretch.last == end.last_index ? end.root : RootAt(log, stretch.last);
     entries.Add(log, stretch.records, {stretch.last, root.ok() ? *root : Digest{}});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// index_sweeper.h — removes what deleted items leave behind in the index's families `newest`.
+// index_sweeper.h — compacts away the tombstones of deleted items in the index's families `newest`.
 //
 // RocksDB keeps a deleted key as a tombstone, and every scan steps over it, until a compaction
 // happens to reach it. In a small or quiet database that may take years. So these families are
@@ -33,7 +33,7 @@ class IndexSweeper {
   Status Sweep(Family family);
 
   RocksDatabase* const db_;
-  // The deletions since the last look. The first one after a start causes a look, because the
+  // The deletions since the last check. The first one after a start causes a check, because the
   // tombstones of earlier runs count too.
   std::atomic<uint64_t> unseen_ = kTombstonesMin - 1;
   std::atomic<bool> stopping_ = false;      // it also ends a compaction

@@ -19,7 +19,7 @@
 namespace kembar {
 namespace {
 
-// With more deletions after its moment, a walk goes through all versions, which needs no memory.
+// With more deletions after its `as_of`, a walk goes through all versions, which needs no memory.
 constexpr size_t kLaterDeletionsMax = 500'000;
 constexpr uint64_t kDeletionsForAnItem = 4;  // reading them costs as much as passing one item
 constexpr size_t kPlacesAskedMax = 256;      // with more documents, all packages are searched
@@ -95,7 +95,7 @@ class ItemWalk {
     return **versions;
   }
 
-  // Lists the keys of the items in the range that were deleted after its moment. Returns false if
+  // Lists the keys of the items in the range that were deleted after its `as_of`. Returns false if
   // it is better to go through all items. It passes these meanwhile, to find out which are fewer.
   Result<bool> ListDeletedLater(std::set<std::string>* deleted) {
     if (range_.as_of == UINT64_MAX) return true;

@@ -51,8 +51,8 @@ class BlockWriter {
 // How many hashes the record with this index completes.
 size_t HashesOf(uint64_t index);
 
-// Walks the records of one log, in a View that must outlive it. After each move, Expect or status
-// says whether it has failed.
+// Walks the records of one log, in a DatabaseView that must outlive it. After each move, Expect or
+// status says whether it has failed.
 class LogScan {
  public:
   // Without frames, it reads only the hashes, and keeps them in the cache: the same nodes of the

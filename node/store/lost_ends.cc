@@ -46,7 +46,7 @@ Result<std::vector<std::filesystem::path>> WalsIn(const std::string& dir) {
 
 }  // namespace
 
-// A second name keeps a file, and needs no room.
+// A second name keeps a file, and needs no space.
 Status KeepWals(const std::string& dir, int64_t now_us) {
   ASSIGN_OR_RETURN(const auto wals, WalsIn(dir));
   const std::string folder = dir + "/salvaged-" + FormatTime(now_us, "%Y%m%d-%H%M%S");

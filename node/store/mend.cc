@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// mend.cc — the methods of RocksStore that deal with damaged records.
+// mend.cc — the methods of RocksStore that repair damaged records.
 #include <utility>
 
 #include "node/store/blocks.h"

@@ -315,7 +315,7 @@ Status Rescue::Surveyed() {
   return {};
 }
 
-// A copy that stays only takes room.
+// A copy that stays only takes space.
 void Rescue::DropEvidence() const {
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(db_->dir(), error)) {

@@ -38,7 +38,7 @@ class Rescue {
 
   // Reads the first file after the one named `after` from the disk, and returns its name. At the
   // end it reads the files that are still written, and returns the empty name. Damage is no error
-  // here: it shows in trouble(). kCancelled: `pace` said so.
+  // here: it shows in trouble(). kCancelled: `throttle` said so.
   Result<std::string> CheckNext(const std::string& after, const Pace& pace);
   // Checks the ends of all blob files. Drops their contents from the kernel's cache.
   void CheckBlobFiles();

@@ -3,7 +3,7 @@
 // contents of documents. All their options are chosen here, and RocksDB's errors become a Status.
 // rocksdb_assumption_test.cc tests what this file assumes of RocksDB.
 //
-// Thread-safety: any thread may call any function, and any method of RocksDatabase and View.
+// Thread-safety: any thread, for all functions and for RocksDatabase and DatabaseView.
 #pragma once
 
 #include <rocksdb/cache.h>
@@ -120,7 +120,7 @@ class RocksDatabase {
   // The first error of RocksDB's background work, where nobody waits for an answer.
   Status BackgroundError() const;
 
-  // Reads a key at `moment`, or else now. The result has no value if there is no such key.
+  // Reads a key at `rocks_snapshot`, or else now. The result has no value if there is no such key.
   Result<std::optional<std::string>> Get(Family in, const std::string& key,
                                          const rocksdb::Snapshot* moment = nullptr) const;
   // Writes the batch atomically. With a write-ahead log, it is durable when this returns.
@@ -171,7 +171,7 @@ class RocksDatabase {
   std::map<Family, rocksdb::ColumnFamilyHandle*> families_;
 };
 
-// A database at one moment. Everything that is read through a View is of that moment.
+// A snapshot of a database. All reads through a DatabaseView see the same state.
 class View {
  public:
   explicit View(const RocksDatabase& db) : db_(db), moment_(db.rocks()) {}
@@ -192,8 +192,8 @@ class View {
 //   RETURN_IF_ERROR(scan.status());
 class PrefixScan {
  public:
-  // It sees the database at `moment`, or else as it is now. `cache`: put the blocks into the cache,
-  // because they will be read again.
+  // It sees the database at `rocks_snapshot`, or else as it is now. `cache`: put the blocks into
+  // the cache, because they will be read again.
   PrefixScan(const RocksDatabase& db, Family family, std::string prefix,
              const rocksdb::Snapshot* moment = nullptr, bool cache = false);
   PrefixScan(const View& view, Family family, std::string prefix, bool cache = false)

@@ -2,7 +2,7 @@
 // rocks_store.h — the Store contract in a data directory. It uses RocksDB and syncs every Write.
 //
 // The node owns it. One directory belongs to one process at a time, and a second Open of it is
-// refused. For thread-safety see store.h. A read sees the store at one moment, and never half a
+// refused. For thread-safety see store.h. A read sees a snapshot of the store, and never half a
 // Write.
 //
 // Open refuses a damaged write-ahead log, manifest or family `meta`, and a directory in a newer
@@ -129,7 +129,7 @@ class RocksStore final : public Store, public SummaryStore {
   // store accepts no more writes.
   std::string BackgroundError() const;
 
-  // These deal with damage (mend.cc). Any thread may call them, also during a Write.
+  // These deal with damage (record_repair.cc). Any thread may call them, also during a Write.
 
   // They look after the files of the log and of its index.
   Rescue& log_files() const { return *log_files_; }

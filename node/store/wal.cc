@@ -104,7 +104,7 @@ class Scanner {
   size_t Step(std::string_view block, size_t at) {
     std::string_view rest = block.substr(at);
     if (rest.size() < kHeaderBytes && block.size() == kBlockBytes && AllZero(rest)) {
-      return block.size();  // too little room for another header
+      return block.size();  // too little space for another header
     }
     Piece piece = ParsePiece(rest);
     bool begins = piece.type == kFull || piece.type == kFirst;
