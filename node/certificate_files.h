@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// certificate_files.h — finds out when the certificates end that lie beside the node's own. Most of
-// them are used by no running program: those of drill and archive, of people, and of an agent that
-// waits for a takeover.
+// certificate_files.h — finds the expiry times of the certificate files beside the node's own. Most
+// of them are used by no running program: those of drill and archive, of people, and of an agent
+// that waits for a takeover.
 //
 // Thread-safety: any thread, after UseTls.
 #pragma once
@@ -16,7 +16,7 @@ namespace kembar {
 
 // As CertificateExpiries::files. It has the page's certificate, each agent-NAME.pem, and each
 // person-NAME.pem for which there is a person-NAME.crt. That is the part without the key, which
-// `init` leaves on the server. A certificate that is revoked, or of another authority, is left out.
+// `init` leaves on the server. A certificate that is revoked, or of another CA, is left out.
 std::map<std::string, int64_t> EndsOfCertificateFiles(const NodeConfig& config);
 
 }  // namespace kembar

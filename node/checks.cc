@@ -62,7 +62,7 @@ Status CheckCertificate(const NodeConfig& config) {
       .Because(Cause::kCertificateExpired);
 }
 
-// The authorities of the peers are known only after these have been asked.
+// The CAs of the peers are known only after these have been asked.
 Status CheckRenewals(const NodeConfig& config) {
   const std::vector<Alarm> alarms =
       WorstFirst(RenewalAlarms({EndsOfCertificateFiles(config), AuthoritiesInUse()}, WallUs()));

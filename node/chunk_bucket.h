@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// chunk_bucket.h — carries out the section [blobs]: it gives a node's store of chunks its bucket,
-// and moves the chunks of old blob files there. With store = "disk" it does nothing.
+// chunk_bucket.h — implements the section [blobs]: it connects a node's chunk store to its S3
+// bucket, and moves the chunks of old blob files there. With store = "disk" it does nothing.
 //
 // Thread-safety: Open, Start and Stop by one thread; the other methods from any thread.
 #pragma once
@@ -27,7 +27,7 @@ class ChunkBucket {
   // Opens the store of chunks, which must outlive this object. It needs no answer of the bucket.
   // kPrecondition: the packs are in a bucket, and the configuration says "disk".
   Result<std::unique_ptr<BlobStore>> Open(const NodeConfig& config, BlobStoreOptions options);
-  // The same for a command that ends. Its writes wait as long as the bucket makes room for them.
+  // The same for a command that ends. Its writes wait as long as the bucket frees space for them.
   static Result<std::unique_ptr<BlobStore>> OpenForCommand(const NodeConfig& config);
   void Start();  // begins to move old chunks
   // Ends all requests, so that no thread of the node waits for the bucket.
@@ -36,7 +36,7 @@ class ChunkBucket {
   void Reload(const BlobsConfig& config);
   std::optional<BucketFacts> Facts() const;
   // Adds all logs to those that take no chunks, if documents wait for the bucket. Then no office
-  // sends chunks over its thin line in vain.
+  // sends chunks over its slow link in vain.
   using Refused = std::map<std::string, Status>;
   Refused AddRefused(Refused refused, const Engine& engine) const;
 

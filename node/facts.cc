@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// facts.cc — what a node says about itself: the methods of Parts that collect it from all parts.
+// facts.cc — a node's own status: the methods of NodeParts that collect it from all parts.
 #include <algorithm>
 
 #include "node/config/role.h"
@@ -22,7 +22,7 @@ Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
 }
 
 // Whether a source is copied for the first time, or this site fetches what the others have long
-// had. With a bucket, that takes no room on the disk.
+// had. With a bucket, that takes no space on the disk.
 bool Parts::GetsFirstCopy(const std::string& log) const {
   auto status = engine->ReadStatus(log);
   if (!status.ok() || bucket.Facts()) return false;

@@ -33,7 +33,7 @@ constexpr milliseconds kWatchInterval{1'000};
 // Delays are noted only at every fifth watch, because that reads the status of all logs.
 constexpr uint64_t kDelaysEveryWatches = 5;
 constexpr uint64_t kCertificatesEveryWatches = 3;
-// So many records are indexed in a moment. Any more are indexed while the node works.
+// So many records are indexed quickly. Any more are indexed while the node works.
 constexpr uint64_t kIndexedAtStartMax = 20'000;
 
 }  // namespace
@@ -294,7 +294,7 @@ Status Parts::StartServer() {
   return {};
 }
 
-// Tells the engine and the store of chunks which logs have no room for new data.
+// Tells the engine and the store of chunks which logs have no space for new data.
 void Parts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
   CheckQuotas(*at);
@@ -324,7 +324,7 @@ void Parts::CheckDisk() {
   engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));
 }
 
-// Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no room on the
+// Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no space on the
 // disk.
 void Parts::MakeWay(const DiskUse& space) {
   const bool on_disk = !bucket.Facts(), nearly_full = blobs->Stats().disk_full;

@@ -4,7 +4,7 @@
 //   data directory -> engine -> links to peers -> gRPC server -> HTTP server -> watch
 //
 // The watch checks the free space and the store once a second. If there is less space than the
-// reserve, appends are refused while there is still room to shut down. After a failed write the
+// reserve, appends are refused while there is still space to shut down. After a failed write the
 // store stays closed, and the node asks through `on_failure` to be stopped. A restart continues
 // from what is durable.
 //
@@ -30,8 +30,8 @@ Status CheckExposure(const NodeConfig& config);
 // clock. Another kembard may be running with this configuration. Do not call UseTls before this.
 std::vector<Check> CheckNode(const NodeConfig& config);
 
-// Returns `damage` with the way out that fits. It advises --rebuild only if a peer answers and
-// holds a copy.
+// Returns `damage` with the remedy that fits. It advises --rebuild only if a peer answers and holds
+// a copy.
 Status WithWayOut(const NodeConfig& config, const Status& damage);
 
 // What the node needs from the code for older formats, which it does not know. Both get the data

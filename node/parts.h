@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// parts.h — the parts of a running node. node.cc starts and stops them, and facts.cc asks them.
+// parts.h — the parts of a running node. node.cc starts and stops them, and facts.cc reads them.
 #pragma once
 
 #include <functional>
@@ -94,7 +94,7 @@ struct Parts {
   std::shared_ptr<Access> access;  // null without TLS
   Quotas quotas;
   std::optional<Quotas::Bytes> taken_before;    // at the last watch; all of it is written by now
-  std::map<std::string, DiskSpace> told_rooms;  // what the engine knows of the logs without room
+  std::map<std::string, DiskSpace> told_rooms;  // what the engine knows of the logs without space
   DataDirectory directory{config.data, config.name};
   std::unique_ptr<RocksStore> store;
   RpcServer server;

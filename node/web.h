@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// web.h — what a node shows to people: the plain pages, the committee's page over HTTPS, and the
+// web.h — a node's web front end: the plain pages, the committee's page over HTTPS, and the
 // statements that kembarctl prints. All of them read the same lists of packages.
 //
 // Thread-safety: any thread. Stop is called when nobody calls Serve or TakeRenewedCertificate.

@@ -26,7 +26,7 @@
 namespace kembar {
 
 // Contents of documents are refused when less than this many times the disk's reserve is free, so
-// that records still have room.
+// that records still have space.
 inline constexpr uint64_t kBlobReserves = 2;
 
 // Where the packs with the contents of documents are kept.

@@ -156,7 +156,7 @@ Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
   const bool doubted = logs_[log].doubted;
   const LedgerPosition at = doubted ? LedgerPosition() : logs_[log].ledger.position();
   lock.Unlock();
-  // Records were mended, but the ledger had read them before the disk damaged them.
+  // Records were repaired, but the ledger had read them before the disk damaged them.
   const Result<Digest> root = engine_->store()->RootAt(log, at.index);
   if (at.unreadable == 0 && root.ok() && *root == at.root) return {};
   ASSIGN_OR_RETURN(const LedgerStep step, StepBack(*engine_->store(), log, at));
@@ -201,7 +201,7 @@ Status Ledgers::Restart(const std::string& log) {
   return Take(log, {.cut = true, .position = {.root = merkle::EmptyRoot()}});
 }
 
-// No step may come between the look at the ledger and the deletion: it could go back.
+// No step may come between the check of the ledger and the deletion: it could go back.
 Status Ledgers::DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
                                uint64_t ledger_to) {
   const MutexLock stepping(&stepping_);
@@ -383,8 +383,8 @@ Filling Ledgers::FillingOf(const std::string& log) const {
 
 // ---- What the nodes say to each other ----------------------------------------------------------
 
-// A new statement goes to all nodes of the log; a newly linked node gets the last one. A change of
-// members is a record, so it causes a new statement too.
+// A new Holding goes to all nodes of the log; a newly linked node gets the last one. A change of
+// members is a record, so it causes a new Holding too.
 void Ledgers::Say(const std::string& log, size_t logs_lacking) {
   SharedHolding said;
   std::set<std::string> peers;

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // ledgers.h — keeps the ledger of each log's documents up to date (replicator/content/ledger.h),
-// and exchanges the ledgers' statements between the nodes of the log. So a node knows whether a
+// and exchanges reports (Holding) with the other nodes of the log. So a node knows whether a
 // package is whole here and at the other sites.
 //
 // The ledgers are a fold: the node's follower gives them the committed records. They are saved in
 // the store of chunks, so that after a start only new records are read. While chunks may be missing
 // unnoticed (BlobStore::doubtful), the ledgers report no document as whole.
 //
-// Statements of other nodes are not saved. Each node repeats its statements when a link comes up.
+// Reports of other nodes are not saved. Each node repeats its reports when a link comes up.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
 #pragma once
@@ -36,11 +36,11 @@ namespace kembar {
 struct ReleaseNews;
 
 struct LedgersOptions {
-  // Hands a statement to the link layer; must not block. It is dropped if the peer is not linked.
+  // Hands a report to the link layer; must not block. It is dropped if the peer is not linked.
   std::function<void(const std::string& peer, const std::string& log, const Holding&)> send;
-  int64_t turn_ms = 200;          // how often to check whether a new statement is due
-  int64_t pause_ms = 250;         // shortest time between two statements about a log
-  int64_t listed_per_s = 4'000;   // documents that all statements together may list in a second
+  int64_t turn_ms = 200;          // how often to check whether a new report is due
+  int64_t pause_ms = 250;         // shortest time between two reports about a log
+  int64_t listed_per_s = 4'000;   // documents that all reports together may list in a second
   int64_t ask_again_ms = 10'000;  // NextMissing returns a chunk again after this time
   // A peer may speak about a log before this node holds it, but only about this many logs.
   size_t early_logs_max = 1'000;
@@ -78,10 +78,9 @@ class Ledgers final : public Fold {
   void Doubt();
   // Sets DocumentsHere::damaged.
   void SetDamaged(const std::string& log, std::shared_ptr<const std::set<std::string>> packages);
-  // Takes `released`, `agreed` and `cancelled`. From now on the ledger leaves the released puts
-  // out.
+  // Takes `erased`, `agreed` and `cancelled`. From now on the ledger leaves the erased puts out.
   void SetReleases(const std::string& log, const ReleaseNews& news);
-  // These three are those of ReleaseHost.
+  // These three are those of ErasureHost.
   Status Unname(const std::string& log, std::span<const DocumentChunks> documents);
   Status Restart(const std::string& log);
   Status DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
@@ -114,9 +113,9 @@ class Ledgers final : public Fold {
   struct Log {
     Ledger ledger;
     uint64_t saved_to = 0;          // the last record whose step was made durable
-    SharedHolding said;             // the last statement
-    std::set<std::string> said_to;  // linked peers that have `said`, or do not need it
-    int64_t say_ms = 0;             // when the next statement may be made
+    SharedHolding said;             // the last report
+    std::set<std::string> said_to;  // linked peers that have `sent`, or do not need it
+    int64_t say_ms = 0;             // when the next report may be sent
     bool doubted = false;
     std::shared_ptr<const std::set<std::string>> damaged;
     std::shared_ptr<const std::map<uint64_t, std::string>> released;

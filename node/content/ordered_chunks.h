@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// ordered_chunks.h — the contents that the releases of a log name, for Blob.Needs. It remembers
+// ordered_chunks.h — the chunks that a log's erasure orders name, for Blob.Needs. It remembers
 // those of the last log, because a disk asks many thousand times in a row.
 //
 // Thread-safety: from any thread.
@@ -18,7 +18,7 @@ namespace kembar {
 class OrderedChunks {
  public:
   struct OfLog {
-    ReleasedPuts puts;  // as ReleaseBook::Ordered gives them
+    ReleasedPuts puts;  // as ErasureOrders::Ordered gives them
     std::set<Digest> chunks;
   };
   Result<std::shared_ptr<const OfLog>> Read(const Store& store, const std::string& log,

@@ -107,7 +107,7 @@ void BlobRunner::Do(blob::Send& action) { options_.send(action.peer, std::move(a
 void BlobRunner::Do(blob::Look& action) {
   workers_.Run([this, look = std::move(action)] {
     blob::Looked looked{.peer = look.peer, .log = look.log};
-    // Contents are accepted only for logs that this node holds and has room for. The offer is
+    // Contents are accepted only for logs that this node holds and has space for. The offer is
     // repeated later.
     if (!engine_->Holds(look.log)) return Post(std::move(looked));
     if (const Status refused = blobs_->CheckAccepts(look.log); !refused.ok()) {
@@ -330,13 +330,13 @@ Status BlobRunner::Abandon(blob::Abandon abandon) {
   return {};
 }
 
-// The uploader repeats itself, but the line need not.
+// The uploader repeats itself, but the link need not.
 void BlobRunner::PassOn(const std::string& peer, const blob::Abandon& abandon) {
   if (passed_[peer][abandon.log].emplace(abandon.claim, abandon.epoch).second)
     options_.send(peer, abandon);
 }
 
-// A peer that is linked anew may have restarted. Only the primary speaks for the uploaders.
+// A peer that is linked again may have restarted. Only the primary speaks for the uploaders.
 void BlobRunner::NoteForAbandons(blob::Event* event) {
   if (const auto* const up = std::get_if<blob::PeerUp>(event)) passed_.erase(up->peer);
   auto* const received = std::get_if<blob::Received>(event);
@@ -351,7 +351,8 @@ void BlobRunner::NoteForAbandons(blob::Event* event) {
 
 // ---- Missing chunks ----------------------------------------------------------------------------
 
-// Each chunk that arrives makes room for another one, so only the line and the disks set the pace.
+// Each chunk that arrives frees a slot for another one, so only the link and the disks set the
+// pace.
 void BlobRunner::FetchSoon() {
   if (fetch_due_.exchange(true)) return;
   planner_.Run([this] {

@@ -69,7 +69,7 @@ class BlobRunner {
   // is the number of sites that hold them. kNotPrimary: this node is not the log's primary.
   // kPrecondition: this node lacks some of them. kTimeout: GiveUp was called with the id that
   // Ensure returned; the message says which node lacks how many. With a claim it is kFull if that
-  // node has no room.
+  // node has no space.
   using Done = std::function<void(Result<uint32_t>)>;
   uint64_t Ensure(const std::string& log, std::vector<Digest> digests, Done done,
                   uint64_t urgency = 0, const blob::UploadClaim& claim = {});  // as in blob::Ensure
@@ -113,7 +113,8 @@ class BlobRunner {
   void Refresh();
   void FetchSoon();
   void FetchMissing();
-  // How many more chunks each linked peer may be asked for. Peers without room are not listed.
+  // How many more chunks each linked peer may be asked for. Peers without a free slot are not
+  // listed.
   using Room = std::map<std::string, size_t>;
   // Asks for some of one log's missing chunks. False: there is nothing more to ask for now.
   bool FetchSome(const std::string& log, Room* room);
@@ -150,13 +151,13 @@ class BlobRunner {
   // For each log that is being saved: the chunks for its next write.
   std::map<std::string, std::deque<blob::Save>> unsaved_ GUARDED_BY(mutex_);
   std::set<blob::ChunkId> fresh_ GUARDED_BY(mutex_);  // offered ahead, and not loaded yet
-  std::string untended_;                              // the error that `tender_` has logged last
+  std::string untended_;                              // the error that `maintainer_` logged last
 
   EventLoop loop_{"kembar-exch"};
   Workers workers_{"kembar-blob", 2};     // look chunks up
   Workers loaders_{"kembar-blob-rd", 4};  // read chunks, which may wait for a remote pack
   Workers savers_{"kembar-blob-wr", 8};   // each writes to another log, so their syncs overlap
-  EventLoop tender_{"kembar-blob-pck"};   // runs BlobStore::Tend
+  EventLoop tender_{"kembar-blob-pck"};   // runs BlobStore::Maintain
   EventLoop planner_{"kembar-fetch"};  // runs Refresh and FetchMissing, which wait for the engine
   EventLoop checker_{"kembar-blob-chk"};  // checks a store that was found damaged
 };

@@ -104,7 +104,7 @@ Status GroupWriter::WriteGroup(const std::vector<LogWrite>& group) {
       LogWarning("records_quarantined log={} from={} why=\"{}\"", write.log,
                  write.truncate->after + 1, write.truncate->origin);
     }
-    // A gap may be mended, so its readers must ask the store.
+    // A gap may be repaired, so its readers must ask the store.
     const bool has_records = write.batch != nullptr && write.batch->lost_edge.empty();
     if (status.ok() && has_records) recent_.Add(write.log, write.batch);
   }

@@ -48,7 +48,7 @@ class CommitteePages {
   const PackageReader packages_;
   Sessions sessions_;
   LoginAttempts attempts_;
-  Mutex hashing_;  // one password is checked at a time, so that logins take one processor at most
+  Mutex hashing_;  // one password is checked at a time, so that logins take one CPU at most
 };
 
 }  // namespace kembar

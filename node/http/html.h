@@ -78,7 +78,7 @@ class HtmlPage : public Wording {
   // Adds the hidden fields with which a form keeps the language and the log.
   void KeepInForm(const std::string& log);
   // A leading '#' in the English heading marks a column of numbers. Their cells have the class "n".
-  // Cells of the class "wide" are left out on phones, where headings have no room.
+  // Cells of the class "wide" are left out on phones, where headings have no space.
   void BeginTable(const std::vector<Words>& headings);
 
  private:

@@ -197,7 +197,7 @@ Status HttpsServer::Start(const PageConfig& config) {
   listen_ = config.listen;
   certificate_ = std::move(keys.certificate);
   key_ = std::move(keys.key);
-  // The library closes the descriptor, also if it cannot start.
+  // The library closes the descriptor, even if it cannot start.
   daemon_ = MHD_start_daemon(
       MHD_USE_TLS | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC, 0,
       nullptr, nullptr, OnBrowserRequest, &handler_, MHD_OPTION_LISTEN_SOCKET, fd.Release(),

@@ -79,9 +79,9 @@ std::string NodeLine(const NodeSnapshot& node, const Wording& wording);
 void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page);
 
 struct StatementWish {
-  std::string package;  // its name or a tender's code; empty: the statement of disturbance
+  std::string package;  // its name or a tender's code; empty: the outage report
   Language language = Language::kEnglish;
-  int64_t from_us = 0, to_us = 0;  // of the disturbance; 0: the log tells
+  int64_t from_us = 0, to_us = 0;  // of the outage; 0: taken from the log
 };
 Result<Statement> MakeStatement(const LogAccess& access, const StatementWish& wish);
 

@@ -58,7 +58,7 @@ class PackageList {
     by_key_ = searched.by_key;
     std::vector<const TenderInfo*>& found = searched.tenders;
     std::erase_if(found, [this](const TenderInfo* one) { return !Fits(*one); });
-    // On a phone, what was searched for must be in sight, so the filters follow it.
+    // On a phone, what was searched for must be visible, so the filters follow it.
     if (words_.empty()) Filters(found);
     std::vector<const TenderInfo*> chosen = found;
     const std::string state = page_->Asked("state");

@@ -29,7 +29,7 @@
 
 namespace kembar {
 
-// Everything that the pages show about a node at one moment.
+// Everything that the pages show about a node at one time.
 struct NodeSnapshot : NodeFacts {
   std::string version;
   int64_t uptime_ms = 0;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// recovery_view.h — what this site has got from a lost primary site, as one reader may see it:
+// recovery_view.h — what this site has received from a lost primary site, as one reader may see it:
 // only the packages of his work units, and no hidden names.
 //
 // Thread-safety: as LogAccess.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the two statements say, for kembarctl and for the page, and the page that prints them.
+// The package statement and the outage report, for kembarctl and for the page that prints them.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -21,7 +21,7 @@ namespace {
 
 using StatedFacts = nlohmann::ordered_json;
 
-// A package without a schedule may have been open if it changed so shortly before the disturbance.
+// A package without a schedule may have been open if it changed so shortly before the outage.
 constexpr int64_t kRecentChangeUs = 30 * kDayUs;
 constexpr int64_t kTakeoverEndsUs = 600'000'000;
 constexpr size_t kUnscheduledListed = 100, kSpoiledListed = 100;
@@ -175,7 +175,7 @@ class StatementWriter : Wording {
                {DatedMoment(until_us), TextIn(language, InSites(sites))});
   }
 
-  // ---- About a disturbance ---------------------------------------------------------------------
+  // ---- About an outage -------------------------------------------------------------------------
 
   Result<std::optional<Outage>> LatestOutage(int64_t since_us = 0) const {
     return FindLatestOutage(*access_.sight.store, *access_.node, access_.log(), since_us,
@@ -226,7 +226,7 @@ class StatementWriter : Wording {
                    {"safe_until", StatedTime(outage.safe_until_us)}});
     StatementPart what;
     const TakeoverNews takeover = TakeoverNews::Of(access_);
-    // An incident ends a moment before the takeover does.
+    // An incident ends just before the takeover does.
     const bool taken_over =
         found && takeover.found && outage.start_us <= takeover.found->time_us &&
         (outage.left_at != 0 || takeover.found->time_us - kTakeoverEndsUs <= outage.end_us);
@@ -368,8 +368,7 @@ class StatementWriter : Wording {
     return Say(Words("The person who made this statement has given the start and the end."));
   }
 
-  // The packages are read as they were before the disturbance, because schedules are moved after
-  // it.
+  // The packages are read as they were before the outage, because schedules are moved after it.
   Status TendersParts(const Outage& outage) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen,
                      access_.Tenders(std::max<uint64_t>(outage.as_of, 1)));

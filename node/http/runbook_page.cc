@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The pages that show the guide, and its sections for a bad day as the runbook.
+// The pages that show the guide, and its sections for emergencies as the runbook.
 #include "node/http/pages.h"
 
 #include <vector>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// statement.h — a statement that an official signs, and its two forms: Markdown, and HTML for A4.
+// statement.h — a document that an official signs (Berita Acara), as Markdown or as HTML for A4.
 //
 // Every text is escaped for its form, so the text of a user stays text.
 //

@@ -365,7 +365,7 @@ class StatusPage : HtmlPage {
     }
   }
 
-  // Shows the primary, then the line, then the mirrors.
+  // Shows the primary, then the link, then the mirrors.
   void SitesSection() {
     const std::vector<Site> sites = SitesOf(node_, facts_);
     const bool connected = std::ranges::none_of(sites, &Site::silent);

@@ -27,13 +27,13 @@ struct TakeoverNews {
   // Empty: there is no news.
   std::string AboutPackage(const Wording& wording, const PackageInfo& package) const;
 
-  // The parts of the statement of disturbance about all recorded takeovers between these times, and
-  // about the data that came too late. They never end. `facts` gets "takeovers" and "late".
+  // The parts of the outage report about all recorded takeovers between these times, and about the
+  // data that came too late. They never end. `facts` gets "takeovers" and "late".
   Status AddParts(const LogAccess& access, const Wording& wording, const StatementWish& wish,
                   Statement* statement, nlohmann::ordered_json* facts) const;
 
   TakeoverBook book;
-  Status read;  // of the book
+  Status read;  // of `history`
   std::optional<PastTakeover> found;
   RecoveryAccount account;  // of `found`, as far as the reader may see it
   // These packages may have lost a file that no row names. So their state does not show it.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// wording.h — what the pages and the statements say to officials, in Bahasa Indonesia or English.
+// wording.h — the sentences of pages and statements for officials, in Bahasa Indonesia or English.
 //
 // Thread-safety: pure functions and values, except for the machine's time zone.
 #pragma once
@@ -22,7 +22,7 @@ struct ShownDocument : NeededDocument {
 
 class Wording {
  public:
-  // `now` is the moment that the page or the statement shows.
+  // `now` is the time that the page or the statement shows.
   Wording(Language chosen, int64_t now) : language(chosen), now_us(now) {}
 
   std::string Say(const Words& words, const std::vector<std::string>& values = {}) const {

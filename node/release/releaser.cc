@@ -18,7 +18,7 @@ constexpr int64_t kAwaitLedgerMs = 5'000;
 
 }  // namespace
 
-// One log's keeper, and the node as that keeper sees it.
+// One log's ErasureCoordinator, and the node as that coordinator sees it.
 class Releaser::Host final : public ReleaseHost {
  public:
   Host(Releaser* owner, const std::string& log)
@@ -35,7 +35,7 @@ class Releaser::Host final : public ReleaseHost {
     return status;
   }
 
-  // Only the releaser's thread calls this.
+  // Only the runner's thread calls this.
   void Look(bool changed) {
     const Status looked = With([changed](ReleaseKeeper* keeper) { return keeper->Look(changed); });
     if (std::exchange(fault_, looked.ToString()) != looked.ToString() && !looked.ok()) {
@@ -128,8 +128,8 @@ class Releaser::Host final : public ReleaseHost {
  private:
   Releaser& owner_;
   const std::string log_;
-  std::string fault_;  // of the last look
-  Mutex keeping_;      // taken before the releaser's locks
+  std::string fault_;  // of the last poll
+  Mutex keeping_;      // taken before the runner's locks
   ReleaseKeeper keeper_ GUARDED_BY(keeping_);
   bool removed_ GUARDED_BY(keeping_) = false;
 };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// releaser.h — the thread that carries out the releases of all logs of a node, and its file
+// releaser.h — the thread that carries out the erasures of all logs of a node, and its file
 // DATA/checkpoints/releases. The decisions are in replicator/release/keeper.h.
 //
-// It is a fold only to hear of the records that concern releases. So a log without an open order
+// It is a fold only to hear of the records that concern erasures. So a log without an open order
 // costs nothing.
 //
 // Thread-safety: every method from any thread; Start and Stop by one.
@@ -50,12 +50,12 @@ class Releaser final : public Fold {
   Status Rewind(const std::string& log, const Applied& committed) override;
   Status Forget(const std::string& log) override;
 
-  // Runs `call` with the keeper of this log, which does nothing else meanwhile.
+  // Runs `call` with the coordinator of this log, which does nothing else meanwhile.
   Status With(const std::string& log, const std::function<Status(ReleaseKeeper*)>& call);
   // Returns when the ledger has read what is committed now, or after a few seconds.
   void AwaitLedger(const std::string& log);
   std::vector<Alarm> AlarmsOf(const std::string& log) const;  // it does not block
-  bool IsDue(const std::string& log) const;                   // as in ReleaseNews::due
+  bool IsDue(const std::string& log) const;                   // as in ErasureNews::due
   int64_t wait_s() const { return options_.wait_s(); }
 
  private:

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // access.h — applies the rules of node/config/access_rules.h. Before the handler of a call runs,
-// its method needs a right on some log. Gate (gate.h) then asks for the right on the log that the
-// call names.
+// its method needs a right on some log. AccessGate then asks for the right on the log that the call
+// names.
 //
 // Thread-safety: Access is used from any thread.
 #pragma once

@@ -73,7 +73,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   totals->set_outdated(in.packages->outdated);
 }
 
-// The logs share the room for subjects, so that the answer of a hub stays small.
+// The logs share the space for subjects, so that the answer of a hub stays small.
 void AddAlarmsAndNotes(const NodeFacts& facts, v1::StatusResponse* out) {
   const size_t bytes_max =
       std::clamp<size_t>((size_t{1} << 20) / std::max<size_t>(facts.logs.size(), 1),

@@ -27,7 +27,7 @@ std::string CallerOf(const grpc::ServerContextBase& call) {
   return address.substr(0, address.rfind(':'));
 }
 
-// The sources under which a caller may report: its own name, or that of a warm copy's agent.
+// The sources under which a caller may report: its own name, or that of a warm standby's agent.
 bool IsForReports(std::string_view source) {
   return source.starts_with(kPersonSource) || AuthorOf(source) == kByAgent;
 }

@@ -64,7 +64,7 @@ class Gate {
   Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;
   // Whether callers are known by their certificates.
   bool knows_callers() const { return access_ != nullptr; }
-  // Returns who gives an order: the identity in the certificate, or without TLS the name `said`.
+  // Returns who gives an order: the identity in the certificate, or without TLS the name `claimed`.
   std::string Actor(const grpc::ServerContextBase& call, const std::string& said) const;
   // Call this before contents or rows are sent (node/rpc/read_trace.h).
   static void NoteReading(const grpc::ServerContextBase& call, const std::string& log);

@@ -53,7 +53,7 @@ void LinkStream::WritePacket() {
 
 // ---- In ----------------------------------------------------------------------------------------
 
-// gRPC answers each message with a window update. On an idle link, that waits a moment for the
+// gRPC answers each message with a window update. On an idle link, that waits briefly for the
 // node's own answer, which saves two of the seven packets of a heartbeat.
 void LinkStream::GatherAnswer() {
   constexpr size_t kHeartbeatBytesMax = 256;
@@ -93,7 +93,7 @@ void LinkStream::TakePacket() {
   TakeMessages();
 }
 
-// Hands the messages on that have arrived, as far as the inbox has room. Then it reads more.
+// Hands the messages on that have arrived, as far as the inbox has space. Then it reads more.
 void LinkStream::TakeMessages() {
   size_t bytes = 0;
   while (!closed_ && endpoint_->receiver().has_message() && HasRoomInInbox()) {

@@ -279,7 +279,7 @@ Status Links::CheckName(const LinkStream& stream, const v1::LinkHello& hello) co
   if (!MayReplicate(*shown, "")) {
     return {Code::kDenied, Msg("{} may not replicate at node {}", {shown->ToString(), self})};
   }
-  // Each authority that is trusted here could make a certificate for a node of this name.
+  // Each CA that is trusted here could make a certificate for a node of this name.
   const std::string& home = peer->second.institution();
   if (home.empty() || shown->institution == home) return {};
   return {Code::kDenied, Msg("node {} belongs to {}, but the certificate is of {} (if it has "

@@ -2,9 +2,9 @@
 // links.h — the links of this node: one bidirectional stream to each peer, for all logs that the
 // two nodes share. Serves kembar.v1.Replication and dials peers with a known address.
 //
-// There is one stream for each pair of nodes. If both dial at the same moment, the stream of the
-// node with the lexicographically smaller name stays. Both nodes apply this rule, so they agree. If
-// the same node dials again, the new stream replaces its old one. A node dials only while it has no
+// There is one stream for each pair of nodes. If both dial at the same time, the stream of the node
+// with the lexicographically smaller name stays. Both nodes apply this rule, so they agree. If the
+// same node dials again, the new stream replaces its old one. A node dials only while it has no
 // link.
 //
 // Each node sends a ping when it has sent nothing for a second, and gives a peer up after 5 s of
@@ -59,7 +59,7 @@ struct LinkOptions {
   std::function<void(const std::string& peer, const std::string& log, LinkPayload)> on_documents;
 
   int64_t ping_ms = 1'000;
-  int64_t silence_ms = 5'000;  // on a good line; see link::Lateness
+  int64_t silence_ms = 5'000;  // on a good link; see link::Lateness
   // While more of a peer's records than this wait here, nothing more is read from its link.
   size_t inbox_bytes_max = size_t{64} << 20;
 };

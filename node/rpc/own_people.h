@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// own_people.h — what only people of a node's own institution may do, whatever rights others have.
+// own_people.h — restricts a call to people of the node's own institution, whatever others may do.
 //
 // Thread-safety: any thread.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// read_trace.h — the journal gets one line for each caller, log and hour in which he has read
-// contents or rows. Agents count too, because a person can use an agent's certificate.
+// read_trace.h — an audit trail in the journal: one line for each caller, log and hour with a read
+// of contents or rows. Agents count too, because a person can use an agent's certificate.
 //
 // Thread-safety: TraceReading from any thread. The rest is pure.
 #pragma once

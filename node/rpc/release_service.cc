@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The service ContentRelease (release.proto): who may plan, list, sign and cancel a release.
+// The service ContentRelease (release.proto): who may plan, list, sign and cancel an erasure.
 
 #include <algorithm>
 #include <utility>
@@ -48,7 +48,7 @@ void WriteReleaseDetails(const ReleaseView& view, v1::ReleaseDetails* out) {
 }
 
 void WriteReleaseInfo(const ReleaseView& view, v1::ReleaseInfo* out) {
-  // In the order of ReleaseState.
+  // In the order of ErasureState.
   static constexpr v1::ReleaseState kStates[] = {v1::RELEASE_STATE_ORDERED,
                                                  v1::RELEASE_STATE_WAITING, v1::RELEASE_STATE_DONE,
                                                  v1::RELEASE_STATE_CANCELLED};

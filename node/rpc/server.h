@@ -35,7 +35,7 @@ class RpcServer {
     return static_cast<grpc::ServerCompletionQueue*>(completions_.queue());
   }
 
-  // From Start on, each call of one method gets a new T(this, arguments...), which is a Call.
+  // From Start on, each call of one method gets a new T(this, arguments...), which is an AsyncCall.
   template <class T, class... Arguments>
   void Serve(Arguments... arguments) {
     methods_.push_back([=, this] { return std::make_shared<T>(this, arguments...); });

@@ -44,14 +44,14 @@ struct ServiceParts {
   const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
   const Repairs* repairs = nullptr;  // null: nothing is known about damage
   Notary* notary = nullptr;          // null: nothing is signed
-  Releaser* releaser = nullptr;      // null: nothing is released
+  Releaser* releaser = nullptr;      // null: nothing is erased
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
   std::function<PeerViews()> peers;
   // What the node knows about itself and about these logs.
   std::function<NodeFacts(Engine::Statuses logs)> facts;
-  // Raises alarms of a source for a while; see Sources::RaiseFor.
+  // Raises alarms of a source for a while; see SourceTracker::RaiseFor.
   std::function<void(const std::string& log, const std::string& source, std::string_view trouble,
                      int64_t for_ms)>
       raise;

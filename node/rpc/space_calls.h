@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// space_calls.h — what a node tells of its room: in Admin.Status, and as the answer to
-// Tender.Space. The caller has checked the rights.
+// space_calls.h — reports a node's disk space: in Admin.Status, and as the answer to Tender.Space.
+// The caller has checked the rights.
 //
 // Thread-safety: may be called from any thread.
 #pragma once

@@ -421,7 +421,7 @@ class TenderService final : public v1::Tender::Service {
     });
   }
 
-  // Restores do not ask for this, and at a named moment nothing is on its way.
+  // Restores do not ask for this, and at a named time nothing is on its way.
   template <class Request>
   Status AddArrivals(const Request& request, InventoryScope* scope) const {
     if (!request.with_arriving() || request.as_of().at_case() != v1::AsOf::AT_NOT_SET) return {};

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // clock.h — the two clocks of a process. The steady one only goes forward: use it for waits and
-// pauses. The wall clock is for moments that people or other machines read; it may jump.
+// pauses. The wall clock is for timestamps that people or other machines read; it may jump.
 //
 // Thread-safety: any thread.
 #pragma once

@@ -22,7 +22,7 @@ struct Deleter {
 bool Compress(std::string_view plain, std::string* packed) {
   thread_local const std::unique_ptr<ZSTD_CCtx, Deleter> context(ZSTD_createCCtx());
   CHECK_MSG(context != nullptr, "there is memory to compress");
-  // A string would fill all this room with zeros first, and would keep it afterwards.
+  // A string would fill all this space with zeros first, and would keep it afterwards.
   const size_t room = plain.size() - plain.size() / 10;
   const auto bytes = std::make_unique_for_overwrite<char[]>(room);
   const size_t size =

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// finding.h — what one check of a server has found: for --check, doctor, a mapping and a takeover.
+// finding.h — the result of one check of a server: for --check, doctor, a mapping and a takeover.
 //
 // Thread-safety: a value.
 #pragma once
@@ -17,7 +17,7 @@ struct Check {
   Status result;
   Status warning = {};       // a risk that the operator should know; the check still passes
   std::string program = {};  // who has checked, where the checks of several programs are listed
-  bool blocks = true;        // false: it is a fault, but on a bad day the work is still tried
+  bool blocks = true;        // false: it is a fault, but in an emergency the work is still tried
 };
 
 }  // namespace kembar

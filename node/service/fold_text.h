@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// fold_text.h — breaks lines for people at blanks, so that they fit a terminal.
+// fold_text.h — wraps lines for people at blanks, so that they fit a terminal.
 //
 // Pure.
 #pragma once

@@ -40,7 +40,7 @@ class HostSystem {
   // in PostgresFolder.
   std::string PostgresProgram(const std::string& program) const;
 
-  // The file with the public certificate authorities that the system trusts. Empty: it has none.
+  // The file with the public CAs that the system trusts. Empty: it has none.
   std::string PublicAuthorities() const;
 
  private:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// language.h — the person who has started this program: his language, and his day.
+// language.h — the language of the user who runs this program, and times as he reads them.
 //
 // Thread-safety: any thread, while no thread changes the environment.
 #pragma once

@@ -40,7 +40,7 @@ class ListeningSocket {
   int AcceptOne(std::string* peer) const;
 
   Fd fd_;
-  Fd spare_;  // is closed to make room for one connection when no descriptor is left
+  Fd spare_;  // is closed to allow one more connection when no descriptor is left
   std::string address_;
 };
 
@@ -78,7 +78,7 @@ class Listener {
   // Returns the milliseconds until the next waiting connection is due, or -1 if none waits.
   int HandOver();
   bool HasRoom(const std::string& address);
-  void ForgetClosed();  // does nothing if it has looked a moment ago
+  void ForgetClosed();  // does nothing if it has checked just before
 
   ListeningSocket socket_;
   const Limits limits_;

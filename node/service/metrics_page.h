@@ -45,8 +45,8 @@ class MetricsPage {
 // For histograms of durations in seconds.
 prometheus::Histogram::BucketBoundaries SecondsBuckets();
 
-// Seconds between two moments of the wall clock (microseconds since 1970 UTC). If `then_us` is 0,
-// it never happened, and its age is infinite.
+// Seconds between two times of the wall clock (microseconds since 1970 UTC). If `then_us` is 0, it
+// never happened, and its age is infinite.
 double AgeSeconds(int64_t then_us, int64_t now_us);
 
 }  // namespace kembar

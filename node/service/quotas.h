@@ -15,12 +15,12 @@
 
 namespace kembar {
 
-// The error for a batch that Take has not counted. The next measurement may find room for it.
+// The error for a batch that Take has not counted. The next measurement may find space for it.
 Status QuotaIsMeasured(const std::string& log);
 
 class Quotas {
  public:
-  // Counts a batch of contents. False: the batches before it have used up the room, and it is not
+  // Counts a batch of contents. False: the batches before it have used up the quota, and it is not
   // counted.
   bool Take(const std::string& log, uint64_t bytes);
   // The same for records, which have an allowance above the quota.

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// rate_limit.h — limits how much of this node's line is used for catching up. The rate depends on
-// the time of day.
+// rate_limit.h — limits how much of this node's bandwidth is used for catching up. The rate depends
+// on the time of day.
 //
-// All links of a node share one object, because they share the line. A large message is sent whole,
-// and the next one then waits, so the rate holds on average.
+// All links of a node share one object, because they share the network. A large message is sent
+// whole, and the next one then waits, so the rate holds on average.
 //
 // The caller passes the time in. Thread-safety: every method from any thread.
 #pragma once
@@ -58,7 +58,7 @@ class RateLimit {
   Mutex mutex_;
   std::vector<LinkLimit> limits_ GUARDED_BY(mutex_);
   uint64_t rate_ GUARDED_BY(mutex_) = 0;
-  // When the line will have carried, at this rate, all that was sent.
+  // When the network will have carried, at this rate, all that was sent.
   int64_t busy_until_us_ GUARDED_BY(mutex_) = 0;
 };
 

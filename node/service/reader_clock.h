@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// reader_clock.h — the present, as a text for people sees it: which day is today, and how long ago
-// something was. No decision reads this clock.
+// reader_clock.h — the clock for displayed text: which day is today, and how long ago something
+// was. No decision reads this clock.
 //
 // Thread-safety: any thread.
 #pragma once

@@ -16,7 +16,7 @@ constexpr int64_t kRoundsPerSignature = 4;
 constexpr size_t kLettersOfPeerMax = 4;  // for one log, in one round
 constexpr int64_t kNotesAgeAfterMs = 600'000;
 constexpr int kLogsAgedInRoundMax = 2;
-// A full or damaged disk has alarms of its own, and a damaged record is usually mended soon.
+// A full or damaged disk has alarms of its own, and a damaged record is usually repaired soon.
 constexpr int64_t kFaultAlarmsAfterMs = 120'000;
 
 Status NoSuchNote(const std::string& log) {
@@ -142,7 +142,7 @@ void Notary::Round() {
   }
 }
 
-// Returns the logs that need a look.
+// Returns the logs that need a check.
 std::set<std::string> Notary::TakeNews(int64_t now_ms) {
   MutexLock lock(&news_mutex_);
   News news = std::exchange(news_, {});

@@ -92,7 +92,7 @@ class Notary {
   struct News {
     std::set<std::string> links;  // the peers whose link has begun or ended
     std::map<std::string, std::vector<Letter>> letters;
-    std::set<std::string> logs;  // other logs that need a look
+    std::set<std::string> logs;  // other logs that need a check
   };
   // Something that fails, and since when.
   struct Fault {
@@ -132,7 +132,7 @@ class Notary {
   std::optional<SiteKeys> keys_ GUARDED_BY(mutex_);  // unset: they could not be written yet
   std::map<std::string, LogSigner> signers_ GUARDED_BY(mutex_);
   std::set<std::string> linked_ GUARDED_BY(mutex_);
-  std::map<std::string, int64_t> wake_ms_ GUARDED_BY(mutex_);  // when a log wants a look
+  std::map<std::string, int64_t> wake_ms_ GUARDED_BY(mutex_);  // when a log wants a check
   std::map<std::string, int64_t> age_ms_ GUARDED_BY(mutex_);   // when its new notes become older
   // The logs of rounds whose sync has failed. Their newest signatures must not leave the node.
   std::set<std::string> unsent_ GUARDED_BY(mutex_);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// How a notary asks other sites for old notes, and answers them (handover.h).
+// How a notary asks other sites for old signed checkpoints, and answers them (handover.h).
 #include <algorithm>
 
 #include "node/service/clock.h"

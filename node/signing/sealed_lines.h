@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// sealed_lines.h — files of named values that grow at their end. Each value is one line with a
-// checksum, so a torn write or a damaged sector costs only its own lines
-// (docs/internals/formats.md).
+// sealed_lines.h — append-only files of named values. Each value is one line with a checksum, so a
+// torn write or a damaged sector costs only its own lines (docs/internals/formats.md).
 //
-// Thread-safety: the functions from any thread; a SealedMap from one thread at a time.
+// Thread-safety: the functions from any thread; a ChecksummedMap from one thread at a time.
 #pragma once
 
 #include <cstdint>

@@ -37,7 +37,7 @@ class Transfer {
   }
   // A transfer has one list.
   void SetList(CURLoption option, const std::vector<std::string>& texts);
-  // Trusts the authorities in this file; if it is empty, those of the system.
+  // Trusts the CAs in this file; if it is empty, those of the system.
   void Trust(std::string file);
   // A longer answer ends the transfer with CURLE_WRITE_ERROR.
   void KeepAnswer(std::string* body, size_t bytes_max);

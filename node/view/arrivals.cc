@@ -46,7 +46,7 @@ Result<std::map<std::string, uint64_t>> DocumentReports(const Store& store, cons
   return reports;
 }
 
-// Nothing: the capture has stopped, or names no moment.
+// Nothing: the capture has stopped, or names no recovery point.
 std::optional<CaptureReport> ReportOfLivingCapture(const Record& record, int64_t now_us) {
   if (std::abs(now_us - RecordTime(record)) > kCaptureStoppedMs * 1'000) return std::nullopt;
   return DecodeCaptureReport(record.payload);
@@ -62,7 +62,7 @@ bool NamesOneOfFiles(const Record& record, const std::set<std::string>& files) {
 
 // An application may commit a row just before it stores the file. Then the recovery point passes
 // that row, and waits for the file. Returns the record before the transaction that names one of the
-// `awaited` files, or else `at_moment`.
+// `awaited` files, or else `at_point`.
 Result<uint64_t> BeforeRowsOfAwaited(const Store& store, const std::string& log, uint64_t at_moment,
                                      int64_t moment_us, const std::set<std::string>& awaited) {
   constexpr uint64_t kAwaitedReadsMax = 2'000;

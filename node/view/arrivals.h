@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// arrivals.h — which rows are newer than the moment of the documents, so that their files may still
-// be on their way (docs/internals/operating-rules.md), and which records still wait for a mirror.
+// arrivals.h — which rows are newer than the uploads' recovery point, so that their files may still
+// be in transit (docs/internals/operating-rules.md), and which records still wait for a mirror.
 //
 // Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once
@@ -15,7 +15,7 @@
 namespace kembar {
 
 // Returns the value of InventoryScope::arriving_after for the log up to `as_of`, which is its end
-// or was a moment ago. Nothing is arriving if no documents are captured, if their capture has
+// or was just before. Nothing is arriving if no documents are captured, if their capture has
 // stopped, or if the primary site is lost. Nor is a file whose row an earlier primary has taken.
 Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint64_t as_of,
                                const ReplicaStatus& status, int64_t now_us);

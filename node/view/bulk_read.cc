@@ -37,8 +37,8 @@ Status ReadMany(const Store& store, const std::string& log, ItemQuery query,
   IndexSet part;
   uint64_t found = 0;
   query.brief = true;
-  // These are found in a moment. Neighbours in the log have very different names, so each part
-  // would read the same blocks again.
+  // These are found quickly. Neighbours in the log have very different names, so each part would
+  // read the same blocks again.
   const bool in_one_part =
       query.item_prefix == kAttachmentPrefix || query.item_prefix == kDocumentPrefix;
   const Status searched = ForEachVersion(store, log, query, [&](const ItemVersion& version) {

@@ -125,7 +125,7 @@ void Catalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
 
 Result<SharedTenders> Catalog::ReadList(const Key& key) const {
   ASSIGN_OR_RETURN(LogReadContext sight, Sight(key.first));
-  // The settings of today also say how the records of an earlier moment are read.
+  // The settings of today also say how the records of an earlier state are read.
   ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
   sight.scope.as_of = std::min(sight.scope.as_of, key.second);
   sight.scope.arriving_after = UINT64_MAX;

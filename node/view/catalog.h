@@ -47,7 +47,7 @@ class Catalog {
   std::vector<std::string> Logs() const { return engine_->Logs(); }
 
   // Both leave out the packages that the mapping has regrouped.
-  // The list of exactly this sight. kTimeout: the summaries are being built.
+  // The list of exactly this context. kTimeout: the summaries are being built.
   Result<SharedTenders> Current(const LogReadContext& sight, const PageSettings& settings,
                                 int64_t wait_ms) const;
   // The list up to this record. kTimeout: there is none yet, but it is being read.

@@ -27,7 +27,7 @@ constexpr int64_t kOutageGapMs = 360'000;
 constexpr size_t kFailoversReadMax = 16;
 constexpr size_t kPastChecksMax = 400;
 
-// The account of a failover has the moment that the operator was shown.
+// The account of a failover has the recovery point that the operator was shown.
 int64_t MomentInAccount(const std::string& account) {
   constexpr std::string_view kKey = "safe_until=";
   const size_t at = account.find(kKey);
@@ -101,7 +101,8 @@ class OutageFinder {
       takeover.until_us = *move->until_us;
       return std::optional(std::move(takeover));
     }
-    // A takeover of 0.3.0 does not say its moment. It may have gone back before an incident.
+    // A takeover of 0.3.0 does not name its recovery point. It may have gone back before an
+    // incident.
     if (!takeover.failover || facts_.control.config.HasMember(takeover.failover->site)) return none;
     RETURN_IF_ERROR(FindIncidents());
     for (const Outage& one : found_) {
@@ -163,7 +164,7 @@ class OutageFinder {
     return lead;
   }
 
-  // A switchover is planned, and keeps the old primary as a member. It is no disturbance.
+  // A switchover is planned, and keeps the old primary as a member. It is no outage.
   Status FindFailovers() {
     const std::vector<EpochEntry>& epochs = facts_.history.entries();
     size_t read = 0;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// disturbance.h — what a log tells about its own past: the latest disturbance, and the results of
-// audits and drills (docs/reference/kembarctl.md, "The outage report").
+// disturbance.h — reads from a log's history the latest outage, and the results of audits and
+// drills (docs/reference/kembarctl.md, "The outage report").
 //
 // Thread-safety: pure functions over a store, which may be read from any thread.
 #pragma once
@@ -17,7 +17,7 @@
 
 namespace kembar {
 
-// Where disturbances overlap, they are one, and the later cause of this list names it.
+// Where outages overlap, they are one, and the later cause of this list names it.
 enum class OutageCause : uint8_t {
   kNotRecorded,    // a capture's recovery point was held back (recording.h)
   kMirrorSilent,   // the primary hears too few mirrors
@@ -32,7 +32,7 @@ struct Outage {
   int64_t start_us = 0;
   int64_t end_us = kOutageLasts;
   uint64_t as_of = 0;          // the last record before it
-  int64_t safe_until_us = 0;   // the verdict's moment at its start; 0: there was none
+  int64_t safe_until_us = 0;   // the recovery point at its start; 0: there was none
   std::string site = {};       // the site that was silent or lost
   std::string successor = {};  // the site that took over
   int64_t taken_over_us = 0;   // and when it did
@@ -40,12 +40,12 @@ struct Outage {
   uint64_t left_at = 0;
 };
 
-// Nothing: no disturbance has ended after `since_us`. `node` has the facts of `log`.
+// Nothing: no outage has ended after `since_us`. `node` has the facts of `log`.
 // Without `recording`, all reports are searched again.
 Result<std::optional<Outage>> FindLatestOutage(const Store& store, const NodeFacts& node,
                                                const std::string& log, int64_t since_us,
                                                Recording* recording = nullptr);
-// The disturbance between two times that a person has given.
+// The outage between two times that a person has given.
 Result<Outage> StatedOutage(const Store& store, const std::string& log, uint64_t commit_index,
                             int64_t start_us, int64_t end_us);
 

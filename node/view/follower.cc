@@ -104,7 +104,7 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
   return {};
 }
 
-// Whether the folds of this log wait, because a catch-up needs the processors.
+// Whether the folds of this log wait, because a catch-up needs the CPUs.
 bool Follower::GivesWay(const std::string& log, uint64_t commit) {
   return catch_up_priorities_[log].IsOn(commit, MonoMs(), [&]() -> uint64_t {
     const Result<Engine::Statuses> statuses = engine_->ReadStatus(log);
@@ -192,7 +192,7 @@ Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t
                                                 uint64_t commit) const {
   const RecentBatches& recent = engine_->recent();
   std::vector<SharedBatch> batches = recent.Read(log, from, commit, options_.read_bytes);
-  // Each fold walks all these records, so they should fit into the processor's cache.
+  // Each fold walks all these records, so they should fit into the CPU's cache.
   const auto is_far = [from](const SharedBatch& batch) {
     return batch->first_index != from && batch->last_index() - from >= kFollowedAtOnce;
   };

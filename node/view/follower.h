@@ -47,7 +47,7 @@ class Follower {
   void Start();
   void Stop();  // the destructor calls this, too
 
-  // Rewinds the folds of this log at the next turn, because records were mended.
+  // Rewinds the folds of this log at the next turn, because records were repaired.
   void Reread(const std::string& log);
 
   // Returns why the folds of this log make no progress, or OK.

@@ -20,8 +20,8 @@ namespace kembar {
 namespace {
 
 constexpr int64_t kMomentSecondUs = 1'000'000;
-// A capture reports every 30 s. Its moment is too old after this time, or after a twentieth of
-// node.source_silence_s.
+// A capture reports every 30 s. Its recovery point is too old after this time, or after a twentieth
+// of node.source_silence_s.
 constexpr int64_t kMomentStaleMs = 90'000;
 constexpr int64_t kSiteStaleUs = 120 * kMomentSecondUs;  // for this long, a site may lack a record
 constexpr int64_t kMomentClockErrorMs = 2'000;
@@ -51,7 +51,7 @@ Result<uint64_t> NewestVersionOf(const Store& store, const std::string& log,
 // ---- An agent of version 0.1.0 -----------------------------------------------------------------
 //
 // It says only that it makes progress. But it raises an alarm when it has been behind for five
-// minutes, and five seconds after it has begun the first copy of a database. So a report proves
+// minutes, and five seconds after it has begun the initial sync of a database. So a report proves
 // something if the agent has lived that long after it, and has raised no such alarm.
 
 constexpr int64_t kOldAgentBehindUs = 310 * kMomentSecondUs;
@@ -147,8 +147,8 @@ Result<Moments::Reading> ReadCaptureReport(const Store& store, const std::string
 // Gives the newest report of a capture up to a record.
 using ReportAt = std::function<Result<CaptureReport>(const std::string& source, uint64_t as_of)>;
 
-// The newest moment of a directory whose departures are not after `others_us`. It is mostly one of
-// the last, so the steps back double before they halve.
+// The newest recovery point of a directory whose departures are not after `others_us`. It is mostly
+// one of the last, so the steps back double before they halve.
 Result<int64_t> MomentWithin(const ReportAt& read, const std::string& source, uint64_t as_of,
                              int64_t others_us) {
   int64_t until_us = 0;
@@ -164,8 +164,8 @@ Result<int64_t> MomentWithin(const ReportAt& read, const std::string& source, ui
   return until_us;
 }
 
-// The moment of all `sources` together. A content that has left a directory unrecorded may be in a
-// row, or in another directory. Each round follows it out of one more directory.
+// The recovery point of all `sources` together. A content that has left a directory unrecorded may
+// be in a row, or in another directory. Each round follows it out of one more directory.
 Result<int64_t> JointMoment(const ReportAt& read, const std::vector<std::string>& sources,
                             uint64_t as_of) {
   std::map<std::string, int64_t> moments;
@@ -324,7 +324,7 @@ class Moments::Prover {
     return known_->readings[{index, source}] = reading;
   }
 
-  // The moment is never later than it can be by this node's own clock.
+  // The recovery point is never later than it can be by this node's own clock.
   Status AddCapture(const SourceSeen& source) {
     ASSIGN_OR_RETURN(const Reading reading, Read(source.source, source.index));
     const CaptureReport& report = reading.report;
@@ -387,7 +387,7 @@ class Moments::Prover {
   }
 
   // The index up to which a site holds all records and all their documents. It checks its documents
-  // a moment after it has got their records. Other records need no such check.
+  // shortly after it has got their records. Other records need no such check.
   Result<uint64_t> WholeUpTo(uint64_t records, const Holding& documents) const {
     records = std::min(records, needed_);
     if (!documents.missing.empty()) return std::min(records, documents.missing.front() - 1);
@@ -400,7 +400,7 @@ class Moments::Prover {
     return whole;
   }
 
-  // The moment that the records up to `index` prove, which is at most needed_.
+  // The recovery point that the records up to `index` prove, which is at most needed_.
   Result<int64_t> UntilAt(uint64_t index) {
     if (index == 0) return int64_t{0};
     if (proof_.captures.empty()) {
@@ -449,7 +449,7 @@ class Moments::Prover {
   LogFacts* const facts_;
   LogProof& proof_ = facts_->proof;
   const Holding nothing_told_{};
-  int64_t until_us_ = INT64_MAX;  // the moment of a site that holds the records up to needed_
+  int64_t until_us_ = INT64_MAX;  // the recovery point of a site with the records up to needed_
   uint64_t needed_ = 0;
   int64_t departed_us_ = 0;   // the latest of all captures
   bool clock_ahead_ = false;  // a report had a time that had not come yet

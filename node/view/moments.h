@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// moments.h — finds in a log the moment up to which each source is captured, and the moment up to
-// which each site could restore everything (docs/internals/operating-rules.md).
+// moments.h — finds a log's recovery points: the time up to which each source is captured, and up
+// to which each site could restore everything (docs/internals/operating-rules.md).
 //
-// A report of an agent speaks of the records before it. So a site has the moment of the newest
+// An agent's report covers the records before it. So a site has the recovery point of the newest
 // report up to which it holds all records and all documents.
 //
 // Thread-safety: any thread.
@@ -29,7 +29,7 @@ Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64
 struct MomentFacts {
   std::string node;
   int64_t now_us = 0;
-  int64_t source_silence_ms = 0;  // 0: no moment is too old
+  int64_t source_silence_ms = 0;  // 0: no recovery point is too old
   DocumentsHere here = {};
   Told told = {};
   std::map<std::string, int64_t> clocks_apart_ms = {};
@@ -49,7 +49,7 @@ class Moments {
   // What one report proves, by the clock of the primary that took it.
   struct Reading {
     CaptureReport report;
-    bool inferred = false;  // the agent has version 0.1.0, and names no moment itself
+    bool inferred = false;  // the agent has version 0.1.0, and names no recovery point
   };
   struct DataRecord {
     uint64_t index = 0;  // 0: there is none

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// recording.h — since when a source is not recorded, now and in the past. The page's history and
+// recording.h — the gaps in the capture of a source, current and earlier. The page's history and
 // the outage report both ask here.
 //
-// That time is the capture's recovery point, whatever holds it back. But while an ordinary backlog
-// moves, and during the initial sync, the source counts as recorded for as long as the agent
-// reports.
+// A gap starts at the capture's recovery point, whatever holds it back. But while an ordinary
+// backlog moves, and during the initial sync, the source counts as recorded for as long as the
+// agent reports.
 //
 // Thread-safety: any thread.
 #pragma once

@@ -73,8 +73,8 @@ Drill DrillOf(const Record& record) {
   return drill;
 }
 
-// Takes the size of the alarms from `room`. If they do not fit, only the worst one stays, and that
-// without its details.
+// Takes the size of the alarms from `bytes_left`. If they do not fit, only the worst one stays, and
+// that without its details.
 void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
   constexpr size_t kEntryBytes = 16, kAlarmBytes = 256, kShortValueBytes = 100;
   size_t bytes = 0;

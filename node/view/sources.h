@@ -32,7 +32,8 @@
 
 namespace kembar {
 
-// One reading of both clocks for a whole status. With two, its moment would go back by their gap.
+// One reading of both clocks for a whole status. With two, its recovery point would go back by
+// their gap.
 struct StatusTime {
   int64_t wall_us = WallUs();
   int64_t mono_ms = MonoMs();

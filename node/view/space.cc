@@ -74,7 +74,7 @@ Status SpaceTally::Add(const RecordView& record, size_t frame_bytes) {
     }
     Count(&EntryNamed(&others_, "other records"), rest, time_us, true);
   }
-  // A first copy of rows is one transaction. That of files ends with the first moment.
+  // An initial sync of rows is one transaction. That of files ends with the first recovery point.
   if (origin.has_rows && item.starts_with(kTransactionPrefix)) origin.copied = true;
   if (!item.starts_with(kProgressPrefix)) return {};
   Origin& told = EntryNamed(&sources_, item.substr(std::strlen(kProgressPrefix)));

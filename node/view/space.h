@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// space.h — which tables, folders and files take the room of a log, and which grow fastest
+// space.h — which tables, folders and files take the space of a log, and which grow fastest
 // (docs/more/space.md).
 //
 // It is counted from the records when somebody asks, so an append pays nothing for it. All versions
-// count, also those of deleted files. A chunk counts once, for the first file that has it. What a
-// first copy has stored is no growth. Memory follows the number of files and chunks, and not that
+// count, also those of deleted files. A chunk counts once, for the first file that has it. What an
+// initial sync has stored is no growth. Memory follows the number of files and chunks, and not that
 // of rows.
 //
 // Thread-safety: none. It has no clock, and does no input or output of its own.
@@ -68,7 +68,7 @@ class SpaceTally {
   struct Origin {
     int64_t began_us = 0;
     bool has_rows = false;
-    bool copied = false;      // its first copy is finished
+    bool copied = false;      // its initial sync is finished
     uint64_t part_bytes = 0;  // parts of a large row that is still to come
   };
   using ByName = std::map<std::string, Taken, std::less<>>;

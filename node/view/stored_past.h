@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// stored_past.h — answers the questions of replicator/plan/log_past.h from a node's store.
+// stored_past.h — implements LogHistory (replicator/plan/log_past.h) on a node's store.
 //
 // Thread-safety: it only reads the store, which any thread may do.
 #pragma once

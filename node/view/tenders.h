@@ -18,7 +18,7 @@
 
 namespace kembar {
 
-// One log at one moment, as this node sees it.
+// A snapshot of one log, as this node sees it.
 struct LogReadContext {
   const Store* store = nullptr;
   InventoryScope scope;

@@ -25,7 +25,7 @@ namespace kembar {
 using HookState = std::map<std::vector<std::string>, std::string>;
 // Pure. The log "-" means the whole node. The alarm about failed hooks is left out.
 HookState HookStateOf(const NodeFacts& facts);
-// The arguments for the first change from `told` to `now`; empty: nothing has changed. Pure.
+// The arguments for the first change from `reported` to `now`; empty: nothing has changed. Pure.
 std::vector<std::string> FirstChange(const HookState& told, const HookState& now);
 
 // Runs a program without a shell, and waits. Returns an error unless it exits with status 0 within
@@ -33,7 +33,7 @@ std::vector<std::string> FirstChange(const HookState& told, const HookState& now
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop);
 
-// Once a second, its own thread calls `configured` and `look`, and runs the programs.
+// Once a second, its own thread calls `configured` and `read_facts`, and runs the programs.
 class Hooks {
  public:
   Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> look)

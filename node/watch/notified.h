@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // notified.h — whether kembar-notify runs on this server. It writes its note for the node at every
-// run, so the note's age is its sign of life. That needs no log, and so works while the line is
-// cut.
+// run, so the note's age is its heartbeat. That needs no log, and so works while the link is down.
 //
 // Thread-safety: any thread.
 #pragma once

@@ -27,7 +27,7 @@ void WriteHistory(const std::string& file, const std::string& text) {
   if (!written.ok()) LogWarning("history_unwritten error=\"{}\"", written.ToString());
 }
 
-// A history that cannot be read begins anew.
+// A history that cannot be read starts empty.
 std::istringstream ReadHistory(const std::string& file) {
   const Result<std::string> text = ReadFileIfAny(file);
   if (!text.ok()) LogWarning("history_unread error=\"{}\"", text.status().ToString());
@@ -124,7 +124,7 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, con
   return changed;
 }
 
-// On a thin line, a first copy takes days, and would look like the pace of the last days.
+// On a slow link, an initial sync takes days, and would look like the pace of the last days.
 void DiskWatch::DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes,
                                     const Logs& logs) {
   std::erase_if(asked_at_, [&sizes](const auto& log) { return !sizes.contains(log.first); });

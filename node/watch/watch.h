@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// watch.h — what a node measures again and again: how full its disk is, and how large its delays
-// are. Files of the data directory keep the history of both across restarts. If one cannot be read,
-// that history starts empty.
+// watch.h — what a node monitors: how full its disk is, and how large its delays are. Files of the
+// data directory keep the history of both across restarts. If one cannot be read, that history
+// starts empty.
 //
-// Thread-safety: one thread calls DiskWatch::Look. Any thread may call the rest.
+// Thread-safety: one thread calls DiskWatch::Poll. Any thread may call the rest.
 #pragma once
 
 #include <cstdint>
@@ -48,12 +48,12 @@ class DiskWatch {
   struct Logs {
     // Their sizes are measured every few seconds, and when much was written.
     std::function<Result<std::map<std::string, uint64_t>>()> measure;
-    // Whether a log gets its first copy now. It is asked only when the log has grown much.
+    // Whether a log is in its initial sync. It is asked only when the log has grown much.
     std::function<bool(const std::string& log)> is_copying;
   };
   // Returns true if the set of refused logs has changed, or the disk is newly full or free.
   bool Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs);
-  void MeasureAtNextLook() { measure_at_ms_ = 0; }  // for Look's thread
+  void MeasureAtNextLook() { measure_at_ms_ = 0; }  // for Poll's thread
   DiskUse Space() const;
 
  private:
@@ -61,7 +61,7 @@ class DiskWatch {
   void AdoptFreeInodes(uint64_t all);
 
   const std::string dir_;
-  int64_t measure_at_ms_ = 0;   // when to measure the logs; these five belong to Look's thread
+  int64_t measure_at_ms_ = 0;   // when to measure the logs; these five belong to Poll's thread
   uint64_t measured_free_ = 0;  // what was free when the logs were measured
   AmountByDay bytes_by_day_, inodes_by_day_;
   std::map<std::string, uint64_t> asked_at_;  // the size of each log when `is_copying` was asked
