@@ -27,7 +27,7 @@ static_assert((kAppendBytesMax + (size_t{4} << 20)) / kFrameOverheadMax <= kMess
 constexpr int kMessageBytes = static_cast<int>(kMessageBytesMax);
 constexpr int kKeepaliveMs = 3'000;  // a ping is sent after this time without data
 // The connection ends if a ping is not answered within this time. A busy client, such as a restore
-// that waits for its database, reads nothing and answers no ping meanwhile. On a slow line, a ping
+// that waits for its database, reads nothing and answers no ping meanwhile. On a slow link, a ping
 // waits behind the data that was sent before it.
 constexpr int kPatienceMs = 30'000;
 constexpr int kPingIntervalMinMs = 500;
@@ -56,7 +56,7 @@ void SetCommon(const Set& set) {
   set(GRPC_ARG_KEEPALIVE_PERMIT_WITHOUT_CALLS, 1);
   // Otherwise gRPC would stop its pings on a connection that carries no data.
   set(GRPC_ARG_HTTP2_MAX_PINGS_WITHOUT_DATA, 0);
-  // With this, gRPC lets 4 MiB be in flight, and more if it measures that a line holds more.
+  // With this, gRPC lets 4 MiB be in flight, and more if it measures that a link holds more.
   // Without it, a connection has 64 KiB and one message in flight, whatever the window of a stream
   // is.
   set(GRPC_ARG_HTTP2_BDP_PROBE, 1);

@@ -60,7 +60,7 @@ Result<std::string> ReadPem(const std::string& path) {
 std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size()}; }
 
 // Finds the identity that a certificate proves. Each call and each message of a link needs it, so
-// the result is cached until the certificate expires or the authorities change.
+// the result is cached until the certificate expires or the CAs change.
 class Trust {
  public:
   void SetAuthorities(const std::string& authorities) {
@@ -87,7 +87,7 @@ class Trust {
     return who;
   }
 
-  // An authority that has signed nothing in use, such as that of a lost server, may end unnoticed.
+  // A CA that has signed nothing in use, such as that of a lost server, may expire unnoticed.
   std::map<std::string, int64_t> AuthorityEnds() {
     const int64_t now_s = std::time(nullptr);
     const std::lock_guard lock(mutex_);
@@ -113,8 +113,8 @@ class Trust {
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
-// Checks the other end's certificate after gRPC has found it valid and signed by one of the
-// authorities. That authority must belong to the institution that the certificate names.
+// Checks the other end's certificate after gRPC has found it valid and signed by one of the CAs.
+// That CA must belong to the institution that the certificate names.
 class PeerVerifier final : public tls::ExternalCertificateVerifier {
  public:
   // A client refuses agents and people. A server logs whom it refuses.
@@ -181,8 +181,8 @@ class Tls {
   }
 
   // A provider of gRPC 1.51 hands out its certificates when it gets its first watcher. A second
-  // connection that begins in that moment gets none, and fails. A server watches for as long as it
-  // runs, so the links of a node share its provider. Any other channel gets one of its own.
+  // connection that begins just then gets none, and fails. A server watches for as long as it runs,
+  // so the links of a node share its provider. Any other channel gets one of its own.
   Provider ProviderOfServer() {
     const std::lock_guard lock(mutex_);
     return of_server_ = NewProvider();
@@ -232,7 +232,7 @@ class Tls {
       // A file without this program's CA may be half written. Its revocations count even so.
       trust->SetAuthorities(whole_authorities_ + "\n" + *authorities);
     }
-    const Result<Identity> in_use = trust->Recognise(certificate_);  // for AuthorityEnds
+    const Result<Identity> in_use = trust->Recognise(certificate_);  // for CaExpiries
     return own.ok() ? in_use.status() : own;
   }
 

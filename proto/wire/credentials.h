@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // credentials.h — how the two ends of a connection prove who they are. This is the only place that
 // chooses credentials, for nodes and for tools. The one exception is the exchange by which two
-// sites first learn of each other's authorities (tools/office/site/join.h).
+// sites first learn of each other's CAs (tools/office/site/join.h).
 //
 // A program has one identity: UseTls is called once, before the first connection. From then on each
 // connection uses TLS 1.3, both ends show a certificate, and every server must be a node. A program
@@ -33,7 +33,7 @@ namespace kembar {
 struct TlsFiles {
   std::string certificate;  // the path of a PEM file; empty: no TLS
   std::string key;          // the path of a PEM file; empty: the key is in the `certificate` file
-  std::string authorities;  // the path of a PEM file with all trusted authorities
+  std::string authorities;  // the path of a PEM file with all trusted CAs
 };
 
 // Reads and checks the files. The error names the file and what is wrong with it. Does nothing when
@@ -44,10 +44,10 @@ Status UseTls(const TlsFiles& files);
 const Identity* OwnIdentity();
 // Seconds until this program's certificate expires; 0: it has expired. INT64_MAX without TLS.
 int64_t OwnSecondsValid();
-// Says which revocation in this program's file of authorities cannot be read. OK without TLS.
+// Says which revocation in this program's CA file cannot be read. OK without TLS.
 Status RevocationMistake();
-// When the authorities end on which this program depends, by institution, in microseconds since
-// 1970. These have signed its own certificate, and those of the programs that it has met.
+// When the CAs expire on which this program depends, by institution, in microseconds since 1970.
+// These have signed its own certificate, and those of the programs that it has met.
 std::map<std::string, int64_t> AuthoritiesInUse();
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.

@@ -92,8 +92,8 @@ Msg ValidityAndToday(const X509* certificate) {
               FormatTime(int64_t{std::time(nullptr)} * 1'000'000, "%Y-%m-%d")});
 }
 
-// A hub trusts hundreds of authorities, and reading them would cost each handshake a tenth of a
-// second. So the last text stays in memory, parsed.
+// A hub trusts hundreds of CAs, and reading them would cost each handshake a tenth of a second. So
+// the last text stays in memory, parsed.
 struct ParsedAuthorities {
   std::string text;
   std::multimap<std::vector<std::string>, Certificate> by_uris;
@@ -121,7 +121,7 @@ std::shared_ptr<const ParsedAuthorities> ParseAuthorities(std::string_view autho
   return kLast->parsed = parsed;
 }
 
-// Returns the last end of the authorities that have signed `leaf`; nothing: none has.
+// Returns the last expiry of the CAs that have signed `leaf`; nothing: none has.
 std::optional<int64_t> EndOfSigner(X509* leaf, const std::string& institution,
                                    const ParsedAuthorities& authorities) {
   const auto [first, end] =

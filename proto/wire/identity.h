@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // identity.h — the identity that a certificate proves.
 //
-// Each institution has an authority of its own. The certificate of the authority names the
-// institution as a URI, "spiffe://tebo.go.id". Each certificate that it signs names one machine or
-// one person of that institution: "spiffe://tebo.go.id/node/tebo". An authority can vouch for its
-// own institution only, so two institutions need not trust each other's authority.
+// Each institution has a CA of its own. The CA's certificate names the institution as a URI,
+// "spiffe://tebo.go.id". Each certificate that it signs names one machine or one person of that
+// institution: "spiffe://tebo.go.id/node/tebo". A CA can vouch for its own institution only, so two
+// institutions need not trust each other's CA.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -19,11 +19,11 @@
 
 namespace kembar {
 
-// Returns the identity in `certificate`, if an authority of its institution among `authorities` has
-// signed it. Both are PEM. It must not be revoked in `authorities` (revocations.h).
+// Returns the identity in `certificate`, if a CA of its institution among `trusted_cas` has signed
+// it. Both are PEM. It must not be revoked in `trusted_cas` (revocations.h).
 // This function does not check whether it is valid today. kInvalid says what is wrong.
 Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
-// kInvalid: a revocation among the authorities cannot be read (revocations.h).
+// kInvalid: a revocation among the CAs cannot be read (revocations.h).
 Status CheckRevocations(std::string_view authorities);
 
 // The name in a certificate. It proves nothing, because no signature is checked.
@@ -39,17 +39,17 @@ std::vector<TrustedCa> ListCas(std::string_view authorities);
 // The key ID of the CA that has issued a certificate, even a revoked one. Empty: none of these has.
 std::string IssuerKeyId(std::string_view certificate, std::string_view authorities);
 
-// The institution of an authority (PEM), such as "tebo.go.id". kInvalid: it is not an authority.
+// The institution of a CA (PEM), such as "tebo.go.id". kInvalid: it is not a CA.
 Result<std::string> InstitutionOf(std::string_view authority);
 
 // Seconds until the certificate expires. kInvalid: it is not a certificate, or is not valid now.
 Result<int64_t> SecondsValid(std::string_view certificate);
-// When the certificate ends or has ended, in microseconds since 1970.
+// When the certificate expires or has expired, in microseconds since 1970.
 Result<int64_t> CertificateEndUs(std::string_view certificate);
-// The same for the authority that has signed it. A renewed authority keeps its key, so several of
-// `authorities` may fit. The one that ends last counts. kInvalid: none has signed it.
+// The same for the CA that has signed it. A renewed CA keeps its key, so several of `trusted_cas`
+// may fit. The one that expires last counts. kInvalid: none has signed it.
 Result<int64_t> AuthorityEndUs(std::string_view certificate, std::string_view authorities);
-// Whether two certificates have the same key, as an authority has before and after its renewal.
+// Whether two certificates have the same key, as a CA has before and after its renewal.
 bool HaveSameKey(std::string_view one, std::string_view other);
 // Whether `key` (PEM, without a passphrase) is the private key of `certificate`.
 bool IsKeyOf(std::string_view key, std::string_view certificate);

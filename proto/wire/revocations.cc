@@ -51,7 +51,7 @@ bool SaysRevoked(std::string_view word) {
   return word.starts_with("revo") && word.size() <= kLettersMax;
 }
 
-// The name of an authority is not meant: `openssl x509 -text` prints that one.
+// The name of a CA is not meant: `openssl x509 -text` prints that one.
 bool LooksLikeName(std::string_view word) {
   const size_t scheme = word.find("://");
   return scheme != word.npos && !word.starts_with("http") &&

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// revocations.h — the lines "revoked NAME SERIAL" in a file of authorities.
+// revocations.h — the lines "revoked NAME SERIAL" in a CA file.
 //
 // People copy such a line from a mail, or type it from a letter. So letter case, blanks, line
 // breaks, quotes and the colons of a serial number do not count.
@@ -29,7 +29,7 @@ struct Revocation {
 class Revocations {
  public:
   Revocations() = default;
-  // `institutions` are those whose authorities are in the text.
+  // `institutions` are those whose CAs are in the text.
   Revocations(std::string_view text, const std::set<std::string>& institutions);
 
   // `serial` is hexadecimal.

@@ -175,7 +175,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
   const bool of_node = !name.empty();  // otherwise gRPC itself has made this status
   const Code code = FromGrpcCode(status.error_code(), name);
   std::string text = status.error_message();
-  // The node's gRPC has no memory or thread left for the moment. That is worth another try.
+  // The node's gRPC has no memory or thread left for now. That is worth another try.
   if (!of_node && code == Code::kFull && text.find("larger than max") == text.npos) {
     return {Code::kUnavailable, Msg::Plain(text), Msg("the node is too busy; try again")};
   }

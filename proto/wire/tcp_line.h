@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // tcp_line.h — asks the kernel whether bytes move on the TCP connection below a gRPC call.
 //
-// gRPC reports only whole messages. On a slow line one message can take minutes, and a line that is
+// gRPC reports only whole messages. On a slow link one message can take minutes, and a link that is
 // busy with it looks like a dead one. gRPC does not give out its sockets either, so they are found
 // by the peer's address. If this process has several connections to that address, all of them
 // count. If none is found, no bytes move.

@@ -170,7 +170,7 @@ Status ReadWebhook(const ConfigSection& section, Language language, Config* conf
   return {};
 }
 
-// Also if the key is mistyped.
+// Even if the key is mistyped.
 bool NamesLogs(const ConfigSection& section) {
   return std::ranges::any_of(section.Texts(), [](const auto& key) {
     return strncasecmp(key.first.c_str(), "log", 3) == 0 && key.first != "login";

@@ -76,7 +76,8 @@ Letter AdviceLines(const Notice& alarm, Language language) {
   return lines;
 }
 
-// An alarm with `subjects` that are news counts from the first of them. `is_told`: its steps are.
+// An alarm with `subjects` that are news counts from the first of them. `is_repeated`: its steps
+// are shown above.
 std::string AlarmLine(const Notice& alarm, const std::vector<std::string>& subjects, Tense tense,
                       bool is_told, Language language) {
   std::string text = ShortLine(alarm.text.In(language));

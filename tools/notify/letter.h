@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// letter.h — the words of a message, and its form as a mail and in a chat. Text from outside stays
+// letter.h — composes a notification, and formats it for a mail or a chat. Text from outside stays
 // text in both.
 //
 // Pure, except for the machine's time zone.
@@ -31,12 +31,12 @@ Letter WriteLetter(const std::string& site, const Memory& memory, const News& ne
 // ends with these lines.
 Letter Meanings(const Memory& memory, const News& news, Language language);
 
-// The letter as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
+// The message as at most kChatMessagesMax texts of at most kChatBytesMax bytes. `addresses` are
 // those of the configuration: they call nobody in a chat, so they are written as they are.
 std::vector<std::string> ChatMessages(const Letter& letter, Language language,
                                       const std::vector<std::string>& addresses = {});
 
-// The letter with its headers (RFC 5322). `id` must be unique.
+// The message with its headers (RFC 5322). `id` must be unique.
 std::string MailMessage(const Mail& mail, const Letter& letter, int64_t now, const std::string& id);
 
 }  // namespace kembar::notify

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// memory.h — what kembar-notify remembers between its runs, and what follows from it: which
+// memory.h — the state that kembar-notify keeps between runs, and what follows from it: which
 // receiver has not yet heard of which alarm, or of its end. Times are seconds since 1970.
 //
 // Pure.
@@ -82,7 +82,7 @@ struct Remark {
 // The verdict of a log.
 struct LogSafety {
   bool safe = false;
-  Phrase moment;  // "Data up to 13:56:04 WIB is safe in Jambi."; empty: no moment is known
+  Phrase moment;  // "Data up to 13:56:04 WIB is safe in Jambi."; empty: it is not known
   std::vector<Phrase> writes = {};  // SPSE's last write to each source
 };
 
@@ -99,7 +99,7 @@ std::string AlarmKey(const std::string& log, const std::string& id, std::string_
 // The alarm that a message did not reach `receiver`, such as "webhook chat".
 Notice UndeliveredNotice(const std::string& receiver, const std::string& reason);
 
-// What one receiver is to be told: keys of Memory::alarms.
+// What one receiver is to be told: keys of NotifyState::alarms.
 struct News {
   std::vector<std::string> begun;
   std::vector<std::string> over;
@@ -136,7 +136,7 @@ struct Memory {
   const RefusedLogin* LoginWaits(const std::string& login, int64_t now) const;
   void RefuseLogin(const std::string& login, const std::string& reason, int64_t now);
 
-  // Whether a site is away for the first time, and nobody knows since when. Then only another look
+  // Whether a site is away for the first time, and nobody knows since when. Then only another poll
   // tells a restart from a loss.
   bool WantsAnotherLook(const Seen& seen) const;
   void Remember(const Seen& seen, int64_t now);
@@ -146,7 +146,7 @@ struct Memory {
   void Tidy(const std::set<std::string>& configured, int64_t now);
 };
 
-// The state file, as JSON. A damaged one gives an empty memory: better told twice than never.
+// The state file, as JSON. A damaged one gives an empty state: better told twice than never.
 std::string EncodeMemory(const Memory& memory);
 Memory DecodeMemory(std::string_view text);
 

@@ -2,7 +2,7 @@
 // receiver_scope.h — what a receiver with `logs` may know: these logs, and the faults of the site
 // itself.
 //
-// His news and his letters are made from nothing else, so they cannot tell of another office.
+// His news and his messages are made from nothing else, so they cannot tell of another office.
 //
 // Pure.
 #pragma once
@@ -22,7 +22,7 @@ struct ReceiverScope {
 // Without `logs`, it has everything.
 ReceiverScope SightOf(const std::vector<std::string>& logs, const Memory& memory, const Seen& seen);
 
-// What this receiver is to be told. He forgets the alarms that are no longer in his sight.
+// What this receiver is to be told. He forgets the alarms that are no longer in his scope.
 News NewsInScope(const ReceiverScope& sight, const std::string& receiver, int64_t now,
                  Memory* memory);
 

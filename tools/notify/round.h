@@ -8,7 +8,7 @@
 
 namespace kembar::notify {
 
-// Afterwards, memory->undelivered has the receivers that were not reached. Servers are asked at the
+// Afterwards, state->undelivered has the receivers that were not reached. Servers are asked at the
 // same time, so that a silent one holds up no other.
 void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory);
 

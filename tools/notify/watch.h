@@ -10,11 +10,11 @@
 namespace kembar::notify {
 
 // A log whose state cannot be asked for has a critical alarm that says so. This function sets the
-// program's certificate, so it is called once. It looks again for up to kRestartS while `memory`
+// program's certificate, so it is called once. It polls again for up to kRestartS while `state`
 // wants that.
 Seen WatchLogs(const Config& config, const Memory& memory);
 
-// The key by which the memory knows an alarm. It has no words, so no new wording repeats a mail.
+// The key by which the state knows an alarm. It has no text, so no new wording repeats a mail.
 std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row);
 
 }  // namespace kembar::notify
