@@ -13,7 +13,7 @@ struct MemoryStore::Entry {
   std::string frame;
   Record record;  // without its payload
   std::optional<ItemVersion> version;
-  std::string intact = {};  // the frame before it rotted; empty: it has not
+  std::string intact = {};  // the frame before it was corrupted; empty: it was not
 
   // An index has its names from the time when the record was written.
   const std::string& indexed() const { return intact.empty() ? frame : intact; }

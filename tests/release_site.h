@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_site.h — a node in memory around the real ReleaseKeeper and the real rule for chunks, for
-// unit tests and for the simulator. It only stores what these two decide.
+// release_site.h — a node in memory around the real ErasureCoordinator and the real rule for
+// chunks, for unit tests and for the simulator. It only stores what these two decide.
 #pragma once
 
 #include <algorithm>
@@ -170,7 +170,7 @@ class ReleaseSite final : public ReleaseHost, public ChunkShelf {
     if (std::ranges::count(facts.keys, key) == 0) facts.keys.push_back(key);
   }
 
-  // ---- ReleaseHost ----
+  // ---- ErasureHost ----
 
   int64_t NowMs() override { return now_ms_(); }
   Result<ReleaseFacts> Facts() override {

@@ -196,7 +196,7 @@ Status Client::RunUnary() {
 
 Status Client::RunStream() {
   // Start times of the records in flight, in order, and when each of the last `window` ended. A
-  // record that waits for room in the window is not under way yet.
+  // record that waits for space in the window is not under way yet.
   std::deque<Clock::time_point> begun, ended(options_.window);
   const client::AppenderOptions options{
       .log = options_.log, .source = source_, .window = options_.window, .timeout = timeout()};

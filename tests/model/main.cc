@@ -58,7 +58,7 @@ uint64_t HashOf(const State& state) {
   return hash;
 }
 
-// "2/b.1": the second change of primary, to b, which has begun anew once.
+// "2/b.1": the second change of primary, to b, which has restarted once.
 std::string EpochText(Epoch epoch) {
   const char primary = static_cast<char>('a' + (DirectoryOf(epoch) - 1) / 2);
   return std::to_string(NumberOf(epoch)) + "/" + primary + "." + std::to_string(CountOf(epoch));

@@ -20,7 +20,7 @@ bool IsAsking(const State& s, int site) {
   });
 }
 
-// Room for one more proposal; null if two are under way.
+// A slot for one more proposal; null if two are under way.
 Proposal* FreeProposal(State* s) {
   for (Proposal& proposal : s->proposals) {
     if (proposal.kind == Proposal::kNone) return &proposal;

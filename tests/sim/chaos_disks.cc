@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // chaos_disks.cc — disks that are replaced by an empty or an old one, that had forgotten the last
-// moment, or that rot. One disk at a time, and only while other disks hold everything: this is what
-// the protocol claims to survive.
+// writes, or that corrupt data. One disk at a time, and only while other disks hold everything:
+// this is what the protocol claims to survive.
 #include <algorithm>
 
 #include "replicator/core/damage.h"
@@ -152,7 +152,7 @@ void Chaos::Rot(const std::string& name) {
   ReplaceRotten(name, log, index);
 }
 
-// Operators who accept losses can make a rotten node the primary, and cut the good copies off.
+// Operators who accept losses can make a corrupt node the primary, and cut the good copies off.
 bool Chaos::IsLastCopy(const std::string& name, const std::string& log, uint64_t index) {
   if (options_.honest || disturbing_ || world_.ReigningNode(log) != name) return false;
   if (world_.node(name).status(log).durable_index < index) return false;
@@ -193,9 +193,9 @@ void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log
   });
 }
 
-// The record stays rotten. Nobody may take it, its primary must not call the log protected, and it
-// must offer a true gap in its place. Only the stores of rot.h can hold a gap, so the run ends
-// here.
+// The record stays corrupt. Nobody may take it, its primary must not call the log protected, and it
+// must offer a true gap in its place. Only the stores of corruption.h can hold a gap, so the run
+// ends here.
 void Chaos::JudgeLastCopy() {
   const auto& [name, log, index] = last_copy_;
   const std::string what = "record " + N(index) + ", whose last copy is rotten at " + name;
@@ -217,7 +217,7 @@ void Chaos::JudgeLastCopy() {
   }
 }
 
-// ---- The worst moment --------------------------------------------------------------------------
+// ---- The worst timing --------------------------------------------------------------------------
 
 // A mirror has a new disk and catches up. The primary dies before the mirror holds everything.
 void Chaos::DieWhileCatchingUp(const std::string& log, const std::string& mirror) {

@@ -54,7 +54,7 @@ class Chaos {
   Message MakeLie(const std::string& log, const std::string& from, const std::string& to);
   int64_t Duration() { return random_.Between(faults_.down_us / 4, faults_.down_us * 2); }
 
-  // chaos_disks.cc: disks that are replaced, forget or rot
+  // chaos_disks.cc: disks that are replaced, forget or corrupt data
   void DisturbDisk(const std::string& name);
   void LookAtDisks();
   bool IsLevel(const std::string& log, const std::string& name);
@@ -107,11 +107,11 @@ class Chaos {
   Random& random_;
   bool disturbing_ = true;
   Names dead_;           // they do not come back for now
-  std::string damaged_;  // whose disk was replaced or rots: one at a time, until it is whole again
+  std::string damaged_;  // whose disk is new or corrupt: one at a time, until it is whole again
   bool rotten_ = false;  // it must be replaced yet
   struct LastCopy {
     std::string node, log;
-    uint64_t index = 0;  // 0: no rotten record is the last copy
+    uint64_t index = 0;  // 0: no corrupt record is the last copy
   };
   LastCopy last_copy_;
   std::vector<EarlyEpoch> early_epochs_;

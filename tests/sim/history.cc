@@ -63,7 +63,7 @@ void Truth::OnCommit(const std::string& node, uint64_t commit, bool primary, con
   Commit(node, vertex);
 }
 
-// How many members beside `node` hold the record, or held it a moment ago on a disk that is gone.
+// How many members beside `node` hold the record, or held it just before on a disk that is gone.
 uint32_t Truth::HoldersBeside(const std::string& node, Vertex vertex, const Config& config) const {
   uint32_t holders = 0;
   for (const Member& member : config.members) {

@@ -87,7 +87,7 @@ void Network::Send(const std::string& from, const std::string& to, const std::st
   if (world_->saying()) world_->Say(from + " -> " + to + " drops " + Describe(message));
 }
 
-// Sends one item after the other, as fast as the line allows.
+// Sends one item after the other, as fast as the link allows.
 void Network::SendWaiting(const std::string& from, const std::string& to) {
   Line& line = LineOf(from, to);
   const size_t speed = quiet_ ? 0 : world_->options().network.line_bytes_per_s;

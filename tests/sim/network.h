@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// network.h — links between nodes. What waits for a slow line stands in the SendQueue of kembard's
+// network.h — links between nodes. What waits for a slow link stands in the SendQueue of kembard's
 // links, which drops what does not fit. Each message may be lost, late, doubled, overtaken, its
 // frames damaged; a direction may be cut; a link breaks when a side dies or, after the keepalive
 // time, when nothing comes through, and comes up again by itself.

@@ -156,7 +156,7 @@ void Node::PostConnection(const std::string& peer, bool connected) {
   Enqueue([this, peer, connected] { pump_->SetConnected(peer, connected, now()); });
 }
 
-// Every third full disk still has some spare room.
+// Every third full disk still has some spare space.
 void Node::PostDiskFull(bool full) {
   const bool has_spare = world_->now_us() / kSecond % 3 == 1;
   const DiskSpace room{full ? "disk nearly full" : "", has_spare ? uint64_t{8} << 10 : 0};

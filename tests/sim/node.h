@@ -3,7 +3,7 @@
 // in virtual time. It does what node/engine does with threads: turns of events, writes in groups,
 // reads beside them.
 //
-// What can happen to it: crash at any moment, with the group that was being written kept or lost;
+// What can happen to it: crash at any time, with the group that was being written kept or lost;
 // restart; a pause (SIGSTOP) after which everything arrives at once; a new empty disk, an old disk,
 // a full disk, a failed write, a slow disk; a wall clock that jumps, and clocks that run at
 // different speeds.
@@ -31,8 +31,8 @@ class Node final : public PumpOwner {
   // The process dies. The first `keep` unsynced writes happen to be on the disk.
   void Crash(size_t keep);
   void Wipe();  // only while it is down
-  // Makes an image of what is durable now, over the one before. None is made of a rotten disk: that
-  // fault ends when somebody has found it.
+  // Makes an image of what is durable now, over the one before. None is made of a corrupt disk:
+  // that fault ends when somebody has found it.
   void SaveDisk();
   void RestoreDisk();  // puts it back; only while it is down
   bool has_saved() const { return saved_ != nullptr; }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // operator.h — a person with kembarctl: fails over, switches over, repairs, changes membership and
-// mode; from a place that reaches some nodes only, at any moment, perhaps while a colleague does
-// the same, perhaps with a tool that dies half-way.
+// mode; from a place that reaches some nodes only, at any time, perhaps while a colleague does the
+// same, perhaps with a tool that dies half-way.
 //
 // Failover and switchover are carried out by the Proposer that kembarctl uses. The simulated person
 // gives it the answers of the simulated nodes, and when it refuses does what its hint says. What

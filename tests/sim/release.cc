@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// release.cc — see release.h: the sites, their people, and what goes wrong.
+// release.cc — see erasure.h: the sites, their people, and what goes wrong.
 #include "tests/sim/release.h"
 
 #include <cstdio>

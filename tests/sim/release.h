@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// release.h — the simulation of releases. Two or three sites run the real ReleaseKeeper while files
-// are uploaded, replaced and deleted, and while people order, sign and cancel. The same contents
-// are uploaded again and again. Sites crash between any two writes, get new disks, lose chunks and
-// links, and fail over with a loss. One site may lie: it forges orders, signatures and ends, hides
-// cancels, and sets its clock.
+// release.h — the simulation of erasures. Two or three sites run the real ErasureCoordinator while
+// files are uploaded, replaced and deleted, and while people order, sign and cancel. The same
+// contents are uploaded again and again. Sites crash between any two writes, get new disks, lose
+// chunks and links, and fail over with a loss. One site may lie: it forges orders, signatures and
+// ends, hides cancels, and sets its clock.
 //
 //   L1  a site decides to delete only after its own person and all honest sites have signed, after
 //       its own running time, with a cosigned order, and without a cancel that it was told

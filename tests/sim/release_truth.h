@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_truth.h — what has really happened in the simulation of releases, and the checks of
-// release.h. They read the records one by one, and share no code with replicator/release.
+// release_truth.h — what has really happened in the simulation of erasures, and the checks of
+// erasure.h. They read the records one by one, and share no code with replicator/release.
 #pragma once
 
 #include <map>

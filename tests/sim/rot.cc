@@ -25,7 +25,8 @@ constexpr int64_t kRotFaultsUs = 15'000 * kRotMs;
 constexpr int64_t kRotHealingUs = 240'000 * kRotMs;
 constexpr size_t kRotMessageBytes = 250;  // a few records, so that a proof needs several answers
 
-// In these runs a tree node rots beside the last copy of a record, which no other node can prove.
+// In these runs a tree node is corrupted beside the last copy of a record, which no other node can
+// prove.
 constexpr uint64_t kRotRegressions[] = {582,  3117, 3228, 3300, 3927, 4163,
                                         4735, 4933, 5432, 6256, 6522, 7638};
 
@@ -288,7 +289,8 @@ bool RotWorld::MayLose(const RotNode& node, uint64_t first, uint64_t last) const
 void RotWorld::RotSome(RotNode* node) {
   if (node->store->last() == 0) return;
   const uint64_t index = 1 + random.Below(node->store->last());
-  // Where the last copy rots, the spare nodes stay: without both, a mirror cannot get past a gap.
+  // Where the last copy is corrupted, the spare nodes stay: without both, a mirror cannot get past
+  // a gap.
   using enum RotStore::Rot;
   const RotStore::Rot rot = random.Pick<RotStore::Rot>(
       {kBlock, kBlock, kBlock, last_copy_rots_ ? kBlock : kBlockAndSpares, kFrame, kNode});

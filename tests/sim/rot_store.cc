@@ -93,7 +93,7 @@ void RotStore::Mend(const LogWrite& write) {
   AddBlocks(batch);
 }
 
-// ---- Rotting -----------------------------------------------------------------------------------
+// ---- Corruption --------------------------------------------------------------------------------
 
 std::pair<uint64_t, uint64_t> RotStore::Reach(uint64_t index, Rot rot) const {
   if (rot == Rot::kFrame || rot == Rot::kNode) return {index, index};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// rot_store.h — a disk of one log whose blocks rot, as RocksStore shows it after the rescue of its
-// files: a lost block takes its tree nodes with it, except for the spare ones.
+// rot_store.h — a disk of one log whose blocks get corrupted, as RocksStore shows it after the
+// rescue of its files: a lost block takes its tree nodes with it, except for the spare ones.
 //
-// It keeps the true records out of sight, and ends the run if anything else is written.
+// It keeps the true records hidden, and ends the run if anything else is written.
 #pragma once
 
 #include <cstdint>
@@ -39,7 +39,7 @@ class RotStore final : public MemoryStore {
   Status VisitStored(const std::string& log, uint64_t from, uint64_t to,
                      const StoredVisitor& each) const override;
 
-  // The first and the last of the records that this rot would damage.
+  // The first and the last of the records that this corruption would damage.
   std::pair<uint64_t, uint64_t> Reach(uint64_t index, Rot rot) const;
   void Damage(uint64_t index, Rot rot);
   uint64_t last() const { return last_; }

@@ -8,7 +8,7 @@
 namespace kembar::sim {
 
 // Runs one file. Empty when the trace is as expected; otherwise what differs. With `rewrite` the
-// file is written anew with the trace as it is.
+// file is rewritten with the trace as it is.
 std::string RunScenario(const std::string& path, bool rewrite);
 
 }  // namespace kembar::sim

@@ -42,9 +42,10 @@ using SourceBook = std::map<std::string, std::vector<SourceBatch>>;
 
 class Truth {
  public:
-  // `book` and `time` outlive the truth. `honest`: every assurance that is given in this run is
-  // true, nobody accepts a loss, and no disk forgets what only it holds; so nothing is ever lost.
-  // `slack_us`: how old a node's knowledge may be while it still calls the log protected.
+  // `submitted_batches` and `time` outlive the truth. `honest`: every assurance that is given in
+  // this run is true, nobody accepts a loss, and no disk forgets what only it holds; so nothing is
+  // ever lost. `slack_us`: how old a node's knowledge may be while it still calls the log
+  // protected.
   Truth(std::string log, const SourceBook* book, const Scheduler* time, bool honest,
         int64_t slack_us)
       : log_(std::move(log)), book_(book), time_(time), honest_(honest), slack_us_(slack_us) {}
@@ -62,7 +63,7 @@ class Truth {
   void OnSend(const std::string& node, const Message& message);
   void OnFenceAnswered(const std::string& node, uint64_t epoch, const std::string& candidate);
   void OnCommit(const std::string& node, uint64_t commit, bool primary, const Config& config);
-  // `batch` counts from 0 in the source's book.
+  // `batch` counts from 0 among the source's batches.
   void OnAcknowledged(const std::string& node, uint64_t epoch, const std::string& source,
                       size_t batch, uint64_t index);
 

@@ -17,7 +17,7 @@
 namespace kembar::sim {
 namespace {
 
-// For a keeper, each step is one second of running time.
+// For an ErasureCoordinator, each step is one second of running time.
 constexpr int64_t kStepsOfDay = 2;
 constexpr int64_t kFaultySteps = 42 * kStepsOfDay;
 constexpr int64_t kPromisedSteps = 6 * kStepsOfDay;

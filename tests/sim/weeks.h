@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // weeks.h — the simulation of weeks. Two sites run the real rule for chunks and the real
-// ReleaseKeeper, in steps of half a day. Two agents and an older client upload the same contents
-// again and again, and drop files half-way. Disks are carried to a site, quotas fill, and files are
-// released. Sites restart, lose chunks, read their ledgers again, and fail over with a quarantine.
+// ErasureCoordinator, in steps of half a day. Two agents and an older client upload the same
+// contents again and again, and drop files half-way. Disks are carried to a site, quotas fill, and
+// files are erased. Sites restart, lose chunks, reread their ledgers, and fail over with a
+// quarantine.
 //
 //   W1  a site deletes no chunk that a record needs, also one after the ledger or in quarantine
 //   W2  it deletes no chunk between an upload's question and its record, for six days
-//   W3  what a disk or an older client has brought stays for six days, unless it is released
+//   W3  what a disk or an older client has brought stays for six days, unless it is erased
 //   W4  what one agent alone has sent, and has given up, goes without the week
 //   W5  in the end, nothing is stored that no record has named
-//   W6  a release is called done only when its parts are gone
+//   W6  an erasure is called done only when its parts are gone
 #pragma once
 
 #include <cstdint>

@@ -126,7 +126,7 @@ void World::AnswerTicket(Node* node, const std::string& log, const Reply& reply)
     if (index == 0) {
       const Result<uint64_t> found =
           FindBatch(node->store(), log, waiting.source, position, reply.repeated->drafts);
-      if (!found.ok()) return;  // the disk is rotten there
+      if (!found.ok()) return;  // the disk is corrupt there
       index = *found;
     }
     truth(log).OnAcknowledged(node->name(), reply.epoch, waiting.source, waiting.batch, index);

@@ -80,7 +80,7 @@ class World {
   Ticket NewTicket(std::function<void(const Reply&)> done);
   Ticket NewAppendTicket(const Client& client, size_t batch,
                          std::function<void(const Reply&)> done);
-  // Checks an acknowledgement at the moment it is given, then carries the reply to who waits.
+  // Checks an acknowledgement when it is given, then carries the reply to who waits.
   void AnswerTicket(Node* node, const std::string& log, const Reply& reply);
 
   // A line for the trace. `important` ones are shown in scenarios too.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // link_test.cc — nodes linked over real gRPC on loopback: either side dials, both at once, wrong
-// identities, a line that goes silent.
+// identities, a link that goes silent.
 #include <gmock/gmock.h>
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
@@ -205,7 +205,7 @@ TEST(Link, ThePeerThatDialsHearsThatItsDirectoryIsTheOlderOne) {
   EXPECT_THAT(tebo.Refused()["jambi"], HasSubstr("an older directory of jambi"));
 }
 
-// Log A has 24 MiB to catch up, over a line that limits catching up to 64 KiB a second: that would
+// Log A has 24 MiB to catch up, over a link that limits catching up to 64 KiB a second: that would
 // take six minutes. Appends to log B are acknowledged meanwhile as if there were no log A.
 TEST(Link, CatchingUpInOneLogDoesNotHoldBackAppendsInAnother) {
   const int a = FreePort(), b = FreePort();

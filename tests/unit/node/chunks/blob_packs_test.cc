@@ -406,7 +406,7 @@ TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
   const std::vector<Digest> one = {Sha256({ChunkOf(1)})}, two = {Sha256({ChunkOf(2)})};
   const std::vector<Digest> three = {Sha256({ChunkOf(3)})};
   ASSERT_OK(store_->SaveLedger("log", {.position = {.index = 2}, .documents = {{2, one}}}));
-  ASSERT_OK(store_->NoteAsked("log", three));  // no release is open yet
+  ASSERT_OK(store_->NoteAsked("log", three));  // no erasure is open yet
   store_->NoteAsks("log", true);
   ASSERT_OK(store_->NoteAsked("log", two));
   Crash();

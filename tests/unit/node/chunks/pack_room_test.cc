@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// pack_room_test.cc — which packs a hub seals early, and when its local room is full.
+// pack_room_test.cc — which packs a hub seals early, and when its local space is full.
 #include "node/chunks/pack_room.h"
 
 #include <gmock/gmock.h>

@@ -476,7 +476,7 @@ TEST_F(ExchangeTest, WhenALinkHasBecomeLongerItIsWellUsedAgainAtOnce) {
   EXPECT_LT(world_.now_us - begun, 20'000'000);
 }
 
-// Busy processors delay acknowledgements at random. Sending less does not help against that.
+// Busy CPUs delay acknowledgements at random. Sending less does not help against that.
 TEST_F(ExchangeTest, ADelayThatIsNotOursDoesNotCloseTheWindow) {
   World::Node& tebo = world_.Add("tebo");
   world_.Add("jambi");

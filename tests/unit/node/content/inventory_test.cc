@@ -256,7 +256,7 @@ TEST_F(InventoryTest, FindsTheIndexOfATime) {
 
 TEST_F(InventoryTest, FindsATimeWhileTheClockIsBehindTheLog) {
   const auto put_at = [this](int64_t clock_us) {
-    time_us_ -= kSecond;  // the log's time stands still
+    time_us_ -= kSecond;  // the log's time does not advance
     Record record;
     record.package = "a";
     record.item = "row/1";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // ledger_test.cc — the ledger of a log's documents as a fold: applied, taken back when the log is
-// cut back, not held up by damaged records; and what of the other nodes' statements counts.
+// cut back, not held up by damaged records; and what of the other nodes' reports counts.
 #include "replicator/content/ledger.h"
 
 #include <gmock/gmock.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // status_page_test.cc — the pages of a log and of a hub: both languages, every state in words, the
-// verdict's moment, and escaping.
+// recovery point, and escaping.
 #include "node/http/pages.h"
 
 #include <gtest/gtest.h>

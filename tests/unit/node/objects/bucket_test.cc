@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// bucket_test.cc — the S3 client against a real server: versions, locks, errors and a bad line.
+// bucket_test.cc — the S3 client against a real server: versions, locks, errors and a bad link.
 // Before that server stands tests/harness/s3_faults.py, which injects the fault that a key names.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -178,7 +178,7 @@ TEST_F(SpotChecksTest, ARightAnswerLastsForTenTurns) {
   EXPECT_THAT(TroubleAfterAnswer(), IsEmpty());
 }
 
-// A primary asks about all its logs at the same moment.
+// A primary asks about all its logs at the same time.
 TEST_F(SpotChecksTest, QuestionsAboutManyLogsAreAllAnswered) {
   const std::vector<std::string> logs = {"a", "b", "c", "d", "e", "f", "g", "h"};
   for (const std::string& log : logs) {

@@ -216,7 +216,7 @@ TEST_F(ManyItems, CostNothingOnceTheyAreDeleted) {
   DeleteRows(1, 5);
   EXPECT_TRUE(WorkFallsTo(1'000, {.living = true}, 15));
   EXPECT_TRUE(WorkFallsTo(2'000, {.as_of = moment, .living = true}, 20));
-  // A few items of an early moment do not cost all the deletions since.
+  // A few items of an early state do not cost all the deletions since.
   EXPECT_LT(WorkOf({.package = "-", .item_prefix = "row/t/10000", .as_of = 5, .living = true}, 5),
             5'000u);
 }

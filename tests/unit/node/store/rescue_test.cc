@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // rescue_test.cc — real damage in real files, while the store runs and while it is closed: what it
-// costs, and that the mender fills the gap. It also tests what damaged_files.cc assumes of RocksDB.
+// costs, and that a repair fills the gap. It also tests what damaged_files.cc assumes of RocksDB.
 #include "node/store/rescue.h"
 
 #include <gmock/gmock.h>
@@ -136,7 +136,7 @@ class Rescued : public testing::Test {
               Items(peer_, "tebo", newest, Visit::kNextItem));
     EXPECT_THAT(*store_->Unindexed("tebo"), IsEmpty());
   }
-  // Returns how many records the damage has cost before they were mended.
+  // Returns how many records the damage has cost before they were repaired.
   uint64_t Survive(bool running, const std::function<void(const std::string&)>& damage) {
     Fill();
     if (!running) store_.reset();

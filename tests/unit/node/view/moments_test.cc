@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// moments_test.cc — the moments that a node finds in a log, and the verdict that follows.
+// moments_test.cc — the recovery points that a node finds in a log, and the verdict that follows.
 #include "node/view/moments.h"
 
 #include <gtest/gtest.h>
@@ -34,12 +34,12 @@ class MomentsTest : public ::testing::Test, protected MemoryLog {
     Add("agent/spse", "progress/" + source, payload);
     reports_[source] = last_;
   }
-  // A report whose moment is so many seconds earlier.
+  // A report whose recovery point is so many seconds earlier.
   void AddMoment(const std::string& source, int64_t behind_s, int64_t clock_ahead_s = 0) {
     const int64_t second = static_cast<int64_t>(last_) + 1 - behind_s + clock_ahead_s;
     AddReport(source, EncodeCaptureReport({second * kSecond, behind_s * 1'000}));
   }
-  // One record with the moments of both captures.
+  // One record with the recovery points of both captures.
   void AddBoth(int64_t files_behind_s, int64_t rows_behind_s) {
     const auto report = [this](int64_t behind_s) {
       return CaptureReport{(static_cast<int64_t>(last_) + 1 - behind_s) * kSecond,

@@ -105,7 +105,7 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   Safe();
   EXPECT_EQ(Unfinished(copied - 1), Said{kFiles});
   EXPECT_EQ(Unfinished(copied), Said());
-  Report(0);  // an agent that starts with a wrong clock knows no moment
+  Report(0);  // an agent that starts with a wrong clock knows no recovery point
   EXPECT_EQ(Unfinished(last_), Said());
 }
 
@@ -126,7 +126,7 @@ TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
   expect("", {kRows});
   expect("1", {});
   Report(time_us_, kRows);
-  expect("", {});  // a later migration is no first copy
+  expect("", {});  // a later migration is no initial sync
   Put("kembarctl/siti", WriterItemName(kRows, WriterItem::kMove),
       EncodeWriterOrder({.first_copy_lost = true}));
   EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->lost_at, last_);

@@ -160,7 +160,7 @@ TEST_F(SourcesTest, AllReportsOfALogTogetherStaySmall) {
   EXPECT_EQ(told, 128U) << "no capture and no standby loses its alarm";
 }
 
-// A node that follows the log and one that starts anew must agree.
+// A node that follows the log and one that starts from scratch must agree.
 TEST_F(SourcesTest, WhatItsSourceMayNotWriteChangesNothing) {
   Put("agent/spse", "progress/postgres/epns");
   Put("agent/spse", "retired/postgres/epns");

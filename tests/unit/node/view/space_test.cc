@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// space_test.cc — which tables, folders and files take the room, and which grow.
+// space_test.cc — which tables, folders and files take the space, and which grow.
 #include "node/view/space.h"
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_watch_test.cc — the history of a disk: a first copy that takes days is no pace.
+// disk_watch_test.cc — the history of a disk: an initial sync that takes days is not growth.
 #include <gtest/gtest.h>
 
 #include <cstdlib>

@@ -101,7 +101,7 @@ TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   ASSERT_OK(valid);
   EXPECT_GT(*valid, 364 * 86'400);
 
-  Make("tebo.go.id", "person jambi.go.id siti");  // signed by the authority of tebo.go.id
+  Make("tebo.go.id", "person jambi.go.id siti");  // signed by the CA of tebo.go.id
   const std::string forged = Read("tebo.go.id/person-siti.pem");
   EXPECT_THAT(Identify(forged, authorities_).status().ToString(),
               HasSubstr("no authority of jambi.go.id"));
