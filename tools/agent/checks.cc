@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// checks.cc — see component.h: what an agent tests before it starts, and before a reload.
+// checks.cc — see tasks.h: what an agent tests before it starts, and before a reload.
 #include <unistd.h>
 
 #include "node/service/clock.h"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// free_memory.h — gives the memory that the agent has freed back to SPSE's server.
+// free_memory.h — returns the memory that the agent has freed to the operating system.
 //
 // The allocator would keep it. Then the buffers of each copy and audit would stay resident for
 // ever, and so would each table of rows that a larger one has replaced.

@@ -135,7 +135,7 @@ class AgentDaemon final : public Daemon {
     components_[section] = component;
   }
 
-  // A sink that has failed must not stop the other components. Its report has an alarm.
+  // A standby that has failed must not stop the other components. Its report has an alarm.
   void OnFailure(Section section, const Status& why) {
     if (section != Section::kPostgres && !has_one_section_) {
       LogError("{}", why.ToString());

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// component.cc — see component.h: the capture of documents, and the two standbys. The capture of a
+// tasks.cc — see tasks.h: the capture of documents, and the two standbys. The capture of a
 // database is in postgres/.
 #include "tools/agent/tasks.h"
 
@@ -40,7 +40,7 @@ struct FoundLog {
   v1::LogStatus status;
 };
 
-// Finds the node that a sink reads from. Used by one thread.
+// Finds the node that a standby reads from. Used by one thread.
 class LogFinder {
  public:
   // `who` names the reader in the agent's log messages.
@@ -80,7 +80,7 @@ class LogFinder {
   }
 
   // Whether another node stands in for `at`, although `at` has all its records again. Then each
-  // record would cross the line twice.
+  // record would cross the link twice.
   bool IsAtBack() {
     constexpr client::Millis kBetweenLooks{3'000};
     if (!stands_in_ || !next_look_.expired()) return false;
@@ -92,7 +92,7 @@ class LogFinder {
   }
 
  private:
-  // The last committed record of that node, by the last look. Nothing: it cannot be read.
+  // The last committed record of that node, by the last poll. Nothing: it cannot be read.
   std::optional<uint64_t> ReadableAt(const std::string& name) const {
     const client::NodeView* const node = cluster_.Find(name);
     if (node == nullptr || node->Log(found_log_) == nullptr || !node->CheckIndexed(found_log_).ok())
@@ -156,7 +156,7 @@ Report StandbyReport(const std::string& name, const auto& status, double lag_s,
 }
 
 // Gives the node and the database of this machine priority for CPU and disk. Linux sets both for
-// one thread and the threads that it starts. If that is not allowed, the sink still works.
+// one thread and the threads that it starts. If that is not allowed, the standby still works.
 void LowerPriority() {
   constexpr int kNice = 10;
   // The values are those of ioprio_set(2). Some versions of <linux/ioprio.h> are not valid C++.
@@ -192,7 +192,7 @@ bool HasCanary(const documents::SourceStatus& status, const documents::SourceOpt
   return options.canary_every_s > 0 && status.may_write;
 }
 
-// A canary is recorded before a backlog, so it shows progress during a long first copy, too.
+// A canary is recorded before a backlog, so it shows progress during a long initial sync, too.
 // Without one, each recorded batch does that.
 int64_t ProgressOf(const documents::SourceStatus& status, const documents::SourceOptions& options) {
   return HasCanary(status, options) ? status.canary_us

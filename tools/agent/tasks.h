@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// tasks.h — the four tasks of an agent: it captures a database or a directory, or fills a
+// tasks.h — the four tasks of an agent: it captures a database or a directory, or maintains a warm
 // standby of one.
 #pragma once
 

@@ -24,7 +24,7 @@ class ReportDiaryTest : public ::testing::Test {
                         .every_s = 10};
     return Written(diary_.Look(report, At(second)));
   }
-  // The same for a capture whose moment is at this second, and whose progress stands still.
+  // The same for a capture whose recovery point is at this second, and whose progress is stalled.
   std::string LookAtMoment(LookTime now, int64_t captured, uint64_t work = 0) {
     const Report report{.state = "streaming",
                         .source = "postgres/epns",
@@ -200,7 +200,7 @@ class BothDiariesTest : public ::testing::Test {
   ReportDiary of_files_, of_rows_;
   bool joint_ = true, files_stuck_ = false, rows_stuck_ = false;
   int64_t second_ = 0, oldest_s_ = 0, own_rows_s_ = 0;
-  std::map<std::string, std::pair<int64_t, int64_t>> told_;  // the second, and the moment
+  std::map<std::string, std::pair<int64_t, int64_t>> told_;  // the second, and the recovery point
 };
 
 TEST_F(BothDiariesTest, AnIdleDayHasOneRecordEveryHalfMinute) {

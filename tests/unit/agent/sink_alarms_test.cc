@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// sink_alarms_test.cc — what the sink says of itself: metrics and alarms.
+// sink_alarms_test.cc — what the standby says of itself: metrics and alarms.
 #include <gtest/gtest.h>
 
 #include "tools/agent/tasks.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// carried.h — the part of an agent's configuration that goes into the log, so that the agent at
-// another site can record in the same way (tools/common/mapping/office.h).
+// carried.h — the part of an agent's configuration that is stored in the log, so that an agent at
+// another site can capture in the same way (tools/common/mapping/office.h).
 //
 // Pure.
 #pragma once

@@ -75,7 +75,7 @@ Component WithAuditsOwed(Component capture, const AgentConfig& config, const std
   if (every_s == 0) return capture;
   struct Owed {
     std::atomic<int64_t> since_us{0};    // 0: not known, or nothing is owed
-    std::atomic<int64_t> working_us{0};  // since when this process has a moment
+    std::atomic<int64_t> working_us{0};  // since when this process has a recovery point
   };
   const auto owed = std::make_shared<Owed>();
   const auto run = [=](const std::stop_token& stop) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// component.h — what each task of an agent is: it runs, and it reports.
+// component.h — the interface of an agent's tasks: each runs, and reports its state.
 //
 // Each component works on a thread of its own and can report its state at any time. Main, /healthz
 // and /metrics know only this interface. docs/reference/monitoring.md lists every metric and alarm.
@@ -41,19 +41,19 @@ struct Report {
   int64_t captured_us = 0;
   int64_t slack_s = 0;  // how far that time may be behind when all is well
   uint64_t work = 0;    // changes whenever data was recorded
-  // Rows or files that the first copy has recorded, and how many there are (0: not known).
+  // Rows or files that the initial sync has recorded, and how many there are (0: not known).
   uint64_t copied = 0, to_copy = 0;
   std::string waits_for = {};  // the file that holds `captured_us` back; percent-encoded
   int64_t departed_us = 0;     // as in CaptureReport
   UploadBacklog backlog = {};
-  bool backlog_unknown = false;  // this process has not looked at the folder yet
+  bool backlog_unknown = false;  // this process has not scanned the folder yet
   // Only a standby sets this, to "database" or "documents". It sets `every_s`, too.
   std::string standby = {};
   bool undecided = false;  // a capture that does not know yet whether it is its source's writer
-  // A capture of a database sets this. While tables are not captured, it is told which of them a
-  // person has accepted, so that they do not hold its moment back.
+  // A capture of a database sets this. While tables are not captured, it learns which of them a
+  // person has accepted, so that they do not hold its recovery point back.
   std::function<void(AcceptedGaps)> on_accepted = {};
-  // When it was last sure whether SPSE stands still, by the steady clock. Unset: it never was.
+  // When it was last sure whether SPSE is blocked, by the steady clock. Unset: it never was.
   std::optional<int64_t> sure_ms = {};
   std::optional<CheckedCapture> checked = {};  // the reporter sets it; unset: the last one holds
 };
@@ -111,9 +111,9 @@ struct SourceMetrics {
 // when the last one began, or since when the first is owed (0: that is not known).
 void AddAuditAlarms(uint64_t differences, int64_t audit_us, int64_t every_s, int64_t now_us,
                     std::vector<Alarm>* alarms);
-// The alarm of a folder whose recovery point is too old. `slack_s` is as in Report.
+// The alarm of a folder whose recovery point is too old. `slack_s` is as in ComponentReport.
 std::optional<Alarm> FolderBehindAlarm(double age_s, int64_t slack_s, Cause cause);
-// Whether this alarm tells of harm to the database's server. HarmAlarms raises these.
+// Whether this alarm reports harm to the database's server. HarmAlarms raises these.
 bool IsHarm(Condition condition);
 // Formats seconds without a fraction, such as "17". An infinite age becomes "inf".
 std::string WholeSeconds(double seconds);

@@ -278,7 +278,7 @@ class CrossChecker::Witness {
   uint64_t read_to_ = 0;
   uint64_t first_of_transaction_ = 0;  // its first row or attachment; 0: it has none yet
   std::string marker_;
-  std::optional<uint64_t> work_;  // Report::work, when the log was last read to its end
+  std::optional<uint64_t> work_;  // ComponentReport::work, when the log was last read to its end
   std::unique_ptr<FileCensusJob> job_;
   int64_t listed_ms_ = 0;
   Status census_fault_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cross_checker.h — gives the log's new records to the cross check of each capture of this agent
+// cross_checker.h — feeds the log's new records to the cross check of each capture of this agent
 // (replicator/health/cross_check.h), and finds the application's last write.
 //
 // It reads the log and not the captures, because the other capture may run on another server. The
@@ -24,8 +24,8 @@ class CrossChecker {
   explicit CrossChecker(const AgentConfig& config);
   ~CrossChecker();
 
-  // Sets Report::checked for each capture. If the log cannot be read to its end now, it clears
-  // Report::captured_us instead, so that the recovery point waits.
+  // Sets ComponentReport::checked for each capture. If the log cannot be read to its end now, it
+  // clears ComponentReport::captured_us instead, so that the recovery point waits.
   void Check(LogClient* log, std::vector<Report>* reports);
   // Call it instead while this agent writes no source. Another agent may do so meanwhile.
   void Forget();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// deletions.h — where the capture of a directory meets the watcher of incidents. The log does not
-// show deletions that are held back, so the capture tells of them here. The watcher says what
-// people have allowed.
+// deletions.h — a mailbox between the capture of a directory and the incident watcher. The capture
+// posts the deletions that it holds back, which the log does not show. The watcher posts what
+// people have approved.
 //
 // Thread-safety: any thread may call any method.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// drafts.h — makes the records that an agent appends. Pure.
+// drafts.h — builds the records that an agent appends. Pure.
 #pragma once
 
 #include <string>

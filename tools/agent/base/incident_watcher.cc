@@ -72,7 +72,7 @@ class IncidentWatcher {
     LogError("source={} {}", source_, why.ToString());
   }
 
-  // One thread reads the log. This one lets time pass, and writes what the judge has found.
+  // One thread reads the log. This one lets time pass, and writes what the detector has found.
   Status Follow(const std::stop_token& stop, const std::function<Report()>& look) {
     RETURN_IF_ERROR(Connect(stop));
     ended_.reset();
@@ -103,7 +103,7 @@ class IncidentWatcher {
   }
 
   // Only the primary is read. Nothing is recorded without it, and a mirror would answer each
-  // question over the thin line.
+  // question over the slow link.
   Result<const client::NodeView*> FindPrimary() {
     RETURN_IF_ERROR(follower_.FindLog());
     const std::string& log = follower_.log();
@@ -112,7 +112,7 @@ class IncidentWatcher {
     return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}));
   }
 
-  // Keeps the judge if the log still has the last record that it took.
+  // Keeps the detector if the log still has the last record that it took.
   Status Connect(const std::stop_token& stop) {
     const Result<const client::NodeView*> primary = FindPrimary();
     if (!primary.ok() && desk_) desk_->Give(std::nullopt);  // an announcement may end meanwhile
@@ -145,7 +145,7 @@ class IncidentWatcher {
     return {};
   }
 
-  // Deletions need not wait for the judge, unless it must say what a takeover has left out.
+  // Deletions need not wait for the detector, unless it must say what a takeover has left out.
   Status GiveFirstLeave(const IncidentBook& book, const LogMoment& newest) {
     restore::LogReader log(inquiry_.node, inquiry_.log);
     ASSIGN_OR_RETURN(const auto order,
@@ -189,7 +189,7 @@ class IncidentWatcher {
     return FromGrpc(stream->Finish(), context);
   }
 
-  // Returns whether the judge has all that was committed at the time of this answer.
+  // Returns whether the detector has all that was committed at the time of this answer.
   bool Take(const v1::ReadResponse& response) {
     const std::lock_guard lock(mutex_);
     for (const v1::Record& record : response.records()) {
@@ -201,7 +201,7 @@ class IncidentWatcher {
     return judge_->moment().index >= response.commit_index();
   }
 
-  // Returns the findings, once the judge has reached the end of the log.
+  // Returns the findings, once the detector has reached the end of the log.
   Result<std::vector<incidents::Finding>> Tick(int64_t passed_ns) {
     const std::lock_guard lock(mutex_);
     if (ended_) return *ended_;
@@ -226,8 +226,8 @@ class IncidentWatcher {
     if (!desk_) return;
     documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us),
                                          .left_out = left_out_};
-    // The capture writes an acceptance when it has used a release. A takeover closes incidents too,
-    // but it brings their held files back.
+    // The capture writes an acceptance when it has used an approval. A takeover closes incidents
+    // too, but it brings their held files back.
     const uint64_t used_at = std::max(book.AcceptanceOf(source_).index, taken_over_at_);
     bool holds = false;  // an open incident is about held deletions
     for (const Incident& incident : book.All(source_)) {
@@ -246,8 +246,8 @@ class IncidentWatcher {
     desk_->Give(leave);
   }
 
-  // The last good moment is the last one that had passed when the files vanished. It must not be
-  // that of an earlier incident, because it gives the incident its id.
+  // The last good recovery point is the last one that had passed when the files vanished. It must
+  // not be that of an earlier incident, because it gives the incident its id.
   void TakeHeld(const documents::HeldDeletions& held) {
     LogMoment before = passed_.front().second;
     for (const auto& [seen_ns, moment] : passed_) {
@@ -271,7 +271,7 @@ class IncidentWatcher {
     const bool is_new = finding.incident.index == 0 && written == written_.end();
     if (incident.end) return {};
     if (finding.restored) {
-      if (incident.routine && incident.held == 0) return {};  // nobody was told of it
+      if (incident.routine && incident.held == 0) return {};  // it was never reported
       incident.end = IncidentEnd{.reason = "nothing is missing any more"};
       RETURN_IF_ERROR(Append(IncidentEndItem(incident), EncodeIncidentEnd(*incident.end)));
       LogInfo("source={} incident {} has ended: {}", source_, incident.id, incident.end->reason);
@@ -350,12 +350,13 @@ class IncidentWatcher {
   uint64_t news_ = 0;
   std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;
-  uint64_t orders_read_to_ = 0;  // the judge knows the orders to move the source up to this record
-  uint64_t taken_over_at_ = 0;   // the last of them, if it is that of a takeover
+  uint64_t orders_read_to_ =
+      0;  // the detector knows the orders to move the source up to this record
+  uint64_t taken_over_at_ = 0;  // the last of them, if it is that of a takeover
   std::shared_ptr<const std::set<std::string>> left_out_;
 
   std::mutex mutex_;    // guards these three while the reading thread runs
-  bool moved_ = false;  // a later order has come, so a new judge is needed
+  bool moved_ = false;  // a later order has come, so a new detector is needed
   std::unique_ptr<incidents::Judge> judge_;
   std::optional<Status> ended_;
   mutable std::mutex trouble_mutex_;

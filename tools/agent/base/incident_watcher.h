@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // incident_watcher.h — follows what a capture has written into the log, and appends an incident
-// when its source has lost much. The nodes of all sites raise the alarm
-// from that record, and the warm standbys stop at its last good moment.
+// after a mass loss in its source. The nodes of all sites raise the alarm from that record, and the
+// warm standbys stop at its last good recovery point.
 //
 // The watcher has threads and connections of its own, so it never delays a capture.
 #pragma once
@@ -19,7 +19,7 @@ inline std::string IncidentsWriter(const AgentConfig& config, const std::string&
   return FittingName("agent/", config.name + "/" + source + "/incidents");
 }
 
-// Returns a component that runs `capture` and the watcher of its source. `desk` is null for a
+// Returns a component that runs `capture` and the watcher of its source. `mailbox` is null for a
 // database.
 Component WithIncidents(Component capture, const AgentConfig& config, const std::string& source,
                         const IncidentRules& rules, std::shared_ptr<documents::DeletionDesk> desk);

@@ -39,7 +39,7 @@ class LogClient {
   const std::string& log() const { return follower_.log(); }
 
   // What the primary says about itself, and about this log as its only one. It asks no other node
-  // while it knows the primary, and it gives up after a moment.
+  // while it knows the primary, and it gives up quickly.
   Result<v1::StatusResponse> PrimaryStatus();
 
   // Appends under the name of the source. Use it only for records that may be lost or repeated,
@@ -63,7 +63,7 @@ class LogClient {
   uint64_t as_of() const { return as_of_; }
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
-  // Calls `read` with a reader of the log and with the moment that `read` must ask for.
+  // Calls `read` with a reader of the log and with the AsOf that `read` must ask for.
   Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
   // Like restore::LogReader::List, but never beyond as_of(). `query.as_of` must be an index.
   Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);

@@ -25,7 +25,7 @@ constexpr std::chrono::seconds kLookEvery{1};
 constexpr int64_t kLastsUs = 5'000'000;  // an alarm that ends sooner is not recorded
 constexpr int64_t kRewriteMs = 30'000;   // the pause before a changed text is written
 constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
-// A newer moment is written this often, and sooner if it covers new data.
+// A newer recovery point is written this often, and sooner if it covers new data.
 constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
 constexpr int64_t kBacklogEveryMs = 20'000;
 constexpr int64_t kRaiseEveryMs = 10'000;
@@ -86,7 +86,7 @@ class LogReporter {
     }
   }
 
-  // When the agent ends, the log gets the newest moments, unless it has just failed to take
+  // When the agent ends, the log gets the newest recovery points, unless it has just failed to take
   // records.
   void TellLast(std::vector<Report> reports) {
     if (log_ != nullptr) CrossCheckIfSynced(&reports);
@@ -207,7 +207,8 @@ class LogReporter {
   Status Write(std::vector<Report>* reports, LookTime now) {
     if (log_ == nullptr) RETURN_IF_ERROR(Connect());
     RETURN_IF_ERROR(ReadAgainIfUnsure());
-    // A moment of one capture would pass for that of the whole log, while another is not named yet.
+    // A recovery point of one capture would pass for that of the whole log, while another is not
+    // named yet.
     bool all_known = true;
     for (const Report& report : *reports) {
       all_known = all_known && !report.undecided;
@@ -294,8 +295,8 @@ class LogReporter {
   std::set<std::string> loaded_;                // the diaries that know what the log holds
   std::set<std::string> standbys_;              // the items of standbys that the log holds
   uint64_t read_in_ = 0;              // LogClient::acknowledged_in, when the alarms were read
-  size_t last_count_ = 0;             // how many reports the last look had
-  std::optional<int64_t> raised_ms_;  // when the nodes were last told of harm directly
+  size_t last_count_ = 0;             // how many reports the last poll had
+  std::optional<int64_t> raised_ms_;  // when the nodes were last notified of harm directly
   std::optional<int64_t> sure_ms_;    // these two are those of the last report
   size_t harms_ = 0;
   int64_t denied_until_ms_ = 0;
@@ -317,7 +318,8 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
   ForgetOwnReport();
   written_ = DecodeCaptureReport(progress.value_or("")).value_or(CaptureReport{});
   checked_ = {written_.wrote, written_.doubt};
-  // The moment of an earlier process stays true. One in the future comes from a wrong clock.
+  // The recovery point of an earlier process stays true. One in the future comes from a wrong
+  // clock.
   if (until_us_ == 0 && written_.until_us != 0 && written_.until_us <= now.wall_us) {
     until_us_ = written_.until_us;
     departed_us_ = written_.departed_us;
@@ -365,7 +367,8 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
   return lasting;
 }
 
-// A new moment is put on the steady clock at once, so that it stays right if the wall clock is set.
+// A new recovery point is put on the steady clock at once, so that it stays right if the wall clock
+// is set.
 void ReportDiary::NoteMoment(const Report& report, LookTime now) {
   if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
   worked_us_ = std::min(worked_us_, now.wall_us);  // the clock may have been set back
@@ -418,7 +421,7 @@ bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
   if (IsBacklogDue(report.backlog, waited_ms)) return true;
   if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
   if (until_us_ == written_.until_us) return false;
-  // The first moment, or the first after a long time.
+  // The first recovery point, or the first after a long time.
   if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
   return waited_ms >= (written_.until_us < worked_us_ ? kMomentSoonMs : kMomentEveryMs);
 }
@@ -427,7 +430,7 @@ bool ReportDiary::HasNews(const Report& report) const {
   return until_us_ != 0 && (until_us_ != written_.until_us || report.progress_us != progress_us_);
 }
 
-// A record of its own tells readers where a pause or the first copy has ended.
+// A record of its own tells readers where a pause or the initial sync has ended.
 bool ReportDiary::MayBeCarried(LookTime now) const {
   return !HasDoubtChanged() && written_.until_us != 0 &&
          std::abs(now.wall_us - own_us_) < kOwnReportEveryUs && written_ms_ &&
@@ -477,10 +480,10 @@ std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool
   files.diary->NoteMoment(*files.report, now);
   rows.diary->NoteMoment(*rows.report, now);
   joint = joint && files.diary->checked_.doubt.packages.empty();  // a carrier must be small
-  // New data is safe only when the moments of both captures cover it. Rows change so often that
-  // the directory follows them only if that costs no record.
+  // New data is safe only when the recovery points of both captures cover it. Rows change so often
+  // that the directory follows them only if that costs no record.
   rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);
-  // A directory without events has departures at each scan, which are no reason to hurry.
+  // A directory without events has departures at each scan, which are no reason to write sooner.
   if (files.report->slack_s == 0) {
     rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->written_.departed_us);
   }
@@ -521,7 +524,7 @@ void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1:
   trouble_written_ms_ = now.mono_ms;
 }
 
-// That a standby is not filled is told at once: its first report must not say that it works.
+// That a standby is not filled is reported at once: its first report must not say that it works.
 std::vector<v1::Draft> ReportDiary::LookAtStandby(const std::string& item, const Report& report,
                                                   LookTime now) {
   StandbyHeartbeat heartbeat{.every_s = report.every_s, .alarms = Lasting(report, now.wall_us)};

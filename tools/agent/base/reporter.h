@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// reporter.h — writes the state of this agent into the log, so that the nodes of all sites know up
-// to which moment it has captured, and raise its alarms.
+// reporter.h — writes the state of this agent into the log, so that the nodes of all sites know its
+// recovery point, and raise its alarms.
 //
 // The reporter has its own thread, because a capture that hangs or restarts cannot report that. It
-// writes a capture's progress and moment as "progress/SOURCE"; a node measures the time since then.
-// When it can, it writes the reports of both captures as one record, because these records are most
-// of what an idle office writes. It writes lasting alarms as "trouble/SOURCE", and deletes that
-// item when all is well. A warm standby has one item "standby/…" for its sign of life and its
-// alarms.
+// writes a capture's progress and recovery point as "progress/SOURCE"; a node measures the time
+// since then. When it can, it writes the reports of both captures as one record, because these
+// records are most of what an idle office writes. It writes lasting alarms as "trouble/SOURCE", and
+// deletes that item when all is well. A warm standby has one item "standby/…" for its sign of life
+// and its alarms.
 //
 // While the log takes no records, the alarms about harm to the database's server go to the nodes
 // directly. That is when they matter most.
@@ -29,7 +29,7 @@
 
 namespace kembar::agent {
 
-// The time of one look, by both clocks.
+// The time of one poll, by both clocks.
 struct LookTime {
   int64_t wall_us = 0;
   int64_t mono_ms = 0;
@@ -41,9 +41,9 @@ class ReportDiary {
   // Takes what the log holds of a capture: the payloads of "trouble/SOURCE" (empty: there is none)
   // and of "progress/SOURCE". Call it again when it is not known which records have arrived.
   void Load(const std::string& trouble, const std::optional<std::string>& progress, LookTime now);
-  // Takes only the first of these. The next look corrects it, if the capture has other alarms.
+  // Takes only the first of these. The next poll corrects it, if the capture has other alarms.
   void TakeRecorded(std::string trouble) { recorded_ = std::move(trouble); }
-  // Whether the log names this capture, so that the nodes wait for its moment.
+  // Whether the log names this capture, so that the nodes wait for its recovery point.
   bool known() const { return has_progress_ || !recorded_.empty(); }
   // Whether the log names this capture, and its initial sync is finished.
   bool IsSynced(const Report& report) const {
@@ -59,14 +59,14 @@ class ReportDiary {
     ReportDiary* diary;
     const Report* report;
   };
-  // Look, for the two captures of one agent. `joint`: all nodes can read a report that another one
+  // Poll, for the two captures of one agent. `joint`: all nodes can read a report that another one
   // carries.
   static std::vector<v1::Draft> LookAtBoth(Capture files, Capture rows, bool joint, LookTime now);
   // The next report is a record of its own. It marks the end of an outage.
   void ForgetOwnReport() { own_us_ = 0; }
 
  private:
-  // Returns the alarms that have lasted long enough to be told.
+  // Returns the alarms that have lasted long enough to be reported.
   std::vector<Alarm> Lasting(const Report& report, int64_t now_us);
   void AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts);
   CaptureReport NoteWritten(const Report& report, LookTime now);
@@ -85,16 +85,16 @@ class ReportDiary {
   int64_t progress_us_ = 0;            // the last progress that was written
   std::optional<int64_t> written_ms_;  // when the last progress or sign of life was written
   int64_t own_us_ = 0;                 // when the last progress was a record of its own
-  // The newest moment, by the wall clock and by the steady one.
+  // The newest recovery point, by the wall clock and by the steady one.
   int64_t until_us_ = 0, until_ms_ = 0;
   int64_t departed_us_ = 0;  // as in CaptureReport
   CheckedCapture checked_;
   CaptureReport written_;
   uint64_t work_ = 0;
-  int64_t worked_us_ = 0;  // when data was last recorded that the next moment should cover
+  int64_t worked_us_ = 0;  // when data was last recorded that the next recovery point should cover
 };
 
-// Calls `look` every second until `stop`, and writes its reports to the log.
+// Calls `get_reports` every second until `stop`, and writes its reports to the log.
 void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
                  const std::function<std::vector<Report>()>& look);
 

@@ -18,7 +18,7 @@ namespace {
 
 constexpr client::Millis kWriterLookEvery{1'000};
 constexpr client::Millis kWriterCallWait{3'000};
-// A writer that lives answers within two seconds. The rest is for a slow line.
+// A writer that lives answers within two seconds. The rest is for a slow link.
 constexpr client::Millis kClaimantWait{10'000};
 constexpr int64_t kFlushReplyEveryMs = 2'000;
 
@@ -239,8 +239,8 @@ Status WriterWatch::Look(const std::function<void()>& wake) {
   shared_.looked = true;
   bool changed = shared_.holds && (!ours || items_.IsStopped());
   if (changed) shared_.holds = shared_.speaks = false;
-  // An agent that cannot reach its source is never admitted. Its trouble must be told all the same,
-  // unless the source is that of another machine.
+  // An agent that cannot reach its source is never admitted. Its trouble must be reported all the
+  // same, unless the source is that of another machine.
   if (!self_.held && !shared_.refusal && !shared_.speaks) {
     const bool near =
         claimant.machine == self_.instance.machine &&

@@ -64,7 +64,7 @@ bool Auditor::IsStillDamaged(const std::string& path, const FileFacts& facts) co
          known != recorder_->known().end() && HasSizeAndTime(known->second, facts);
 }
 
-// The log is told at once, because an audit may run for hours.
+// It is written to the log at once, because an audit may run for hours.
 void Auditor::AddDamaged(const std::string& path, int64_t ctime_ns) {
   recorder_->SetCtime(path, ctime_ns);
   const auto [file, is_new] = damaged_.try_emplace(path, ctime_ns);
@@ -81,7 +81,7 @@ void Auditor::ForgetMended(const Tree& tree) {
     if (known == recorder_->known().end()) return true;
     const Result<FileFacts> facts = tree.Stat(file.first);
     if (!facts.ok()) return false;
-    // A new ctime mends nothing, until the file has had the log's content with it.
+    // A new ctime repairs nothing, until the file has had the log's content with it.
     const bool is_read =
         facts->ctime_ns <= known->second.until_ns && !WentBack(known->second, *facts);
     return (facts->ctime_ns != file.second && is_read) || !HasSizeAndTime(known->second, *facts);
@@ -95,7 +95,7 @@ void Auditor::ForgetMended(const Tree& tree) {
   }
 }
 
-// An alarm has room for few names, so the journal has them all.
+// An alarm has space for few names, so the journal has them all.
 void Auditor::NameSuspects() {
   const auto told = std::exchange(doubtful_, recorder_->suspects().Recorded(recorder_->known()));
   facts_->damaged.clear();

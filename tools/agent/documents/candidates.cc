@@ -28,7 +28,7 @@ bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
 }
 
 // A file that was changed once while it waited behind a backlog is not restless. One that only
-// grows may be an upload on a thin line.
+// grows may be an upload on a slow link.
 bool Settling::IsRestless(int64_t now_ns) const {
   return changes_ > 3 &&
          now_ns - first_ns_ >= std::max(30 * settle_ns_, (rewritten_ ? 90 : 1'800) * kSecondNs);
@@ -88,7 +88,7 @@ void Candidates::Move(const std::string& from, const std::string& to) {
     entry.Inherit(old.age);
     entry.own = old.own;
     entry.holds = true;
-    entry.heard = old.heard && old_path == from;  // a directory loses its watches for a moment
+    entry.heard = old.heard && old_path == from;  // a directory loses its watches briefly
     entry.settled = old.settled;
     entry.refused = old.refused;
     entry.read = false;  // what was read under this path is another file
@@ -227,7 +227,7 @@ std::string Candidates::HolderOfFirst(uint64_t count) const {
   return largest == nullptr ? std::string() : largest->first;
 }
 
-// ---- Files without room ------------------------------------------------------------------------
+// ---- Files without space -----------------------------------------------------------------------
 
 void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
   constexpr int64_t kPauseNs = 2 * kSecondNs;
@@ -237,7 +237,7 @@ void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
     const uint64_t bytes = entry.settling.seen().size;
     queue_.Pause(entry.place, bytes);
     if (path == largest) {
-      // Each attempt takes the line and the last room, so a large file makes few.
+      // Each attempt takes the link and the last free space, so a large file makes few.
       const auto most_s = static_cast<int64_t>(std::min<uint64_t>(10 + (bytes >> 20), 3'600));
       entry.pause_ns = std::min(4 * entry.pause_ns + kPauseNs, most_s * kSecondNs);
     }
@@ -315,7 +315,7 @@ void Candidates::NoteRecorded(const std::string& path) {
   entry.heard = old.heard;
 }
 
-// Also finds the losses of which no event has told.
+// Also finds the losses that no event has reported.
 Candidates::Verdict Candidates::JudgeOne(const JudgeFn& judge, const std::string& path,
                                          Entry* entry) {
   const Settling before = entry->settling;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // candidates.h — the files that wait to be recorded, and how old their contents are.
 //
-// Each content gets a number when it is noticed. The moment waits for the first so many numbers. A
-// content that leaves its file unrecorded may have been copied or converted. So the files that may
-// have got it inherit its number, however often that happens.
+// Each content gets a number when it is noticed. The recovery point waits for the first so many
+// numbers. A content that leaves its file unrecorded may have been copied or converted. So the
+// files that may have got it inherit its number, however often that happens.
 //
 // Thread-safety: none. It does no input or output.
 #pragma once
@@ -31,8 +31,8 @@ class Settling {
   bool IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns);
   // Whether the file was stable so long that it is recorded even if a process still has it open.
   bool IsLongStable(int64_t now_ns, int64_t wall_ns = 0) const;
-  // Whether the file has changed again and again, for so long that the moment of the capture is
-  // old.
+  // Whether the file has changed again and again, for so long that the recovery point of the
+  // capture is old.
   bool IsRestless(int64_t now_ns) const;
   const FileFacts& seen() const { return seen_; }
   int64_t since_ns() const { return since_ns_; }
@@ -54,7 +54,7 @@ struct WaitingFile {
   std::string path;
   FileFacts facts;         // as they were last seen
   int64_t changed_ns = 0;  // since this steady time
-  bool refused = false;    // it was set aside at some time
+  bool refused = false;    // it was deferred at some time
   bool read = false;       // one of its versions was read to its end
 };
 
@@ -105,10 +105,10 @@ class Candidates {
   int64_t departed_ns() const { return departed_ns_; }
   void NoteUnseenUntil(int64_t ns) { departed_ns_ = std::max(departed_ns_, ns); }
 
-  // A site has no room, so no ready file is offered any more. The `largest` one that was on its way
-  // pauses longer each time.
+  // A site has no space, so no ready file is offered any more. The `largest` one that was on its
+  // way pauses longer each time.
   void SetAside(const std::string& largest, int64_t now_ns);
-  // Offers those files again that have paused, and fit into `room` together. After an hour it
+  // Offers those files again that have paused, and fit into `free_bytes` together. After an hour it
   // offers any, because the sites may have most of its chunks.
   void TakeBack(uint64_t room, int64_t now_ns);
   size_t aside() const { return aside_.size(); }
@@ -139,13 +139,13 @@ class Candidates {
   // The canary is no data, and does not count.
   uint64_t added() const { return added_; }
   bool HasOneOfFirst(uint64_t count) const;
-  // The same without files that keep changing, or are set aside.
+  // The same without files that keep changing, or are deferred.
   bool HasCalmOneOfFirst(uint64_t count) const;
   // The file that has lately passed one of these on, or else the largest one that waits. Empty:
   // there is none.
   std::string HolderOfFirst(uint64_t count) const;
 
-  // The candidates that do not settle (Settling::IsRestless).
+  // The candidates that do not settle (SettleTimer::IsRestless).
   const std::set<std::string>& restless() const { return restless_; }
 
   struct Totals {
@@ -155,7 +155,7 @@ class Candidates {
     bool any_ready = false;
     bool operator==(const Totals&) const = default;
   };
-  // Without the canary, and without files that are restless or set aside. Slow for many candidates.
+  // Without the canary, and without files that are restless or deferred. Slow for many candidates.
   Totals Sum() const;
   bool has_ready() const { return ready_.size() > aside_.size(); }
   size_t size() const { return settling_.size() + ready_.size(); }
@@ -177,15 +177,15 @@ class Candidates {
     Age age = {own, own};
     Age since_read = {};          // the age of what may have come after it was read to its end
     Age owes = {};                // a file that keeps changing passes its losses on only in the end
-    bool holds = false;           // it may have a content: no event has told of its removal
-    bool heard = false;           // events have told all since it was begun
+    bool holds = false;           // it may have a content: no event has reported its removal
+    bool heard = false;           // events have reported all since it was begun
     bool missed = false;          // it is gone, and the event of that may still come
     SendQueue::Place place = {};  // once it is ready
     bool read = false;            // to its end
     bool noticed_again = false;   // since then
     bool settled = false;         // this content was ready, so it hardly is a temporary one
-    bool refused = false;         // it was set aside
-    int64_t pause_ns = 0;         // as in SetAside
+    bool refused = false;         // it was deferred
+    int64_t pause_ns = 0;         // as in Defer
 
     void Inherit(const Age& other) {
       age.Inherit(other);

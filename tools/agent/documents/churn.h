@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // churn.h — decides whether a file keeps changing, as a log file or a nightly dump does. Each of
-// its versions takes room at each site for ever (docs/more/space.md).
+// its versions takes space at each site for ever (docs/more/space.md).
 //
 // Pure.
 #pragma once

@@ -130,7 +130,7 @@ class ChurnWatch {
     return judged;
   }
 
-  // A dump that is written anew is deleted in the log for a while, but it is there on the disk.
+  // A dump that is rewritten is deleted in the log for a while, but it is there on the disk.
   void ForgetEnded() {
     MutexLock lock(&mutex_);
     std::map<std::string, Churn> files = churning_;
@@ -146,7 +146,7 @@ class ChurnWatch {
   }
 
   const AgentConfig config_;
-  std::atomic<bool> started_ = false;  // the first look is over
+  std::atomic<bool> started_ = false;  // the first poll is over
   // Only Run's thread uses these three.
   std::unique_ptr<LogClient> log_;
   int64_t used_ms_ = 0;

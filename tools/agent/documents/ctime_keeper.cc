@@ -52,7 +52,7 @@ std::string CtimeKeeper::Item() const {
   return capture::OfficeItem(parts_.options.Source()) + "/checked";
 }
 
-// A ctime means nothing in another directory, and excluded files were not looked at.
+// A ctime means nothing in another directory, and excluded files were not checked.
 std::string CtimeKeeper::Scope(const Tree& tree) const {
   std::string text =
       client::HostName() + "\n" + tree.real_path() + "\n" + std::to_string(tree.id().second);
@@ -109,7 +109,7 @@ std::set<std::string> CtimeKeeper::Explain(const Tree& tree, const Hints& hints,
   ForgetWrittenFiles(hints, &files);
   std::erase_if(files, [&](const auto& file) { return !EventsTellAllOf(tree, file.first); });
   if (files.empty() || !parts_.unreadable.empty()) return {};
-  // Each of them has its old mtime again. So a write before the look has its event by now.
+  // Each of them has its old mtime again. So a write before the check has its event by now.
   watcher->Wait(0, later);
   ForgetWrittenFiles(*later, &files);
   std::set<std::string> paths;

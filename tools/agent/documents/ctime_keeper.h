@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// ctime_keeper.h — knows which new ctimes have brought no new content, so that the Rereader need
-// not read these files (docs/internals/operating-rules.md, "Recording files").
+// ctime_keeper.h — finds the files whose ctime has changed but not their content, so that the
+// Rereader need not read these files (docs/internals/operating-rules.md, "Recording files").
 //
 // `cp -p` can give a file another content under the same size and mtime. But chown and a restore
-// give a new ctime too. The keeper has three proofs that the content is the same:
-//   - A takeover or a warm agent has written the file or given it away, and has noted that in
+// give a new ctime too. The filter has three proofs that the content is the same:
+//   - A takeover or a warm standby has written the file or set its owner, and has noted that in
 //     .kembar-checked.
 //   - No event tells of a write. That proves nothing for a file that has several names or is open
 //     for writing, during a scan, or on a network file system.
@@ -25,7 +25,7 @@ namespace kembar::documents {
 
 class CtimeKeeper {
  public:
-  // All of these outlive the keeper.
+  // All of these outlive the filter.
   struct Parts {
     const SourceOptions& options;
     Recorder& recorder;

@@ -14,7 +14,7 @@ namespace {
 
 // After this time, deletions are judged although files still wait.
 constexpr int64_t kLateNs = 30 * kSecondNs;
-constexpr size_t kOfferedFiles = 1'024;  // so many ready files are looked at for moves
+constexpr size_t kOfferedFiles = 1'024;  // so many ready files are checked for moves
 constexpr int64_t kRestsPerLookAtExcluded = 100;
 
 }  // namespace
@@ -115,7 +115,7 @@ std::vector<std::string> Deleter::SurelyVanished(const Tree& tree) {
   return paths;
 }
 
-// A deletion does not wait for a file without room, unless that may be its copy. A person says
+// A deletion does not wait for a file without space, unless that may be its copy. A person says
 // that a file was not converted by confirming its deletion, or by excluding it.
 void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
   const std::map<std::string, uint64_t> before = std::exchange(converted_, {});

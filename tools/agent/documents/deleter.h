@@ -37,8 +37,8 @@ class Deleter {
 
   // Takes a scan of `directory`, and notes the recorded files that it lacks.
   void NoteScan(const std::string& directory, const TreeScan& scan);
-  // No scan and no event tells of an excluded file. So this looks at those that the log has, and
-  // adds those that are there to `scan`. Without a scan, it does so only when it has rested.
+  // No scan and no event shows an excluded file. So this checks those that the log has, and adds
+  // those that are there to `scan`. Without a scan, it does so only when it has rested.
   void LookAtExcluded(const Tree& tree, TreeScan* scan);
   // Those of the `mounts` that hold such files.
   std::set<std::string> MountsOfExcluded(std::set<std::string> mounts) const;

@@ -86,7 +86,7 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
       .English();
 }
 
-// The files that are lost since CountAnew, if these are deleted too.
+// The files that are lost since ResetCount, if these are deleted too.
 uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
   const uint64_t lost = lost_lately_ + paths.size();
   return lost >= options_.mass_delete.min ? lost - CountMoved(recorder_.known(), paths) : lost;

@@ -21,7 +21,7 @@ class DeletionGate {
  public:
   using Missing = std::map<std::string, int64_t>;  // each path with the steady time of its notice
 
-  // All arguments outlive the gate. `desk` may be null.
+  // All arguments outlive the gate. `mailbox` may be null.
   DeletionGate(const SourceOptions* options, Recorder* recorder, const Missing* missing,
                DeletionDesk* desk)
       : options_(*options), recorder_(*recorder), missing_(*missing), desk_(desk) {}
@@ -57,9 +57,9 @@ class DeletionGate {
   void Hold(const std::vector<std::string>& paths, bool hidden);
   // Records the deletions. If a person wants them, it first says so in the log.
   Status Delete(const std::vector<std::string>& paths, bool confirmed);
-  // Call it when no file is missing. A release that was not needed must not confirm the next loss.
-  // The paths may be back with other contents, so the desk hears of it only when `candidates` has
-  // none of them, and no file is `rereading`.
+  // Call it when no file is missing. An approval that was not needed must not confirm the next
+  // loss. The paths may be back with other contents, so the mailbox hears of it only when
+  // `candidates` has none of them, and no file is `rereading`.
   Status NoteNoneMissing(const Candidates& candidates, bool rereading);
 
  private:
@@ -76,13 +76,13 @@ class DeletionGate {
   std::optional<Tree::Id> root_;        // the directory of the last scan
   std::set<std::string> covered_;       // files that vanished when another file system came
   std::set<std::string> at_start_;      // files that were missing at the first scan
-  uint64_t lost_lately_ = 0;            // files deleted since CountAnew, without moved ones
+  uint64_t lost_lately_ = 0;            // files deleted since ResetCount, without moved ones
   std::set<std::string> unmounted_;     // directories where a file system was mounted before
   std::string too_many_;                // why deletions need an operator; empty: they do not
   std::optional<uint64_t> back_among_;  // Candidates::added when the last path came back
-  bool told_none_ = false;              // the desk knows that nothing is held
+  bool told_none_ = false;              // the mailbox knows that nothing is held
   bool released_ = false;               // the last answer of IsReleased
-  bool release_used_ = false;           // the desk still shows a release that is used
+  bool release_used_ = false;           // the mailbox still shows an approval that is used
 };
 
 }  // namespace kembar::documents

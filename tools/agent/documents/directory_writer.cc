@@ -27,8 +27,9 @@ Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
     ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
   }
   if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));
-  // A takeover restores the canary of its moment. With the former writer's last one in the log, an
-  // agent that restarts before it has recorded its own would refuse the directory as an old copy.
+  // A takeover restores the canary of its recovery point. With the former writer's last one in the
+  // log, an agent that restarts before it has recorded its own would refuse the directory as an old
+  // copy.
   if (admission.taken && LookAtCanary(tree, known) == Canary::kOlder &&
       MayHaveGoneBack(tree, known).empty()) {
     RETURN_IF_ERROR(recorder_->Delete({kCanaryFile}));

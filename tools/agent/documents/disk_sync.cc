@@ -46,7 +46,7 @@ void SyncSideBySide(size_t count, const std::function<void(size_t)>& sync) {
 }
 
 // After a failed write, Linux keeps the content in memory, and the next sync succeeds. So this
-// reads past the memory, where the file system allows that.
+// bypasses the page cache, where the file system allows that.
 bool DiskHasContent(int fd, const Known& known) {
   struct alignas(4096) Block {
     char bytes[size_t{1} << 20];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_sync.h — brings the application's files and their names to its disk, so that the log is
-// never ahead of that disk (docs/internals/capture.md, "Syncs before records").
+// disk_sync.h — fsyncs the application's files and their directories, so that the log is never
+// ahead of that disk (docs/internals/capture.md, "Syncs before records").
 //
 // It syncs only what is fresh, and never a whole file system. That needs no right to write. A sync
 // that fails stops nothing: the path is named until the disk is proven to have it.
@@ -47,8 +47,8 @@ class DiskSync {
   // Returns when the noted paths and the folders above them are synced.
   void SyncNoted(const Tree& tree);
 
-  // Call it in each turn, before the moment moves. It calls SyncNoted. Now and then it also looks,
-  // in the background, whether the disk has what has failed. `now_ns` is the steady clock.
+  // Call it in each turn, before the recovery point moves. It calls SyncNoted. Now and then it also
+  // checks, in the background, whether the disk has what has failed. `now_ns` is the steady clock.
   void EndTurn(const Tree& tree, const KnownFiles& known, int64_t now_ns);
   SyncFailures failures() const;
 
@@ -67,7 +67,7 @@ class DiskSync {
   std::set<std::pair<int64_t, Tree::Id>> synced_folders_ GUARDED_BY(mutex_);  // with their ctimes
   std::set<std::string> failed_ GUARDED_BY(mutex_);
   std::set<std::string> failed_lately_ GUARDED_BY(mutex_);  // since the last Recheck began
-  std::set<Tree::Id> failed_files_ GUARDED_BY(mutex_);      // a new name does not mend them
+  std::set<Tree::Id> failed_files_ GUARDED_BY(mutex_);      // a new name does not repair them
   Status why_ GUARDED_BY(mutex_);
   std::future<void> recheck_;  // the last member, so it ends first
 };

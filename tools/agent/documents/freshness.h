@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// freshness.h — says which changes of files may be only in memory, and so need a sync.
+// freshness.h — decides which changes may be only in the page cache, and need a sync.
 //
 // Pure.
 #pragma once
@@ -15,7 +15,7 @@ namespace kembar::documents {
 
 class Freshness {
  public:
-  // Linux writes a change by itself after about half a minute.
+  // Linux writes a change back after about half a minute.
   static constexpr int64_t kFreshNs = 600 * kSecondNs;
 
   // Returns the oldest ctime that needs a sync. `uptime_ns` counts from the boot. Call it often:

@@ -32,7 +32,7 @@ std::optional<uint64_t> LikelyCopies::FindConverted(const std::string& path, uin
        ++at) {
     if (at->first != name && stem != ".") return at->second;
   }
-  // A small bid must not keep a large dump, whose release would make room for it.
+  // A small bid must not keep a large dump, whose erasure would free space for it.
   for (auto at = by_time_.lower_bound(missed_ns - near_ns_);
        at != by_time_.end() && at->first <= missed_ns + near_ns_; ++at) {
     if (at->second >= size / 2) return at->second;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// likely_copies.h — says whether a file without room may be the copy of a deleted one
+// likely_copies.h — decides whether a file that waits for space may be the copy of a deleted one
 // (docs/reference/limits.md, "Files that are moved or converted"). Only such a deletion waits for
-// room.
+// space.
 //
 // Pure.
 #pragma once
@@ -21,7 +21,7 @@ class LikelyCopies {
  public:
   LikelyCopies(const std::vector<WaitingFile>& waiting, int64_t settle_ns);
 
-  // Whether a file without room has its size or its inode.
+  // Whether a file that waits for space has its size or its inode.
   bool HasMoved(const Known& deleted) const;
   // The size of a waiting file into which it may have been converted. It was missed at the steady
   // time `missed_ns`. `before` is the last answer: that copy may have been passed on since.

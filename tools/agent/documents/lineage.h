@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// lineage.h — tells from the order of events which files may have got the content of another one
+// lineage.h — infers from the order of inotify events which files may be copies of another one
 // (docs/reference/limits.md, "Files that are moved or converted").
 //
 // A program reads a file before it writes the copy. So a temporary file that nobody has read has no

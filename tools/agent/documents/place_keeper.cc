@@ -92,7 +92,7 @@ void PlaceKeeper::Examine(const Tree& tree, const std::string& path, std::set<st
     if (path.empty() || now.owner != above.owner || (directory && now.mode != above.mode)) {
       wanted = now;
     } else if (directory && IsEmpty(tree, path)) {
-      // An application makes the directory for an upload a moment before the file.
+      // An application makes the directory for an upload just before the file.
       const bool is_young = std::abs(WallNs() - facts->ctime_ns) < settle_ns_;
       if (is_young) noted_.insert(path);
       if (!is_young || known_.contains(path)) wanted = now;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// place_keeper.h — keeps the places of the log (places.h) equal to a captured directory. It also
-// records the description of the source (tools/common/mapping/office.h).
+// place_keeper.h — records the owners, modes and empty directories (places.h) of a captured tree,
+// and the description of the source (tools/common/mapping/office.h).
 //
 // Thread-safety: none; used by the thread of its recorder.
 #pragma once

@@ -357,7 +357,7 @@ Status Recorder::SetAside(const Status& why, Candidates* candidates) {
   return largest.empty() ? why : why.Prepend(Msg::Plain(EncodePath(largest)));
 }
 
-// If no site tells its room, another attempt shows it.
+// If no site reports its free space, another attempt shows it.
 void Recorder::OfferWhatFits(Candidates* candidates) {
   is_writer_ = true;
   if (candidates->aside() == 0 || MonoNs() < ask_room_ns_) return;

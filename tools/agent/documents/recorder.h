@@ -34,7 +34,7 @@ class Recorder {
            UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop);
 
   // Reads the newest list of documents from the log. Call it again when loaded() is false.
-  // `differs` is told of each version in the log that was not known, and of each known file that
+  // `differs` is called with each version in the log that was not known, and each known file that
   // the log lacks.
   using DiffersFn = std::function<void(const std::string& path, const Known& file, bool in_log)>;
   Status Load(const DiffersFn& differs = {});
@@ -47,7 +47,7 @@ class Recorder {
   // The package that a path belongs to now.
   std::string PackageOf(const std::string& path) const;
 
-  // Sets Known::until_ns of a file. It is kept for as long as the log has this version.
+  // Sets KnownVersion::until_ns of a file. It is kept for as long as the log has this version.
   void SetUntil(const std::string& path, int64_t ctime_ns);
   // The same, if the file has exactly this ctime now. Then an older one has gone back.
   void SetCtime(const std::string& path, int64_t ctime_ns);
@@ -68,7 +68,7 @@ class Recorder {
   Result<bool> CheckForDamage(const std::string& path, const Digest& sha256,
                               const FileFacts& facts);
   // An earlier process has found this file damaged. If it has left no hash, the content that is
-  // read next is taken for that damage, unless the file is mended before.
+  // read next is taken for that damage, unless the file is repaired before.
   void RecallDamage(const std::string& path, int64_t ctime_ns);
   void NoteMended(const std::string& path) { unhashed_.erase(path); }
   const SuspectContents& suspects() const { return suspects_; }
@@ -80,19 +80,20 @@ class Recorder {
   // Returns the results of the files that are done with. kOk: it is recorded. kNotFound: it does
   // not exist any more. kUnavailable: it changed while it was read; try again. kIo, kInvalid: it
   // cannot be read, for example because of permissions or a bad disk, or because it is too large.
-  // kCorrupt: it is damaged, and Known::until_ns is the ctime with which it was read. kExists:
-  // another directory has another file under this path. After an error, no file is done with.
+  // kCorrupt: it is damaged, and KnownVersion::until_ns is the ctime with which it was read.
+  // kExists: another directory has another file under this path. After an error, no file is done
+  // with.
   using VanishedFiles = std::map<std::string, int64_t>;
   using IsOpenFn = std::function<bool(const std::string& path)>;
   Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
                           const VanishedFiles& vanished = {});
-  // After kFull from Record: stops all transfers, and sets the ready files aside. Returns `why`
-  // with the name of the largest one that was on its way.
+  // After kFull from Record: stops all transfers, and defers the ready files. Returns `why` with
+  // the name of the largest one that was on its way.
   Status SetAside(const Status& why, Candidates* candidates);
-  // Now and then asks the sites for their room, and takes back the files that fit.
+  // Now and then asks the sites for their free space, and resumes the files that fit.
   void OfferWhatFits(Candidates* candidates);
-  // This agent was admitted as the writer of `dir`. `anew`: another agent may have been the writer
-  // meanwhile, such as one on a clone of this machine.
+  // This agent was admitted as the writer of `dir`. `after_other_writer`: another agent may have
+  // been the writer meanwhile, such as one on a clone of this machine.
   void BecomeWriter(const std::string& dir, bool anew);
   // Call it after each turn. The sites then delete the chunks for which no record will come.
   Status GiveUpLeftovers(const Candidates& candidates);

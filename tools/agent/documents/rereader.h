@@ -28,11 +28,11 @@ class Rereader {
   Rereader(const KnownFiles* known, uint64_t bytes_per_s);
 
   // Takes a file that looks as the log knows it, and queues it if its ctime is newer. `written`: an
-  // event has told that it was written or moved. True: it is read first, and stays a candidate
-  // until then. This holds for written files, and for as many others as are read in a moment.
+  // event has reported that it was written or moved. True: it is read first, and stays a candidate
+  // until then. This holds for written files, and for as many others as can be read quickly.
   bool Consider(const std::string& path, const FileFacts& facts, bool written);
-  // One of the other files that are not read yet; empty: there is none. They hold the moment back
-  // too, but are too many to be looked at in each turn.
+  // One of the other files that are not read yet; empty: there is none. They hold the recovery
+  // point back too, but are too many to be checked in each turn.
   std::string Unread() const;
   size_t later() const { return later_.size(); }
   bool Doubts(const std::string& path) const { return doubts_.contains(path); }
@@ -43,7 +43,7 @@ class Rereader {
   // Reads the next slice if it is due. Returns the files whose content is not that of the log.
   std::vector<std::string> Continue(const Tree& tree);
 
-  // Is told of a file that has the log's content with this ctime. May be null.
+  // Is called with a file that has the log's content with this ctime. May be null.
   std::function<void(const std::string& path, int64_t ctime_ns)> on_equal;
 
  private:

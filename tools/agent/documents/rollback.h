@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // rollback.h — notices that a volume was rolled back while it stayed mounted.
 //
-// That gives no event. But a rollback undoes the newest changes first. So a look at a few paths of
+// That gives no event. But a rollback undoes the newest changes first. So a probe of a few paths of
 // each file system shows it.
 //
 // Thread-safety: none; used by the thread of its source.
@@ -24,7 +24,7 @@ class RollbackWatch {
   // The log has just got this file, or its deletion.
   void NoteRecorded(const Tree& tree, const std::string& path);
 
-  // Call Look before the events are read, so that they explain each ordinary change that it sees.
+  // Call Probe before the events are read, so that they explain each ordinary change that it sees.
   void Look(const Tree& tree);
   bool WentBack(const Hints& hints);
 

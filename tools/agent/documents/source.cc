@@ -32,7 +32,8 @@ namespace kembar::documents {
 namespace {
 
 constexpr int64_t kRetryMs = 1'000;
-// An idle source still takes a turn this often. New rows are safe only when its moment has moved.
+// An idle source still takes a turn this often. New rows are safe only when its recovery point has
+// moved.
 constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
@@ -153,7 +154,8 @@ class DocumentsSource::Capture {
     int64_t until_ns = std::min({reconcile_at_ns_, rereader_.due_ns(), MonoNs() + kIdleNs});
     if (options_.canary_every_s > 0) until_ns = std::min(until_ns, canary_at_ns_);
     if (!other_root_) until_ns = std::min(until_ns, auditor_.due_ns());
-    const int64_t again_ns = MonoNs() + 2 * kSecondNs;  // for a moment after the newest files
+    const int64_t again_ns =
+        MonoNs() + 2 * kSecondNs;  // for a recovery point after the newest files
     if (facts_.captured_us < facts_.recorded_us) until_ns = std::min(until_ns, again_ns);
     const int64_t wait_ms = std::max<int64_t>((until_ns - MonoNs()) / kMsNs, 0) + 1;
     if (IsCaughtUp() && !candidates_.searching()) return wait_ms;
@@ -547,7 +549,7 @@ class DocumentsSource::Capture {
                      return IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
                    }};
   RollbackWatch rollback_;
-  Status no_room_;  // why files are set aside
+  Status no_room_;  // why files are deferred
   CtimeKeeper ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory

@@ -109,7 +109,7 @@ class DocumentsSource {
   std::string description;
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
-  // Is told of deletions that are held back, and may allow them. Null: none. Set it before Run.
+  // Receives the deletions that are held back, and may allow them. Null: none. Set it before Run.
   std::shared_ptr<DeletionDesk> desk;
   // Called by Run with each version that it has recorded. Set it before Run.
   std::function<void(const std::string& path, const Known&)> on_recorded = [](const std::string&,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// suspects.h — the one rule that tells a new version of a file from damage
+// suspects.h — the one rule that tells a file's new version from corruption
 // (docs/internals/operating-rules.md, "A new version, or corruption"), and the contents that it has
 // not trusted.
 //
@@ -28,7 +28,7 @@ struct ContentEvidence {
   FileFacts facts = {};
   const Known* before = nullptr;  // the file's newest version in the log; null: it has none
   bool renamed = false;           // that version has another path
-  bool written = false;           // an event has told that a program wrote or replaced the file
+  bool written = false;           // an event has reported that a program wrote or replaced the file
   bool earlier = false;           // an earlier version has this content and this mtime
   bool suspected = false;         // this content with this mtime was not trusted before
 };

@@ -65,7 +65,7 @@ class Transfers::Filler {
  private:
   uint64_t Sent() const { return owner_.totals().bytes_sent - sent_before_; }
 
-  // Chunks that the primary has already take no room.
+  // Chunks that the primary has already take no space.
   Result<bool> HasRoom(uint64_t bytes) {
     if (counted_ + bytes <= room_) return true;
     RETURN_IF_ERROR(owner_.uploader_.Flush());
@@ -99,7 +99,7 @@ class Transfers::Filler {
       ASSIGN_OR_RETURN(const bool fits, HasRoom(std::min<uint64_t>(reader.rest(), kChunkBytesMax)));
       if (!fits || MonoNs() >= until_ns_) break;
     }
-    candidates_.NoteRest(path, reader.rest() + kChunkBytesMax);  // a part is still on the line
+    candidates_.NoteRest(path, reader.rest() + kChunkBytesMax);  // a part is still on the link
     return {};
   }
 
@@ -345,7 +345,7 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
   }
   trouble_ = slice->ensuring->result();
   if (!trouble_.ok()) {
-    // The slice follows the primary by itself. A former primary may still take our chunks.
+    // The slice follows the primary automatically. A former primary may still take our chunks.
     follower_->Failed();
     // All that have failed try again, so that none of them reports an old failure later.
     for (Slice& one : slices_) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// transfers.h — brings the contents of files to the sites, one slice in each turn of the source, so
-// that a small file passes a large one (docs/internals/capture.md, "The queue of files").
+// transfers.h — uploads the contents of files to the sites, one slice in each turn of the source,
+// so that a small file passes a large one (docs/internals/capture.md, "The queue of files").
 //
-// A slice has whole files, or a part of one file. It is as large as the line carries in a few
+// A slice has whole files, or a part of one file. It is as large as the link carries in a few
 // seconds. The primary gets it at once, and the wait for the mirrors goes on in the background.
 // Only two slices are under way, and those of urgent files that pass them. So little is sent in
 // vain if a file is deleted or changed. While a slice travels, its files are synced.
@@ -52,10 +52,10 @@ class Transfers {
     std::function<Status(const std::string& path, Status* refusal)> admit;
     std::function<bool(const std::string& path)> is_open;  // for Document::open
   };
-  // Sends the next slice of the ready candidates, if the line has room for it, and waits a moment.
-  // Returns the files of one slice that enough sites hold now. Files that cannot be sent are added
-  // to `failed`, with the errors of ContentReader. While the mirrors cannot be reached, each call
-  // returns that error, and the files stay on their way.
+  // Sends the next slice of the ready candidates, if the link has capacity for it, and waits
+  // briefly. Returns the files of one slice that enough sites hold now. Files that cannot be sent
+  // are added to `failed`, with the errors of ContentReader. While the mirrors cannot be reached,
+  // each call returns that error, and the files stay on their way.
   Result<std::vector<ReadFileVersion>> Continue(const Tree& tree, Candidates* candidates,
                                                 const Questions& questions, Outcomes* failed);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// troubles.h — what keeps the capture of a directory from recording. Each trouble is logged once,
-// when it begins or changes, and stands in the source's status with its cause.
+// troubles.h — the errors that keep the capture of a directory from recording. Each is logged once,
+// when it begins or changes, and appears in the source's status with its cause.
 //
 // Thread-safety: none; it belongs to the capture's thread.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// watermark.h — the moment up to which the log has every file of a directory, and the deletions
+// watermark.h — the recovery point of a directory (the log has every older file), and the deletions
 // that may be recorded (docs/reference/limits.md, "Files that are moved or converted").
 //
 // Both wait until the contents that were there at some time are recorded, under whatever name. So
@@ -27,15 +27,15 @@ class Watermark {
   void Follow(int64_t seen_ns, Candidates* candidates);
 
   // Every change before `seen_us` is recorded, or is among `candidates` or `vanished`. `now_ns` is
-  // the steady clock. `seen_us` is 0 if files may be hidden or unreadable. Returns the moment; 0:
-  // none was reached yet.
+  // the steady clock. `seen_us` is 0 if files may be hidden or unreadable. Returns the recovery
+  // point; 0: none was reached yet.
   int64_t Advance(int64_t seen_us, int64_t now_ns, const Candidates& candidates,
                   const Missed& vanished);
 
-  // Returns the moment that was reached, by the clock that shows `wall_us` at the steady time
-  // `now_ns`. If that clock was set back meanwhile, the moment goes back with it.
+  // Returns the recovery point that was reached, by the clock that shows `wall_us` at the steady
+  // time `now_ns`. If that clock was set back meanwhile, the recovery point goes back with it.
   int64_t Moment(int64_t now_ns, int64_t wall_us);
-  // CaptureReport::departed_us for that moment.
+  // CaptureReport::departed_us for that recovery point.
   int64_t DepartedUs() const;
 
   // Returns a steady time. If a file that was missed until then has a copy, that is in the log, so
@@ -44,8 +44,8 @@ class Watermark {
 
   // Whether the recovery point has waited for ten seconds.
   bool IsHeldBack(int64_t now_ns) const;
-  // The file that has held the moment back for ten seconds; empty: none has. The search
-  // takes long during a first copy, so its answer is kept for two seconds.
+  // The file that has held the recovery point back for ten seconds; empty: none has. The search
+  // takes long during an initial sync, so its answer is kept for two seconds.
   const std::string& WaitsFor(const Candidates& candidates, int64_t now_ns);
 
  private:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// canary_pace.h — decides whether a canary gets a new time, or is only an echo.
+// canary_pace.h — decides whether a canary (heartbeat) gets a new time or is an echo.
 //
 // An echo writes the row as it is. It comes through the stream like any change, which proves that
 // the stream works, and the capturer then has nothing to record. A new time reaches the log, where
@@ -30,7 +30,7 @@ class CanaryPace {
  private:
   // Somebody who has chosen a shorter period wants to see each canary at the other site.
   static constexpr int64_t kEchoesFromS = 30;
-  // By default, a warm copy of any release warns when it has seen no transaction for 300 s.
+  // By default, a warm standby of any release warns when it has seen no transaction for 300 s.
   static constexpr int64_t kRenewWithinMs = 260'000;
 
   const int64_t every_s_;

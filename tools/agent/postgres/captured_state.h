@@ -142,7 +142,7 @@ struct CapturedState {
   std::set<NameId> vanished;  // Incident::rows of all open incidents
   std::set<TableName>
       interrupted;                // their copy has let go of its snapshot, or waits for such a one
-  std::set<TableName> contested;  // it was reading these at that moment
+  std::set<TableName> contested;  // it was reading these at that time
 
   // The stream has changed this row. If it had vanished, a reconciliation must look at its
   // incident.

@@ -48,7 +48,7 @@ class CaptureHost {
   // Lists the items as they are after all emitted batches. `each` may emit more batches.
   virtual Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) = 0;
 
-  // These three look at the catalog. A look that fails counts as a change of the table.
+  // These three probe the catalog. A probe that fails counts as a change of the table.
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.
   virtual Result<std::optional<TableShape>> VisibleShape(uint32_t oid) = 0;
   // False: the table still has this file and this width, so VisibleShape need not be asked.
@@ -73,7 +73,7 @@ class BatchWriter {
   void Add(v1::Draft draft);
   // Adds the parts of a payload that is too large for one record. They may take several batches.
   Status AddParts(std::string_view payload);
-  // Makes room, adds a draft of any size, and counts it in the marker.
+  // Calls FlushIfFull, adds a draft of any size, and counts it in the marker.
   Status AddChange(v1::Draft draft);
   // The same for a row that leaves the package `from`. Its delete is directly before it, in the
   // same batch, so that no reader takes the move for a loss.

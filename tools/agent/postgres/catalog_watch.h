@@ -16,7 +16,7 @@
 
 namespace kembar::agent {
 
-// The cheap look at the catalog, which precedes a change that could destroy something.
+// The cheap probe of the catalog, which precedes a change that could destroy something.
 struct CatalogProbe {
   capture::Lsn lsn = 0;    // it serves all commits before this one
   std::string files = {};  // see CatalogStamp
@@ -28,7 +28,7 @@ Result<CatalogProbe> TakeCatalogProbe(postgres::Connection* connection);
 
 class CatalogWatch {
  public:
-  // ---- The moment ----
+  // ---- The recovery point ----
   void NoteChecked(const postgres::CatalogStamp& stamp, std::set<TableName> uncopied);
   // The log has got the SQL of this stamp, without the excluded tables `left_out`. These ask for no
   // further dump before `rest_until_ms`.
@@ -58,7 +58,7 @@ class CatalogWatch {
   }
   // Returns whether the schema must be checked before the stream goes on.
   bool NoteCatalogProbe(CatalogProbe catalog_probe);
-  // A failed look counts as a change, until the next check.
+  // A failed probe counts as a change, until the next check.
   void NoteFailedLook() { blind_ = true; }
   // Whether the mark rests on a commit that the catalog did not show.
   bool AwaitsCommit() const { return !hidden_.empty(); }
@@ -66,7 +66,7 @@ class CatalogWatch {
   // These return the tables that the log's mark must name from now on. Nothing: it stays as it is.
   // This transaction is about to replace or delete rows; 0: a copy has done so.
   std::optional<std::set<TableName>> NoteHarm(uint32_t xid);
-  // The mark ends when no table awaits its first copy.
+  // The mark ends when no table awaits its initial sync.
   std::optional<std::set<TableName>> Renew();
   void LoadMark(std::set<TableName> logged) { mark_ = std::move(logged); }
   bool is_marked() const { return !mark_.empty(); }

@@ -60,7 +60,7 @@ void ChangeStream::Stop() {
           Idle() ? "everything acknowledged" : "the rest is sent again");
 }
 
-// A server that shuts down waits until all that it has sent is confirmed. On a thin line that can
+// A server that shuts down waits until all that it has sent is confirmed. On a slow link that can
 // take hours, so the session ends, also in the middle of a transaction.
 Status ChangeStream::CheckMayGoOn() const {
   RETURN_IF_ERROR(failure_);
@@ -224,7 +224,7 @@ Status ChangeStream::Emit(Batch batch) {
   copy_window_.NoteSent(batch.bytes);
   in_flight_.NoteWaiting(progress().waiting);
   in_flight_.NoteSent(batch.drafts);
-  writer_->Push(std::move(batch), /*hurry=*/stats_.slot.synchronous);
+  writer_->Push(std::move(batch), /*expedite=*/stats_.slot.synchronous);
   return {};
 }
 
@@ -246,7 +246,7 @@ Status ChangeStream::List(restore::ListQuery query, const restore::LogReader::Ea
   });
 }
 
-// The capturer takes a failed look for a change.
+// The capturer takes a failed probe for a change.
 template <class T>
 Result<T> ChangeStream::Looked(Result<T> answer) {
   if (answer.ok()) return answer;

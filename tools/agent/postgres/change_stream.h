@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// change_stream.h — the way of the commits from the server's slot into the log, and of the
-// confirmations back. Its first failure is final, and ends the session.
+// change_stream.h — streams commits from the replication slot into the log, and confirms their LSNs
+// to the server. Its first failure is final, and ends the session.
 //
 // Thread-safety: none. While it waits for the log, it answers the server.
 #pragma once
@@ -56,7 +56,7 @@ class ChangeStream : private CaptureHost {
   bool complete() const { return complete_; }
   void NoteComplete() { complete_ = true; }
   void NoteCanary() { advanced_at_ = Clock::now(); }  // it lets the slot advance
-  // While this is set, the parts of a copy keep to the pace of the line, and each calls it.
+  // While this is set, the parts of a copy keep to the pace of the link, and each calls it.
   std::function<void()> on_copy;
 
  private:

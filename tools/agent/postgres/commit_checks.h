@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// commit_checks.h — checks the recipe for commits that wait for both sites
-// (docs/reference/postgresql.md). What stops SPSE or breaks the promise is a fault, and a risk is a
-// note.
+// commit_checks.h — checks the setup of synchronous commit (docs/reference/postgresql.md). What
+// stops SPSE or breaks the promise is a fault, and a risk is a note.
 #pragma once
 
 #include <vector>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_window.h — decides how far a copy may get ahead of the line.
+// copy_window.h — flow control: how far a copy of tables may get ahead of the link.
 //
 // All sources share one log. So uploads and reports wait behind the rows that a copy has sent, and
 // the mirror is behind by that time. The copy therefore sends only what a few seconds can carry.

@@ -154,7 +154,7 @@ Result<postgres::PostgresFacts> Database::ReadAccess() {
 Check Database::JudgeAccess(const postgres::PostgresFacts& facts) const {
   const postgres::AccessRepair repair = postgres::RepairOf(connection_->where(), role_);
   Check check = postgres::JudgeAccess(facts, repair);
-  if (repair.by_protect) check.warning = {};  // `doctor` has it from a look of its own
+  if (repair.by_protect) check.warning = {};  // `doctor` has it from a check of its own
   return check;
 }
 
@@ -406,7 +406,7 @@ Status Database::RestoreCanary() {
   if (table) return {};
   ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
   if (publication == Publication::kMissing) return PublicationDropped();
-  // Without that right the next step fails anyway, and the stream need not wait for the look.
+  // Without that right the next step fails anyway, and the stream need not wait for the check.
   ASSIGN_OR_RETURN(
       const Value may_create,
       connection_->QueryValue("SELECT has_database_privilege(current_database(), 'CREATE')"));

@@ -189,7 +189,7 @@ Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
 }
 
 // The log's item belongs to an agent that may still write it. So beside one, only the nodes are
-// told.
+// notified.
 void TellOfHarm(const AgentConfig& config, std::vector<Alarm> alarms, bool agent_may_run) {
   const Status tls = UseTls(config.tls);
   if (tls.ok() && !agent_may_run) {
@@ -266,7 +266,7 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
 }
 
 void ServerWatch::Run(const std::stop_token& stop, const Hooks& hooks) {
-  // A look may hang in a login, so this has a thread of its own.
+  // A probe may hang in a login, so this has a thread of its own.
   const std::jthread blind(std::bind_front(&ServerWatch::LetGoWhenBlind, this));
   std::string said;
   const auto next = [this] {
@@ -335,7 +335,7 @@ Status ServerWatch::Guard(const WaitSample& look, const Hooks& hooks) {
     fatal_settings_ = FatalSettingsOrNone(connection, config_);
   }
   facts.fatal_settings = fatal_settings_;
-  // The alarm outlasts the new copy, because it can reach the log only when the line is back.
+  // The alarm outlasts the new copy, because it can reach the log only when the link is back.
   if (facts.given_up.empty() || !look.streams || !hooks.is_copied()) uncopied_ms_ = MonoMs();
   const bool told = MonoMs() - uncopied_ms_ >= 2 * config_.lag_warn_s * 1'000;
   Status status = told ? NoteGivenUp(connection, config_, "") : Status::Ok();

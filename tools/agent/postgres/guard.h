@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// guard.h — keeps the capture from harming its server. It gives up a slot before the disk is full,
-// and takes a table out of the publication when the server refuses to update it. It ends a
-// read of the agent for whose lock the application waits.
+// guard.h — keeps the capture from harming its server. It drops a slot before the disk is full, and
+// takes a table out of the publication when the server refuses to update it. It ends a read of the
+// agent for whose lock the application waits.
 //
 // It needs only the server, never the log. The running agent does this work on a thread of its own.
 // `kembar-agent --guard` does the same once, so that a timer can do it while the agent is dead.
-// harm.h and standstill.h have the decisions.
+// harm.h and stall_detector.h have the decisions.
 #pragma once
 
 #include <atomic>
@@ -25,8 +25,8 @@ namespace kembar::agent {
 inline constexpr Words kServerShutsDown(
     "PostgreSQL shuts down, so the agent leaves it; the slot keeps what was not recorded");
 
-// Changes nothing. It leaves `standstill` empty, because one look cannot tell, and
-// `fatal_settings` (next_start.h).
+// Changes nothing. It leaves `stall_alarms` empty, because one probe cannot tell, and
+// `fatal_settings` (fatal_settings.h).
 Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const PostgresConfig& config);
 
 // Guards the server every two seconds.
@@ -37,7 +37,7 @@ class ServerWatch {
   struct Seen {
     ServerFacts facts;
     int64_t time_us = 0;             // 0: the server has not answered yet
-    std::optional<int64_t> sure_ms;  // see Standstill
+    std::optional<int64_t> sure_ms;  // see StallDetector
   };
   struct Hooks {
     std::function<bool()> is_copied;       // whether the log is complete, and the agent streams
@@ -51,7 +51,7 @@ class ServerWatch {
   // Works until `stop`.
   void Run(const std::stop_token& stop, const Hooks& hooks);
   Seen seen();
-  void Recall(const std::string& standby_names);  // see Standstill
+  void Recall(const std::string& standby_names);  // see StallDetector
   void NoteStreamMoved() { moved_ms_ = MonoMs(); }
 
   // It is stopped while the watch is blind. A reader cannot know then who waits for it.
@@ -83,7 +83,7 @@ class ServerWatch {
   std::stop_source readers_ GUARDED_BY(mutex_);
 };
 
-// Guards the server once. It takes ten seconds if a session waits. Unless the agent looks itself,
+// Guards the server once. It takes ten seconds if a session waits. Unless the agent probes itself,
 // it also raises the alarms. An error: the server could not be guarded, or its disk fills and the
 // slot must stay.
 Status GuardOnce(const AgentConfig& config);

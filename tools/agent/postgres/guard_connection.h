@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// guard_connection.h — the guard's way into the server. It uses the captured database, or else the
-// database `postgres`, whose catalogs have locks of their own. It keeps a connection after a
+// guard_connection.h — the guard's connection to the server. It uses the captured database, or else
+// the database `postgres`, whose catalogs have locks of their own. It keeps a connection after a
 // timeout, because a new login would hang behind the same lock.
 //
 // Thread-safety: none.

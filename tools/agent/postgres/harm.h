@@ -55,7 +55,7 @@ struct ServerFacts {
   capture::Lsn confirmed = 0;
   capture::Lsn written = 0;  // the server has written WAL up to here
 
-  std::vector<Alarm> standstill;   // see standstill.h
+  std::vector<Alarm> standstill;   // see stall_detector.h
   std::string given_up;            // when and why the slot was given up; empty: it was not
   std::vector<TableName> failing;  // published tables that the server refuses to update
   std::vector<FatalSetting> fatal_settings = {};
@@ -66,9 +66,9 @@ struct ServerFacts {
 
 using postgres::NamesStandby;
 
-// The free room below which a slot is given up.
+// The free space below which a slot is given up.
 uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config);
-// The kept WAL at which a slot is given up whatever the free room is. 0: there is no such limit.
+// The kept WAL at which a slot is given up whatever the free space is. 0: there is no such limit.
 uint64_t KeptWalLimit(const ServerFacts& facts, const PostgresConfig& config);
 // Whether the WAL of this slot is beyond one of the two limits.
 bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresConfig& config);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // history_gap.h — keeps the warning `history-gap` in the log, so that a crash does not end it. A
-// person ends it: he stops the agent in good order, or accepts a database.
+// person ends it: by stopping the agent cleanly, or by accepting a database.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// last_known.h — what the log tells of a server that may not answer.
+// last_known.h — the log's last facts about a server that may be down.
 #pragma once
 
 #include <cstdint>

@@ -19,7 +19,7 @@ constexpr size_t kGatherBytesMax = size_t{256} << 10;  // more than this leaves 
 LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup)
     : wakeup_(wakeup),
       cluster_(log.cluster_),
-      // The window is larger than what can be in flight, so the appender never waits for room.
+      // The window is larger than what can be in flight, so the appender never blocks.
       appender_(&cluster_,
                 {.log = log.log(),
                  .source = log.source_,

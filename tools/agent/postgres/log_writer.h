@@ -52,7 +52,8 @@ class LogWriter {
   // Many batches at once cost little more than one, so they are collected for up to this time.
   static constexpr client::Millis kGatherFor{100};
 
-  // Takes a batch and never waits. The caller must wait for room. `hurry`: as if Hurry followed.
+  // Takes a batch and never waits. The caller must wait for capacity. `expedite`: as if Expedite
+  // followed.
   void Push(Batch batch, bool hurry);
   // Sends the collected batches at once.
   void Hurry();

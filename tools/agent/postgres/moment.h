@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// moment.h — finds the moment up to which the log has all that a database has committed.
+// moment.h — finds a database's recovery point: the log has all commits before it.
 //
 // The stream alone does not prove that. The schema must be confirmed (catalog_watch.h), and a large
 // object reaches the log only when all of them are read again.
@@ -14,7 +14,7 @@ namespace kembar::agent {
 
 class CaptureMoment {
  public:
-  // One look at the server and at the log.
+  // One sample of the server and the log.
   struct Look {
     int64_t time_us = 0;       // taken before the server was asked
     int64_t confirmed_us = 0;  // the log gets the schema and all tables of this time; 0: of none
@@ -26,12 +26,13 @@ class CaptureMoment {
 
   // The capture has sent all large objects. It began to read them at this time.
   void NoteLargeObjects(int64_t began_us) { objects_us_ = began_us; }
-  // Returns a newer moment, if this look proves one.
+  // Returns a newer recovery point, if this sample proves one.
   std::optional<int64_t> Advance(const Look& look);
 
  private:
-  int64_t objects_us_ = 0;      // the log gets the large objects as they were then
-  std::optional<Look> target_;  // under load the server is always ahead, so an earlier look counts
+  int64_t objects_us_ = 0;  // the log gets the large objects as they were then
+  std::optional<Look>
+      target_;  // under load the server is always ahead, so an earlier sample counts
 };
 
 }  // namespace kembar::agent

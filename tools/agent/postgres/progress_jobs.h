@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// progress_jobs.h — measures and proves how far the capture has come.
+// progress_jobs.h — measures the capture's lag and recovery point.
 #pragma once
 
 #include <cstdint>

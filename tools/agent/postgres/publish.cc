@@ -77,7 +77,7 @@ Status PublishWithin(postgres::Connection* connection, const PostgresConfig& con
   const std::string names = restore::CommaList(tables, [](const postgres::TableInfo& table) {
     return "ONLY " + postgres::QuoteTable(table.shape.name);
   });
-  // It is one message, so an agent that stands still holds no lock. The check runs under the locks,
+  // It is one message, so an agent that is stalled holds no lock. The check runs under the locks,
   // and must see what was committed during the wait for them, whatever the default level is.
   const Status status = connection->Execute(
       "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = " +

@@ -2,7 +2,7 @@
 // publish.h — adds tables to the agent's publication, so that the stream really sends them.
 //
 // An old server never sends a table if a transaction that wrote to it was open while it joined the
-// publication. There a table joins only at a moment at which nobody writes to it.
+// publication. There a table joins only while nobody writes to it.
 //
 // Thread-safety: functions use the given connection, on its thread.
 #pragma once
@@ -32,7 +32,7 @@ std::string UnpublishStatement(const PostgresConfig& config, const TableName& ta
 Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
                   const std::vector<postgres::TableInfo>& tables);
 
-// Adds one table after the other, and waits a moment for the writers of each. New writers of that
+// Adds one table after the other, and waits briefly for the writers of each. New writers of that
 // table wait as long. It stops at the first table that stays in use. The result is true if the
 // tables should be listed again, because one has joined or has failed for another reason.
 //

@@ -3,7 +3,7 @@
 // (docs/internals/capture.md, "Reconciliation").
 //
 // The caller must bring the log to the snapshot's LSN or beyond, and then pause the stream. Rows
-// that are newer in the log than in the snapshot are skipped (see Touches). Each table is read
+// that are newer in the log than in the snapshot are skipped (see TouchedRows). Each table is read
 // separately and is locked only during that time. An unreadable table does not stop the others. The
 // log's rows are listed once (logged_rows.h), and each table is read once. Only a table with rows
 // that must be deleted is listed again, for their names. Rows that have vanished are not deleted.

@@ -17,7 +17,7 @@
 namespace kembar::agent {
 namespace {
 
-// The server needs a moment to notice that the agent has ended.
+// The server needs some time to notice that the agent has ended.
 constexpr client::Millis kAgentGoesWithin{10'000};
 
 // Without the guard, a table that loses its key would refuse each update. An agent that comes back

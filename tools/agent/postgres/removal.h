@@ -2,7 +2,7 @@
 // removal.h — `kembar-agent --removal STEP`, which the packages run before they take the guard
 // away. A slot without its guard fills the server's disk.
 //
-// Thread-safety: none. The whole process becomes the service's user for a moment.
+// Thread-safety: none. The whole process briefly becomes the service's user.
 #pragma once
 
 #include <string>

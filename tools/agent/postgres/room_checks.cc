@@ -22,7 +22,7 @@ constexpr int64_t kRoomAgainMs = 10'000;
 constexpr int64_t kRestsPerSurvey = 10;
 
 Status AddServerToSurvey(const PostgresConfig& config, RoomSurvey* survey) {
-  // Database::Connect would refuse a server that is not prepared yet.
+  // SourceDatabase::Connect would refuse a server that is not prepared yet.
   ASSIGN_OR_RETURN(const auto connection,
                    postgres::Connection::Open(Database(config).Options("room")));
   ASSIGN_OR_RETURN(const ServerFacts server, ReadServerFacts(connection.get(), config));
@@ -30,7 +30,7 @@ Status AddServerToSurvey(const PostgresConfig& config, RoomSurvey* survey) {
   return survey->AddDatabase(connection.get(), config);
 }
 
-// Returns an empty plan if this is no first copy, or if no site shares PostgreSQL's disk.
+// Returns an empty plan if this is no initial sync, or if no site shares PostgreSQL's disk.
 Result<RoomPlan> PlanFirstCopy(const AgentConfig& config, bool with_uploads) {
   client::Cluster nodes(config.nodes);
   nodes.LookOnlyFor(config.log);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// room_checks.h — whether what the agent has still to copy fits at the sites: for `--check`, and
-// before a first copy. replicator/health/room.h decides.
+// room_checks.h — whether the sites have disk space for what is still to copy: for `--check`, and
+// before an initial sync. replicator/health/room.h decides.
 //
 // Thread-safety: each call has connections of its own.
 #pragma once
@@ -21,11 +21,11 @@ std::vector<Check> CheckRoomAtSites(const AgentConfig& config, client::Cluster* 
 // known. Pure.
 Status CheckWatchLimit(uint64_t directories, uint64_t limit);
 
-// A first copy that does not fit on PostgreSQL's disk is not begun: it could stop the application,
-// and its room could not be freed again. On any other disk it goes as far as it can. If the room
-// cannot be measured, the copy begins.
+// An initial sync that does not fit on PostgreSQL's disk is not begun: it could stop the
+// application, and its space could not be freed again. On any other disk it goes as far as it can.
+// If the free space cannot be measured, the copy begins.
 //
-// kInvalid: the first copy of the database must not begin.
+// kInvalid: the initial sync of the database must not begin.
 Status CheckRoomForRows(const AgentConfig& config);
 // Returns the same test for the uploads, which come after the database. One thread may call it
 // often. It measures only now and then, and not at all once the test has passed.

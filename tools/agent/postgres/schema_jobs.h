@@ -87,7 +87,7 @@ class SchemaJobs : public SessionPart {
   Clock::time_point glanced_at_, failure_counts_at_;
   Lsn harmed_at_ = 0;  // the commit that has last changed the mark
   int64_t dump_began_us_ = 0;
-  bool repeats_correction_ = false;  // see Database::RepeatCorrection
+  bool repeats_correction_ = false;  // see SourceDatabase::RepeatCorrection
 };
 
 }  // namespace kembar::agent

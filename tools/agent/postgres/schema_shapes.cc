@@ -39,7 +39,7 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
   const bool valid =
       sql.ok() && sql->database == database && sql->sql == ToHex(Sha256({pre_data_}));
   sequence_records_ = {recorded.sequences, valid ? sql->sequences : SequenceRecords::Names()};
-  // The line may break while a table is locked, and then no new dump is possible.
+  // The link may break while a table is locked, and then no new dump is possible.
   if (valid && context_->last_dump.records == Sha256({pre_data_, post_data_, sql_tables_}))
     watch_.NoteSql(context_->last_dump.stamp);
   // Only a marked table needs its history.
@@ -141,7 +141,7 @@ Status SchemaJobs::BeginReconciling(const Dump& dump) {
 Status SchemaJobs::MarkNewTables() {
   const auto is_whole = [](const auto& table) { return !table.second.storage.empty(); };
   if (!stream_.complete() && std::ranges::none_of(state_.tables, is_whole))
-    return {};  // the first copy
+    return {};  // the initial sync
   for (const auto& [name, table] : inventory_.captured) {
     if (state_.tables.contains(name) || !state_.MarkPending(table.shape)) continue;
     RETURN_IF_ERROR(batches_.AddChange(TableDraft(state_.tables.at(name))));

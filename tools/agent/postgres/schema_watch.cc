@@ -40,7 +40,7 @@ Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
   return watch_.confirmed_us();
 }
 
-// The tables that await their first copy. One that cannot be captured has an alarm instead.
+// The tables that await their initial sync. One that cannot be captured has an alarm instead.
 std::set<TableName> SchemaJobs::Uncopied() const {
   std::set<TableName> tables;
   const auto add = [&](const TableShape& table) {
@@ -76,8 +76,8 @@ bool SchemaJobs::HasReleasedHiddenCommit() const {
   return watch_.AwaitsCommit() && stream_.confirmed() >= harmed_at_;
 }
 
-// Unless commits wait, the pause lets one glance serve many of them. The server may then also send
-// a commit a moment before it shows it.
+// Unless commits wait, the pause lets one probe serve many of them. The server may then also send a
+// commit just before it shows it.
 Status SchemaJobs::CheckIfFilesDiffer() {
   constexpr std::chrono::milliseconds kPause{50};
   constexpr int kCatalogProbesMax = 5;

@@ -17,7 +17,7 @@ SequenceRecords::Changes SequenceRecords::TakeSql(Names in_sql) {
   return changes;
 }
 
-// A sequence that begins anew must not overtake the deletion of the rows that have its numbers.
+// A sequence that restarts must not overtake the deletion of the rows that have its numbers.
 // A new sequence with an old name waits for the next SQL, because the log still has the old table.
 bool SequenceRecords::MustWait(const TableName& name, const capture::SequenceState& state,
                                bool descends, bool is_namesake, const Look& look) {

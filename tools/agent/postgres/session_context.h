@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_context.h — what the sessions of one capture hand on to each other.
+// session_context.h — the state that outlives each session of a capture.
 #pragma once
 
 #include <atomic>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_incident.cc — see session.h: a database that was set back or made anew waits for a
+// session_incident.cc — see session.h: a database that was set back or recreated waits for a
 // person, so that it does not replace the newer rows of the log.
 
 #include <algorithm>

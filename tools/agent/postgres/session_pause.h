@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// session_pause.h — decides how soon a session follows one that has failed.
+// session_pause.h — the backoff between a failed session and the next one.
 //
 // Pure.
 #pragma once

@@ -21,7 +21,7 @@ bool Allows(const Situation& situation, SideJob job) {
   if (situation.watch_is_blind && (job == kSnapshot || job == kDump)) return false;
   if (job == kSnapshot) return true;
   if (situation.stream_held || (job == kDump && situation.dump_runs)) return false;
-  // The others write records. They do not wait for an idle moment: under load, none comes.
+  // The others write records. They do not wait for the stream to be idle: under load, it never is.
   return job <= kCanary || (situation.log_has_room && !situation.may_be_old_copy);
 }
 
@@ -95,7 +95,7 @@ bool SideJobs::OwesReading() const {
   return std::ranges::any_of(kReadings, [this](SideJob job) { return Of(job).wanted; });
 }
 
-// An awaited copy and unread large objects hold it by themselves (moment.h).
+// An awaited copy and unread large objects hold it by themselves (recovery_point.h).
 bool SideJobs::HoldsMoment() const {
   return !Of(SideJob::kSchema).failure.ok() || !Of(SideJob::kSql).failure.ok();
 }

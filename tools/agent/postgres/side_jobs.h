@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// side_jobs.h — decides which work a session does beside its stream, in which order, and when it
-// tries a failed job again.
+// side_jobs.h — schedules the jobs that a session runs beside its stream: their order, and the
+// retries after a failure.
 //
 // Pure.
 #pragma once
@@ -18,7 +18,7 @@ namespace kembar::agent {
 enum class SideJob : uint8_t {
   kSnapshot,  // the next step of a copy or of an audit
   kSetBack,   // ends the incident of a server that has turned out to continue the log
-  kPoll,      // measures the lag, and advances the moment
+  kPoll,      // measures the lag, and advances the recovery point
   kCanary,
   kIncidents,  // notices that a person has closed one
   kSequences,
@@ -62,7 +62,7 @@ class SideJobs {
   // Wants the jobs that read what the stream lacks, unless they are switched off.
   void WantAllReadings();
   bool OwesReading() const;
-  // Whether a job has failed without which no newer moment is proven.
+  // Whether a job has failed without which no newer recovery point is proven.
   bool HoldsMoment() const;
   // Why a job has been failing for so long that a person should know; OK: none has.
   Status Trouble(int64_t now_ms) const;

@@ -256,7 +256,7 @@ Result<std::unique_ptr<postgres::Connection>> SnapshotJob::OpenSnapshot(Inventor
   return connection;
 }
 
-// The stream stands still now. So the log's last index and the touches belong together.
+// The stream is paused now. So the log's last index and the touches belong together.
 Status SnapshotJob::BeginComparing() {
   TableAudit::Task task{.lsn = snapshot_->slot->consistent_point};
   ASSIGN_OR_RETURN(task.snapshot, OpenSnapshot(&task.inventory));
@@ -341,7 +341,7 @@ void SnapshotJob::NoteCopyMoved() {
 
 // Returns the mapping by which the log's rows were placed, if it is being replaced and is known.
 // The log gets a note first. If this change is interrupted and the old mapping comes back, the note
-// makes it differ from that of the log, so the rows are assigned anew all the same.
+// makes it differ from that of the log, so the rows are assigned again all the same.
 Result<std::optional<capture::Mapping>> SnapshotJob::BeginNewMapping() {
   std::optional<capture::Mapping> before;
   const std::string& logged = logged_mapping_;
@@ -367,8 +367,8 @@ Status SnapshotJob::BeginWriting() {
 }
 
 // A copy that has let go of its snapshot leaves its other tables for the next one. A copy of
-// everything begins anew instead, so that the log's first boundary has all rows. It does so only a
-// few times, because one table must not hold up the stream for ever.
+// everything restarts instead, so that the log's first boundary has all rows. It does so only a few
+// times, because one table must not hold up the stream for ever.
 Result<bool> SnapshotJob::MustBeginAnew(const postgres::Connection& connection) {
   constexpr int kBeginningsMax = 3, kDoublingsMax = 6;
   if (!connection.is_lost()) {

@@ -44,13 +44,13 @@ class SnapshotJob : public SessionPart {
   struct Snapshot {
     Purpose purpose = Purpose::kCopy;
     int64_t began_us = 0;
-    bool follows_correction = false;  // see Database::RepeatCorrection
+    bool follows_correction = false;  // see SourceDatabase::RepeatCorrection
     std::unique_ptr<postgres::ReplicationStream> connection;
     std::optional<postgres::CreatedSlot> slot;
     SchemaDump dump;
     bool dumped = false;  // the dump was done between two transactions
     Touches touches;
-    uint64_t let_go = 0;        // ServerWatch::let_go at its beginning
+    uint64_t let_go = 0;        // ServerWatch::cancelled_reads at its beginning
     bool explains_lag = false;  // the stream was not far behind for another reason
   };
   // The tables that the first step of an audit has settled.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// standstill.h — answers one question: has a session waited ten seconds for a standby, or behind
-// Kembar? PostgreSQL does not tell when a wait has begun, so the answer needs several looks.
+// standstill.h — detects a session that has waited ten seconds for a standby, or for Kembar.
+// PostgreSQL does not show when a wait began, so this needs several probes.
 //
-// Pure. guard_connection.h takes the looks.
+// Pure. guard_connection.h takes the probes.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ struct WaitSample {
   std::string lock = {};  // the lock for which the stream waits; empty: none
 };
 
-// The answer for a stalled stream, where nobody can look. `standby_names` are the last known ones.
+// The answer for a stalled stream, where nobody can probe. `standby_names` are the last known ones.
 std::vector<Alarm> StandstillWithoutLook(const std::string& standby_names,
                                          const std::string& agent_name);
 
@@ -49,19 +49,19 @@ class Standstill {
  public:
   explicit Standstill(std::string agent_name) : agent_name_(std::move(agent_name)) {}
 
-  // Takes the setting as the log has it. It counts until the first look.
+  // Takes the setting as the log has it. It counts until the first probe.
   void Recall(const std::string& standby_names);
-  // A look begins. It may fail, or hang.
+  // A probe begins. It may fail, or hang.
   void NoteAsking(int64_t now_ms) { asking_ms_ = asking_ms_.value_or(now_ms); }
   void Take(WaitSample look, int64_t now_ms);
   // A server that does not run has no session.
   void NoteDown(int64_t now_ms) { Follow({}, now_ms); }
 
-  // The stream has last got on at `moved_ms`. Only a look ends an alarm.
+  // The stream has last got on at `moved_ms`. Only a probe ends an alarm.
   const std::vector<Alarm>& Alarms(int64_t now_ms, int64_t moved_ms);
-  // When a look has last given a sure answer. It is not sure while a wait of unknown age goes on.
+  // When a probe has last given a sure answer. It is not sure while a wait of unknown age goes on.
   std::optional<int64_t> sure_ms() const { return sure_ms_; }
-  // The readers for which a session has waited so long at the last look.
+  // The readers for which a session has waited so long at the last probe.
   std::vector<std::string> ReadersInTheWay(int64_t for_ms) const;
 
  private:
@@ -69,7 +69,7 @@ class Standstill {
     SessionWait wait;
     int64_t since_ms = 0;
     uint64_t written = 0;    // a waiting commit lies before this place
-    bool age_known = false;  // a look just before that time did not have it
+    bool age_known = false;  // a probe just before that time did not have it
   };
   void Follow(const WaitSample& look, int64_t now_ms);
   Alarm AlarmOf(const Followed& one, const WaitSample& look) const;

@@ -30,7 +30,8 @@ bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t no
          AgeSeconds(s.caught_up_us, now_us) >= static_cast<double>(config.lag_warn_s);
 }
 
-// A capture may lack a moment after its first copy, too, because a table cannot be captured.
+// A capture may lack a recovery point after its initial sync, too, because a table cannot be
+// captured.
 bool MakesFirstCopy(const SourceStats& s) {
   return s.caught_up_us == 0 && ((s.earlier_us == 0 && !s.log_unread) || s.state == "copying");
 }

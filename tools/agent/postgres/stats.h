@@ -31,7 +31,7 @@ std::string SubjectOf(const std::string& name, const LeftOutTable& table);
 // What a person needs to reach the database. The log and its alarms must not have a password.
 std::string DsnForPeople(const std::string& dsn);
 
-// A session's first look at the server proves little.
+// A session's first probe of the server proves little.
 inline constexpr int64_t kSessionWorksAfterUs = 1'500'000;
 
 struct SourceStats {
@@ -49,7 +49,7 @@ struct SourceStats {
   int64_t progress_us = 0;       // when the lag last shrank, or the log was last in sync
   int64_t failing_since_us = 0;  // when it first failed after progress_us
   int64_t caught_up_us = 0;      // the log has all that the server had written at this time
-  int64_t captured_us = 0;       // the same, with what is not streamed (moment.h)
+  int64_t captured_us = 0;       // the same, with what is not streamed (recovery_point.h)
   // When a table was last copied. Until then, a content may have left its rows unrecorded.
   int64_t copied_us = 0;
   uint64_t rows_estimate = 0;
@@ -114,7 +114,7 @@ struct SourceStats {
   }
 };
 
-// See the other functions of this name in component.h.
+// See the other functions of this name in tasks.h.
 Report ReportOf(const SourceStats& stats, const PostgresConfig& config, int64_t now_us,
                 MetricsPage* page);
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// table_past.h — answers one question about a table that lacks rows which the log has: would the
-// stream have shown their deletion (docs/internals/capture.md, "Rows that vanish")?
+// table_past.h — a table's history. If the table lacks rows that the log has, it decides whether
+// the stream would have shown their deletion (docs/internals/capture.md, "Rows that vanish").
 //
 // Pure.
 #pragma once
@@ -46,7 +46,7 @@ class TableHeirs {
   std::set<TableName> HeirsOfName(const TableName& name) const;
   // The name of the table that had this name at that record. Without an heir, it is that name.
   TableName NameNow(const TableName& name, uint64_t index) const;
-  // For a name that the database lacks, it is the past of what has ended there without an heir.
+  // For a name that the database lacks, it is the history of what has ended there without an heir.
   TablePast PastOf(const TableName& name) const;
   const capture::SchemaHistory& history() const { return history_; }
 
@@ -55,7 +55,7 @@ class TableHeirs {
   const Present present_;
   const bool doubted_;
   std::map<capture::TableId, TableName> living_;
-  std::map<TableName, std::set<capture::TableId>> identities_;  // those of each past
+  std::map<TableName, std::set<capture::TableId>> identities_;  // those of each history
 };
 
 // What a copy knows beside the records of the table.
@@ -68,7 +68,7 @@ struct CopyFacts {
 // What would have kept a deletion from the log.
 enum class MissedDeletionCause : uint8_t {
   kNone,
-  kOtherTable,  // it was made anew, and so needs no deletion
+  kOtherTable,  // it was recreated, and so needs no deletion
   kOtherKey,
   kBrokenStream,
   kTruncate,  // PostgreSQL 10 does not send it

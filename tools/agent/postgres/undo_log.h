@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// undo_log.h — takes the agent's memory of rows back to a record of the log.
+// undo_log.h — rolls the agent's CapturedState back to a record of the log.
 //
 // That memory is ahead of the log while batches are on their way. When a session fails, nobody
 // knows which of them will arrive. So the next session goes back to the last acknowledged boundary,

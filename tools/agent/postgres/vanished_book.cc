@@ -137,7 +137,7 @@ Status VanishedBook::RecordVanished(const DamageWatch::Found& tables) {
     if (!next && closed.empty()) continue;
     // The newest audit in the log must not name a difference that is gone.
     if (!closed.empty() || (next && next->lost == 0)) context_->audit_wanted = true;
-    // On a thin line, the incident would time out behind the rows of the copy.
+    // On a slow link, the incident would time out behind the rows of the copy.
     RETURN_IF_ERROR(batches_.Flush());
     RETURN_IF_ERROR(stream_.WaitIdle());
     records.emplace(context_->config, source_);

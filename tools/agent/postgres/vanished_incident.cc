@@ -20,7 +20,8 @@ std::optional<Incident> WithVanished(Incident incident, const VanishedRows& foun
   const std::vector<std::string> tables = {found.table.Display()};
   const bool same = found.kept == incident.held && found.ids == incident.rows;
   if (same && found.dropped == 0) return std::nullopt;
-  // Rows that have left the log count until a person closes the incident, and so does their moment.
+  // Rows that have left the log count until a person closes the incident, and so does their last
+  // good point.
   const uint64_t dropped_before = incident.lost - std::min(incident.held, incident.lost);
   if (dropped_before == 0) incident.last_good_index = found.good_index;
   incident.lost = dropped_before + found.dropped + found.kept;

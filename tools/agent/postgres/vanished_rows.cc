@@ -203,7 +203,7 @@ class VanishedSearch {
   }
 
   // False: the copy is right, and a note may name the row. A statement explains a table that was
-  // made anew. A job may empty a table outside the packages each night.
+  // recreated. A job may empty a table outside the packages each night.
   bool IsUnexplained(const restore::Version& row) {
     if (doubted_ ? Matters(row) : blindness_ == MissedDeletionCause::kNone) return true;
     const bool is_work = blindness_ == MissedDeletionCause::kOtherTable ||

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// deleter_test.cc — deletions of excluded files, and deletions while a site has no room.
+// deleter_test.cc — deletions of excluded files, and deletions while a site has no space.
 #include <gtest/gtest.h>
 
 #include "node/service/clock.h"

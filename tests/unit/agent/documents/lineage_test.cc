@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// lineage_test.cc — seeded offices move, copy and convert their files. The moment must never pass a
-// content that waits, and temporary files must not stop it.
+// lineage_test.cc — seeded offices move, copy and convert their files. The recovery point must
+// never pass a content that waits, and temporary files must not stop it.
 #include "tools/agent/documents/lineage.h"
 
 #include <gtest/gtest.h>

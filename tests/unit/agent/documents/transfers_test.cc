@@ -16,7 +16,7 @@
 namespace kembar::documents {
 namespace {
 
-// Its mirror gets only single urgent chunks while the line is `blocked`.
+// Its mirror gets only single urgent chunks while the link is `blocked`.
 class NodeWithThinLine : public fixture::FakeNode {
  public:
   grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// watermark_test.cc — the moment and the deletions follow files that are moved or converted.
+// watermark_test.cc — the recovery point and the deletions follow files that are moved or
+// converted.
 #include "tools/agent/documents/watermark.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +12,7 @@
 namespace kembar::documents {
 namespace {
 
-// The file "0" waits since the first turn. The moment of a turn is its number.
+// The file "0" waits since the first turn. The recovery point of a turn is its number.
 class FollowingTest : public ::testing::Test {
  protected:
   using Verdict = Candidates::Verdict;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_test.cc — how far a copy gets ahead of the line, and what the agent says about a copy.
+// copy_test.cc — how far a copy gets ahead of the link, and what the agent says about a copy.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// moment_test.cc — what holds back the moment of a database, and that of a directory.
+// moment_test.cc — what holds back the recovery point of a database, and that of a directory.
 #include "tools/agent/postgres/moment.h"
 
 #include <gtest/gtest.h>
@@ -11,7 +11,7 @@
 namespace kembar::agent {
 namespace {
 
-// The moment of a look at this second is one second earlier.
+// The recovery point of a sample at this second is one second earlier.
 CaptureMoment::Look LookAtSecond(int64_t second, uint64_t written, uint64_t covered) {
   return {.time_us = second * 1'000'000,
           .confirmed_us = second * 1'000'000,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// standstill_test.cc — when SPSE counts as standing still, whose fault that is, and what ends the
-// alarm.
+// standstill_test.cc — when SPSE counts as blocked, whose fault that is, and what ends the alarm.
 #include "tools/agent/postgres/standstill.h"
 
 #include <gmock/gmock.h>
