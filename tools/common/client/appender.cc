@@ -108,7 +108,7 @@ Status Appender::Step(const Deadline& deadline) {
   const Deadline look = pending_.empty() ? give_up : give_up.Within(kLookAtLineEvery);
   const bool handled = completions_.Poll(std::min(deadline.when(), look.when()));
   if (!handled && look.expired() && stream_ && TcpLine(stream_->context.peer()).IsSending()) {
-    waited_ = {};  // a large batch is still on its way over a slow line
+    waited_ = {};  // a large batch is still on its way over a slow link
     return {};
   }
   if (handled || pending_.empty() || !give_up.expired()) return {};

@@ -5,7 +5,7 @@
 // primary changes, it sends all unacknowledged batches again with the same positions. The log
 // ignores a batch that it already holds, and refuses a batch that would skip a position
 // (after_position). The appender gives up when nothing was acknowledged for `timeout`. The time
-// that a batch needs on a slow line does not count.
+// that a batch needs on a slow link does not count.
 //
 // The appender has no thread: it sends and receives only inside its methods. Small batches wait
 // until they fill a message, or until the caller waits.

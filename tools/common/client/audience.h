@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// audience.h — the person who waits for a piece of work. The libraries behind kembarctl print
-// nothing; they tell and ask through this interface.
+// audience.h — the user interface of a command. The libraries behind kembarctl print nothing; they
+// report and prompt through this interface.
 //
 // Thread-safety: none; used by the thread that does the work.
 #pragma once

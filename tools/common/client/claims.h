@@ -39,7 +39,7 @@ class Claims {
 };
 
 // How many bytes of new contents fit at each member of the log, by the last Refresh of `cluster`.
-// Nothing: no member has told its room.
+// Nothing: no member has reported its free space.
 std::optional<uint64_t> RoomForContents(const Cluster& cluster, const std::string& log);
 
 }  // namespace kembar::client

@@ -44,7 +44,7 @@ class Deadline {
 bool WaitUnlessStopped(const std::stop_token& stop, std::chrono::steady_clock::time_point until);
 
 // Waits longer after each failure, with jitter, so that clients that failed together do not all
-// retry at the same moment.
+// retry at the same time.
 class Backoff {
  public:
   explicit Backoff(Millis first = Millis(20), Millis longest = Millis(500))

@@ -104,7 +104,7 @@ Status OlderListing::Correct(v1::ListItemsResponse* answer) {
     if (suspects_->contains({version.package(), version.item()})) {
       ASSIGN_OR_RETURN(const auto counted,
                        NewestCounted(node_, request_.log(), version.index(), deadline_));
-      // If several versions are listed, the older one comes by itself.
+      // If several versions are listed, the older one comes anyway.
       if (!counted || (counted->index() != version.index() && request_.versions_max() > 1))
         continue;
       version = VersionOfCounted(*counted, request_.with_payload());

@@ -65,8 +65,8 @@ class LogHandle {
   // Returns the primary, or else the node with the highest commit index. If that node is making
   // the index of the log, this waits for it until the timeout. So does Reader.
   Result<const NodeView*> BestNode() const;
-  // Returns the node to read from: that of at(), or else BestNode. It reads past damage, if
-  // losses() is set and no other site has mended the damage or could.
+  // Returns the node to read from: that of at(), or else BestNode. It skips damage, if losses() is
+  // set and no other site has repaired the damage or could.
   Result<std::shared_ptr<NodeStubs>> Reader() const;
   // Returns the object that finds the primary for appends. The connection owns it.
   Result<PrimaryFollower*> Follower() const;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// losses.h — what a reader has not got, because the node's disk has damaged it.
+// losses.h — the items that a reader has missed, because they are corrupt on disk.
 //
 // Thread-safety: may be used from many threads.
 #pragma once

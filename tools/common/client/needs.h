@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// needs.h — which rows and documents do these packages need, besides those that are in them?
-// Restores, comparisons and drills all ask here, so they follow the same references as a node that
-// calls a package complete (docs/reference/mapping.md). A node of any release can be asked.
+// needs.h — finds the rows and documents that packages refer to, besides their own. Restores,
+// comparisons and drills all ask here, so they follow the same references as a node that calls a
+// package complete (docs/reference/mapping.md). A node of any release can be asked.
 //
 // Thread-safety: may be called from many threads.
 #pragma once

@@ -101,7 +101,7 @@ Result<ReleasedContents> AskNodesForReleased(const Nodes& nodes, const std::stri
 
 Result<ReleasedContents> ReadReleasedContents(const Nodes& nodes, const std::string& log) {
   Result<ReleasedContents> released = AskNodesForReleased(nodes, log);
-  // A damaged node needs its copies most. They then report the released contents as missing.
+  // A damaged node needs its copies most. They then report the erased contents as missing.
   if (released.status().code() == Code::kCorrupt) return ReleasedContents();
   return released;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// released.h — asks a node which contents of documents are gone on purpose.
+// released.h — asks a node which contents of documents have been erased.
 //
 // One site alone could write any record. So an order counts only if the node itself has carried it
 // out, or if the keys of all sites have sealed it. It does not count while another site says that

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// standby_keeper.h — the base class of the database sink and the directory sink. It reports their
+// standby_keeper.h — the base class of DatabaseStandby and DirectoryStandby. It reports their
 // progress, and starts a new session after a failure.
 //
-// Thread-safety: any thread may call status(); all else belongs to the thread that runs the sink.
+// Thread-safety: any thread may call status(); all else belongs to the standby's own thread.
 #pragma once
 
 #include <chrono>
@@ -18,19 +18,19 @@
 
 namespace kembar::client {
 
-// What both kinds of sink report about their standby.
+// What both kinds of standby report.
 struct StandbyStatus {
   std::string state = "starting";  // "starting", "filling", "following", "failing" or "stopped"
   std::string source;              // "postgres/NAME" or "documents/NAME"; empty: not known yet
-  std::string error;               // what is wrong, when the sink is failing or has stopped
+  std::string error;               // what is wrong, when the standby is failing or has stopped
   uint64_t applied_index = 0;      // every record up to this index was applied
   int64_t in_sync_us = 0;          // when the standby was last in sync with the log; 0: never
   uint64_t last_good_index = 0;    // an incident holds the standby at this record; 0: none does
   uint64_t refused = 0;            // files or parts of the database that could not be written
   std::string why_refused;         // the first refused file or part, with the reason
-  bool found_empty = false;        // the sink has looked, and no sink had filled the standby
+  bool found_empty = false;        // it was checked, and had never been filled
   bool role_refused = false;       // it fails because its role has too many rights
-  double tried_s = 0;              // how long the sink had run when it last failed
+  double tried_s = 0;              // how long the standby had run when it last failed
   Cause cause = {};                // of `error`
 };
 
@@ -43,7 +43,8 @@ class StandbyKeeper {
     return shown_;
   }
 
-  // Called when something fails (`good` is false) or works again. Must be set before the sink runs.
+  // Called when something fails (`good` is false) or works again. Must be set before the standby
+  // runs.
   std::function<void(bool good, const std::string& text)> on_note;
   // Asked between two steps. True ends the session, so that the next one chooses its node again.
   std::function<bool()> has_better_node = [] { return false; };

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// writer_gate.h — what a capture must pass before it records, because a source has one writer
-// (replicator/schema/writer.h). tools/agent/base/writer_watch.h implements it.
+// writer_gate.h — the check that a capture passes before it records, because a source has one
+// writer (replicator/schema/writer.h). tools/agent/base/writer_watch.h implements it.
 //
 // Thread-safety: the capture's thread calls the gate.
 #pragma once

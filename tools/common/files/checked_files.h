@@ -2,8 +2,8 @@
 // checked_files.h — the file .kembar-checked, which says when each file of a directory last had the
 // log's content on the disk (docs/internals/formats.md, "Files of the agent").
 //
-// A warm agent and a takeover write it. A note holds only for one content under one path, with one
-// inode, size, mtime and ctime. So a note that is old, torn or lost only makes somebody read a
+// A warm standby and a takeover write it. A note holds only for one content under one path, with
+// one inode, size, mtime and ctime. So a note that is old, torn or lost only makes somebody read a
 // file.
 //
 // Thread-safety: the const functions may be called from many threads.
@@ -29,14 +29,14 @@ struct FileCheck {
   bool owed = false;   // a takeover has trusted it, and must still read it
 
   bool IsTrusted(int64_t now_s) const;  // by a takeover
-  bool IsDue(int64_t now_s) const;      // the warm agent reads it again
+  bool IsDue(int64_t now_s) const;      // the warm standby reads it again
   bool operator==(const FileCheck&) const = default;
 };
 
 class CheckedFiles {
  public:
   // The application must not vouch for its own files. So the notes count only if they belong to
-  // root or to the user of this process, unless the directory is a warm copy.
+  // root or to the user of this process, unless the directory is a warm standby.
   enum class From : uint8_t { kOurselves, kAnybody };
   // A file that cannot be read gives no notes.
   static CheckedFiles Load(const Tree& tree, From from = From::kOurselves);
@@ -60,7 +60,7 @@ class CheckedFiles {
 
   std::unordered_map<CheckMark, FileCheck> checks_;
   std::string unsaved_;
-  std::optional<FileFacts> file_;  // as we have left it; unset: it must be written anew
+  std::optional<FileFacts> file_;  // as we have left it; unset: it must be rewritten
   int64_t save_at_ns_ = 0;
 };
 

@@ -28,7 +28,7 @@ Result<ClaimStanding> ReadClaimStanding(int fd) {
   std::istringstream line(text.substr(0, std::min(text.find('\n'), static_cast<size_t>(size))));
   ClaimStanding standing;
   line >> standing.index >> standing.waiting >> std::ws;
-  // A line that a power cut has damaged is read as the claim of a sink that has just started.
+  // A line that a power cut has damaged is read as the claim of a standby that has just started.
   return std::getline(line, standing.owner) ? standing : ClaimStanding();
 }
 
@@ -93,7 +93,7 @@ Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::
   for (bool late = false; !late; backoff.Wait(deadline)) {
     late = deadline.expired();
     const Result<Claim> claim = Claim::Lock(tree);
-    if (claim.status().code() == Code::kUnavailable) continue;  // the sink works there
+    if (claim.status().code() == Code::kUnavailable) continue;  // the standby's agent works there
     if (claim.status().code() == Code::kNotFound) {
       return claim.status()
           .Prepend(Msg("{} is not a warm standby", {dir}))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// claim.h — the mark of a warm directory, and how a takeover ends it.
+// claim.h — the marker file of a standby directory, and its removal.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@ namespace kembar::documents {
 // The file has one line, "INDEX WAITING OWNER", which is written in one piece.
 inline constexpr char kClaimFile[] = ".kembar-sink";
 
-// The contents of a directory's claim (see Claim).
+// The contents of a directory's claim (see StandbyClaim).
 struct ClaimStanding {
   uint64_t index = 0;    // every record up to here was applied
   uint64_t waiting = 0;  // files that still differ from the log
@@ -22,9 +22,10 @@ struct ClaimStanding {
   bool operator==(const ClaimStanding&) const = default;
 };
 
-// The file .kembar-sink, which marks a directory as the warm standby of a log. The sink locks it
+// The file .kembar-sink, which marks a directory as the warm standby of a log. The agent locks it
 // while it works in the directory; the lock holds between processes. Deleting the file takes the
-// directory away from the sink for ever, because no sink starts in a directory with other files.
+// directory away from the agent for ever, because no standby starts in a directory with other
+// files.
 class Claim {
  public:
   // Locks the claim of a directory, until this object ends. kNotFound: there is none. kUnavailable:
@@ -36,7 +37,7 @@ class Claim {
   static Result<Claim> Make(const Tree& tree, const std::string& owner);
 
   const ClaimStanding& standing() const { return standing_; }
-  // Does not sync, so a power cut may undo this write. Then the sink checks some files again.
+  // Does not sync, so a power cut may undo this write. Then the agent checks some files again.
   Status Write(const ClaimStanding& standing);
 
  private:
@@ -45,7 +46,7 @@ class Claim {
 };
 
 // Waits until a standby directory has every record up to `newest`, and then takes it away from the
-// sink. Returns the state of its claim. kPrecondition: it is still behind after `timeout`, and
+// agent. Returns the state of its claim. kPrecondition: it is still behind after `timeout`, and
 // `accept_behind` is false.
 Result<ClaimStanding> TakeOver(const std::string& dir, uint64_t newest, client::Millis timeout,
                                bool accept_behind);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_order.h — in which order many files travel.
+// copy_order.h — the order in which files are sent.
 //
 // Pure. Thread-safety: none.
 #pragma once

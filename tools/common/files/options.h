@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// options.h — the settings of a captured directory, and of a warm one.
+// options.h — the settings of a captured directory, and of a standby one.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// places.h — what the log knows of a directory tree beside its files: owners, the modes of
-// directories, and empty directories (items "place/SOURCE/PATH", docs/internals/formats.md).
+// places.h — the metadata of a directory tree that the log keeps: owners, the modes of directories,
+// and empty directories (items "place/SOURCE/PATH", docs/internals/formats.md).
 //
 // A file belongs to the owner of its directory, and a directory has the owner and the mode of its
 // parent. Only the root, the exceptions to this rule, and empty directories have an item. So the

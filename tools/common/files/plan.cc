@@ -47,7 +47,7 @@ int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s) {
 }
 
 // The time includes the wait behind the slice before it. A slice that was not full and did not take
-// long says nothing about the line.
+// long says nothing about the link.
 uint64_t NextSliceBytes(uint64_t room, uint64_t sent, int64_t took_ns) {
   constexpr uint64_t kLeast = uint64_t{128} << 10, kMost = uint64_t{256} << 20;
   constexpr uint64_t kAimMs = 4'000;

@@ -57,8 +57,8 @@ inline constexpr uint64_t kOpenBytes = uint64_t{4} << 10;  // to open a file cou
 // The pause after a slice of `bytes` that keeps the limit. A limit of 0 needs no pause.
 int64_t PauseNs(uint64_t bytes, uint64_t bytes_per_s);
 
-// Files travel in slices (transfers.h). Returns the size of the next one, after a slice with room
-// for `room` bytes has brought `sent` bytes to the mirrors in `took_ns`.
+// Files travel in slices (transfers.h). Returns the size of the next one, after a slice of
+// `capacity` bytes has brought `sent` bytes to the mirrors in `took_ns`.
 inline constexpr uint64_t kFirstSliceBytes = uint64_t{4} << 20;
 uint64_t NextSliceBytes(uint64_t room, uint64_t sent, int64_t took_ns);
 // Files of about the same size have the same class. Small ones have the lowest.

@@ -33,7 +33,7 @@ bool IsOperatorsLink(const struct stat& link) {
   return link.st_uid == 0 || (link.st_uid == geteuid() && !HasCapabilities());
 }
 
-// Goes from one open directory to the next, so nothing can be exchanged after it was looked at.
+// Goes from one open directory to the next, so nothing can be exchanged after it was checked.
 class PathWalk {
  public:
   explicit PathWalk(const std::string& named) : named_(named) {}

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// trace.h — how a directory stands to the log, for the agent and for a takeover.
+// trace.h — whether a directory continues the log, for the agent and a takeover.
 #pragma once
 
 #include <set>

@@ -15,11 +15,11 @@ constexpr size_t kWindowChunks = 4'096;
 static_assert(kWindowChunks <= kDigestsMax, "one call asks for a whole window");
 // One attempt is short, so that a stop or a dead primary is noticed soon.
 constexpr client::Millis kAttempt(5'000);
-// Several windows travel at once only while each is this quick. On a slow line they would share
-// the line, and all pass their timeout together.
+// Several windows travel at once only while each is this quick. On a slow link they would share the
+// link, and all pass their timeout together.
 constexpr client::Millis kQuickWindow(1'000);
 constexpr size_t kWindowsOnFastLine = 3;
-// The mirrors must confirm these within one attempt, also on a thin line.
+// The mirrors must confirm these within one attempt, also on a slow link.
 constexpr int kEnsuredAtOnce = 1'024;
 static_assert(kEnsuredAtOnce <= kDigestsMax);
 
@@ -241,7 +241,7 @@ Status Uploader::Put(Window* window) {
   v1::PutResponse response;
   const auto deadline = client::Deadline::After(options_.timeout);
   const auto put = [&](client::NodeStubs& node, grpc::ClientContext* context) {
-    // On a slow line, four MiB take longer than other calls. Allow the whole timeout.
+    // On a slow link, four MiB take longer than other calls. Allow the whole timeout.
     deadline.ApplyTo(context);
     return node.blob->Put(context, request, &response);
   };

@@ -57,7 +57,7 @@ class Uploader {
   Status Ensure();
   // Returns when the primary has all chunks that were added.
   Status Flush();
-  // In the place of Ensure, after Flush: returns the digests for an Ensuring, and calls Clear.
+  // In the place of Ensure, after Flush: returns the digests for a MirrorWait, and calls Clear.
   std::set<std::string> TakeDigests();
   // Forgets all chunks since the last Ensure. Call it after a failure, before you add others.
   void Clear();
@@ -90,7 +90,7 @@ class Uploader {
   Window window_;
   size_t window_bytes_ = 0;
   std::deque<std::future<std::shared_ptr<Attempt>>> under_way_;
-  size_t under_way_max_ = 1;     // more on a fast line
+  size_t under_way_max_ = 1;     // more on a fast link
   std::stop_source abandon_;     // ends the attempts that are under way
   std::set<std::string> given_;  // the digests of the chunks that were added since the last Ensure
   UploadTotals totals_;
@@ -98,12 +98,12 @@ class Uploader {
   bool hurries_ = false;
 };
 
-// Does what Uploader::Ensure does for chunks that the primary has, on a thread of its own. A thin
-// line is no failure: it waits for as long as the mirrors are in sync.
+// Does what Uploader::Ensure does for chunks that the primary has, on a thread of its own. A slow
+// link is no failure: it waits for as long as the mirrors are in sync.
 class Ensuring {
  public:
   // `urgency` and `claim` are as in ChunksRequest. With a claim, kFull says that a mirror has no
-  // room. After one `timeout`, the digests in `watched` are awaited one by one, so that the caller
+  // space. After one `timeout`, the digests in `watched` are awaited one by one, so that the caller
   // can tell a slow link from a stalled one.
   Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
            uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {},

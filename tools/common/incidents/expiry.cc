@@ -149,7 +149,7 @@ Result<bool> HasAnyPackage(restore::LogReader* log, const v1::AsOf& as_of, const
   return found;
 }
 
-// Judges the tables of a loss, as they were at its last good moment.
+// Judges the tables of a loss, as they were at its last good recovery point.
 struct TableExpiry {
   restore::LogReader* log;
   const ExpiryQuestion& question;

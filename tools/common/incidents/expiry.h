@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// expiry.h — tells the application's own clean-up from a disaster. In doubt, a loss is no expiry.
+// expiry.h — tells a routine purge of old data from a disaster. In doubt, a loss is no expiry.
 //
 // Each table must have lost its oldest rows, by one column of dates, of timestamps, or of recent
 // seconds or milliseconds since 1970. Nothing may refer to it (references.h). Unless a person has
@@ -8,7 +8,7 @@
 // Ordinary work goes on during a clean-up. So one deletion in 50, and at most 20, may be of newer
 // rows. As many may be in other tables, or outside the accepted folders.
 //
-// It reads the log as of the last good moment, so an incident never becomes an expiry
+// It reads the log as of the last good recovery point, so an incident never becomes an expiry
 // later. It reads all rows of the database, but only if nothing else has spoken against an expiry.
 //
 // Thread-safety: it uses the reader that it is given.
@@ -34,7 +34,7 @@ struct ExpiryQuestion {
   IncidentRules rules = {};
 };
 
-// Sets `expiry` and `routine` of an incident that an Appraiser has described, and `lost` of an
+// Sets `expiry` and `routine` of an incident that a LossAppraiser has described, and `lost` of an
 // expiry. After an error it is no expiry.
 Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// going_back.h — how the folder of a takeover differs from the log, because the takeover has gone
-// back to an earlier moment. The new agent expects
-// these differences in its first comparison.
+// going_back.h — how the folder of a takeover differs from the log, because the takeover has
+// restored an earlier recovery point. The new agent expects these differences in its first
+// comparison.
 //
 // Pure, apart from what the log answers.
 #pragma once
@@ -39,8 +39,9 @@ struct GoingBack {
 // Whether the item is a file, and none of the agent's own.
 bool IsOfficeFile(std::string_view item);
 
-// Whether this report of a directory, which was appended at `time_us`, names a moment after a move.
-// Then the new writer has compared all files. With a file that cannot be read, that never happens.
+// Whether this report of a directory, which was appended at `time_us`, names a recovery point after
+// a move. Then the new writer has compared all files. With a file that cannot be read, that never
+// happens.
 bool HasCompared(std::string_view report, int64_t time_us, int64_t moved_us);
 // The same, but a takeover is not awaited for ever.
 bool EndsGoingBack(std::string_view report, int64_t time_us, int64_t moved_us);

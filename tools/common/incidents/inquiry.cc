@@ -101,8 +101,8 @@ Result<std::map<std::string, uint64_t>> CountLastChanges(const Inquiry& inquiry,
   return counts;
 }
 
-// Counts the files that were deleted or written again since a judge would begin. New files lose
-// nothing. This reads only the index, while a judge reads all those records.
+// Counts the files that were deleted or written again since a detector would begin. New files lose
+// nothing. This reads only the index, while a detector reads all those records.
 Result<uint64_t> CountChangedFiles(const Inquiry& inquiry, const std::string& source,
                                    const IncidentBook& book, const LogMoment& newest) {
   ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(inquiry, source, newest.time_us));

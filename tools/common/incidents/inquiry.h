@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// inquiry.h — asks one node for what a Judge needs, and for the packages that a loss concerns.
+// inquiry.h — reads from one node what detects a mass deletion or overwrite, and its packages.
 //
-// Thread-safety: an Inquiry may be used by many threads, an Appraiser by one.
+// Thread-safety: an IncidentReader may be used by many threads, a LossAppraiser by one.
 #pragma once
 
 #include <map>
@@ -23,19 +23,20 @@ struct Inquiry {
   std::string log;
 
   Result<v1::Record> RecordAt(uint64_t index) const;
-  // Returns a judge that stands one day before the source's last sign of life, or at the last good
-  // moment of its incident if that is earlier. `book` and `newest` show the end of the log. This
-  // object must outlive the judge.
+  // Returns a detector that stands one day before the source's last sign of life, or at the last
+  // good recovery point of its incident if that is earlier. `registry` and `newest` show the end of
+  // the log. This object must outlive the detector.
   Result<std::unique_ptr<Judge>> Prepare(const std::string& source, const WatchNote& note,
                                          const IncidentBook& book, const LogMoment& newest,
                                          const std::stop_token& stop) const;
   // Returns the incidents that the records up to `newest` show, and that the agent has not written.
-  // It needs some seconds for that, and its site may be lost before. The log is only judged if its
-  // last records may have lost much.
+  // It needs some seconds for that, and its site may be lost before. The log is only detectord if
+  // its last records may have lost much.
   Result<std::vector<Incident>> FindUnwritten(const IncidentBook& book, uint64_t newest) const;
 };
 
-// Says what packages were worth at a last good moment. It reads them once for each moment.
+// Says what packages were worth at a last good recovery point. It reads them once for each such
+// point.
 class Appraiser {
  public:
   // Sets `packages`, `value` and `examples` of the incident. `files` are the LossIds of lost files:

@@ -155,8 +155,8 @@ void Judge::TakeOwnItem(const v1::Record& record) {
   }
 }
 
-// A plain move permits a writer, and no loss. But an incident that was open at the move has shown
-// a loss already, and has an earlier last good moment.
+// A plain move permits a writer, and no loss. But an incident that was open at the move has shown a
+// loss already, and has an earlier last good recovery point.
 void Judge::TakeClaim(const v1::Record& record) {
   const Claim claim = DecodeWriterClaim(record.payload());
   claims_ = true;
@@ -341,7 +341,7 @@ void Judge::Hold(std::vector<std::string> items, const LogMoment& before, bool h
   }
   changed_ = true;
   lost_us_ = Now();
-  // The log still has all held files, so the present is a good moment for a second loss.
+  // The log still has all held files, so the present is a good recovery point for a second loss.
   const bool second =
       std::ranges::any_of(findings_, [](const Finding& one) { return one.loss.held > 0; });
   ledger_.Hold(items, second ? moment_ : before, lost_us_, hidden);
@@ -351,7 +351,7 @@ void Judge::Hold(std::vector<std::string> items, const LogMoment& before, bool h
 
 void Judge::Conclude() { Look(INT64_MAX); }
 
-// A look reads all steps of a day, so there is a pause after it that grows with their number.
+// A check reads all steps of a day, so there is a pause after it that grows with their number.
 void Judge::LookIfDue(int64_t now_us) {
   const int64_t pause_us =
       std::clamp<int64_t>(static_cast<int64_t>(ledger_.steps()) / 1'000, 1, 60) * kJudgeSecondUs;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// judge.h — reads the records of a log in their order, and says which incidents one source has. It
-// gives the changes to a LossLedger, and chooses when to ask it.
+// judge.h — reads a log in order, and detects the incidents (mass losses) of one source. It gives
+// the changes to a LossLedger, and chooses when to ask it.
 //
 // The log is its whole memory: the same records lead to the same incidents after a restart.
 //
@@ -41,7 +41,7 @@ class Judge {
  public:
   struct Start {
     LogMoment moment = {};     // the records after this one will be taken
-    IncidentBook book = {};    // as of that moment
+    IncidentBook book = {};    // as of that point
     bool copied = false;       // false: the database's next transaction is a copy that is wanted
     uint64_t quiet_until = 0;  // up to this record, the log itself says which incidents there were
     // Reads the log up to this index. It is asked again after an error. Without it, nothing is
@@ -93,7 +93,7 @@ class Judge {
   void TakeOfDirectory(const v1::Record& record);
   void TakeTable(const std::string& item, const std::string& payload, uint64_t index,
                  int64_t time_us);
-  // The moment before this table was marked, unless that is longer ago.
+  // The point before this table was marked, unless that is longer ago.
   std::optional<LogMoment> MarkedWithin(const TableName& table, int64_t us) const;
   bool LookForMoves();
   void EndStep(int64_t source_us, int64_t logged_us, bool accepted);
@@ -123,7 +123,7 @@ class Judge {
   uint64_t step_deletions_ = 0;
   capture::SchemaHistory tables_;  // each record has the time of the one before it
   const decltype(Start::find_homes) find_homes_;
-  uint64_t unsought_ = 0;  // the losses since the last look for moves
+  uint64_t unsought_ = 0;  // the losses since the last check for moves
 
   std::string claim_id_;  // of the writer
   int64_t moved_us_ = 0;  // when it took the source
@@ -137,8 +137,8 @@ class Judge {
   uint64_t back_at_ = 0;           // since this record, the log has nothing that was left out
 
   std::optional<uint64_t> held_;     // how many deletions are held back; nothing: not known yet
-  std::optional<LogMoment> hidden_;  // files are hidden since this moment
-  bool changed_ = false;             // since the last look
+  std::optional<LogMoment> hidden_;  // files are hidden since this point
+  bool changed_ = false;             // since the last check
   uint64_t unjudged_ = 0;
   int64_t lost_us_ = 0, looked_us_ = 0;
   std::optional<int64_t> much_since_us_;

@@ -260,7 +260,8 @@ uint64_t LossLedger::EndStep(int64_t time_us, bool intended) {
   if (step.gone.empty() && step.gains.empty()) return 0;
   if (step.gone.empty()) worked_us_ = time_us;
   ClaimSequels(&step);
-  // No last good moment lies between steps without losses, so they are joined to save memory.
+  // No last good recovery point lies between steps without losses, so they are joined to save
+  // memory.
   const bool joins = step.gone.empty() && !steps_.empty() && steps_.back().gone.empty() &&
                      (!compared_ || steps_.back().before.index >= compared_->index) &&
                      time_us - steps_.back().time_us < kLossMinuteUs;
@@ -293,10 +294,10 @@ std::vector<const LossLedger::Step*> LossLedger::NewestFirst() const {
   return steps;
 }
 
-// First finds the latest moment since which much is missing. The damage may have begun before that.
+// First finds the latest point since which much is missing. The damage may have begun before that.
 // So earlier losses are added while they came faster than an ordinary pace. That pace follows from
-// the shortest of the three windows in which much was lost. The first few losses may be recorded a
-// moment before the others, so those of the last seconds before the onset count too.
+// the shortest of the three windows in which much was lost. The first few losses may be recorded
+// just before the others, so those of the last seconds before the onset count too.
 std::optional<Loss> LossLedger::FindOnset() const {
   Tally tally(*this);
   const Step* newest = nullptr;

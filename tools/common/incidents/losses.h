@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// losses.h — decides whether a source has lost much, and when it was last good.
+// losses.h — detects a mass loss in a source, and when the source was last good.
 //
-// The ledger is told every change of the source's rows or files, in steps: a transaction, or a
+// The ledger receives every change of the source's rows or files, in steps: a transaction, or a
 // batch of files. It compares the present with the state before each step of the last day. Rows are
 // counted for each table, so rows that replace others are no loss. Files are counted for each
 // content, so an overwritten file is a loss, and a temporary file is none.
 //
 // An incident claims the losses that it is about. They do not count again, so the next large loss
-// is found by itself, with its own last good moment.
+// is found separately, with its own last good recovery point.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -40,7 +40,7 @@ struct LogMoment {
 // The number by which the ledger knows an item. It is never 0, and is not stored anywhere.
 uint64_t LossId(std::string_view item);
 
-// What is missing now, compared with the last good moment.
+// What is missing now, compared with the last good recovery point.
 struct Loss {
   LogMoment last_good = {};
   uint64_t lost = 0;                     // rows or files
@@ -48,11 +48,11 @@ struct Loss {
   std::set<std::string> packages = {};   // the packages that they were in
   std::vector<uint64_t> files = {};      // the LossId of each file
   std::vector<std::string> tables = {};  // those that have lost much
-  int64_t began_us = 0;                  // the time of its first step; only Judge sets it
-  bool back = false;                     // nothing that matters is missing any more
-  uint64_t claimed = 0;                  // like `lost`, but new items do not make up for them
-  uint64_t beside = 0;                   // how many of the lost rows are not in `tables`
-  bool emptied = false;                  // one of `tables` has no rows now
+  int64_t began_us = 0;  // the time of its first step; only IncidentDetector sets it
+  bool back = false;     // nothing that matters is missing any more
+  uint64_t claimed = 0;  // like `lost`, but new items do not make up for them
+  uint64_t beside = 0;   // how many of the lost rows are not in `tables`
+  bool emptied = false;  // one of `tables` has no rows now
   bool by_move = false;  // the place to which the source has moved lacks some of them
 };
 
@@ -89,7 +89,7 @@ class LossLedger {
   // A takeover has undone the records after `as_of`, up to `last`. Their steps count no more.
   void Undo(uint64_t as_of, uint64_t last);
 
-  // These two add to the current step. `before` is the moment just before the change.
+  // These two add to the current step. `before` is the point just before the change.
   void Put(const Item& item, const LogMoment& before);
   // `new_name`: the row's table goes on under this name.
   void Delete(const Item& item, const LogMoment& before, std::string_view new_name = {});
@@ -98,7 +98,7 @@ class LossLedger {
   uint64_t EndStep(int64_t time_us, bool intended);
 
   // From now on, the changes show how a new place differs from the log at `before`. Each item of
-  // that moment that is deleted or replaced is then much by itself. Nothing: that is over.
+  // that point that is deleted or replaced is then much by itself. Nothing: that is over.
   void CompareWith(const std::optional<LogMoment>& before);
   const std::optional<LogMoment>& compared() const { return compared_; }
 
@@ -125,7 +125,7 @@ class LossLedger {
     bool hidden = false;       // it is about all files that a mount hides
     bool awaits_held = false;  // it is about held deletions, and Hold has not been called yet
   };
-  // Claims the losses since this moment, and those that continue them. Returns the claim's number.
+  // Claims the losses since this point, and those that continue them. Returns the claim's number.
   uint32_t Open(const LogMoment& last_good, const Opening& opening);
   // What is still missing of a claim.
   Loss Missing(uint32_t number) const;
@@ -162,7 +162,7 @@ class LossLedger {
     std::vector<Gone> gone = {};
     std::vector<Gain> gains = {};
     uint64_t gained_after = 0;  // the record before its first gain
-    LogMoment compared = {};    // the last good moment of its losses by a move
+    LogMoment compared = {};    // the last good recovery point of its losses by a move
   };
   struct Group {
     std::string name = {};

@@ -135,9 +135,9 @@ Loss LossLedger::Missing(uint32_t number) const {
   std::erase_if(steps, [&](const Step* step) {
     return step != &held_ && step->before.index < claim.last_good.index;
   });
-  std::unordered_map<uint32_t, int64_t> fewer;  // by group, than at the last good moment
-  // The last good moment may be long before a table's loss. Rows that came before the loss do not
-  // make up for it.
+  std::unordered_map<uint32_t, int64_t> fewer;  // by group, than at the last good recovery point
+  // The last good recovery point may be long before a table's loss. Rows that came before the loss
+  // do not make up for it.
   std::map<uint32_t, int64_t> since_loss;
   for (const Step* step : steps) {
     for (const Gain& gain : step->gains) fewer[gain.group] -= gain.count;

@@ -187,7 +187,7 @@ void Mapping::NameColumns(const ConfigFile& file) {
   for (const CodeColumn& one : CodeColumnsOf(text_)) named_.push_back({one.table, one.column, ""});
 }
 
-// The rules are written anew, because a line of the text alone does not show to which it belongs.
+// The rules are rewritten, because a line of the text alone does not show to which it belongs.
 void Mapping::Store(const ConfigFile& file) {
   stored_ = FromStored(text_);
   // Earlier releases would misread a rule without its condition, and other rules may hang on it.

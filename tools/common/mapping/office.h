@@ -40,7 +40,7 @@ struct DatabaseOffice {
   std::string name = {}, owner = {};
   std::string encoding = {}, collate = {}, ctype = {};
   std::string icu = {};  // the locale, if the database sorts with ICU
-  uint64_t bytes = 0;    // about how much room it takes; 0: not known, or less than 64 MiB
+  uint64_t bytes = 0;    // about how much space it takes; 0: not known, or less than 64 MiB
   std::map<std::string, std::string> settings = {};
   CarriedKeys keys = {};
   std::string standby_names = {};  // for an agent that cannot look; no other server gets them

@@ -29,15 +29,15 @@ struct Boundary {
 };
 
 // Finds the newest boundary at or before `as_of`. An empty `source` means the database that was
-// captured last. kNotFound: the log held no captured database at that moment.
+// captured last. kNotFound: the log held no captured database at that point.
 Result<Boundary> FindBoundary(LogReader* log, const v1::AsOf& as_of, const std::string& source);
 
 // Finds the newest boundary whose LSN is at or before `lsn`. kNotFound: there is none.
 Result<Boundary> FindBoundaryAtLsn(LogReader* log, const std::string& source, capture::Lsn lsn);
 
 Result<IncidentBook> ReadIncidents(LogReader* log, const v1::AsOf& as_of);
-// Finds the boundary at the last good moment of the open incidents. nullopt: none is open, or the
-// database was not captured yet at that moment.
+// Finds the boundary at the last good recovery point of the open incidents. nullopt: none is open,
+// or the database was not captured yet at that point.
 Result<std::optional<Boundary>> FindLastGoodBoundary(LogReader* log, const std::string& source);
 
 // Decodes a boundary from its record. kCorrupt: the error names the record.
@@ -50,11 +50,11 @@ Result<capture::SchemaHistory> ReadSchemaHistory(LogReader* log, const v1::AsOf&
 // Between two copies, a table has far fewer records.
 inline constexpr uint32_t kRecentTableRecords = 256;
 
-// Kembar's own tables (canary, sink) are restored, but never compared.
+// Kembar's own tables (canary, sink_position) are restored, but never compared.
 inline bool IsOwn(const TableName& table) { return table.schema == "kembar"; }
 
 struct Captured {
-  Boundary boundary;  // all fields below are as of this moment
+  Boundary boundary;  // all fields below are as of this boundary
   std::map<TableName, capture::TableShape> tables;
   std::map<TableName, capture::SequenceState> sequences;
   std::string pre_data, post_data;

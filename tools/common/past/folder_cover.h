@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// folder_cover.h — which files an accepted folder covers. It covers no file to which a row leads,
+// folder_cover.h — which files an accepted clean-up of a folder covers: none that a row refers to,
 // with or without a rule of the mapping.
 //
 // Thread-safety: it uses the reader that it is given.

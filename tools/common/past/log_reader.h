@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_reader.h — reads a log at one node: items as of a moment, packages, and new records.
+// log_reader.h — reads a log at one node: items as of an index or time, packages, and new records.
 //
 // Payloads are always complete, also when the log holds them in parts (replicator/schema/row.h).
 //

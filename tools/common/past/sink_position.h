@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// sink_position.h — says whether a warm database stands at a transaction of this log.
+// sink_position.h — the log's last transaction that a standby database has.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@ struct SinkPosition {
   // Of kembar.sink_position.
   static constexpr char kColumns[] = "log_index, lsn, committed, source";
 
-  uint64_t index = 0;  // 0: no sink of this source has filled the database, or it was promoted
+  uint64_t index = 0;  // 0: no standby of this source has filled the database, or it was promoted
   std::string lsn;
   int64_t time_us = 0;
   std::string source;

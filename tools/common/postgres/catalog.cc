@@ -123,7 +123,7 @@ Status ReadColumns(Connection* connection, ListedTables* tables) {
     if (row[6] == "t") table.points_to_names = true;
     if (row[5] == "t" || row[6] == "t")
       table.labelled.push_back(table.info.shape.columns.size() - 1);
-    // The file comes from this query, so that it belongs to the same moment as the columns.
+    // The file comes from this query, so that it belongs to the same state as the columns.
     capture::TableIdentity& identity = table.info.shape.identity;
     identity.file = Number<uint32_t>(row[7]);
     identity.width = Number<uint32_t>(row[8]);

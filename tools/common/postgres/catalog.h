@@ -100,7 +100,7 @@ struct SchemaTexts {
 Result<std::string> FindPgDump(int server_version);
 // Runs pg_dump, which must be at least as new as the server. An empty `snapshot` means a new one.
 // Leaves out publications, subscriptions, tablespaces, psql commands, and the tables that this role
-// may not read. The same database always gives the same texts. `let_go` ends it at once.
+// may not read. The same database always gives the same texts. `cancel` ends it at once.
 //
 // pg_dump cannot describe what is dropped or renamed meanwhile (kDiverged). But such a table is
 // left out if it is not captured, and if nothing else needs it.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // local_login.h — connects a command that a person has typed with sudo.
 //
-// Thread-safety: the function may change the effective user of the process for a moment.
+// Thread-safety: the function may briefly change the effective user of the process.
 #pragma once
 
 #include <memory>

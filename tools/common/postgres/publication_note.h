@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // publication_note.h — what the agent remembers in the comment of its publication. The comment
-// outlives the agent and the guard, needs no line to the other site, and is not captured.
+// outlives the agent and the guard, needs no link to the other site, and is not captured.
 // docs/internals/formats.md has its lines.
 //
 // Thread-safety: functions use the given connection, on its thread. The others are pure.

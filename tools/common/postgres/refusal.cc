@@ -85,7 +85,8 @@ LoginVerdict JudgeAnswer(const FailedLogin& login) {
   if (has("57P03")) return {.cause = Cause::kServerDown};
   if (has("53300") && HasAnyOf(login.error, {"max_wal_senders"}))
     return {.cause = Cause::kAccessLacking, .hint = Msg("raise max_wal_senders")};
-  // These routines test the limits of the role and of the database. A full server will have room.
+  // These routines test the limits of the role and of the database. A full server will have a free
+  // connection.
   const bool is_limited =
       has("53300") && HasAnyOf(login.verbose, {"InitializeSessionUserId", "CheckMyDatabase"});
   if (has("53300") && !is_limited) return {.cause = Cause::kServerFull};

@@ -9,7 +9,8 @@
 
 namespace kembar::postgres {
 
-// What happens if a session holds the slot. The server needs a moment to notice that one has ended.
+// What happens if a session holds the slot. The server needs some time to notice that one has
+// ended.
 struct SlotHolder {
   std::chrono::milliseconds wait{2'500};
   bool end = false;  // a role may end its own sessions

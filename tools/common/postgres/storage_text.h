@@ -8,7 +8,7 @@
 
 namespace kembar::postgres {
 
-// Returns OID/FILE/NUMBERS. It is made from the identity, so that both tell of the same moment.
+// Returns OID/FILE/NUMBERS. It is made from the identity, so that both describe the same state.
 // An old storage with a new identity would say that the log has the rows of a rewritten table.
 inline std::string StorageText(const capture::TableIdentity& identity) {
   std::string text = std::to_string(identity.table) + "/" + std::to_string(identity.file) + "/";

@@ -17,10 +17,11 @@ namespace kembar {
 
 class RoomSurvey {
  public:
-  // Takes the room of the log's members from `cluster`, which was refreshed, and must outlive this.
+  // Takes the free space of the log's members from `cluster`, which was refreshed, and must outlive
+  // this.
   static Result<RoomSurvey> Begin(client::Cluster* cluster, const std::string& log);
 
-  // Whether the log lacks the first copy of this source. A source without a name, such as
+  // Whether the log lacks the initial sync of this source. A source without a name, such as
   // "postgres/", stands for any of its kind.
   bool LacksFirstCopy(const std::string& source) const;
 

@@ -24,7 +24,7 @@ struct DrillConfig {
   int64_t every_days = 30;
   // The site's own limits. A drill that exceeds one has failed.
   int64_t seconds_max = 0;      // how long the restore and its checks may take; 0: by its size
-  int64_t age_seconds_max = 0;  // how old the restored moment may be; 0: no limit
+  int64_t age_seconds_max = 0;  // how old the restored recovery point may be; 0: no limit
   uint64_t reserve_bytes = 0;   // what must stay free on the drill's disk; 0: what the node needs
   int64_t sample_files = 0;     // how many files a drill restores; 0: all
   std::vector<DrillCheck> checks;

@@ -48,7 +48,7 @@ std::string WithoutAccess(const std::string& text, const std::string& institutio
 // since.
 bool HasEntryOfHub(const std::string& text, const std::string& institution);
 
-// The certificates in `pem` that are authorities of this institution, each as PEM.
+// The certificates in `pem` that are CAs of this institution, each as PEM.
 std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution);
 // Adds those of `more` that `pem` lacks. Whatever else `more` holds is left out.
 std::string WithAuthorities(std::string pem, const std::string& more,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// writer_instance.h — where this process runs, in the words of a writer's claim
+// writer_instance.h — identifies this process and its machine in a writer's claim
 // (replicator/schema/writer.h).
 //
 // Thread-safety: any thread.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// scratch.h — keeps what a comparison of large tables cannot hold in memory. The file is in $TMPDIR
-// or /var/tmp. It has no name, so it goes with its process, and it never fills the disk.
+// scratch.h — spills what a comparison of large tables cannot hold in memory. The file is in
+// $TMPDIR or /var/tmp. It has no name, so it goes with its process, and it never fills the disk.
 //
 // Thread-safety: none.
 #pragma once
@@ -41,7 +41,7 @@ class Scratch {
   Fd file_;
   std::string folder_;
   uint64_t file_bytes_ = 0;
-  uint64_t checked_bytes_ = 0;  // the disk has room for a file of this size
+  uint64_t checked_bytes_ = 0;  // the disk has space for a file of this size
   std::string read_;
   Status trouble_;
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// sql.h — database helpers that capture, restore, repair, compare and the sink share: pieces of
+// sql.h — database helpers that capture, restore, repair, compare and the standby share: pieces of
 // SQL, rows in the log's encoding, large objects.
 //
 // Thread-safety: a function with a connection must run on the thread that owns the connection.
@@ -59,7 +59,7 @@ struct FoundRow {
   std::string payload;
   std::span<const capture::ValueView> values;  // valid only during the callback
 
-  // A first copy never asks for it, unless the table has no key.
+  // An initial sync never asks for it, unless the table has no key.
   const Digest& Sha256() const {
     if (!sha256) sha256 = capture::StoredDigest(payload);
     return *sha256;

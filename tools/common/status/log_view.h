@@ -77,7 +77,7 @@ struct Limits {
   double warn_source_s = 0;
   double crit_source_s = 0;
   int64_t certificate_s = INT64_MAX;    // seconds until the operator's certificate expires
-  std::vector<Alarm> authorities = {};  // about those in the operator's own file of authorities
+  std::vector<Alarm> authorities = {};  // about those in the operator's own file of CAs
 };
 
 // Returns for how many seconds a capture has made no progress.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// next_steps.h — the situation of a log (replicator/health/situation.h), by the answers of all
+// next_steps.h — the diagnosis of a log (replicator/health/situation.h), from the answers of all
 // nodes.
 //
 // Pure.

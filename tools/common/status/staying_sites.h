@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// staying_sites.h — whether the sites that stay in a log hold everything, before another one goes.
+// staying_sites.h — whether a log's remaining sites hold everything, before a site is removed.
 //
 // Thread-safety: none. LackOfStayingSite is pure.
 #pragma once

@@ -29,7 +29,7 @@ std::vector<Alarm> KnownAlarmsAt(const client::NodeView& node, const std::string
 }
 
 // A node of version 0.1.0 says only when each capture last made progress. A capture raises an alarm
-// when it has been behind for five minutes, so the moment is that much earlier.
+// when it has been behind for five minutes, so the recovery point is that much earlier.
 LogProof ProofOfOldNode(const client::NodeView& node, const v1::LogStatus& log) {
   constexpr int64_t kBehindUs = 310'000'000;
   const std::vector<Alarm> alarms = KnownAlarmsAt(node, log.log());
@@ -72,7 +72,7 @@ LogProof ProofAtNode(const client::NodeView& node, const v1::LogStatus& log) {
 }
 
 // A site knows best what it holds, and its clock may be the right one. But it learns of a new
-// record or capture a moment later than the primary does.
+// record or capture slightly later than the primary does.
 void TakeOwnWord(const client::NodeView& node, const v1::LogStatus& log, bool best_is_exact,
                  LogProof* proof) {
   const LogProof own = ProofAtNode(node, log);

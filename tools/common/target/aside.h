@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// aside.h — keeps the files that a repair would replace in a folder whose owner is not known.
+// aside.h — preserves files that a repair would replace in a folder whose owner is not known.
 //
 // Thread-safety: none.
 #pragma once

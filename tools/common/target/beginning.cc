@@ -34,8 +34,8 @@ bool IsShaken(const StartFacts& facts) {
          (facts.reloaded && facts.slot != StartFacts::Slot::kUsable);
 }
 
-// An old copy of the server that ran for a moment opens an incident, too. The slot of the real
-// server has every change since the log's last marker.
+// An old copy of the server that ran briefly opens an incident, too. The slot of the real server
+// has every change since the log's last marker.
 bool SlotContinuesLog(const StartFacts& facts) {
   const capture::Marker& marker = facts.marker;
   if (IsShaken(facts) || facts.slot != StartFacts::Slot::kUsable || facts.confirmed > marker.lsn)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // beginning.h — decides how a session begins: it streams on, it compares and copies everything, or
-// it waits for a person (docs/internals/capture.md, "How a session begins"). The look of a takeover
+// it waits for a person (docs/internals/capture.md, "How a session begins"). A takeover's check
 // asks the same question (target_state.h).
 //
 // Pure.
@@ -41,7 +41,7 @@ struct StartFacts {
   bool writes_canary = true;
   bool has_publication = true;
   bool emptied = false;   // it has no table
-  bool reloaded = false;  // all its tables were created anew, as from a dump
+  bool reloaded = false;  // all its tables were recreated, as from a dump
   Slot slot = Slot::kUsable;
   std::string limit = {};               // the setting by which the server has given it up
   capture::Lsn confirmed = 0;           // by the slot

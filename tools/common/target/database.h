@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// database.h — the look at a database into which a command would write. It changes nothing, needs
-// no special right, and calls no function that the database or a log has brought.
+// database.h — inspects a database into which a command would write. It changes nothing, needs no
+// special right, and calls no function that the database or a log has brought.
 //
 // Thread-safety: the functions use the connections and the reader that they are given.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace kembar::admin {
 
-// Looks at the database `name`, which exists. If it lets nobody in, `connection` may lead to
+// Inspects the database `name`, which exists. If it lets nobody in, `connection` may lead to
 // another database of its server. Without a `log`, it tells only whether somebody uses it.
 Result<TargetInspection> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
                                         const std::string& name);
@@ -48,7 +48,7 @@ struct WarmStanding {
   bool at_boundary = false;  // this log has that transaction there
   bool ahead = false;        // this log does not reach so far
 };
-// Empty: it is no warm copy, or this role cannot read its position.
+// Empty: it is no warm standby, or this role cannot read its position.
 Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
                                                     postgres::Connection* connection);
 

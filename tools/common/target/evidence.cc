@@ -13,7 +13,7 @@
 namespace kembar::admin {
 namespace {
 
-// What only a look has read is no loss of the command that looks.
+// What only an inspection has read is no loss of the command that inspects.
 Status ListEvidence(restore::LogReader* log, const restore::ListQuery& query,
                     const restore::LogReader::EachVersion& each) {
   const Status listed = log->Strict()->List(query, each);

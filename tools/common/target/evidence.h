@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// evidence.h — reads what a log knows of the places that its agents have recorded.
+// evidence.h — reads what a log knows of the databases and folders that its agents have recorded.
 //
 // A damaged record is no evidence, and no error: it must not prevent a restore.
 //

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// file.h — the look at a file that a command would replace.
+// file.h — inspects a file that a command would replace.
 //
 // Thread-safety: any thread.
 #pragma once

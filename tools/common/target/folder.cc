@@ -152,7 +152,7 @@ class FolderLooker {
   Result<TargetInspection> LookInside(const Tree& tree) const {
     ASSIGN_OR_RETURN(FolderSigns signs, ReadMarks(tree));
     TargetInspection look = LookOf(tree, signs);
-    // Two logs may have the same name, so the mark of a warm copy does not tell whose it is.
+    // Two logs may have the same name, so the mark of a warm standby does not tell whose it is.
     const bool is_told = log_ == nullptr || signs.had_writer ||
                          signs.canary == CanarySign::kCurrent ||
                          signs.canary == CanarySign::kEarlier;

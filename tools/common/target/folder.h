@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// folder.h — the look at a folder into which a command would write. It changes nothing.
+// folder.h — inspects a folder into which a command would write. It changes nothing.
 //
 // It reads the marks and a sample of 48 files. A copy has the canary too, but with another ctime.
 // So the canary shows the folder in use only if its ctime, or the folder's inode, is the recorded
@@ -17,10 +17,10 @@
 
 namespace kembar::admin {
 
-// Looks at `dir` and at the folders above it. Without a `log`, only the agents' marks count. A
-// folder that does not exist is empty.
+// Inspects `dir` and the folders above it. Without a `log`, only the agents' marks count. A folder
+// that does not exist is empty.
 Result<TargetInspection> LookAtFolder(restore::LogReader* log, const std::string& dir);
-// For a command that clears the folder: it also looks at all below it. `recorded` are the log's
+// For a command that clears the folder: it also inspects all below it. `recorded` are the log's
 // files. With them, it finds a part of the uploads that is mounted under another name.
 Result<TargetInspection> LookThroughFolder(restore::LogReader* log, const std::string& dir,
                                            const std::vector<documents::PlacedDocument>& recorded);
@@ -34,7 +34,7 @@ Status FolderRefusal(const TargetInspection& look, const std::string& dir);
 
 // For a command that puts files of its own into `dir`. An agent must not record or delete them.
 Status CheckFolderIsUnused(restore::LogReader* log, const std::string& dir);
-// For the agent of a warm copy. kInvalid: anybody but this warm copy uses the folder.
+// For the agent of a warm standby. kInvalid: anybody but this warm standby uses the folder.
 Status CheckFolderForWarmCopy(restore::LogReader* log, const std::string& dir);
 // For a repair, which writes into its own office's uploads. It refuses those of another office.
 Result<TargetInspection> LookAtFolderToRepair(restore::LogReader* log, const std::string& dir);

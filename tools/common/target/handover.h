@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// handover.h — what a person tells the agents that record a log's sources: to catch up, to stop,
-// and to give way to another agent. The orders and the answers are items of the log
+// handover.h — an operator's orders to the agents that record a log's sources: to catch up, to
+// stop, and to give way to another agent. The orders and the answers are items of the log
 // (replicator/schema/writer.h), so the log needs a primary. Each function may be called again after
 // it was interrupted.
 //

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// occupant.h — whose a target is. A command learns that from the target itself, before its first
-// change. A name, a path or a host name proves nothing. Each kind of target has one look, and all
-// looks give one of these answers.
+// occupant.h — who uses a restore's target. A command learns that from the target itself, before
+// its first change. A name, a path or a host name proves nothing. Each kind of target has one
+// inspection, and all give one of these answers.
 //
 // Thread-safety: values.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// signs.h — decides whose a folder or a database is, from the signs that a look has found in it.
+// signs.h — decides from an inspection's findings which office owns a folder or a database.
 //
 // Pure.
 #pragma once
@@ -16,7 +16,7 @@ enum class TargetOffice : uint8_t { kUnknown, kThisOffice, kAnotherOffice };
 struct TargetInspection {
   Occupant occupant = Occupant::kNone;
   TargetOffice target_office = TargetOffice::kUnknown;
-  bool warm = false;       // it is a warm copy
+  bool warm = false;       // it is a warm standby
   bool streams = false;    // an agent reads the stream of this database now
   std::string place = {};  // the folder or database of which all this is said
   std::string agent = {};  // the configuration of the strange agent that reads `place`
@@ -58,7 +58,7 @@ struct DatabaseSigns {
   CanarySign canary = CanarySign::kNone;
   bool filled = true;
   bool warm = false;
-  bool at_boundary = false;  // the warm copy stands at a transaction of this log
+  bool at_boundary = false;  // the warm standby stands at a transaction of this log
   bool has_slot = false;     // of any program
   bool has_agent = false;    // it has the slot of an agent
   bool agent_reads = false;  // now
@@ -67,11 +67,11 @@ struct DatabaseSigns {
 };
 // A database is this office's if the log has had its canary, or knows its server and its name.
 // Servers from one image have the same identifier. So while an agent reads the database, the log
-// must also know when its server was started. A warm copy is this office's if it stands at a
+// must also know when its server was started. A warm standby is this office's if it stands at a
 // transaction of this log.
 //
-// Any other database is another office's if it has an agent's slot, if it is a warm copy, or if its
-// canary is kStrange.
+// Any other database is another office's if it has an agent's slot, if it is a warm standby, or if
+// its canary is kStrange.
 TargetInspection JudgeDatabaseSigns(const DatabaseSigns& signs);
 
 }  // namespace kembar::admin

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// start_facts.h — reads what beginning.h must know of the server. It changes nothing.
+// start_facts.h — reads what start_plan.h must know of the server. It changes nothing.
 //
 // Thread-safety: none; it uses the connection and the reader that it is given.
 #pragma once

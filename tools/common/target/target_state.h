@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// target_state.h — how a database or a folder stands to the log. signs.h says whose it is.
+// target_state.h — whether a database or a folder continues the log. signs.h says whose it is.
 //
 // A copy of a machine has its host name, its inodes, its system identifier and its canaries. So a
 // place continues the log only if both of these hold:

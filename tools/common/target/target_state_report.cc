@@ -302,7 +302,7 @@ Result<TargetStateReport> ReadDatabaseTargetState(const client::LogHandle& handl
       ReadInsideDatabase(reader->Strict().get(), question, name, connect, &looker);
   TargetStateReport look = looker.Look();
   if (inside.ok() || !(look.is_writer || looker.signs.marked)) return look;
-  // A takeover must be able to replace a database that is too damaged for a look inside.
+  // A takeover must be able to replace a database that is too damaged to be inspected.
   handle.audience()->Warn(inside);
   look.standing = TargetState::kUntold;
   return look;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// target_state_report.h — the one look that says how a database or a folder stands to the log
+// target_state_report.h — the one inspection of whether a database or a folder continues the log
 // (target_state.h). It changes neither of them.
 //
 // Thread-safety: the functions use the connections that they are given.
@@ -17,14 +17,14 @@
 
 namespace kembar::admin {
 
-// What the look must know beside the place.
+// What the inspection must know beside the place.
 struct TargetStateQuery {
   std::string site, source;
   agent::AgentConfig agent = {};  // of this server
   int agent_process = 0;          // 0: it does not run
   // Whether the agent that has claimed the source lives. It may take some seconds.
   std::function<Result<bool>()> writer_answers = {};
-  std::optional<TargetOffice> target_office = {};  // if the caller has looked already
+  std::optional<TargetOffice> target_office = {};  // if the caller has inspected it already
   // The takeovers of earlier releases left no mark. This says that the journal of one names the
   // place.
   bool in_journal = false;

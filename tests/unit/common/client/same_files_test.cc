@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// In random logs, `package show`, a restore, a proof, a history and a release name the same files.
+// In random logs, `package show`, a restore, a proof, a history and an erasure name the same files.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -189,7 +189,7 @@ TEST(SameFilesTest, AllWalksAgree) {
         ASSERT_TRUE(step > 0 || released[package] == shown);
       }
     }
-    // A release joins rows of different times, so it may warn of one package too many.
+    // An erasure joins rows of different times, so it may warn of one package too many.
     released = log.Released();
     for (const auto& [package, files] : ever) {
       EXPECT_TRUE(std::ranges::includes(released[package], files)) << "seed " << seed;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// copy_order_test.cc — the order of a first copy.
+// copy_order_test.cc — the order of an initial sync.
 #include "tools/common/files/copy_order.h"
 
 #include <gmock/gmock.h>

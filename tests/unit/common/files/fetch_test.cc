@@ -191,7 +191,7 @@ TEST_F(FetchTest, WhatNoNodeHasIsMissing) {
               HasSubstr("chunk 2 of 2: missing at every reachable site"));
 }
 
-// A line that is cut in the middle does not make what is left of the documents look lost.
+// A link that is cut in the middle does not make what is left of the documents look lost.
 TEST_F(FetchTest, WhatANodeThatIsAwayMayHaveIsNotMissing) {
   const Document document = MakeLarge("unknown", 2, {&node_});
   node_.LoseChunk(document.chunks[1]);

@@ -242,7 +242,7 @@ TEST_F(TreeTest, WatcherTellsOfDirectories) {
   const Hints hints = HintsOf(tree, [this] {
     fs::rename(root_ / "d/e", root_ / "f");
     Write("g/h/x", "");
-    // Below a directory that was moved: told under no name of old.
+    // Below a directory that was moved: reported under no name of old.
     Write("f/late", "");
   });
   EXPECT_THAT(hints.directories, UnorderedElementsAre("d/e", "f", "g"));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the judge of a directory expects after a takeover has gone back, and what it does not.
+// What the detector of a directory expects after a takeover has gone back, and what it does not.
 #include "tools/common/incidents/going_back.h"
 
 #include <gtest/gtest.h>
@@ -73,7 +73,7 @@ class GoingBackTest : public testing::Test {
     return {index, static_cast<int64_t>(index) * 1'000'000};
   }
 
-  // A judge that begins at the record `from`, and has read the whole log.
+  // A detector that begins at the record `from`, and has read the whole log.
   std::unique_ptr<Judge> Read(uint64_t from = 1) {
     IncidentRules rules;
     rules.min = 5;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What is much, and what the last good moment is: examples, and properties over random histories.
+// What is much, and what the last good recovery point is: examples, and properties over random
+// histories.
 #include "tools/common/incidents/losses.h"
 
 #include <gtest/gtest.h>
