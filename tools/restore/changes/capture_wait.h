@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // capture_wait.h — waits until the log has all rows that a database has committed so far.
 //
-// The safe moment would take too long: it is reported twice a minute, and waits for large objects.
-// While SPSE works, its next commit proves that the log has come so far. In a quiet database, the
-// agent is asked, as a takeover asks it. That appends one record.
+// Waiting for the recovery point is too slow: it is reported twice a minute, and waits for large
+// objects. While SPSE works, its next commit proves that the log has come so far. In a quiet
+// database, the agent is asked, as a takeover asks it. That appends one record.
 //
 // Thread-safety: none.
 #pragma once

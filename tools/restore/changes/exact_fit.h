@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// exact_fit.h — carries a row through all migrations of its table, without any guess. What
+// exact_fit.h — converts a row through all migrations of its table, without guessing. What
 // capture::RowFit calls unknown at one step stays unknown.
 //
 // Pure.
@@ -23,7 +23,7 @@ struct ExactRow {
 
 class ExactFit {
  public:
-  // `way` must not be empty.
+  // `evolution` must not be empty.
   explicit ExactFit(restore::TableWay way);
 
   ExactRow Apply(capture::Row row) const;

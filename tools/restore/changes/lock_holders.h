@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// lock_holders.h — finds the sessions whose locks keep an undo out, and gets past autovacuum.
+// lock_holders.h — finds the sessions whose locks block an undo, and cancels autovacuum.
 //
 // Thread-safety: the functions use the connection, outside a transaction.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // references.h — finds the rows that an undo must hold back, because they would lose their parent
-// or get a stranger for it. It also checks that the undo changes no other row.
+// row or get a wrong one. It also checks that the undo changes no other row.
 //
 // A row has a parent by a foreign key, or by a rule of the mapping. Many applications declare no
 // foreign keys, so the database alone would accept a bid of a tender that was deleted since.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // row_undo.h — decides what an undo does with one key of one table.
 //
-// It is told each transaction that wrote the key, the oldest first. The result is the same as if
+// It is given each transaction that wrote the key, the oldest first. The result is the same as if
 // the chosen ones were undone one by one, the newest first:
 // - A value goes back only through changes after which no other transaction has changed it. That
 //   holds even if the other one has since set it to the same value again.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// undo_history.h — what the log says of the keys that some changes wrote: their states around these
-// changes, and after each later transaction. All is fitted to the tables of today.
+// undo_history.h — the history of the keys that some changes wrote: their states around these
+// changes, and after each later transaction. All rows are fitted to the current tables.
 //
 // It refuses whatever the log cannot tell.
 //
@@ -71,7 +71,7 @@ class UndoHistory {
 
   const std::map<TableName, TableHistory>& tables() const { return tables_; }
   const std::vector<NamedRow>& inserted() const { return inserted_; }
-  // The rows that were only inserted again, under their new keys (saved_form.h).
+  // The rows that were only inserted again, under their new keys (reinsertions.h).
   const std::vector<NamedRow>& reinserted() const { return reinserted_; }
   // Columns whose earlier values have no place any more, as SCHEMA.TABLE.COLUMN.
   const std::set<std::string>& dropped() const { return dropped_; }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// undo_plan.h — compares the history of an undo with the database, and says what to write.
+// undo_plan.h — compares the history of an undo with the database, and plans the writes.
 //
 // One rule holds for values and for rows: what is certain is written, and the rest is named.
 //

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_trial.h — what a disk keeps of a restored file. A trial file shows that.
+// disk_trial.h — probes whether a disk preserves times, modes and owners.
 //
 // Thread-safety: none; the name of that file is the same for the whole process.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// naming.h — how a restored file gets its name, after it was written under another one.
+// naming.h — renames a restored file from its temporary name to its final one.
 //
 // Thread-safety: may be called from many threads.
 #pragma once

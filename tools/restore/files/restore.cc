@@ -303,7 +303,7 @@ RestoreLimits LimitsOfRestore(size_t documents, const Tree& tree, bool shares_sy
   const size_t descriptors = RaiseDescriptorLimit();
   limits.files_of_sync = std::min(kFilesOfSync, descriptors / 4);
   limits.files_of_run = std::clamp<size_t>(descriptors / 8 / kRunsAtOnce, 1, limits.files_of_run);
-  // The file that it will replace still needs its room.
+  // The file that it will replace still needs its disk space.
   if (struct statvfs room{}; fstatvfs(tree.root(), &room) == 0)
     limits.bytes_of_sync = room.f_bavail * room.f_frsize / 4;
   return limits;

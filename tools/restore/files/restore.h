@@ -43,8 +43,8 @@ struct RestoreRules {
   // `owner` also gets the equal files that are there already, and their directories. He gets the
   // directory of the restore if it holds nothing else.
   bool owner_takes_all = false;
-  // The documents are all that the log has at one moment. So when all of them are there, the
-  // directory also gets that moment's canary file, unless it has a newer one.
+  // The documents are all that the log has at one recovery point. So when all of them are there,
+  // the directory also gets that point's canary file, unless it has a newer one.
   bool whole = false;
   // Owners and modes by the log. It decides instead of `owner`. Null: none. With `whole`, empty
   // directories are made, too, and a directory that holds nothing else is taken as a whole.

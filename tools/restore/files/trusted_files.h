@@ -31,7 +31,8 @@ class FileTrust {
   // For RestoreRules::trusts. It trusts no file that could not be repaired later.
   bool Trusts(const Document& document, const FileFacts& facts);
   // Call it when the restore has given the files away and synced them. It notes them with their new
-  // ctimes. So the agent reads none of them for its moment, and takes another content for damage.
+  // ctimes. So the agent reads none of them for its recovery point, and takes another content for
+  // damage.
   Status NoteRestored(const Tree& tree, const std::vector<PlacedDocument>& documents,
                       const std::vector<Trouble>& failed);
 
@@ -48,7 +49,7 @@ class FileTrust {
 
 struct OwedReport {
   std::vector<std::string> repaired;
-  std::vector<Trouble> damaged;  // these could not be repaired, and are still owed
+  std::vector<Trouble> damaged;  // these could not be repaired, and stay unverified
   uint64_t changed = 0;          // so many were not read, because a program has changed them
 };
 // Reads the files that a takeover has trusted, and that nobody has changed since. After an

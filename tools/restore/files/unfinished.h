@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// unfinished.h — a file that a restore is writing, and the one sync for many such files.
+// unfinished.h — the temporary files of a restore, and one syncfs for many of them.
 //
 // A file gets its name only when it is on the disk. So after a power cut, each file that has a name
 // is whole, and the others are removed by RemoveUnfinished.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// ask.h — makes the plan of a restore with the answers of a node.
+// ask.h — makes the plan of a restore by querying a node.
 //
 // Thread-safety: none.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace kembar::admin {
 
-// Adds what the site from which `handle` reads has said of itself.
+// Adds what the site from which `handle` reads reports about itself.
 Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest request);
 // The request for what was typed after --as-of. `open` are the open incidents.
 Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,

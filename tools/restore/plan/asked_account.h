@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// asked_account.h — computes a RecoveryAccount with the answers of a node of any release.
+// asked_account.h — computes a RecoveryAccount by querying a node of any release.
 //
 // Thread-safety: none.
 #pragma once

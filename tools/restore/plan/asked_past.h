@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// asked_past.h — answers the questions of plan_past.h by calls to a node.
+// asked_past.h — implements PlanLogHistory by gRPC calls to a node.
 //
 // Thread-safety: none.
 #pragma once

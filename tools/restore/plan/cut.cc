@@ -8,7 +8,7 @@
 namespace kembar::admin {
 namespace {
 
-// Adds the boundary to `cuts`, and counts the documents that are missing at that moment. A document
+// Adds the boundary to `cuts`, and counts the documents that are missing at that point. A document
 // is missing if this node lacks one of its chunks, or if a row refers to it and it does not exist.
 Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::vector<Cut>* cuts) {
   Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cut.h — finds moments at which a captured database and its documents can be restored together
+// cut.h — finds recovery points at which a captured database and its documents are consistent
 // (docs/internals/capture.md, "Cuts"). `source` names the database; empty: the only one.
 //
 // Each boundary between two transactions is a cut. A cut is whole if the node has every document

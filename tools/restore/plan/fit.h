@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// fit.h — what a target would lose or change of a plan. Probes supply the facts (probes.h). A fact
-// that is not set is not judged. A warm copy is a target like any other.
+// fit.h — what a restore would lose or change on a target. The facts come from target_probes.h; an
+// unset one is not judged. A warm standby is a target like any other.
 //
 // Pure.
 #pragma once

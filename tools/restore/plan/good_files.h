@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// good_files.h — takes an incident's damage out of the newest files of a plan, and names what that
-// costs.
+// good_files.h — replaces the files that an incident has damaged by good versions in a plan, and
+// reports what that loses.
 //
 // Pure, apart from what the log answers.
 #pragma once

@@ -40,7 +40,7 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
 Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
                      const std::vector<Incident>& open, bool of_files = true);
-// The same for warm copies. They can only be promoted at the moment at which they are held.
+// The same for warm standbys. They can only be promoted at the point at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
 
 // Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// item_versions.h — which versions of a key or a path are a package's own? The application may use
-// both again, after the package has lost them.
+// item_versions.h — finds the versions of a key or a path that belong to a package. The application
+// may reuse both after the package has lost them.
 //
 // Thread-safety: ListVersions uses the reader that it is given. All else is pure.
 #pragma once

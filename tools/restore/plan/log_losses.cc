@@ -20,7 +20,7 @@
 namespace kembar::admin {
 namespace {
 
-// Mere lag only moves the moment.
+// Mere lag only moves the recovery point.
 bool NeedsPerson(const Alarm& alarm) {
   using enum Condition;
   const Condition condition = alarm.condition;
@@ -189,7 +189,7 @@ class LossFinder {
     return {};
   }
 
-  // A table that an unfinished first copy has not read is a part of that loss. It looks like the
+  // A table that an unfinished initial sync has not read is a part of that loss. It looks like the
   // new table of a migration, but any lock may have kept the agent from it.
   Status LeaveToFirstCopy() {
     if (!plan_->database) return {};
@@ -330,7 +330,7 @@ class LossFinder {
     return {};
   }
 
-  // The records after the moment that are restored, because a row leads to them.
+  // The records after the recovery point that are restored, because a row leads to them.
   std::set<uint64_t> LaterFilesTaken() const {
     std::set<uint64_t> taken;
     for (const documents::PlacedDocument& placed : found_.documents) {

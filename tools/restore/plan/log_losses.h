@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// log_losses.h — what a log lacks at the record of a plan, and up to which time it lacks nothing.
+// log_losses.h — what a log lacks at the record of a plan, and its proven recovery point.
 //
 // Pure, apart from what the log answers.
 #pragma once
@@ -11,7 +11,8 @@
 
 namespace kembar::admin {
 
-// The plan has its tables and files. This adds its losses, notes, shortfall and proven moment.
+// The plan has its tables and files. This adds its losses, notes, shortfall and proven recovery
+// point.
 Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan);
 
 // Counts the rows and files of the newest state that were written after the record `index`. `last`

@@ -21,7 +21,7 @@ struct PolicyRow {
   LossKind kind;
   std::string_view id;
   LossOrigin origin;
-  std::array<Policy, 5> of;  // by Restoring
+  std::array<Policy, 5> of;  // by RestoreKind
   bool mended_later = false;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// loss.h — what a restore does not bring, what each command does about that, and how it is shown
+// loss.h — the kinds of data loss in a restore, each command's policy for them, and their text
 // (docs/reference/losses.md).
 //
 // Pure.
@@ -38,7 +38,7 @@ enum class LossKind : uint8_t {
   kPassedOver,
   kSpoiled,
   kNotKnown,
-  // The target shows these (fit.h).
+  // The target shows these (target_losses.h).
   kOlderServer,
   kFormerServer,
   kExtension,
@@ -58,7 +58,7 @@ enum class LossKind : uint8_t {
   // The gate of a takeover shows these.
   kStillWorks,
   kChangedTarget,
-  // Only the result shows these (outcome.h).
+  // Only the result shows these (result_losses.h).
   kRefusedParts,
   kNotValid,
   kLowSequence,
@@ -124,7 +124,7 @@ enum class Policy : uint8_t {
 };
 Policy PolicyOf(LossKind kind, Restoring command);
 
-// Check::what of a lack that ends by itself while the office lives. It raises no alarm.
+// Check::what of a problem that ends by itself while the office runs. It raises no alarm.
 inline constexpr char kPassingLack[] = "passing";
 // The losses with which the command cannot end well.
 std::vector<Check> Obstacles(const Losses& losses, Restoring command, bool accept_loss);

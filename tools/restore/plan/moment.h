@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// moment.h — what --as-of means.
+// moment.h — parses --as-of, and resolves it to a record of the log.
 //
 // Thread-safety: none. The first two functions are pure, except for the machine's time zone.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// moment_documents.h — lists the documents that belong to a moment of the log.
+// moment_documents.h — lists the documents that belong to a recovery point.
 //
 // Pure, apart from what the log answers.
 #pragma once
@@ -19,7 +19,7 @@
 
 namespace kembar::admin {
 
-// A document whose content the sites have agreed to delete.
+// A document whose content the sites have agreed to erase.
 struct ReleasedDocument {
   documents::PlacedDocument placed;
   std::string order;
@@ -33,7 +33,8 @@ inline documents::PlacedDocument PlacedOf(const PastContent& content) {
 
 // What has become of the documents that rows lead to.
 struct Referenced {
-  // The chosen versions that did not live at the moment. They came later, or had ended before.
+  // The chosen versions that did not exist at the recovery point. They came later, or had ended
+  // before.
   std::vector<documents::PlacedDocument> documents = {};
   std::vector<documents::PlacedDocument> passed_over = {};  // living ones whose place those take
   // Documents whose newest version stays away, because its row has not arrived.
@@ -71,7 +72,8 @@ struct DocumentsOfMoment {
 // Returns all versions of these documents, in any order.
 using VersionsByItem = std::map<std::string, std::vector<PastVersion>>;
 Result<VersionsByItem> VersionsOfFiles(PlanPast* past, const std::set<std::string>& items);
-// If the moment cuts a transaction, the rows before it count too, and their sizes and hashes hold.
+// If the snapshot cuts a transaction, the rows before it count too, and their sizes and hashes
+// hold.
 Result<client::Needs> NeedsOfRestoredRows(PlanPast* past, const std::vector<std::string>& packages,
                                           const DocumentsOfMoment& found);
 // `packages` are whole names; none means all.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// outcome.h — in what the result of a restore differs from its plan.
+// outcome.h — how the result of a restore differs from its plan.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// plan_past.h — all that a plan asks of a log. asked_past.h answers by calls to a node.
+// plan_past.h — the queries that a restore plan makes of a log. RemoteLogHistory answers them.
 //
 // Pure: an interface.
 #pragma once
@@ -28,7 +28,7 @@ class PlanPast : public LogPast {
   virtual Result<documents::Places> Places(const v1::AsOf& as_of) = 0;
   // All versions of the documents whose items begin with `prefix`, in any order.
   virtual Status FileVersions(const std::string& prefix, const Each& each) = 0;
-  // The orders by which this site has let contents go, by the records of these contents.
+  // The orders by which this site has erased contents, by the records of these contents.
   virtual std::map<uint64_t, std::string> Released() = 0;
   // Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
   virtual Result<bool> AllRecordsPass(uint64_t from, uint64_t to,

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// probes.h — finds facts of a target for fit.h, and changes nothing. The writers have the probes of
-// values (value_trial.h) and of disks (disk_trial.h).
+// probes.h — probes a target for target_losses.h, read-only. The writers have the probes of values
+// (value_probe.h) and of disks (disk_probe.h).
 //
 // Thread-safety: none.
 #pragma once

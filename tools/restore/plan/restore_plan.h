@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// restore_plan.h — what comes back from a log: the boundary, the proven moment, the tables, one
-// version of each file, and the losses. Rows stay a stream. Every command that restores makes this
-// plan, and carries it out (docs/internals/architecture.md, "The way of a restore").
+// restore_plan.h — what a restore takes from a log: the boundary, the recovery point, the tables,
+// one version of each file, and the losses. Rows stay a stream. Every command that restores makes
+// this plan, and carries it out (docs/internals/architecture.md, "The way of a restore").
 //
 // Pure, apart from what the log answers.
 #pragma once
@@ -28,7 +28,7 @@ struct DatabaseCopy {
   restore::Migration migration = {};
   restore::Unknowns unknowns = {};
   capture::DatabaseOffice office = {};
-  int oldest_version = 0;  // of all servers that it has had, also after the moment; 0: not known
+  int oldest_version = 0;  // of all servers that it has had, also later ones; 0: not known
 
   const std::string& source() const { return captured.boundary.source; }
 };
@@ -88,7 +88,7 @@ struct PlanRequest {
   bool seeks_repairs = false;     // no further row or file will come, so `shortfall` is judged
   uint64_t good_files = 0;    // damaged files go back to this record (good_files.h); 0: none does
   bool is_last_good = false;  // `as_of` is the last good record of an incident
-  // What the site says of itself.
+  // What the site reports about itself.
   uint64_t last = 0;
   int64_t safe_until_us = 0;
   bool lacks_contents = false;

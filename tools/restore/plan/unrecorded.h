@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// unrecorded.h — the sources at which SPSE may work, while the log gets nothing of that.
+// unrecorded.h — finds the sources whose new data is not being captured.
 //
 // Pure, apart from what the log answers.
 #pragma once

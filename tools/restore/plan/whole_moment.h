@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// whole_moment.h — the last record before a migration that is only half in the log.
+// whole_moment.h — the last recovery point before a partly captured migration.
 //
 // Pure, apart from what the log answers.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// dependents.h — the rows that hang on a package by foreign keys, although the mapping does not
-// name their tables. The database deletes them with the package, so they must come back with it.
+// dependents.h — the rows tied to a package by foreign keys, although the mapping does not name
+// their tables. The database deletes them with the package, so they must come back with it.
 //
 // Thread-safety: the function uses the reader it is given.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// documents_at_paths.cc — see package_past.h: finds the documents of `restore documents --path`.
+// documents_at_paths.cc — see wanted_package.h: finds the documents of `restore documents --path`.
 #include <algorithm>
 #include <filesystem>
 #include <iterator>

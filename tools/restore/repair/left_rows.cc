@@ -19,7 +19,7 @@ constexpr int64_t kStepsApartUs = 10'000'000;
 // Each of these rows costs a call.
 constexpr size_t kRowsLookedUpMax = 2'000;
 
-// The first record of the last transaction that began at this moment or before.
+// The first record of the last transaction that began at this time or before.
 Result<uint64_t> TransactionStart(restore::LogReader* log, const v1::AsOf& as_of,
                                   const std::string& source) {
   const Result<restore::Boundary> boundary = restore::FindBoundary(log, as_of, source);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// left_rows.h — reads from the log what was deleted with a package, and does not come back with it.
+// left_rows.h — finds the rows that were deleted with a package, but are not restored with it.
 //
 // Thread-safety: the function uses the node and the reader that it is given.
 #pragma once

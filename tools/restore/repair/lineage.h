@@ -2,7 +2,7 @@
 // lineage.h — follows a table through all migrations that a log has recorded.
 //
 // Within one database a table is known by its OID. Where that ends, as after a takeover, a dump or
-// a rebuild of the table, the line goes on by its name.
+// a rebuild of the table, it is followed by its name.
 //
 // Thread-safety: functions use the reader they are given. All others are pure.
 #pragma once
@@ -24,7 +24,7 @@ using TableShapes = std::map<TableName, capture::TableShape>;
 // Reads the tables that can hold rows. Call it before FindNames, which changes the names of types.
 Result<TableShapes> ReadTableShapes(postgres::Connection* connection);
 
-// One shape on the way of a table.
+// One shape in the evolution of a table.
 struct TableStage {
   enum class Kind : uint8_t {
     kLogged,
@@ -51,7 +51,7 @@ class Lineage {
                      uint64_t index, uint64_t until) const;
   // The stages from `first` to one of the `present` tables. Empty: the table is gone.
   TableWay Follow(const TableStage& first, const TableShapes& present) const;
-  // The ways of all tables that the log had at `index`, and that are not gone.
+  // The evolutions of all tables that the log had at `index`, and that are not gone.
   std::vector<TableWay> FollowAll(uint64_t index, const TableShapes& present) const;
   // The record with which the stage began to change; 0: there is none.
   uint64_t EndOf(const TableStage& stage) const;
@@ -85,7 +85,7 @@ Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes);
 // The names that these columns of the last stage had in the first. Nothing: one was not there.
 std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
                                                       std::vector<std::string> columns);
-// Gives the database's foreign keys the names at the beginning of `ways`.
+// Gives the database's foreign keys the names at the beginning of `evolutions`.
 std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableWay>& ways,
                                              std::vector<postgres::ForeignKey> keys);
 

@@ -53,7 +53,7 @@ struct OldRow {
 class OldRows {
  public:
   // All arguments must outlive it. A table of `named` also takes the rows of an equal table that
-  // was renamed to make room for it.
+  // was renamed to free its name.
   OldRows(postgres::Connection* connection, LogReader* log, const Lineage& lineage,
           const TableShapes& present, const GivenValues& given, const std::set<TableName>& named,
           bool overwrite)

@@ -303,7 +303,8 @@ class WantedFinder {
     return documents_[document];
   }
 
-  // Takes the newest version until the moment and until `last`, even if it was deleted since.
+  // Takes the newest version up to the restore target and up to `last`, even if it was deleted
+  // since.
   void AddRow(const std::string& item, const Versions& versions, uint64_t last) {
     const Version* const put = NewestPut(versions, AtIndex(std::min(last, rows_as_of_.index())));
     if (put == nullptr || wanted_.rows.contains(item)) return;
@@ -430,7 +431,7 @@ class WantedFinder {
       rows.push_back(row.put);
       if (wanted_.rules.earlier != 0 && row.until == UINT64_MAX) living.push_back(row.put);
     }
-    // What hangs on the rest of the package is still its own, even if it was written anew.
+    // What hangs on the rest of the package is still its own, even if it was written again.
     if (!living.empty())
       RETURN_IF_ERROR(AddChildren(wish, std::move(living), rows_as_of_.index(), {}));
     const uint64_t index = wanted_.before_rows;
@@ -546,7 +547,7 @@ Result<Json> DeletionJson(const client::LogHandle& handle, const std::string& pa
   std::ranges::sort(deletion.items, {}, &restore::ItemChange::index);
   const restore::ItemChange& first = deletion.items.front();
   std::string command = ApplicationCommand("restore package " + ShellWord(package));
-  // While an incident is open, a restore must be told its moment.
+  // While an incident is open, a restore needs an explicit restore target.
   ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
   if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
     command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_past.h — reads from the log what a package has lost, and what must be there when it is
-// back (page 10 of the guide).
+// package_past.h — reads from the log what a package has lost, and what its restore must bring back
+// (page 10 of the guide).
 //
 // Thread-safety: none.
 #pragma once
@@ -31,7 +31,7 @@ std::string ShownItem(const std::string& item);
 
 struct WantedPackage {
   // Its `dangling` files are what the package needs, and the log never had. Its places are those of
-  // a moment at which the deleted documents were there.
+  // a recovery point at which the deleted documents were there.
   RestorePlan plan;
   restore::RowHistories rows;
   restore::RowRules rules;  // has what the log says, but no choice of the person

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_takers.h — finds the paths, and the numbers in tables of files, that other packages have
-// taken from one package. The log holds these outside all packages, and only rows lead to them.
+// package_takers.h — finds the paths, and the numbers in tables of files, of one package that other
+// packages have reused. The log holds these outside all packages, and only rows lead to them.
 //
 // Thread-safety: none.
 #pragma once
@@ -22,7 +22,7 @@ class PackageTakers {
   PackageTakers(const restore::LogReader& log, std::string package)
       : log_(log), package_(std::move(package)) {}
 
-  // Notes until when the package had the item. The latest moment counts.
+  // Notes until when the package had the item. The latest time counts.
   void NoteHeld(const std::string& item, const HeldUntil& until);
   HeldUntil Held(const std::string& item) const;
 

@@ -11,7 +11,7 @@
 namespace kembar::restore {
 namespace {
 
-// A table may have had another name at that moment.
+// A table may have had another name at that recovery point.
 Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, LogReader* log,
                                              uint64_t index, const std::set<TableName>& tables) {
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));

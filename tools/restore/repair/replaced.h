@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// replaced.h — what a repair costs. Its target is in use, and keeps all later work that the repair
-// does not replace (docs/reference/losses.md).
+// replaced.h — what a repair overwrites. Its target is in use, and keeps all later work that the
+// repair does not replace (docs/reference/losses.md).
 //
 // Pure, apart from what the log answers.
 #pragma once

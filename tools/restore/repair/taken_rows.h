@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// taken_rows.h — finds the keys of a repair that other packages have taken, and what hangs on them.
+// taken_rows.h — finds the keys of a repair that other packages have reused, and their dependents.
 //
 // The database itself says whose a row is, because the log may not have seen that row yet.
 //

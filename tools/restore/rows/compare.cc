@@ -208,7 +208,7 @@ class Comparer {
       const Status piled = PileUp(floats, rounds, &piles);
       if (piles.trouble().ok()) return piled.ok() ? LookAtPiles(rounds, &piles) : piled;
     }
-    // Without room for the piles, each round reads both sides.
+    // Without disk space for the piles, each round reads both sides.
     for (uint64_t round = 0; round < rounds; ++round) {
       Payloads here;
       RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {

@@ -44,7 +44,7 @@ class RowSums {
   Part At(size_t at) const;
 
   std::vector<Part> parts_ = std::vector<Part>(kParts);
-  // The last row waits here, while the processor fetches its part from memory.
+  // The last row waits here, while the CPU fetches its part from memory.
   Part last_;
   size_t last_at_ = 0;
 };

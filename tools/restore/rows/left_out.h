@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // left_out.h — kembar-left-out.sql: the SQL of what a server has refused, to be run after the
-// causes are mended.
+// causes are fixed.
 //
-// The log stays data in this file, too. What the guard of objects.h has stopped is only a comment.
-// All other SQL stands in quotes whose mark no log can know. So psql hands it to the server unread,
-// and finds none of its own commands or variables in it.
+// The log stays data in this file, too. What the guard of schema_objects.h has stopped is only a
+// comment. All other SQL stands in quotes whose mark no log can know. So psql hands it to the
+// server unread, and finds none of its own commands or variables in it.
 //
 // Thread-safety: none.
 #pragma once

@@ -165,7 +165,7 @@ class MigrationPlanner {
     }
   }
 
-  // The log has no complete copy of this table. It may be the new home of rows that the log had.
+  // The log has no complete copy of this table. It may now hold rows that the log had.
   void NoteUnread(const ChangingTable& table, const TableName& name) {
     plan_.drops_are_doubtful = true;
     if (!table.target) return;
@@ -347,7 +347,7 @@ Result<Migration> ReadMigration(LogReader* log, const Captured& captured) {
   Migration plan{.by_name = captured.incomplete};
   for (const TableName& name : captured.incomplete) {
     plan.unknown[name].insert("");
-    plan.since[name] = 1;  // no earlier moment is known to be whole
+    plan.since[name] = 1;  // no earlier point is known to be whole
   }
   return plan;
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// migration.h — reads a database at a moment at which the agent has not yet copied the tables that
-// a migration has changed.
+// migration.h — reads a database at a recovery point at which the agent has not yet copied the
+// tables that a migration has changed.
 //
 // The log then has rows of several shapes, and under former names and keys. Its SQL may be older or
 // newer than any of them. A restore creates the tables of that SQL, so the rows are fitted to these
-// (docs/internals/capture.md). At any other moment nothing is fitted, and nothing more is read.
+// (docs/internals/capture.md). At other points nothing is fitted or read in addition.
 //
 // Thread-safety: functions use the reader they are given.
 #pragma once
@@ -47,7 +47,7 @@ struct Migration {
   std::set<TableName> moved = {};    // the rows under these names are not restored as they are
   std::set<TableName> current = {};  // those of them whose next rows need no fitting
   std::set<TableName> by_name = {};  // their identity is not known, or has ended
-  ColumnsByTable unknown = {};       // what is certain to be unknown without a look at the rows
+  ColumnsByTable unknown = {};       // what is certain to be unknown without reading the rows
   bool drops_are_doubtful = false;   // dropped values may have moved to rows that the log lacks
   std::map<TableName, uint64_t> since = {};  // the record with which each name began to change
 
@@ -82,7 +82,7 @@ struct FitReport {
 using EachDoubtful = std::function<Status(const capture::TableShape&, Version,
                                           const std::set<std::string>& columns)>;
 // Lists the rows of `query` as they are restored. It must ask for all rows at the migration's
-// moment. If `doubtful` is set, it gets the rows with unknown values instead of `each`.
+// boundary. If `doubtful` is set, it gets the rows with unknown values instead of `each`.
 Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
                                  const LogReader::EachVersion& each,
                                  const EachDoubtful& doubtful = {});
@@ -91,7 +91,7 @@ Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
                                     const LogReader::EachVersion& each,
                                     const EachDoubtful& doubtful = {});
 
-// The values that the log does not know at a moment.
+// The values that the log does not know at a recovery point.
 struct Unknowns {
   ColumnsByTable values = {};
   uint64_t since = 0;  // with `values`: the record with which their tables began to change

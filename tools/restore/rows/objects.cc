@@ -142,7 +142,7 @@ Status SetRoleInDatabase(postgres::Connection* connection, std::string sql) {
                              {Text(before.at(0)[1])});
 }
 
-// Runs the SQL with Try. Forbidden SQL is reported like a refusal by the server.
+// Runs the SQL with TryInSavepoint. Forbidden SQL is reported like a refusal by the server.
 Result<std::optional<RefusedPart>> TrySchemaSql(postgres::Connection* connection,
                                                 const std::string& sql) {
   if (const Status allowed = CheckSchemaSql(sql); !allowed.ok()) {

@@ -30,7 +30,7 @@ bool IsForOtherRole(const SchemaObject& object, const MadeRoles& made) {
 }
 
 // A plain role may give an object only to a role that could have created it. So the roles get that
-// right for a moment.
+// right briefly.
 Status GiveWithLentRights(postgres::Connection* connection, const std::vector<SchemaObject>& owners,
                           const OnRefused& on_refused) {
   ASSIGN_OR_RETURN(

@@ -13,7 +13,7 @@ Result<Restored> WriteAllRows(postgres::Connection* connection, ConnectionPool* 
                               LogReader* log, const Captured& captured, const Migration& migration,
                               const RestoreOptions& options, const OnProgress& progress) {
   ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
-  // Skip the sink's own tables, which stay when its database is filled again.
+  // Skip the standby's own tables, which stay when its database is filled again.
   std::erase_if(tables, [&](const postgres::TableInfo& table) {
     return IsOwn(table.shape.name) && !captured.tables.contains(table.shape.name);
   });

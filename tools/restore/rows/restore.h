@@ -22,8 +22,8 @@ struct RestoreOptions {
   bool roles = false;         // also creates roles, and sets owners and privileges
   bool trust_schema = false;  // allows a role that CheckRole refuses
   OnRefused on_refused;
-  // A sink will continue to write. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin
-  // of the sequences are applied only when the standby is promoted.
+  // It becomes a warm standby. So owners, privileges, FORCE ROW LEVEL SECURITY and the margin of
+  // the sequences are applied only when the standby is promoted.
   bool standby = false;
   MadeRoles made_roles = {};  // with `roles`
   bool strict = false;        // no refused value is emptied, so its row is refused
@@ -52,7 +52,7 @@ Result<Restored> RestoreDatabaseInParallel(LogReader* log, const Captured& captu
 Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
 
 // Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
-// connection finds names without a schema (objects.h).
+// connection finds names without a schema (schema_objects.h).
 Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
                               const Captured& captured, const Migration& migration,
                               const RestoreOptions& options, const OnProgress& progress);

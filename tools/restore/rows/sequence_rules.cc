@@ -20,7 +20,7 @@ int64_t MarginOf(const std::vector<int64_t>& values, int64_t increment, uint64_t
   constexpr uint64_t kReserve = 3;
   uint64_t pace = std::min<uint64_t>(changes, kMarginMax);
   for (size_t i = 1; i < values.size(); ++i) {
-    if ((values[i - 1] > values[i]) != (increment > 0)) continue;  // it has begun anew
+    if ((values[i - 1] > values[i]) != (increment > 0)) continue;  // it has restarted
     const uint64_t step = NumbersApart(values[i - 1], values[i]) / NumbersApart(increment, 0);
     if (step <= kPaceMax) pace = std::max(pace, step);
   }

@@ -51,7 +51,7 @@ struct FedColumn {
   std::string name, formula;  // see FeedingOf
   int64_t increment = 1, highest = 0;
   bool numeric = false;
-  bool unique = false;  // by itself, so its numbers cannot begin anew while the old rows stay
+  bool unique = false;  // by itself, so its numbers cannot restart while the old rows stay
   bool cycles = false;
 
   bool IsPlain() const { return numeric && FeedingOf(formula) == Feeding::kPlain; }
@@ -151,7 +151,8 @@ Result<SequencePasts> ReadSequencePasts(LogReader* log, const v1::AsOf& as_of, u
   RETURN_IF_ERROR(log->List(query, [&pasts](const Version& version) {
     const ItemName name = ParseItem(version.item);
     const Result<capture::SequenceState> state = capture::DecodeSequence(version.payload);
-    // ReadCaptured reports a wrong record of the restored moment. Any other one only tells nothing.
+    // ReadCaptured reports a wrong record of the restored boundary. Any other one only tells
+    // nothing.
     if (name.kind != ItemKind::kSequence || !state.ok()) return Status::Ok();
     const auto past = pasts.try_emplace(name.table, SequencePast{*state, version.index, {}}).first;
     past->second.values.push_back(WholePart(state->last_value));
@@ -298,7 +299,7 @@ class SequenceContinuer {
           return Status::Ok();
         }));
     std::set<std::string> prefixes;
-    // But an unread table may still have the rows from before its sequence began anew.
+    // But an unread table may still have the rows from before its sequence restarted.
     const uint64_t recorded =
         captured_.incomplete.contains(table.name) ? 0 : pasts_[column.sequence].index;
     for (const auto& [item, number] : ahead) {
@@ -376,7 +377,7 @@ Result<int64_t> NeededForRows(postgres::Connection* connection, const FedColumn&
     ASSIGN_OR_RETURN(const postgres::Value end, EndOfRun(connection, column, kRunGap));
     return end ? std::max(needed, WholePart(*end)) : needed;
   }
-  // If other rows are ahead too, the application has let its numbers begin anew.
+  // If other rows are ahead too, the application has restarted its numbers.
   ASSIGN_OR_RETURN(const postgres::Value all,
                    connection->QueryValue("SELECT count(*) FROM " + QuoteTable(column.table) +
                                           " WHERE " + NumbersAhead(column, last)));

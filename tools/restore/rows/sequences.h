@@ -5,7 +5,7 @@
 // were used since. The highest value of a column does not tell that: it may be reserved, computed,
 // or of last year (docs/more/restore.md, "Sequences").
 //
-// These functions also set the search path (FindNames in objects.h), because defaults need it.
+// These functions also set the search path (schema_objects.h), because defaults need it.
 //
 // Thread-safety: call these functions only on the thread that owns the connection.
 #pragma once

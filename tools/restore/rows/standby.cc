@@ -13,7 +13,7 @@
 namespace kembar::restore {
 namespace {
 
-// The number spells "kembar". The lock lets only one sink at a time work on a database.
+// The number spells "kembar". The lock lets only one DatabaseStandby at a time work on a database.
 constexpr char kLock[] = "SELECT pg_try_advisory_lock(118016253682034)";
 
 // Returns the SQL that drops the objects of a schema, with NULL for objects of an extension. An
@@ -70,8 +70,8 @@ Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest,
                 Msg("does its agent run? --accept-behind promotes it without the missing data"));
 }
 
-// Nobody watches a sink. So its role may have even less than that of a restore: above all, not the
-// rights of an application that runs on the same server.
+// Nobody watches a standby. So its role may have even less than that of a restore: above all, not
+// the rights of an application that runs on the same server.
 Status CheckUnattendedRole(postgres::Connection* connection) {
   RETURN_IF_ERROR(CheckRole(connection));
   if (OwnIdentity() == nullptr) return {};
@@ -204,7 +204,7 @@ Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection) {
   std::vector<RefusedPart> left_out;
   ASSIGN_OR_RETURN(const postgres::Value there,
                    connection->QueryValue("SELECT to_regclass('kembar.sink_left_out')"));
-  if (!there) return left_out;  // the sink of log format 1 left nothing out
+  if (!there) return left_out;  // a standby of log format 1 left nothing out
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    connection->Query(
                        "SELECT type, name, sql, reason FROM kembar.sink_left_out ORDER BY number"));
@@ -258,13 +258,13 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
   RETURN_IF_ERROR(WaitUntilInSync(connection.get(), newest, held, options));
   RETURN_IF_ERROR(FinishUnlinking(connection.get()));
-  // The lock waits for the sink's current transaction, and keeps it from starting another.
+  // The lock waits for the standby's current transaction, and keeps it from starting another.
   RETURN_IF_ERROR(connection->Execute("BEGIN; LOCK TABLE kembar.sink_position"));
   ASSIGN_OR_RETURN(const uint64_t index, StandbyIndex(connection.get(), newest.source));
   ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, AtIndex(index), newest.source));
   Promoted promoted{.boundary = captured.boundary};
   ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection.get()));
-  // The sink ends when it does not find its position, and no sink starts here again.
+  // DatabaseStandby exits when it does not find its position, and never starts here again.
   RETURN_IF_ERROR(
       connection->Execute("DROP TABLE IF EXISTS kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(MarkKeptRows(connection.get(), log, newest.source));

@@ -17,22 +17,23 @@
 
 namespace kembar::restore {
 
-// Connects with triggers and foreign keys switched off, and locks other sinks out of this database.
+// Connects with triggers and foreign keys switched off, and locks out any other DatabaseStandby.
 // kInvalid: the DSN is wrong. kDenied: its role has too many rights.
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn);
 // Switches triggers off for this connection. Fails if its role has too few rights, or too many.
 Status TakeSinkRole(postgres::Connection* connection);
 
 Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source);
-// Begins a transaction, and reserves the database for the sink until it ends. kPrecondition: the
-// database is not at `position`. Only this sink moves the position, so the database was taken away
+// Begins a transaction, and reserves the database for the caller until it ends. kPrecondition: the
+// database is not at `position`. Only the caller moves the position, so the database was taken away
 // from it.
 Status BeginAt(postgres::Connection* connection, const std::string& source,
                const SinkPosition& position);
 // Sets the position to `boundary`, and commits.
 Status CommitAt(postgres::Connection* connection, const Boundary& boundary);
 
-// Creates the sink's tables if necessary, and saves what the server refused during a filling.
+// Creates the standby's own tables if necessary, and saves what the server refused during a
+// filling.
 Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out);
 // The comment of kembar.sink_position names the log. kExists: it names another one.
 Status CheckFollowsLog(postgres::Connection* connection, const std::string& log);
@@ -50,8 +51,8 @@ Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connec
 
 struct PromoteOptions {
   std::string dsn;
-  std::string source;   // empty: the newest source
-  v1::AsOf as_of = {};  // the last good moment, at which it must stand; unset: the newest
+  std::string source;              // empty: the newest source
+  v1::AsOf as_of = {};             // the last good record, where it must be; unset: the newest
   client::Millis timeout{60'000};  // how long the standby may take to catch up
   bool accept_behind = false;      // promote it even if it is still behind after that time
   bool trust_schema = false;       // allows a role that CheckRole refuses
@@ -62,10 +63,10 @@ struct Promoted {
   Boundary boundary;       // the last transaction that the database contains
   uint64_t sequences = 0;  // how many sequences were set
 };
-// Waits until the database has everything that the log has. Then it takes the database away from
-// the sink, sets its sequences, tries again what was left out, fills its materialized views, and
-// creates roles, owners and privileges as at the source, in one transaction. kPrecondition: the
-// database stays behind the log.
+// Waits until the database has everything that the log has. Then it detaches the database from the
+// log, sets its sequences, tries again what was left out, fills its materialized views, and creates
+// roles, owners and privileges as at the source, in one transaction. kPrecondition: the database
+// stays behind the log.
 Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options);
 
 }  // namespace kembar::restore

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// stopping_settings.h — finds the settings of a server with which SPSE could save nothing there.
-// Kembar's own sessions do without them, so a restore would not show them.
+// stopping_settings.h — finds the PostgreSQL settings that would block all writes of SPSE. Kembar's
+// own sessions do without them, so a restore would not show them.
 #pragma once
 
 #include <vector>

@@ -8,7 +8,7 @@
 namespace kembar::restore {
 namespace {
 
-// A server with the default settings has room for 6,400 locks, for all of its sessions together.
+// A server with the default settings can hold 6,400 locks, for all of its sessions together.
 constexpr size_t kUnlinksAtOnce = 200;
 
 // 131072 opens an object for writing. OFFSET 0 keeps the steps in their order.
@@ -63,7 +63,7 @@ Status FinishUnlinking(postgres::Connection* connection) {
   if (!listed) return {};
   Result<bool> more = true;
   while (more.ok() && *more) more = UnlinkSome(connection);
-  // The sink and a promotion may do this at the same time. Then the faster one drops the table.
+  // The standby and a promotion may do this at the same time. Then the faster one drops the table.
   if (!more.ok() && connection->sqlstate() != "42P01") return more.status();
   return connection->Execute("DROP TABLE IF EXISTS kembar.sink_to_unlink");
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // unlinker.h — deletes any number of large objects of a standby database.
 //
-// A deleted large object holds a lock until its transaction ends, and a server has room for only a
-// few thousand locks. To empty an object takes no lock. So the transaction empties them all. If
-// they are few, it deletes them, too. Otherwise it lists them in the table kembar.sink_to_unlink,
-// and later transactions delete them. That table exists only meanwhile, and survives a crash.
+// A deleted large object holds a lock until its transaction ends, and a server can hold only a few
+// thousand locks. To empty an object takes no lock. So the transaction empties them all. If they
+// are few, it deletes them, too. Otherwise it lists them in the table kembar.sink_to_unlink, and
+// later transactions delete them. That table exists only meanwhile, and survives a crash.
 //
 // Thread-safety: call these functions only on the thread that owns the connection.
 #pragma once

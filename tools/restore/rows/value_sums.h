@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// value_sums.h — tells in which columns two heaps of rows differ, without pairing the rows. A
+// value_sums.h — tells in which columns two sets of rows differ, without pairing the rows. A
 // changed row cannot be paired if it has no key, or another one.
 //
 // Pure.

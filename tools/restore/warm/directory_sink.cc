@@ -193,7 +193,7 @@ class DirectorySink::Session {
     return Stand(trusted, &claim);
   }
 
-  // Reads the records after the last good moment.
+  // Reads the records after the last good record.
   Status TakeNewFiles() {
     auto request = client::RequestFor<v1::ReadRequest>(found_.log);
     request.set_from(last_good_);
@@ -337,7 +337,7 @@ class DirectorySink::Session {
     return absent.empty() ? Status() : ForgetReleased(absent);
   }
 
-  // A copy that stays at a past moment may want a content that is gone on purpose. It does not wait
+  // A standby that is held at an earlier point may want a content that was erased. It does not wait
   // for it, and keeps no other version under its name.
   Status ForgetReleased(const std::map<uint64_t, std::string>& absent) {
     ASSIGN_OR_RETURN(const ReleasedContents released,

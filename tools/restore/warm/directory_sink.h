@@ -6,7 +6,7 @@
 // stays in the directory; the document is counted and tried again. If too many files were deleted
 // at once, an operator must confirm it, as at the source (source.h).
 //
-// After a crash, the sink does not read files whose size, mode and time are right, unless their
+// After a crash, the standby does not read files whose size, mode and time are right, unless their
 // record is newer than the index in the claim.
 //
 // Thread-safety: only one call of Run may be active. Any thread may call status().
@@ -37,7 +37,7 @@ struct DirectorySinkStatus : client::StandbyStatus {
   uint64_t deleted = 0;  // files that this process deleted
 };
 
-// The capture that the sink follows, and the node from which it reads.
+// The capture that the standby follows, and the node from which it reads.
 struct FoundCapture {
   std::shared_ptr<client::NodeStubs> node;
   std::string log;
@@ -69,7 +69,7 @@ class DirectorySink : public client::StandbyKeeper<DirectorySinkStatus> {
       : options_(std::move(options)), find_(std::move(find)) {}
 
   // Runs until `stop`, or until an error that no retry can solve: the directory belongs to somebody
-  // else or was taken away from the sink, or it is not clear which capture is meant.
+  // else or was detached from the standby, or it is not clear which capture is meant.
   Status Run(const std::stop_token& stop);
 
  private:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// next_filling.h — decides whether a warm database should be filled again at a moment.
+// next_filling.h — decides whether a warm standby database can be refilled at a boundary.
 //
 // A migration reaches the log in steps: the new columns, their SQL, and the copy of the changed
 // tables. A filling that comes too early replaces whole tables by ones that lack columns or rows.
@@ -19,14 +19,14 @@ class NextFilling {
   NextFilling(LogReader* log, const Captured* before, bool sql_to_come)
       : log_(log), before_(before), sql_to_come_(sql_to_come) {}
 
-  // True: the log has the awaited SQL at that moment, and it knows all values.
+  // True: the log has the awaited SQL at that boundary, and it knows all values.
   Result<bool> IsReady(const Captured& now);
 
  private:
   LogReader* const log_;
   const Captured* const before_;
   const bool sql_to_come_;
-  std::optional<Captured> unknown_at_;  // the last moment at which unknown values were found
+  std::optional<Captured> unknown_at_;  // the last boundary at which unknown values were found
 };
 
 }  // namespace kembar::restore

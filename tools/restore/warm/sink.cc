@@ -22,7 +22,7 @@
 namespace kembar::restore {
 namespace {
 
-// How long the sink waits for the rest of a migration before it fills the database without it.
+// How long the standby waits for the rest of a migration before it fills the database without it.
 constexpr client::Millis kSchemaWait{120'000};
 
 // Whether one row alone does not fit: by its data, its names, a check or NOT NULL. Then it has come
@@ -355,7 +355,7 @@ class Sink::Session {
                                                           : "the schema has changed: ") +
                                            change.why);
     const Captured& before = applier_->captured();
-    Captured refused;  // the last moment whose rows did not fit its SQL
+    Captured refused;  // the last boundary whose rows did not fit its SQL
     std::optional<NextFilling> filling(std::in_place, log_.get(), &before, change.sql_to_come);
     do {
       ASSIGN_OR_RETURN(const Boundary newest, AskNewest());

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // sink.h — keeps a warm standby database up to date from a log, transaction by transaction.
 //
-// The sink first fills an empty database. Then it applies each transaction of the source as one
-// transaction, which also updates kembar.sink_position. So after any crash, the sink continues
-// exactly where it stopped. When the schema changes, the sink drops the captured schemas and fills
-// them again in one transaction. Readers wait meanwhile.
+// It first fills an empty database. Then it applies each transaction of the source as one
+// transaction, which also updates kembar.sink_position. So after any crash, it continues exactly
+// where it stopped. When the schema changes, it drops the captured schemas and fills them again in
+// one transaction. Readers wait meanwhile.
 //
 // Each night it compares the database with the log, and fills it again if somebody has changed it.
 //
-// Deleting the row in kembar.sink_position takes the database away from the sink permanently: the
-// sink ends, and no sink starts on a database that is not empty.
+// Deleting the row in kembar.sink_position detaches the database permanently: Run returns, and it
+// never starts on a database that is not empty.
 //
 // Thread-safety: only one call of Run may be active. Any thread may call status().
 #pragma once
@@ -26,7 +26,7 @@ namespace kembar::restore {
 
 struct SinkStatus : client::StandbyStatus {
   int64_t applied_time_us = 0;  // when the source committed the last applied transaction
-  uint64_t newest_index = 0;    // the log's newest boundary, when the sink last asked
+  uint64_t newest_index = 0;    // the log's newest boundary, when it was last polled
   int64_t newest_time_us = 0;   // when the source committed that transaction
   uint64_t transactions = 0;    // how many transactions this process has applied
   uint64_t fillings = 0;        // how often this process has filled the database
@@ -45,7 +45,7 @@ class Sink : public client::StandbyKeeper<SinkStatus> {
   Sink(std::string dsn, std::string source, OpenLog open_log);
 
   // Runs until `stop`, or until an error that no retry can solve: the database holds other data or
-  // was taken away from the sink, the DSN is wrong, or the log or source is ambiguous.
+  // was detached, the DSN is wrong, or the log or source is ambiguous.
   Status Run(const std::stop_token& stop);
 
  private:

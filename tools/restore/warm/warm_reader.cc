@@ -41,7 +41,7 @@ Status WarmReader::NoteRestored(const Tree& tree, const Document& document, bool
   return notes_->SaveNowAndThen(tree);
 }
 
-// A file that looks different is replaced by the sink anyway.
+// A file that looks different is replaced by the standby anyway.
 void WarmReader::OpenNext(const Tree& tree, const Documents& documents, int64_t now_s) {
   const auto wanted = documents.find(due_.back());
   due_.pop_back();

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// warm_reader.h — reads each file of a warm directory again every week, and keeps the notes on
-// which a takeover relies (checked_files.h).
+// warm_reader.h — scrubs each file of a warm standby directory weekly, and keeps the notes on which
+// a takeover relies (checked_files.h).
 //
-// Thread-safety: none; used by the thread of its sink. The sink holds its claim during the calls
-// that return a Status, because these write.
+// Thread-safety: none; used by the thread of its DirectoryStandby, which holds its claim during the
+// calls that return a Status, because these write.
 #pragma once
 
 #include <cstdint>
@@ -20,9 +20,9 @@ class WarmReader {
  public:
   // Finds the files that are due. Call it first, and then every few minutes.
   void Plan(const Tree& tree, const Documents& documents, const TreeScan& scan, int64_t now_s);
-  // The sink has `written` and synced this file, or else has found it there.
+  // The standby has `written` and synced this file, or else has found it there.
   Status NoteRestored(const Tree& tree, const Document& document, bool written, int64_t now_s);
-  // Reads for a moment, unless it rests. Returns the files that are damaged.
+  // Reads briefly, unless it rests. Returns the files that are damaged.
   std::vector<std::string> Continue(const Tree& tree, const Documents& documents, int64_t now_s);
   Status Save(const Tree& tree) { return notes_->Save(tree); }
   bool idle() const { return due_.empty() && !reading_; }
