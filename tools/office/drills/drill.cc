@@ -308,7 +308,7 @@ Result<std::string> SiteToTry(const client::LogHandle& handle) {
 Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const std::string site, SiteToTry(handle));
   Drilled done;
-  {  // all that was restored is deleted before the record needs room
+  {  // all that was restored is deleted before the record needs disk space
     Driller driller(handle.At(site), options);
     ASSIGN_OR_RETURN(done.drill, driller.Run());
     done.losses = driller.losses();

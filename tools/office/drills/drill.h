@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill.h — tries a restore with the code of a takeover (docs/more/drill.md).
+// drill.h — runs a restore test with the code of a takeover (docs/more/drill.md).
 //
 // Thread-safety: none.
 #pragma once

@@ -13,7 +13,7 @@ namespace {
 constexpr uint64_t kDrillBlockBytes = 4'096;
 // An empty server, its WAL, and a database that is too small for the log to know its size.
 constexpr DrillRoom kDrillServer{.bytes = uint64_t{256} << 20, .files = 2'000};
-// What a fast disk takes between the last look and the end of all writing.
+// What a fast disk takes between the last check and the end of all writing.
 constexpr uint64_t kDrillBrakingBytes = uint64_t{128} << 20;
 constexpr uint64_t kDrillFilesReserve = 1'000;
 constexpr client::Millis kDrillLookEvery{20};

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill_limits.h — the room and the time that a drill may take, and the age of what it restores.
-// The log is foreign input, and the disk may be that of the node. So a drill is measured before it
+// drill_limits.h — a drill's limits of disk space and time, and the age of its recovery point. The
+// log is untrusted input, and the disk may be that of the node. So a drill is measured before it
 // begins, and watched while it runs.
 //
-// Thread-safety: the functions are pure, except MeasureRoom. Any thread may use a DrillWatch.
+// Thread-safety: the functions are pure, except MeasureDrillSpace. DrillWatchdog is thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -19,7 +19,7 @@
 
 namespace kembar::admin {
 
-// Room on a disk: what is free, what is needed, or what must stay.
+// Disk space: what is free, what is needed, or what must stay.
 struct DrillRoom {
   uint64_t bytes = 0;
   uint64_t files = 0;
@@ -37,7 +37,8 @@ Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const
 // After how many seconds a drill is stopped. `configured` is drill.seconds_max.
 int64_t DrillSeconds(int64_t configured, const DrillRoom& restored);
 
-// The age of the proven moment, in seconds. Without one, nothing is proven since the log has begun.
+// The age of the recovery point, in seconds. Without one, nothing is proven since the log has
+// begun.
 double AgeOfPlan(const RestorePlan& plan, int64_t log_begun_us, int64_t now_us);
 
 // Stops a drill at its deadline, or when its disk is down to the reserve.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// rehearsal.h — lets people start SPSE on restored data, while the office works on
+// rehearsal.h — lets people start SPSE on restored data, while production keeps running
 // (docs/internals/recovery.md). Its result is the only record that it appends.
 //
 //   rehearsal_plan.*   the places, the refusals, and the tasks for people

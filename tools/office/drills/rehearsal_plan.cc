@@ -86,7 +86,7 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
   return CheckServerIsFree(setting, plan->preflight);
 }
 
-// A rehearsal uses no warm copy, starts and stops no agent, and adds no user.
+// A rehearsal uses no warm standby, starts and stops no agent, and adds no user.
 Agenda JudgeForRehearsal(TakeoverFacts facts, const Losses& losses) {
   facts.no_start = true;
   if (facts.database) facts.database->standby.clear();
@@ -160,7 +160,7 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
                     Msg("if it was given up, drop the database {}", {work}));
     }
   }
-  plan.preflight.target.locale.reset();  // that of a warm copy
+  plan.preflight.target.locale.reset();  // that of a warm standby
   plan.losses = plan.preflight.AllLosses();
   const Agenda judged = JudgeForRehearsal(plan.preflight.facts, plan.losses);
   const auto blocking = std::ranges::find_if(judged.lacks, &Check::blocks);

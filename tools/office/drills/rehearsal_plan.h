@@ -13,7 +13,7 @@ namespace kembar::admin {
 
 struct RehearsalPlan {
   Preflight preflight;  // of the places that the rehearsal uses
-  // What a takeover would use, if a warm copy is there. Empty: the rehearsal uses the same.
+  // What a takeover would use, if a warm standby is there. Empty: the rehearsal uses the same.
   std::string warm_database = {}, warm_dir = {};
   Losses losses = {};
 };

@@ -28,7 +28,7 @@ Msg WhyNoSample(const PastDrills& past, const Releases& members);
 bool WouldMisleadOlderSite(const PastDrills& past, const Drill& next, const Releases& members);
 
 struct TakeoverTime {
-  std::optional<double> seconds;  // without warm copies; unset: it is not known
+  std::optional<double> seconds;  // without warm standbys; unset: it is not known
   Msg text;
 };
 TakeoverTime ExpectTakeoverTime(const PastDrills& past, const TakeoverFacts& facts);

@@ -19,7 +19,7 @@ namespace kembar::admin {
 Result<std::string> SystemIdentifierOf(const TargetServer& server);
 // 0: there is no such database.
 Result<uint64_t> OidOfDatabase(const TargetServer& server, const std::string& name);
-// Whether it is the warm copy of any log, also one that is not filled yet.
+// Whether it is the warm standby of any log, also one that is not filled yet.
 Result<bool> IsWarmDatabase(const TargetServer& server, const std::string& name);
 
 // `name` with a suffix of up to 30 bytes, within PostgreSQL's limit.

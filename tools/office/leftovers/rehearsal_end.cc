@@ -30,7 +30,7 @@ std::vector<Document> RehearsedDocuments(const TakeoverSetting& setting,
   return restored;
 }
 
-// The office may have grown, and the node needs room, too.
+// The office may have grown, and the node needs disk space, too.
 bool HasRoomBesideRehearsal(const TakeoverSetting& setting, const RehearsalState& state) {
   const client::NodeView* const node = setting.handle.cluster()->Find(setting.options.to);
   const uint64_t reserve = node == nullptr ? 0 : node->status.room_needed_bytes();
@@ -74,13 +74,13 @@ Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& s
   const LocalAgent agent = ReadLocalAgent(setting.options.config_dir, state.log);
   const bool used =
       DirectoriesMeet(state.dir, agent.dir) || DirectoriesMeet(state.dir, agent.warm_dir);
-  // To set all files aside is faster, but they must not take the room of the takeover.
+  // To set all files aside is faster, but they must not use the space that the takeover needs.
   const bool keeps_all = used || (for_takeover && HasRoomBesideRehearsal(setting, state));
   RehearsalState ending = state;
   ending.marked = false;
   const Status noted =
       state.marked ? WriteRehearsalState(setting.options.config_dir, ending) : Status();
-  // What frees room must not need room. After a kill, the next program is only more cautious.
+  // Freeing disk space must not need any. After a kill, the next program is only more cautious.
   if (noted.code() != Code::kFull) RETURN_IF_ERROR(noted);
   return GiveFolderBack(
       state, keeps_all ? std::vector<Document>() : RehearsedDocuments(setting, state), used, notes);

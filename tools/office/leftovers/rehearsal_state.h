@@ -27,7 +27,7 @@ struct FixedDirectory {
 struct RehearsalState {
   std::string log;
   std::string token;   // the day and a random number; it is in all names that the rehearsal invents
-  uint64_t index = 0;  // the moment that is restored
+  uint64_t index = 0;  // the recovery point that is restored
   int64_t begun_us = 0;
 
   std::string database;                // the name under which SPSE finds it; empty: there is none
@@ -42,7 +42,7 @@ struct RehearsalState {
   std::vector<std::string> made;  // the directories that did not exist, the deepest first
   std::vector<FixedDirectory> fixed;
   bool marked = false;  // each of them has its mark, unless somebody else has removed that
-  uint64_t bytes = 0, files = 0;  // the room that the restored data takes
+  uint64_t bytes = 0, files = 0;  // the disk space that the restored data takes
   int64_t filled_us = 0;          // no person had the files before this time; 0: not yet
 };
 

@@ -5,7 +5,7 @@
 // The agent decides which files those are (replicator/health/cross_check.h). Its report has only
 // their record numbers, so that no alarm or mail can show the name of a sealed file.
 //
-// Thread-safety: none. For a moment, the process is the user postgres.
+// Thread-safety: none. The process briefly runs as the user postgres.
 #pragma once
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 // named_database.h — the database that a person names as SPSE's: how the agent will log in, what
 // its server still needs, and what becomes of the replication slot in the old database.
 //
-// Thread-safety: none. For a moment, the process is the user of the agent, or postgres.
+// Thread-safety: none. The process briefly runs as the agent's user, or as postgres.
 #pragma once
 
 #include <memory>

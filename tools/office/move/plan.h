@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // plan.h — what `protect --spse-is-here` finds and will do. Making the plan changes no database, no
-// folder and no configuration. It may ask the agents whether they live, and to catch up.
+// folder and no configuration. It may ask the agents whether they run, and to catch up.
 //
 // Thread-safety: none.
 #pragma once

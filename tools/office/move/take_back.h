@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// take_back.h — the steps that only an old server needs, when the office takes a takeover back
+// take_back.h — the steps that only the old server needs, when the office reverts a takeover
 // (docs/guide/09-go-home.md). Each may be repeated after an interruption.
 //
 // Thread-safety: none.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// draft.h — writes the rules that a study supports. They have not been tried on all rows yet.
+// draft.h — writes the rules that a Study supports. They have not been tried on all rows yet.
 //
 // Thread-safety: the functions use what they are given.
 #pragma once

@@ -6,7 +6,7 @@
 // also those that belong to no package. The best one is certain only if one of these holds:
 //   - the values avoid the gaps between its keys, beyond chance;
 //   - the names agree, or a second column names the table (owners.cc);
-//   - the rows were written together with the rows that they name (times.h).
+//   - the rows were written together with the rows that they name (write_times.h).
 // A link that rests only on the range and the order of numbers is doubtful, and a person must
 // decide (docs/reference/mapping.md, "Proposing a mapping").
 //
@@ -81,7 +81,7 @@ class Linker {
 
   void AddDeclared(size_t table, Links* links) const;
   bool MayBeParent(const Field& field, const Candidate& candidate) const;
-  // Returns the explanations of a column, the best first. `own`: as in Names::Between.
+  // Returns the explanations of a column, the best first. `own`: as in NameMatcher::Between.
   std::vector<Candidate> Rank(const Field& field, const std::string& name,
                               const SurveyedTable* own) const;
   bool OnlyEchoes(const Link& link, const std::vector<Link>& all) const;

@@ -5,7 +5,7 @@
 // nothing, such as "id" or "tbl", is learnt from the database itself. An agreement of names decides
 // only between explanations that the values allow.
 //
-// Thread-safety: a Names belongs to one thread.
+// Thread-safety: a NameMatcher belongs to one thread.
 #pragma once
 
 #include <cstdint>
@@ -52,7 +52,7 @@ class Names {
 
   const Fields& fields_;
   std::set<std::string> empty_words_;
-  mutable std::map<std::string, std::vector<std::string>, std::less<>> told_;  // by Telling
+  mutable std::map<std::string, std::vector<std::string>, std::less<>> told_;  // a cache
 };
 
 }  // namespace kembar::propose

@@ -2,8 +2,8 @@
 // propose.h — proposes a mapping from what a database and its uploads hold, and tests a mapping
 // against them (docs/reference/mapping.md, "Proposing a mapping").
 //
-// The steps are in this order: links.h, file_tables.h, holders.h, example.h, packages.h,
-// row_folders.h. draft.h writes the rules, and preview.h tries them on all rows.
+// The steps are in this order: links.h, file_tables.h, file_number_holders.h, example.h,
+// packages.h, row_folders.h. draft.h writes the rules, and preview.h tries them on all rows.
 //
 // A new rule with evidence (links.h) is still doubtful in these cases:
 //   - It would make more than a tenth of its packages incomplete, alone or with the other rules,

@@ -18,7 +18,7 @@ struct SampleGroup {
   std::vector<const SampleEntry*> files = {};
 };
 
-// Also an empty file takes room.
+// Even an empty file takes disk space.
 uint64_t RoomOfSampled(const SampleEntry& file) { return file.second.bytes + 4'096; }
 
 std::set<std::string> TakeGroups(const std::vector<SampleGroup>& groups, uint64_t enough,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// sample.h — chooses the files that a trial takes through its disaster, if it cannot take all.
+// sample.h — chooses the files that kembar-try replicates and restores, if not all fit.
 //
 // Pure.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// survey.h — what may be asked of an application's database and uploads. All other files of this
-// folder decide from these answers alone: they have no input or output of their own.
+// survey.h — the interface to an application's database and uploads. All other files of this folder
+// decide from these answers alone: they have no input or output of their own.
 //
 // Thread-safety: a Survey belongs to one thread.
 #pragma once

@@ -6,7 +6,7 @@
 // that merely grow at the same pace drift apart, and a bulk load gives all rows one time. Neither
 // agrees. It is evidence only if at least 8 values agree, and at least 85 % of those tried.
 //
-// Thread-safety: a Times belongs to one thread.
+// Thread-safety: a WriteTimes belongs to one thread.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// watched_rules.h — writes the rules for what the watch of a mapping finds (Mapping::WatchedIn).
-// It reads all rows, because a sample may miss the first row of a new kind.
+// watched_rules.h — writes the rules for the unassigned files that Mapping::WatchedIn finds. It
+// reads all rows, because a sample may miss the first row of a new kind.
 //
 // Thread-safety: the functions use what they are given.
 #pragma once

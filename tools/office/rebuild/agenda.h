@@ -96,7 +96,7 @@ struct TakeoverFacts {
   bool no_start = false;  // the operator has said that no service is to be started
   bool accept_loss = false;
   bool lacks_notifier = false;
-  // A person has asked to replace what SPSE may work on: by --set-aside, or by an earlier moment.
+  // A person has asked to replace what SPSE may work on: by --set-aside, or by an earlier --as-of.
   bool may_replace = false;
   // The command to which a hint adds an option. In a dry run it writes that into takeover.toml.
   TakeoverOptions again = {.dry_run = true, .remember = true};

@@ -226,7 +226,7 @@ Status DatabaseBuilder::TakeFromSink(const TargetServer::Standby& standby) {
         " spcname, $2::text) FROM pg_tablespace WHERE spcowner = $1::regrole",
         {work_, standby.owner}));
   }
-  // A sink that fills its database again makes this schema anew, as its own.
+  // A standby that refills its database recreates this schema, as its own.
   RETURN_IF_ERROR(
       RunEachOf(inside.get(),
                 "SELECT format('ALTER SCHEMA public OWNER TO %I', $1::text) FROM pg_namespace"
@@ -237,7 +237,7 @@ Status DatabaseBuilder::TakeFromSink(const TargetServer::Standby& standby) {
 }
 
 Status DatabaseBuilder::Promote(const TargetServer::Standby& standby) {
-  // Such a sink has run all SQL of the log as a superuser already.
+  // Such a standby has run all SQL of the log as a superuser already.
   if (standby.owner_is_superuser) {
     trust_ = true;
     RETURN_IF_ERROR(server_->admin()->Execute("ALTER ROLE " + work_ + " SUPERUSER"));
@@ -323,7 +323,7 @@ Status DatabaseBuilder::Finish(const std::string& database) {
   if (database != work_)
     RETURN_IF_ERROR(server_->admin()->Execute("DROP DATABASE IF EXISTS " + work_));
   if (server_->admin()->Execute("DROP ROLE " + work_).ok()) return {};
-  // It still owns a standby that an earlier attempt has taken from its sink.
+  // It still owns a standby that an earlier attempt has detached.
   return server_->admin()->Execute("ALTER ROLE " + work_ + " NOLOGIN NOSUPERUSER PASSWORD NULL");
 }
 

@@ -53,7 +53,7 @@ class DatabaseBuilder {
                                    const std::string& name = {});
   // Makes Create use one connection and one transaction, which is slower and lighter.
   void UseOneConnection() { parallel_ = false; }
-  // Takes a warm standby from its sink. It must be at the moment of the copy.
+  // Promotes a warm standby. It must be at the recovery point of the copy.
   Status Promote(const TargetServer::Standby& standby);
 
   // Begins to read the log's side of the next Compare in the background.

@@ -163,7 +163,7 @@ Status CopyAside(const Tree& from, const std::string& path, const Tree& to, cons
   return MoveAside(to, temporary, to, path);
 }
 
-// Files of other mounts can only be copied there. They may take a tenth of the room that the
+// Files of other mounts can only be copied there. They may take a tenth of the space that the
 // restore leaves. Returns the files that stay.
 Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::string> paths,
                                             const BesideTree& beside, uint64_t restore_bytes) {

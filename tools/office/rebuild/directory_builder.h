@@ -3,7 +3,7 @@
 //
 // Each function may be called again after the program was killed. None of them deletes a file.
 //
-// Thread-safety: none. For a moment, the calling thread is the application's user.
+// Thread-safety: none. The calling thread briefly runs as the application's user.
 #pragma once
 
 #include <map>
@@ -52,7 +52,7 @@ Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state,
                                          const std::string& dir);
 
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
-// beside `dir`. A file of another mount is copied there. If room is short, it moves into a
+// beside `dir`. A file of another mount is copied there. If space is short, it moves into a
 // directory inside its own mount. Returns these directories.
 Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
                                                const std::string& suffix);

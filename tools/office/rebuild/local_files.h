@@ -44,7 +44,7 @@ struct LocalAgent {
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log);
 
 // Returns the files with which an agent can connect; all are empty without TLS. `own` are those of
-// this program. If the certificate is missing and the authority's key is here, `make` creates it.
+// this program. If the certificate is missing and the CA's key is here, `make` creates it.
 Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const LocalAgent& local,
                                       const TlsFiles& own, bool make);
 

@@ -15,7 +15,7 @@ namespace kembar::admin {
 namespace {
 
 constexpr client::Millis kFillingLookEvery{1'000};
-// As a multiple of --timeout. A thin line needs a while for one chunk.
+// As a multiple of --timeout. A slow link needs a while for one chunk.
 constexpr int kFillingTimeouts = 10;
 
 // What a site still lacks of the primary's log.

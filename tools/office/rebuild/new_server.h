@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// new_server.h — a new server takes the place of a lost primary site. The inviting site leads the
-// log meanwhile, because only a primary can fill another site.
+// new_server.h — a new server takes the place of a lost primary site. The inviting site is the
+// primary meanwhile, because only a primary replicates to others.
 //
 // Thread-safety: none.
 #pragma once

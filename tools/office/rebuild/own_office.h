@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// own_office.h — whether SPSE can work on this server as it is. It asks the look of
-// tools/common/target about the database and the folder.
+// own_office.h — whether SPSE can work on this server as it is. It inspects the database and the
+// folder with tools/common/target.
 //
 // Thread-safety: none. RunsHere is pure.
 #pragma once
@@ -11,12 +11,12 @@
 
 namespace kembar::admin {
 
-// An unset look means that the log has no such source. An agent on another machine may record the
+// An unset report means that the log has no such source. An agent on another machine may record the
 // files of a database that is recorded here.
 bool RunsHere(const std::optional<TargetStateReport>& rows,
               const std::optional<TargetStateReport>& files);
 
-// Sets `runs_here`, and the looks at the targets. `in_journal`: as in TargetStateQuery.
+// Sets `runs_here`, and the targets' state reports. `in_journal`: as in TargetStateQuery.
 Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Preflight* preflight);
 // The same when the takeover has marked its result. Only the targets count then.
 Status LookAtResult(const TakeoverSetting& setting, Preflight* preflight);

@@ -52,7 +52,7 @@ Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& sett
   if (!exists) return {};
   ASSIGN_OR_RETURN(const TargetInspection look, server.LookAt(log, facts->name));
   facts->target_office = look.target_office;
-  // After a failover with a loss, this site's own warm copy has a state that the log lacks.
+  // After a failover with a loss, this site's own warm standby has a state that the log lacks.
   if (look.occupant == Occupant::kInUse && look.target_office == TargetOffice::kAnotherOffice &&
       !(look.warm && setting.local.KeepsWarmDatabase())) {
     facts->occupant = Occupant::kInUse;
@@ -163,8 +163,8 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(setting.options, preflight));
   RETURN_IF_ERROR(ProbeValues(log, preflight));
-  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
-  // again after the switch, and only then must the warm copy be exactly there.
+  // A warm standby reads at the primary, so it may be ahead of the plan. The recovery point is
+  // chosen again after the switch, and only then must the standby be exactly there.
   const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
   const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));

@@ -20,7 +20,7 @@ bool IsReservedRole(const std::string& name) {
          name == "postgres" || name == "public" || name == "none";
 }
 
-// If `sql` begins with `words`, this role's name and `then`, returns what follows.
+// If `sql` begins with `prefix`, this role's name and `then`, returns what follows.
 std::optional<std::string> AfterRole(const std::string& sql, const std::string& words,
                                      const std::string& role, const std::string& then) {
   for (const std::string& spelled : {role, QuoteIdent(role)}) {
@@ -30,7 +30,7 @@ std::optional<std::string> AfterRole(const std::string& sql, const std::string& 
   return std::nullopt;
 }
 
-// Writes a setting, or a membership in a new role, anew. Empty: the statement is neither.
+// Regenerates a setting, or a membership in a new role. Empty: the statement is neither.
 std::string RewrittenFor(const std::string& role, const restore::SchemaObject& object,
                          const RolePlan& plan) {
   if (const auto setting = AfterRole(object.sql, "ALTER ROLE ", role, " SET ")) {

@@ -2,7 +2,7 @@
 // roles.h — decides which roles a rebuilt database gets.
 //
 // A superuser runs the result, so no statement of the log is taken as it is. The statements are
-// written anew from the names. They give no right but LOGIN, and change no role that was here
+// regenerated from the names. They give no right but LOGIN, and change no role that was here
 // before.
 //
 // Pure.

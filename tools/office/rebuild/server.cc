@@ -221,7 +221,7 @@ Result<TargetInspection> TargetServer::LookAt(restore::LogReader* log,
                                               const std::string& database) const {
   ASSIGN_OR_RETURN(const bool exists, Has(database));
   if (!exists) return TargetInspection();
-  // A takeover must be able to replace a database that is too damaged for a look inside.
+  // A takeover must be able to replace a database that is too damaged to be inspected.
   if (const auto inside = Connect(database); inside.ok()) {
     Result<TargetInspection> look = LookAtDatabase(log, inside->get(), database);
     if (look.ok()) return look;
@@ -292,7 +292,7 @@ Result<bool> TargetServer::Rename(const std::string& database, const std::string
     return "ALTER DATABASE " + QuoteIdent(from) + " RENAME TO " + QuoteIdent(to) + ";";
   };
   const auto attempt = [&]() -> Status {
-    // A sink or an old agent connects again and again.
+    // A standby or an old agent connects again and again.
     RETURN_IF_ERROR(admin_->Execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = $1 OR datname = $2"
         " AND (usename = 'kembar' OR backend_type = 'walsender' OR application_name ~ '-agent$')",

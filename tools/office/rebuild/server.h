@@ -61,7 +61,7 @@ class TargetServer {
   struct Standby {
     std::string database;
     uint64_t index = 0;
-    std::string owner = {};  // the role of its sink
+    std::string owner = {};  // the role that writes to it
     bool owner_is_superuser = false;
   };
   // For a plan, `comes` accepts one at a record that can be read only after the switch.

@@ -21,7 +21,7 @@ class Certificates {
   Certificates(std::string dir, std::string institution)
       : dir_(std::move(dir)), institution_(std::move(institution)) {}
 
-  // Whether the folder has an authority of this institution, with its key.
+  // Whether the folder has a CA of this institution, with its key.
   bool HasAuthority() const;
   Status MakeAuthority();
   // `kind` is "node" or "agent". Only the services, and root, may read the file KIND-NAME.pem.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disk_advice.h — names `kembarctl import contents` when the line would need more than a day.
+// disk_advice.h — suggests `kembarctl import contents` if the link would need over a day.
 //
 // Pure, except the two functions that read kembard.toml in `config_dir`.
 #pragma once
@@ -15,11 +15,11 @@
 
 namespace kembar::admin {
 
-// Before a copy, nobody knows the pace of the line. So this assumes 5 Mbit/s, or what the limits of
-// the sending site allow if that is less. Nothing: the line needs at most a day.
+// Before a copy, nobody knows the speed of the link. So this assumes 5 Mbit/s, or what the limits
+// of the sending site allow if that is less. Nothing: the link needs at most a day.
 std::optional<Msg> DiskAdviceForSize(uint64_t bytes, const std::vector<LinkLimit>& limits,
                                      const std::string& command);
-// For a first copy that has done `share_done` in `elapsed_ms`, and has `share_left` to do.
+// For an initial sync that has done `share_done` in `elapsed_ms`, and has `share_left` to do.
 std::optional<Msg> DiskAdviceForPace(double share_done, double share_left, int64_t elapsed_ms);
 
 std::optional<Msg> DiskAdviceForFirstCopy(uint64_t bytes, const std::string& config_dir);

@@ -61,7 +61,7 @@ double ShareOfFiles(const CopyAmount& amount, const CopyState& state) {
   return std::min(PartOf(earlier, amount.files) + PartOf(state.new_bytes, amount.file_bytes), 1.0);
 }
 
-// Names the carried disk once: at the beginning, or when the line has proved slower than assumed.
+// Names the carried disk once: at the beginning, or when the link has proved slower than assumed.
 class DiskAdviser {
  public:
   void Look(const CopyAmount& amount, const CopyState& state, Audience* audience) {

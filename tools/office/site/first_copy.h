@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// first_copy.h — how far the agent of this server is with its first copy, by its own metrics.
+// first_copy.h — the progress of the local agent's initial sync, read from its metrics.
 //
 // Pure, except AskAgent and WatchFirstCopy.
 #pragma once

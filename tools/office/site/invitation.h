@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// invitation.h — decides what a site becomes that has been invited.
+// invitation.h — decides which role an invited site gets.
 //
 // Pure.
 #pragma once

@@ -18,7 +18,7 @@ namespace kembar::admin {
 std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
                                 const std::vector<Check>& done);
 
-// Lines to print after a server with the CAs `authorities` has joined in the place of the site
+// Lines to print after a server with the CAs `ca_bundle` has joined in the place of the site
 // `name`, which belonged to `former_institution`.
 std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
                                         const std::string& authorities,

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// live_survey.h — answers the questions of tools/office/propose from a database and a directory in
-// use.
+// live_survey.h — implements propose::Survey for a live database and directory.
 //
 // It only reads. Each statement is a transaction of its own, so it holds back no vacuum, and its
 // only lock is that of a SELECT. Of each table it reads at most a few hundred pages for the sample.

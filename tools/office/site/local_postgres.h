@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// local_postgres.h — looks at the PostgreSQL servers of this machine, and follows a plan there.
+// local_postgres.h — inspects the PostgreSQL servers of this machine, and applies a plan.
 //
 // It connects through their sockets as the system's user postgres. So the caller must be root.
 //
-// Thread-safety: none. The whole process is that user for a moment.
+// Thread-safety: none. The whole process briefly runs as that user.
 #pragma once
 
 #include <map>

@@ -2,7 +2,7 @@
 // postgres_cluster.h — explains from its files why a PostgreSQL cluster accepts no connections. It
 // knows the layouts of Debian and Red Hat, and any service of systemd that sets PGDATA.
 //
-// Thread-safety: none. The whole process is the user postgres for a moment.
+// Thread-safety: none. The whole process briefly runs as the user postgres.
 #pragma once
 
 #include <optional>

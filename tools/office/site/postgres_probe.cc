@@ -174,7 +174,7 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
 }
 
 std::vector<Check> ProbePostgres(const std::string& agent_toml) {
-  // The agent's own checks tell of each failure that ends this look.
+  // The agent's own checks tell of each failure that ends this probe.
   const std::optional<ProbedAgent> agent = ReadProbedAgent(agent_toml);
   const std::optional<std::string> port = agent ? LocalPortOf(agent->config.dsn) : std::nullopt;
   if (!port) return {};

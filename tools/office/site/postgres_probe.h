@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// postgres_probe.h — looks as the superuser at the database that the agent records. The agent
-// cannot tell a server that shuts it out from an empty one, and it cannot read pg_hba.conf.
+// postgres_probe.h — inspects, as superuser, the database that the agent records. The agent cannot
+// tell a server that shuts it out from an empty one, and it cannot read pg_hba.conf.
 //
-// Thread-safety: none. The whole process is another user for a moment.
+// Thread-safety: none. The whole process briefly runs as another user.
 #pragma once
 
 #include <string>

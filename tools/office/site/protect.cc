@@ -152,7 +152,7 @@ Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given) {
   return Recorded{usual ? dsn["dbname"] : "", file.documents, dsn["port"]};
 }
 
-// An office is not left without protection because the room cannot be measured. The agent tests
+// An office is not left without protection because free space cannot be measured. The agent tests
 // PostgreSQL's disk again before it copies.
 Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection) {
   const Result<RoomPlan> plan = PlanRoomForProtection(handle, *protection);

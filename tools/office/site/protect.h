@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // protect.h — the work of `protect`: it prepares PostgreSQL, starts the agent, and waits for the
-// first copy. It can be repeated at any point.
+// initial sync. It can be repeated at any point.
 //
 // Thread-safety: none.
 #pragma once
@@ -39,15 +39,15 @@ Result<PostgresFacts> ReadFactsForProtection(const client::LogHandle& handle,
 // Takes what agent.toml says. A database counts only if it is reached as `init` sets it up.
 Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
 
-// kFull: the first copy does not fit at a site. Otherwise it takes the room of the copy from the
-// free room in `protection->postgres`. It changes nothing else.
+// kFull: the initial sync does not fit at a site. Otherwise it subtracts its size from the free
+// space in `protection->postgres`. It changes nothing else.
 Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection);
 
 // Follows the plan, and proposes the mapping.
 Status PrepareProtection(const Protection& protection, Audience* audience);
 // Unmasks, enables and starts the service. One that runs is left alone.
 Status StartInstalledAgent();
-// Starts the agent, and returns when the first copy is finished. It calls `started`, if there is
+// Starts the agent, and returns when the initial sync is finished. It calls `started`, if there is
 // one, as soon as the agent works.
 Status StartProtection(const Protection& protection, Audience* audience,
                        const std::function<void()>& started);

@@ -179,7 +179,7 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
   const auto moved = [&](std::string text) {
     return WithAddress(std::move(text), old_address, other.address());
   };
-  // The rights come before the authority, because a node that has no entry may copy every log.
+  // The rights come before the CA, because a node that has no entry may copy every log.
   RETURN_IF_ERROR(Edit(site.access_file, [&](const std::string& text) {
     if (institution == site.institution) return text;
     if (sharing.may_be_hub) return WithAccessForNow(text, institution, sharing.log);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// running_site.h — a site that is set up, and that takes another site in: by `invite`, or by
-// `init --join` on a server that has a node already.
+// running_site.h — a configured site that admits another site: by `invite`, or by `init --join` on
+// a server that has a node already.
 //
 // Thread-safety: none.
 #pragma once
@@ -30,7 +30,7 @@ struct SiteFiles {
   bool hub = false;                       // it is nothing but a hub
   std::vector<std::string> hub_for = {};  // see node/config/role.h
 
-  // This site or one of its peers, as another site must know it. Without an authority: unknown.
+  // This site or one of its peers, as another site must know it. Without a CA: unknown.
   v1::Site Describe(const std::string& site) const;
 };
 Result<SiteFiles> ReadSiteFiles(const std::string& dir);
@@ -55,7 +55,7 @@ class SiteChanges {
   // Prepares that these people hear of this log. kNotFound: the site has no notify.toml.
   Status AddReceivers(const std::string& dir, const MailReceivers& mail, const std::string& log);
   // Writes the files, and calls `then`. If either fails, it writes the old texts again. The changes
-  // take no right and no authority away, so a kill between two files does not either.
+  // take no right and no CA away, so a kill between two files does not either.
   Status Write(const std::function<Status()>& then = [] { return Status(); }) const;
 
  private:
@@ -86,7 +86,7 @@ struct Admission {
   SiteChanges changes;
 };
 // Makes all checks of the site that `own` asks, and prepares its files. It changes nothing.
-// `allowed` is the institution that may bring a further authority.
+// `allowed` is the institution that may bring a further CA.
 Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::string& dir,
                                    const std::string& allowed, const Invitation& plan,
                                    const v1::Site& other, const v1::Candidacy& candidacy,

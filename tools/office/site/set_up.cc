@@ -38,7 +38,7 @@ struct Meeting {
   v1::Site self;
   std::string page_fingerprint;
   Joined joined;
-  bool may_be_trusted = false;  // the other site may have the new authority, also after an error
+  bool may_be_trusted = false;  // the other site may have the new CA, also after an error
 };
 
 // It looks at this server again, because an hour may have passed.

@@ -15,7 +15,7 @@ namespace kembar::admin {
 struct SetUp : NewSite {
   std::string join;  // where the other site waits; empty: this one waits
   std::string code;
-  std::string allowed;    // another site may bring a second authority of this institution
+  std::string allowed;    // another site may bring a second CA of this institution
   bool replaces = false;  // the other site has said that this server takes the place of an old one
   bool alone = false;     // no other site and no log: both were lost, and the log comes from a copy
   // Decides about an inviting site that has not said whether it is a hub.

@@ -35,7 +35,7 @@ std::vector<std::string> LinesOfRevocations(const std::string& pem,
   return lines;
 }
 
-// Those in `dir` that are valid by `authorities`.
+// Those in `dir` that are valid by `ca_bundle`.
 Result<std::vector<std::string>> ValidCertificatesIn(const std::string& dir,
                                                      const std::string& authorities) {
   std::vector<std::string> found;

@@ -51,7 +51,7 @@ Status SiteDraft::Open(const NewSite& site) {
   // This time, there may be no agent, and no receivers.
   RETURN_IF_ERROR(DeleteDurably(path() + "/agent.toml"));
   RETURN_IF_ERROR(DeleteDurably(path() + "/notify.toml"));
-  // An authority that a person has put there comes before that of an earlier attempt.
+  // A CA that a person has put there comes before that of an earlier attempt.
   const bool has_authority = Certificates(dir_, site.institution).HasAuthority();
   for (const std::string& name : FilesToTakeOver(site)) {
     const std::string drafted = path() + "/" + name;

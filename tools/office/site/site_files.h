@@ -53,8 +53,8 @@ std::string HttpListenOf(const std::string& address);
 // loss.
 std::vector<std::string> FirstPeople();
 
-// Creates in the folder `draft` the institution's authority, and certificates for the node, the
-// agents, the first people and the page. Returns the fingerprint of the page's certificate.
+// Creates in the folder `draft` the institution's CA, and certificates for the node, the agents,
+// the first people and the page. Returns the fingerprint of the page's certificate.
 Result<std::string> MakeCertificates(const NewSite& site, const std::string& draft);
 // Makes the data directory, if the node could not, and lets the service reach it.
 Status PrepareData(const NewSite& site);

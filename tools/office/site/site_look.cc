@@ -22,7 +22,7 @@
 namespace kembar::admin {
 namespace {
 
-// A renewed authority has the key that it had before.
+// A renewed CA has the key that it had before.
 bool HasKeyOf(const std::string& pem, const std::string& authority) {
   const Result<std::string> its = InstitutionOf(authority);
   const auto is_it = [&authority](const std::string& one) { return HaveSameKey(one, authority); };
@@ -171,7 +171,7 @@ Result<Occupant> LookAtNewcomer(const SiteFiles& own, const v1::StatusResponse& 
                       "make all of them work again, add at {} the option --allow-institution {}",
                       {own.name, ShellWord(its)}));
   }
-  // An authority can vouch for all of its institution, so it would get the rights of other sites.
+  // A CA can vouch for all of its institution, so it would get the rights of other sites.
   if (allowed || its == expected || AuthoritiesOf(own.authorities, its).empty() ||
       std::ranges::all_of(brought, is_known))
     return occupant;

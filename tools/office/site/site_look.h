@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// site_look.h — the one look at a site, for `init` and `invite`. A server asks for a place: the
-// folders of this machine, or a name among the peers. The look says who has that place. A site is
+// site_look.h — the identity check of a site, for `init` and `invite`. A server asks for a place:
+// the folders of this machine, or a name among the peers. The check says who occupies it. A site is
 // known by its keys and by its data directory. An equal name or domain proves nothing.
 //
 // Thread-safety: none. All but ReadLocalSite is pure.
@@ -24,17 +24,17 @@ struct SiteFacts {
   bool works = false;       // its node runs, or is heard
   bool same_names = false;  // no known name or domain differs
   bool same_keys = false;
-  bool continues = false;  // the server goes on with what that site has, and does not begin anew
+  bool continues = false;  // the server goes on with what that site has, and does not start empty
   bool other_log = false;  // the server has, or wants, a log that cannot be that site's
 };
 // kNone: nobody, or that server itself. kEarlier: perhaps a lost server of the same office. Only a
 // person can know that.
 Occupant JudgeSite(const SiteFacts& facts);
 
-// What people have ordered at the site that looks.
+// What people have ordered at the site that checks.
 struct SiteOrder {
   bool replace = false;      // a lost server of that name may be replaced
-  std::string allowed = {};  // this institution may bring a further authority
+  std::string allowed = {};  // this institution may bring a further CA
 };
 
 // Whether the site `own` may trust `other`. Returns whose place that server gets: kNone or
@@ -57,13 +57,13 @@ struct LocalSite {
   std::vector<Owner> owners;  // as the keys in force and the data directory name them
   bool configured = false;    // it has a kembard.toml
   std::string in_use;         // the folder that a running node uses; empty: none
-  bool keeps_keys = true;     // `init` would not replace the authority of a key in force
-  std::string trusted;        // the authorities in force, as PEM
+  bool keeps_keys = true;     // `init` would not replace the CA of a key in force
+  std::string trusted;        // the CAs in force, as PEM
 };
 // Whether a node can start from this folder. A folder without that may still be a site's.
 bool IsConfigured(const std::string& dir);
 Result<LocalSite> ReadLocalSite(const NewSite& site);
-// Whether `init` may install `site`, which will trust the authorities in `trusted`.
+// Whether `init` may install `site`, which will trust the CAs in `trusted`.
 Status LookAtThisServer(const LocalSite& found, const NewSite& site, const std::string& trusted,
                         const SiteOrder& order);
 

@@ -231,7 +231,7 @@ class FailoverRun {
     AddPackagesInDoubt(&known);
     AddSources(&known);
     failover::Confirmed answer{.account = std::move(known.account)};
-    // A report reads the moment from this line.
+    // A report reads the recovery point from this line.
     if (safe_until_us_ != 0) answer.account.push_back("safe_until=" + JsonTime(safe_until_us_));
     if (decide) {
       const failover::Completeness& outlook = proposer_.plan().outlook;
@@ -255,7 +255,7 @@ class FailoverRun {
     return answer;
   }
 
-  // A site that came back during the question needs time to answer on a slow line.
+  // A site that came back during the question needs time to answer on a slow link.
   void RenewPatience() {
     for (const std::string& name : request_.without) cluster_->RenewPatience(name);
   }

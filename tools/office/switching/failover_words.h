@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// failover_words.h — what is known before a failover, in the operator's words. The log
-// keeps the exact account of replicator/failover/plan.h, with its epochs and indices.
+// failover_words.h — the summary that the operator reads before a failover. The log keeps the exact
+// account of replicator/failover/plan.h, with its epochs and indices.
 //
 // Pure.
 #pragma once

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// late_list.h — reads, extends and shows the list of what came too late for a takeover
+// late_list.h — reads, extends and shows the list of data that a takeover has missed
 // (docs/internals/recovery.md).
 //
 // Thread-safety: none.
@@ -13,14 +13,14 @@
 namespace kembar::admin {
 
 Result<TakeoverBook> ReadTakeoverBook(const client::LogHandle& handle);
-// Appends the find, unless the log has it as it is. `book` gets it in any case.
+// Appends the find, unless the log has it as it is. `history` gets it in any case.
 Status RecordLateFind(const client::LogHandle& handle, const LateFind& find, TakeoverBook* book);
 
 // The rows and files of these quarantines that SPSE lacks.
 std::vector<LateFind> FindsOfQuarantines(const std::vector<SetAside>& asides,
                                          const NewestItems& items);
-// Records them for the quarantines of `site` (empty: of all), so that every statement names them.
-// A quarantine stays, so a failure is only a warning.
+// Records them for the quarantines of `site` (empty: of all), so that every outage report names
+// them. A quarantine stays, so a failure is only a warning.
 void RecordQuarantines(const client::LogHandle& handle, const std::string& site);
 
 // Lines for people; empty: nothing came too late. If `only` names a package, it lists no other.

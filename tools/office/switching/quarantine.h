@@ -56,7 +56,7 @@ struct Newest {
   Standing standing = Standing::kAbsent;
 };
 // Finds the newest record of each item, but not yet its standing. A record that does not count
-// hides none that does. `asides` must outlive the result.
+// hides none that does. `quarantines` must outlive the result.
 std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
 
 // What the log says about the source and the content of a record in quarantine.
@@ -84,7 +84,7 @@ struct Resubmitted {
   uint64_t appended = 0, present = 0, superseded = 0, control = 0;
   // Those that did not count, or would count for more than they did (replicator/schema/authors.h).
   std::vector<v1::Record> left_out = {};
-  std::vector<v1::Record> missing = {};  // see Standing
+  std::vector<v1::Record> missing = {};  // see QuarantineStanding
 };
 Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
 

@@ -184,7 +184,7 @@ Status TakeoverAttempt::StopOldSources() {
 }
 
 // A mirror shows its last records only when it has become the primary site. So the switch may
-// bring a loss to which nobody has agreed, or the late file of an earlier moment.
+// bring a loss to which nobody has agreed, or the late file of an earlier recovery point.
 Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   const TakeoverFacts& facts = preflight_.facts;
   const int64_t proven_us = request_.safe_until_us;
@@ -318,7 +318,7 @@ Status TakeoverAttempt::ResumeOwnSources() const {
   return RunToEnd({"systemctl", resumed ? "restart" : "start", "kembar-agent"});
 }
 
-// The answer names only what the look has seen.
+// The answer names only what the inspection has found.
 void TakeoverAttempt::NameLivePlaces() {
   const OfficePlaces places = preflight_.runs_here.value_or(OfficePlaces());
   journal_.database = places.database;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// attempt.h — carries out the actions that course.h orders, and says what it has seen. It neither
+// attempt.h — runs the actions that course.h chooses, and reports its observations. It neither
 // chooses the next action nor saves the journal.
 //
 // Thread-safety: none.

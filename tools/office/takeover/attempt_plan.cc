@@ -131,7 +131,7 @@ bool TakeoverAttempt::GoesBack() const {
 }
 
 // The command of a finished takeover is typed again, and only a part of this server is amiss. Its
-// old moment would leave out all that SPSE has done since.
+// old recovery point would leave out all that SPSE has done since.
 Status TakeoverAttempt::RefuseStaleMoment() const {
   const auto may_go_on = [](const auto& place) {
     return place && (place->look.standing == TargetState::kContinues ||

@@ -93,7 +93,7 @@ TakeoverAction BeforeTheMove(const CourseProgress& progress, const CourseFacts& 
   return FirstUndone(facts, {{kChooseAside, seen.rows}}).value_or(kConfigure);
 }
 
-// No success is claimed without a look at this server.
+// No success is claimed without inspecting this server.
 TakeoverAction AfterTheMove(const CourseProgress& progress, const CourseFacts& facts) {
   using enum TakeoverAction;
   const TakeoverObservation& seen = facts.seen;

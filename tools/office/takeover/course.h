@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// course.h — decides what a takeover does next (docs/internals/architecture.md, "The course of a
-// takeover"). The loop in takeover.cc carries that out, and reports how it went.
+// course.h — the state machine of a takeover (docs/internals/architecture.md, "The course of a
+// takeover"). The loop in takeover.cc runs each action, and reports its outcome.
 //
 // A command makes one attempt, or a few: it begins again when its plan is outdated. An attempt
 // knows nothing of earlier ones but the journal. So a command that was killed goes the same way.
@@ -16,7 +16,7 @@ namespace kembar::admin {
 
 enum class Phase : uint8_t {
   kUnbegun,     // no journal counts. All that happens here can be repeated
-  kRestoring,   // the old agents are stopped, and the moment is chosen
+  kRestoring,   // the old agents are stopped, and the recovery point is chosen
   kCompared,    // the result is as planned
   kConfigured,  // the database has the office's name, and agent.toml is written
   kMoved,       // the result is marked, and only its agent may record
@@ -46,7 +46,7 @@ enum class TakeoverAction : uint8_t {
   kAddOwner,
   kRecheckRows,
   kRecheckFiles,
-  kChooseDatabase,  // the warm copy, or a new one
+  kChooseDatabase,  // the warm standby, or a new one
   kBuildDatabase,
   kFillFiles,
   kCompare,
@@ -82,7 +82,7 @@ struct TakeoverOutcome {
 // What the command has seen of the log and of this server.
 struct TakeoverObservation {
   bool runs_here = false;    // SPSE can work here as it is (tools/common/target/target_state.h)
-  bool goes_back = false;    // another moment is wanted than the one that this server has
+  bool goes_back = false;    // another recovery point is wanted than this server has
   bool other_place = false;  // the command names another place than the one where SPSE can work
   bool taken = false;        // a new agent has taken a source of the journal
   bool superseded = false;   // that is not the agent of this server

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// divergence.h — at which records an old database or folder has parted from the log.
+// divergence.h — at which records an old database or folder diverged from the log.
 //
 // Pure.
 #pragma once

@@ -3,8 +3,8 @@
 // command continues after an interruption, and does nothing after the end. It keeps choices. That
 // a step has ended does not prove that its result is still there.
 //
-// It is first written when the old agents are stopped and the moment is chosen. All steps before
-// that can simply be repeated.
+// It is first written when the old agents are stopped and the recovery point is chosen. All steps
+// before that can simply be repeated.
 //
 // Thread-safety: none. Only the first two functions are not pure.
 #pragma once
@@ -27,7 +27,7 @@ namespace kembar::admin {
 
 inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
 
-// See repairs.h.
+// See repair_commands.h.
 struct Repairs {
   Json shortfall = nullptr;  // null: an earlier release has begun this takeover
   std::vector<std::pair<Msg, std::string>> commands = {};  // each after what is spoiled
@@ -40,7 +40,7 @@ struct TakeoverJournal {
 
   // ---- What was chosen when the old agents had stopped
   std::string as_of;       // as it was typed
-  uint64_t index = 0;      // the moment that is restored
+  uint64_t index = 0;      // the recovery point that is restored
   bool site_lost = false;  // a source is not waited for
   bool newest = false;
   bool later_is_suspect = true;  // as in PlanRequest
@@ -55,7 +55,7 @@ struct TakeoverJournal {
   // For each source, the id and the run of its writer.
   std::map<std::string, std::pair<std::string, std::string>> writers;
   std::set<std::string> awaited;      // the sources that the gate asks again
-  std::vector<std::string> standbys;  // the names of the warm copies in the log
+  std::vector<std::string> standbys;  // the names of the warm standbys in the log
 
   // ---- Names that are chosen before they are used
   std::string built;  // of the database until it gets its own

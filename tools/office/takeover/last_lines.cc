@@ -92,7 +92,7 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
 }
 
 // After the takeover, nobody can wait or choose again. Only some faults of this server can be
-// mended.
+// repaired.
 Losses Settled(const TakeoverJournal& journal, const TakeoverOptions& command) {
   Losses losses = journal.losses;
   for (Loss& loss : losses) {

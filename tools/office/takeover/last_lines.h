@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// last_lines.h — what a takeover says at its end, to people and to programs.
+// last_lines.h — the final report of a takeover, as text and as JSON.
 //
 // Thread-safety: none.
 #pragma once
@@ -19,8 +19,8 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 // `command` is the takeover as a hint prints it.
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
                     const TakeoverOptions& command, int64_t start_ns);
-// What people must do before SPSE starts, and then that it may. It does not repeat what the plan
-// has `told`.
+// What people must do before SPSE starts, and then that it may. It does not repeat what is
+// `already_shown`.
 Msg WhileAgentCompares(const TakeoverJournal& journal, const std::vector<Msg>& told,
                        const TakeoverOptions& command);
 

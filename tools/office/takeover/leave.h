@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// leave.h — the server that the office has left. Its agent.toml names sources that another agent
-// records now.
+// leave.h — retires the old server's agent after a takeover. Its agent.toml names sources that
+// another agent records now.
 //
 // Thread-safety: none. IsRecordedElsewhere is pure.
 #pragma once
@@ -38,7 +38,7 @@ struct SourceElsewhere {
 };
 struct Departure {
   std::vector<SourceElsewhere> elsewhere;
-  std::string still_here;    // a source or warm copy that this agent must go on with; empty: none
+  std::string still_here;    // a source or standby that this agent must go on with; empty: none
   bool shares_slot = false;  // the other agent may read the same database, with the same slot
   bool IsComplete() const { return !elsewhere.empty() && still_here.empty(); }
 };
@@ -67,7 +67,7 @@ client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile
 // Enters `database` as the user postgres, if LocalPortOf allows it, or else as the DSN says.
 Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
                                                                     const std::string& database);
-// kPrecondition: SPSE would stand still without the agent.
+// kPrecondition: SPSE would be blocked without the agent.
 Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config);
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline);
 // Renames agent.toml. The guard needs that file, so the slot must be gone.

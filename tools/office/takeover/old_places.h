@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // old_places.h — before a database or a folder of this server is given up, it is compared with the
-// log at the record where they parted. Numbers that SPSE has used again since then mislead nobody.
-// The result goes into the log (replicator/health/takeovers.h).
+// log at the record where they diverged. So keys that SPSE has reused since cause no confusion. The
+// result goes into the log (replicator/health/takeovers.h).
 //
 // Thread-safety: none.
 #pragma once
@@ -35,8 +35,8 @@ struct OldPlaces {
   std::set<std::string> staying = {};  // these files stay with SPSE
   bool has_node = true;                // false: another server has taken the name of its site
 };
-// Returns the finds of these places. One that cannot be read, or whose past is damaged, is recorded
-// as not examined.
+// Returns the finds of these places. One that cannot be read, or whose history is damaged, is
+// recorded as not examined.
 Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places);
 // Says in the log where the data of a source in `found` lies from now on.
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,

@@ -142,7 +142,7 @@ namespace {
 // An agent may reach only the site that has handed over: a new server has keys that the agent of
 // the old one does not know. So that site leads the log while a silent agent is asked there. It
 // goes on leading if the agent has more to record. After an interruption the takeover would begin
-// anew, so this is not done with work on the target.
+// again, so this is not done with work on the target.
 Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& facts,
                              const TakeoverJournal& journal) {
   const client::LogHandle& handle = setting.handle;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// old_sources.h — whether the sources that a takeover has stopped are still as it has restored them
+// old_sources.h — whether the sources that a takeover has stopped are unchanged since the restore
 // (docs/internals/recovery.md, "The gate").
 //
 // The agent of this server is not asked, because its places are replaced. Another agent may reach
-// only the former primary site. That site then leads the log for a moment, unless the target has
-// new work.
+// only the former primary site. That site is then briefly the primary, unless the target has new
+// work.
 //
 // Thread-safety: none.
 #pragma once
@@ -23,7 +23,7 @@ namespace kembar::admin {
 struct BlockedSource {
   std::string source;
   Msg why;
-  // That agent runs on this server, and the look shows that its place does not continue the log.
+  // That agent runs on this server, and inspection shows that its place does not continue the log.
   // Otherwise only a person can know whether its data is lost. PostgreSQL may just be stopped.
   bool is_proven = false;
 };

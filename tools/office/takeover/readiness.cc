@@ -78,8 +78,8 @@ TakeoverTime LookAhead(const client::LogHandle& handle, const Preflight& preflig
   return ExpectTakeoverTime(*past, preflight.facts);
 }
 
-// A choice that lacks something is remembered, because the operator mends one lack after the other.
-// But a slip is not.
+// A choice that lacks something is remembered, because the operator fixes one problem after the
+// other. But a mistake is not.
 bool HasTargetOfOthers(const TakeoverFacts& facts, const TakeoverOptions& typed) {
   return !facts.foreign_agent.ok() ||
          (!typed.dir.empty() && facts.directory && facts.directory->occupant == Occupant::kInUse) ||

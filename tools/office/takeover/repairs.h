@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// repairs.h — the commands that make up for what the plan calls spoiled, as they are typed on this
-// server (docs/guide/08-take-over.md).
+// repairs.h — the commands to type on this server that repair the plan's kSpoiled losses
+// (docs/guide/08-take-over.md).
 //
 // Pure, except for WriteRepairs.
 #pragma once

@@ -140,7 +140,7 @@ Status TakeoverSteps::KeepRefused() {
   return file.Finish();
 }
 
-// False: there is no standby at the right moment, so the database must be restored.
+// False: there is no standby at the right recovery point, so the database must be restored.
 Result<bool> TakeoverSteps::AwaitStandby() {
   const TargetServer& server = *preflight_->server;
   const DatabaseCopy& copy = *preflight_->plan.database;
@@ -174,7 +174,7 @@ Result<bool> TakeoverSteps::AwaitStandby() {
 Status TakeoverSteps::ChooseDatabase() {
   if (preflight_->server->local())
     RETURN_IF_ERROR(preflight_->server->PrepareSettings(handle_.audience()));
-  // During an incident the warm copies stand still.
+  // During an incident the warm standbys are paused.
   if (journal_->IsAsLogged()) {
     RETURN_IF_ERROR(EndIncidents());
   }
@@ -201,7 +201,7 @@ Status TakeoverSteps::BuildDatabase() {
   if (const auto standby = std::exchange(standby_, std::nullopt))
     RETURN_IF_ERROR(builder->Promote(*standby));
   if (!journal_->warm_database) {
-    // Not earlier, because this stops the agent that fills the warm copies.
+    // Not earlier, because this stops the agent that updates the warm standbys.
     if (!journal_->dir.empty() && !journal_->progress.has_files) RETURN_IF_ERROR(BeginFiles());
     ASSIGN_OR_RETURN(restore::Restored restored,
                      builder->Create(setting_.options.extensions,
@@ -214,7 +214,7 @@ Status TakeoverSteps::BuildDatabase() {
 
 // ---- The files ----------------------------------------------------------------------------------
 
-// The sink need not have caught up, because each file is checked and completed afterwards.
+// The standby need not have caught up, because each file is checked and completed afterwards.
 Status TakeoverSteps::TakeWarmDirectory() {
   const client::Deadline deadline = handle_.deadline();
   client::Backoff backoff;
@@ -297,7 +297,7 @@ Status TakeoverSteps::Compare(TakeoverOutcome* outcome) {
     outcome->rows_gone = true;
     return {};
   }
-  // The next run makes it anew, because the cause may be gone by then.
+  // The next run recreates it, because the cause may be gone by then.
   Status accepted = Accept(rows);
   outcome->rows_gone = !accepted.ok();
   if (accepted.ok()) accepted = Accept(files);

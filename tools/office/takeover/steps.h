@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// steps.h — the actions of a takeover after its moment is chosen (course.h). Each may be run again
-// if it was interrupted. They note their choices in the journal, and never save it.
+// steps.h — the actions of a takeover after its recovery point is chosen (course.h). Each may be
+// run again if it was interrupted. They note their choices in the journal, and never save it.
 //
 // Thread-safety: none.
 #pragma once
@@ -23,7 +23,7 @@ namespace kembar::admin {
 
 class TakeoverSteps {
  public:
-  // All arguments must outlive this object. The preflight is that of the journal's moment.
+  // All arguments must outlive this object. The preflight is that of the journal's recovery point.
   TakeoverSteps(const TakeoverSetting& setting, Preflight* preflight, TakeoverJournal* journal,
                 std::vector<Incident>* open, std::unique_ptr<restore::LogReader> log)
       : handle_(setting.handle),

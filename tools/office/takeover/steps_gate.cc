@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// steps_gate.cc — see steps.h: what is looked at before anything is given up.
+// steps_gate.cc — see steps.h: the checks before anything is given up.
 #include <algorithm>
 #include <utility>
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// takeover.h — makes this site run the office (docs/internals/recovery.md).
+// takeover.h — moves SPSE's data and the primary role to this site (docs/internals/recovery.md).
 //
 //   course.*     decides what comes next (pure)   takeover.*  the loop that follows it
 //   attempt*     plans, asks, and fails over      journal.*   how far it has come
 //   steps*       restores, compares, configures   old_*       the old agents, and what is set aside
-//   readiness.*  the dry run                      repairs.*   the commands that people type later
-//   preview_text.*, last_lines.*  what people read before the question, and at the end
+//   readiness.*  the dry run                      repair_commands.*  what people type later
+//   preview_text.*, final_report.*  what people read before the question, and at the end
 //
 // tools/office/rebuild looks at this server (preflight.*, agenda.*), builds (*_builder.*) and
 // checks the result (restored_office.*). Drills and rehearsals (tools/office/drills) use it too.

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// drill_limits_test.cc — the room and the time of a drill.
+// drill_limits_test.cc — the disk space and the time of a drill.
 #include "tools/office/drills/drill_limits.h"
 
 #include <gtest/gtest.h>

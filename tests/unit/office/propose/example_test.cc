@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // example_test.cc — one tender names the table of packages, rules are tried on all rows, and a
-// mapping that the data has outgrown is mended.
+// mapping that the data has outgrown is repaired.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

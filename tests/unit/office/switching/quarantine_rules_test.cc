@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// quarantine_rules_test.cc — which set-aside records are appended again, and which would undo
+// quarantine_rules_test.cc — which quarantined records are appended again, and which would undo
 // something newer.
 
 #include <gtest/gtest.h>
