@@ -12,7 +12,7 @@
 namespace kembar::admin {
 
 // Reads from the site of handle.at(), or else from `own_site`, so that nothing
-// crosses the line twice. Only documents that this node lacks come from other sites. With
+// crosses the link twice. Only documents that this node lacks come from other sites. With
 // `past_damage`, records that the node cannot read become gaps.
 Result<std::unique_ptr<archive::Source>> OpenArchiveSource(const client::LogHandle& handle,
                                                            const std::string& own_site,

@@ -16,7 +16,7 @@ namespace kembar::admin {
 
 enum class ChunkUse : uint8_t {
   kUnnamed,   // no record names it
-  kReleased,  // only records of a release name it
+  kReleased,  // only records of an erasure name it
   kLacking,
   kHeld,
 };
@@ -41,7 +41,7 @@ class NamedContents {
   uint64_t lacking_bytes_ = 0;
 };
 
-// Whether the first copy of the uploads is unfinished, or has not begun.
+// Whether the initial sync of the uploads is unfinished, or has not begun.
 bool AwaitsFirstCopyOfFiles(const v1::LogStatus& log);
 
 // How much a site may take that no record names. A tenth of the log's quota stays free for rows and

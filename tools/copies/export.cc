@@ -79,8 +79,8 @@ Result<bool> FillsGaps(client::NodeStubs* node, const std::string& log, const Lo
   return !copy.gaps().empty();
 }
 
-// True: the copy's records were damaged, and were all copied again. A copy that is written anew
-// gets no gaps, because the old one may have what the node has lost since.
+// True: the copy's records were damaged, and were all copied again. A copy that is rewritten gets
+// no gaps, because the old one may have what the node has lost since.
 Result<bool> UpdateRecords(const client::LogHandle& handle, client::NodeStubs* node,
                            LogCopy* copy) {
   const std::string& log = handle.log();
@@ -129,7 +129,7 @@ bool IsWholeIn(const LogCopy& copy, const Document& document) {
 }
 
 // Notes the documents of which the copy lacks chunks. It does not count those that another site may
-// have released already.
+// have erased already.
 Status NoteLostDocuments(const ReleasedPuts& released, client::Losses* losses, LogCopy* copy,
                          Exported* exported) {
   if (copy->Missing().empty()) return {};

@@ -22,7 +22,7 @@ struct Exported {
   uint64_t missing_chunks = 0;
   // The paths of the documents whose contents no site has given.
   std::set<std::string> lost = {}, lost_in_quarantine = {};
-  uint64_t released = 0;      // versions of documents whose contents are gone on purpose
+  uint64_t released = 0;      // versions of documents whose contents were erased
   bool read_whole = false;    // false: only what was added was read from the disk
   int64_t read_whole_us = 0;  // when all of the copy was last read
 

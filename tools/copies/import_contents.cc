@@ -67,7 +67,7 @@ class ContentsImporter {
       RETURN_IF_ERROR(TakeFile(file));
     }
     RETURN_IF_ERROR(Flush());
-    RETURN_IF_ERROR(FindHeld());  // the line has worked meanwhile
+    RETURN_IF_ERROR(FindHeld());  // the link has worked meanwhile
     const bool knows_rest = may_read_ || LackingBytes() != 0 || status().documents().missing() == 0;
     if (knows_rest && (!done_.first_copy || unrecorded != 0)) {
       const uint64_t spared = FeedsPrimary() ? 0 : std::min(unrecorded, done_.unnamed_bytes);
@@ -132,7 +132,7 @@ class ContentsImporter {
     }
   }
 
-  // Only all records tell which chunks are needed, and which were released. The site has read them
+  // Only all records tell which chunks are needed, and which were erased. The site has read them
   // when it has checked their documents.
   Status AwaitRecords() {
     uint64_t wanted = 0;
@@ -186,7 +186,7 @@ class ContentsImporter {
   }
 
   Status ReadNamed() {
-    // In a first copy, a damaged record would make released contents look like new files.
+    // In an initial sync, a damaged record would make erased contents look like new files.
     const bool past_damage = !done_.first_copy;
     std::map<uint64_t, std::string> frames;
     RETURN_IF_ERROR(ListRecords(kNoPackage, kReleaseItems, /*past_damage=*/false,
@@ -252,7 +252,7 @@ class ContentsImporter {
 
   // ---- Taking chunks ---------------------------------------------------------------------------
 
-  // The chunks that records name have the first right to the room.
+  // The chunks that records name have the first right to the disk space.
   bool Fits(uint64_t bytes) const { return bytes + LackingBytes() <= room_; }
 
   // False: the disk has failed. An error is one of `each`.
@@ -266,7 +266,7 @@ class ContentsImporter {
     return read.ok();
   }
 
-  // Half a file is of no use, and half a dump would take the room of all bids.
+  // Half a file is of no use, and half a dump would take the space of all bids.
   Status TakeFile(const CarriedDisk::File& file) {
     std::set<Digest> too_much;
     if (done_.first_copy && !file.is_export && !Fits(waiting_bytes_ + file.bytes)) {

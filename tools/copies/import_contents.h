@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // import_contents.h — gives a running site the contents of documents from a carried disk, so that
-// they need not cross the line (docs/more/export.md). It appends no record, and can be repeated.
+// they need not cross the link (docs/more/export.md). It appends no record, and can be repeated.
 //
 // Thread-safety: none; used by one thread.
 #pragma once
@@ -23,12 +23,12 @@ struct ImportedContents {
   // These three were left out.
   uint64_t foreign_bytes = 0, released_bytes = 0, no_room_bytes = 0;
   uint64_t unread = 0;  // files and folders
-  // What must still cross the line. In a first copy it is at least so much. Nothing: the agent has
-  // not said how much it has to send, or the site is still counting.
+  // What must still cross the link. In an initial sync it is at least so much. Nothing: the agent
+  // has not said how much it has to send, or the site is still counting.
   std::optional<uint64_t> left_bytes = {};
 };
 
-// The site is that of `handle.at()`. kFull: it has no room for chunks that its records name.
+// The site is that of `handle.at()`. kFull: it has no space for chunks that its records name.
 Result<ImportedContents> ImportContents(const client::LogHandle& handle, const std::string& dir,
                                         const std::vector<std::string>& exclude);
 

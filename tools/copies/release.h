@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// release.h — the steps with which people order, sign and cancel a release of contents
+// release.h — the steps with which people order, sign and cancel an erasure of contents
 // (docs/more/release.md). The nodes check each step, and decide by themselves.
 //
 // Thread-safety: none.
@@ -19,13 +19,13 @@ struct ReleaseWish {
   int64_t older_than_s = 0;
   std::string reason;
 };
-// Asks `site` what an order would release. It changes nothing.
+// Asks `site` what an order would erase. It changes nothing.
 Result<v1::PlanReleaseResponse> PlanRelease(const client::LogHandle& handle,
                                             const client::NodeView& site, const ReleaseWish& wish);
 // Appends an order, a signature or a cancellation under the name of this person.
 Status AppendReleaseRecord(const client::LogHandle& handle, const v1::ReleaseRecord& record);
 
-// What the order concerns, as `site` finds it in its own records. The answer has one release.
+// What the order concerns, as `site` finds it in its own records. The answer has one erasure.
 Result<v1::ListReleasesResponse> DescribeRelease(const client::LogHandle& handle,
                                                  const client::NodeView& site,
                                                  const std::string& id);

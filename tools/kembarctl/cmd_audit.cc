@@ -146,7 +146,7 @@ Result<std::string> ChosenDirectory(Context* context) {
       Msg("choose one with --source {}", {*sources.begin()}));
 }
 
-// A file that changed a moment ago may still wait for the agent.
+// A file that has just changed may still wait for the agent.
 constexpr int64_t kSettleNs = 5'000'000'000;
 
 void Judge(const documents::FileFinding& finding, documents::AuditReport* report) {

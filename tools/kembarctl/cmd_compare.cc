@@ -66,8 +66,8 @@ Json SplitMissing(const restore::CompareReport& report, const restore::Threshold
                   {"direct_procurement_possible", nothing},
                   {"unknown", nothing}};
   for (const PackageFinding& package : report.missing) {
-    static constexpr const char* kShares[] = {"unknown", "tender_needed",
-                                              "direct_procurement_possible"};  // as Procurement
+    static constexpr const char* kShares[] = {
+        "unknown", "tender_needed", "direct_procurement_possible"};  // as ProcurementMethod
     const std::string share =
         kShares[static_cast<size_t>(thresholds.Judge(package.value, package.category, date))];
     for (Json* sum : {&missing["total"], &missing[share]["value"]}) {

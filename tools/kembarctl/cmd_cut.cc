@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_cut.cc — `cut list`: the moments at which rows and documents fit together.
+// cmd_cut.cc — `cut list`: the recovery points at which rows and documents match.
 #include "tools/kembarctl/commands.h"
 #include "tools/restore/plan/cut.h"
 

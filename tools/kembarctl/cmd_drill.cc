@@ -107,7 +107,7 @@ Result<Answer> RunDrillList(Context* context) {
 
 // ---- recovery ----------------------------------------------------------------------------------
 
-// A database can be restored as of any moment after its first copy, which ends with its schema.
+// A database can be restored to any point after its initial sync, which ends with its schema.
 Result<int64_t> FirstMoment(client::Cluster* cluster, const client::NodeView& node,
                             const v1::LogStatus& status) {
   restore::LogReader log(cluster->Stubs(node.address), status.log());
@@ -130,7 +130,7 @@ NodeRow BestOther(const LogView& view) {
   return best;
 }
 
-// Returns in how many days the first node runs out of room; null: it is not known.
+// Returns in how many days the first node runs out of disk space; null: it is not known.
 Json RoomOf(const std::vector<client::NodeView>& nodes, const std::string& log) {
   std::optional<int64_t> least;
   for (const client::NodeView& node : nodes) {

@@ -96,7 +96,7 @@ Result<std::string> RoutinesText(const client::LogHandle& handle,
   return text;
 }
 
-// An agent waits a moment before it writes an incident, because a migration may fill its tables
+// An agent waits briefly before it writes an incident, because a migration may fill its tables
 // again. So a loss without an incident is listed only if no agent can have written one in time.
 Result<Answer> RunIncidentList(Context* context) {
   constexpr int64_t kAgentNeedsUs = 90'000'000;
@@ -273,7 +273,7 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
           : Line("From now on, nobody is told when {name} loses only its oldest rows, as long as "
                  "nothing refers to it.")};
   if (options.table.empty()) {
-    // The acceptance holds without the counts, because each loss is judged anew.
+    // The acceptance holds without the counts, because each loss is judged again.
     if (const Result<Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
       answer["folders"] = *folders;
       lines.emplace(lines.begin(), CoveredFilesText);

@@ -223,7 +223,7 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
     const char* const next = may_protect ? "protect" : "doctor";
     return Answer{json, Stack({joined, Fixed(NextText(std::string("sudo kembarctl ") + next))})};
   }
-  // This is said now, because the person may not wait for the end of the first copy.
+  // This is said now, because the person may not wait for the end of the initial sync.
   NoteText(joined(json));
   return ProtectAfterJoin(context, given, LocalAddressOf(site.listen), json, ask_receivers);
 }

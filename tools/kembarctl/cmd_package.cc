@@ -82,7 +82,7 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
   return json;
 }
 
-// Creates a request for the package that the operator has typed, at the moment of --as-of.
+// Creates a request for the package that the operator has typed, as of the restore target.
 Result<v1::ShowPackageRequest> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->handle.Open());
   auto request = client::RequestFor<v1::ShowPackageRequest>(context->handle.log());

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_protect.cc — `protect`: prepares PostgreSQL, starts the agent, and waits for the first copy.
-// It changes nothing before a person has agreed, and it can be typed again at any point.
+// cmd_protect.cc — `protect`: prepares PostgreSQL, starts the agent, and waits for the initial
+// sync. It changes nothing before a person has agreed, and it can be typed again at any point.
 // `unprotect` is the way back.
 #include <absl/strings/ascii.h>
 #include <sys/stat.h>

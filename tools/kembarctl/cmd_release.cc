@@ -123,7 +123,7 @@ void ShowWhatIsReleased(Json json) {
             "directory")})(json));
 }
 
-// A bare number means days, because an age that is too short would release more than was meant.
+// A bare number means days, because an age that is too short would erase more than was meant.
 Result<int64_t> ParseReleaseAge(const std::string& typed) {
   if (typed.empty()) return int64_t{0};
   const bool bare = typed.find_first_not_of("0123456789") == std::string::npos;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_report.cc — `report`: a statement that an official can sign. A node writes it, with the code
-// that also serves the committee's page.
+// cmd_report.cc — `report`: an outage report that an official can sign. A node writes it, with the
+// code that also serves the committee's page.
 #include <cstdio>
 
 #include "replicator/base/escape.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_restore.cc — `restore postgres`, `restore documents` and `sink promote`: restore
-// data from the log, as it was at any moment.
+// data from the log, as it was at any point in time.
 #include <unistd.h>
 
 #include <functional>

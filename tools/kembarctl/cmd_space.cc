@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// cmd_space.cc — `space`: the room at each site, and what takes it.
+// cmd_space.cc — `space`: the disk space at each site, and what uses it.
 #include <algorithm>
 
 #include "replicator/health/disk_space.h"
@@ -119,7 +119,7 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
   const Json sites =
       ListOf(client::OfLog(cluster->nodes(), handle.log()),
              [&handle](const client::NodeView& node) { return SiteSpaceJson(node, handle.log()); });
-  // The room at the sites is worth showing also if the log cannot be read.
+  // The disk space at the sites is worth showing also if the log cannot be read.
   const Result<v1::SpaceResponse> lists = AskForSpace(handle, brief ? kSpaceTopOfText : top);
   const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
   const Layout more = If("largest", Line("\n--top 10 lists more tables, folders and files."));

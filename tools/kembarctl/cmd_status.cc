@@ -138,7 +138,7 @@ std::vector<std::string> AcceptableGaps(const v1::Alarm& alarm) {
   return known && alarm.acceptable() ? GapsOf(*known) : std::vector<std::string>();
 }
 
-// A node reads an acknowledgement a moment after it is committed. Waits for that, so that a `check`
+// A node reads an acknowledgement shortly after it is committed. Waits for that, so that a `check`
 // after this command does not show the alarms. An alarm that needs a second person may stay.
 // `ended` has keys and gaps.
 void WaitUntilEnded(Context* context, const std::string& node, const std::set<std::string>& ended) {

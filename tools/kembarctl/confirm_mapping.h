@@ -36,7 +36,7 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
                                        const std::set<std::string>& first = {},
                                        client::Millis wait = client::Deadline::Never().remaining(),
                                        const capture::Mapping* replaced = nullptr);
-// Writes a mapping file anew. If the agent of this server runs with it, the agent is reloaded.
+// Rewrites a mapping file. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for
 // files become doubtful. Then it asks for one tender (ask_example.h). The mapping of that

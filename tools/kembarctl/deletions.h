@@ -12,13 +12,13 @@
 
 namespace kembar::admin {
 
-// Both take the result of DeletionJson (tools/restore/repair/package_past.h), and return nothing
+// Both take the result of DeletionJson (tools/restore/repair/wanted_package.h), and return nothing
 // for null. Says when it was deleted, in one line.
 std::string DeletionText(const Json& deleted);
 // The last lines of an answer: the command that brings it back.
 std::string DeletionAdvice(const Json& deleted);
 // After a restore that wrote nothing: notes what was deleted in these packages, unless --as-of has
-// chosen a moment.
+// chosen a restore target.
 void NoteDeletions(const Context& context, const std::vector<std::string>& packages);
 
 // The "earlier" of a package whose rows lead to files that the log lacks: {time, as_of, files,

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// next_step.h — the last lines of a command for a bad day, which say what to do next.
+// next_step.h — the last lines of a recovery command, which say what to do next.
 //
 // Thread-safety: none.
 #pragma once

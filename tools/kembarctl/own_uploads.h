@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// own_uploads.h — gives Kembar's own files back to a folder of uploads that was deleted with them.
+// own_uploads.h — restores Kembar's own files in an uploads folder that was deleted.
 //
 // Thread-safety: none.
 #pragma once
@@ -12,7 +12,7 @@
 
 namespace kembar::admin {
 
-// The agent may have written a canary after the last good moment. With the one of that moment, it
+// The agent may have written a canary after the last good record. With the one of that record, it
 // would refuse the restored folder as an old copy. Call it only when all files are back.
 Status RestoreNewestCanary(restore::LogReader* log, documents::Fetcher* fetcher,
                            const std::string& dir, const documents::RestoreRules& rules);

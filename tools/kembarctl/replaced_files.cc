@@ -81,7 +81,7 @@ std::string ReplacedFilesText(const Json& files) {
 
 Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
                       const v1::AsOf& as_of) {
-  // The file may have got a good content since an earlier moment.
+  // The file may have got a good content since an earlier recovery point.
   if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return Json::array();
   const auto found = AskForEarlierFits(context.handle, shown);
   if (!found.ok()) {

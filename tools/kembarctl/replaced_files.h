@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// replaced_files.h — shows the way from a package to the earlier versions of its files.
+// replaced_files.h — shows how to restore the earlier versions of a package's files.
 //
 // Thread-safety: none.
 #pragma once

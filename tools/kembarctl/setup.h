@@ -32,8 +32,8 @@ int RunTrialStep(const std::vector<std::string>& words);
 // changes nothing. kCancelled: the answer was no, or a question got no answer within `wait`.
 Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
                                      const Recorded& given, client::Millis wait);
-// Follows the plan, settles the mapping, starts the agent, and waits for the first copy. The checks
-// come last, when nothing changes any more. `started` is as in StartProtection.
+// Follows the plan, settles the mapping, starts the agent, and waits for the initial sync. The
+// checks come last, when nothing changes any more. `started` is as in StartProtection.
 Result<Answer> ProtectAndCheck(Context* context, const Protection& protection,
                                const std::function<void()>& started = {});
 

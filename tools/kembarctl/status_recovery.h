@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// status_recovery.h — the account that `status` gives while the primary site is lost, and after the
-// takeover.
+// status_recovery.h — what `status` reports on recovery while the primary site is lost, and after
+// the takeover.
 //
 // Thread-safety: none.
 #pragma once

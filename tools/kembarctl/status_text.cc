@@ -58,7 +58,7 @@ Summary ExplainSafe(const LogView& view) {
   return summary;
 }
 
-// Adds the moment up to which the other site has everything, if one is known.
+// Adds the recovery point, if one is known.
 Summary WithMoment(const LogView& view, Summary summary) {
   const std::string moment = RecoveryPointSentence(view, ReaderNowUs(), ReaderLanguage());
   if (!moment.empty()) summary.lines.insert(summary.lines.begin(), Printable(moment));
@@ -138,7 +138,7 @@ Summary Explain(const LogView& view, const Situation& situation) {
   return WithMoment(view, std::move(summary));
 }
 
-// If SPSE stands still, that comes first. What is wrong with the sites follows.
+// If SPSE is blocked, that comes first. What is wrong with the sites follows.
 Summary Summarise(const LogView& view, const std::vector<Situation>& situations) {
   if (situations.empty()) return ExplainSafe(view);
   if (situations.size() == 1 || !situations[0].Has(trait::kBlocksSpse))
@@ -246,7 +246,7 @@ std::string FeaturesOff(const LogView& view) {
 }
 
 // The site whose count is shown: the primary, or else the mirror with the most records. But a
-// mirror knows a moment earlier that it has caught up, and the verdict takes its word, too.
+// mirror knows slightly earlier that it has caught up, and the verdict takes its word, too.
 const NodeRow* CountingSite(const LogView& view) {
   const NodeRow* const primary = FindRow(view, view.primary);
   const NodeRow* const mirror = BestMirror(view);

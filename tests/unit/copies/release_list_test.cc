@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// release_list_test.cc — the list of releases says no more than each site says for itself.
+// release_list_test.cc — the list of erasures says no more than each site says for itself.
 #include <gtest/gtest.h>
 
 #include "tools/copies/release.h"

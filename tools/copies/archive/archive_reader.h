@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// archive_reader.h — the archive of one log in a store of objects, for reading.
+// archive_reader.h — reads the archive of one log from an object store.
 //
 // Whoever has the store's own key can add objects, and can hide each object behind a newer version
 // or a deletion. So this class lists versions, and takes the one that the archive's key opens.

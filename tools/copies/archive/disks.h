@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// disks.h — tells apart the disks that take turns in one directory, and notices that none is there.
+// disks.h — identifies the rotating disks at one mount point, and detects if none is mounted.
 //
 // A disk has a label: a file whose name ends with random digits. Each disk has a report of its own,
 // and so alarms of its own. The first disk has the archive's name; the others add their label to

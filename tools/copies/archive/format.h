@@ -36,7 +36,7 @@ struct Block {
   bool operator==(const Block&) const = default;
 };
 
-// No chunk has this digest. An archive owes it while it lacks released contents, and does not yet
+// No chunk has this digest. An archive owes it while it lacks erased contents, and does not yet
 // hold the order that explains this.
 inline constexpr Digest kOwedOrder{};
 

@@ -46,7 +46,7 @@ struct FittedEnd {
 // Where a run goes on.
 struct Start {
   std::optional<End> end;         // nothing: it writes the first step
-  std::vector<std::string> left;  // Head::left for the next step
+  std::vector<std::string> left;  // StepHead::left for the next step
   std::vector<End> others;        // ends of another history that nobody has left yet
 };
 // kUnavailable: the node is behind the archive. The run must not go on while `others` has entries.

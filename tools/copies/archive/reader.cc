@@ -84,7 +84,7 @@ class HistoryReader {
     NoteDamage(number, AtStep(number, why), &reading_);
   }
 
-  // A run owes each chunk that it lacks, unless its node has released it. So an order explains only
+  // A run owes each chunk that it lacks, unless its node has erased it. So an order explains only
   // what is not owed, and a forged one explains nothing.
   void ForgetReleased(const End& end) {
     if (release_frames_.empty()) return;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// round.h — everything that the timer does for one log: it renews the locks, sends what is new, and
-// once a day proves the lock and reads a sample back.
+// round.h — one scheduled archive run for one log: it renews the locks, sends what is new, and once
+// a day proves the lock and reads a sample back.
 //
 // Thread-safety: none.
 #pragma once

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // start.h — compares an archive with its log, and finds the step after which a run goes on. All of
-// it is read from the store of objects, so a run keeps nothing on its own server.
+// it is read from the object store, so a run keeps nothing on its own server.
 //
 // Thread-safety: none.
 #pragma once

@@ -25,7 +25,7 @@ constexpr size_t kRecordBlockBytes = size_t{1} << 20;
 constexpr size_t kPackBlocksMax = 16'384;  // so a head stays below 1 MB
 constexpr size_t kFramesAheadBytes = size_t{8} << 20;
 constexpr size_t kChunksPerRequest = 1'024;
-// On a thin line one pack is sent at a time, so that a cut loses little.
+// On a slow link one pack is sent at a time, so that a cut loses little.
 constexpr size_t kPacksSentAtOnce = 3;
 constexpr int64_t kFastPackMs = 10'000;
 
@@ -233,7 +233,7 @@ class StepWriter {
     return {};
   }
 
-  // When the archive holds the orders, it no longer owes what only released puts name.
+  // When the archive holds the orders, it no longer owes what only erased puts name.
   Status ForgiveReleased() {
     if (owed_.empty() || released_.here.empty() || head_.after.size() < released_.shown_at)
       return {};

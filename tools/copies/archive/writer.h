@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// writer.h — adds to an archive what its log has got since the last step.
+// writer.h — adds to an archive what is new in its log since the last step.
 //
 // Crash contract: a head is written after its pack, and after the head before it. So every head in
 // the store ends a whole archive, and an interrupted run loses only the packs that were under way.

@@ -190,7 +190,7 @@ Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {
   if (parts->either_way && parts->day <= 12 && month_first && !day_first) {
     std::swap(parts->day, parts->month);
   } else if (parts->either_way && parts->day <= 12 && parts->month > 12 && parts->month <= 31) {
-    // "12/31/2026" beside "24/11/2026" is more likely a slip than a date.
+    // "12/31/2026" beside "24/11/2026" is more likely a mistake than a date.
     return wrong(Msg(" has the month first, but the day must come first in this file"));
   }
   if (parts->midnight_in_utc) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// reasons.h — sums up what the importers say when many rows have the same fault.
+// reasons.h — summarizes the importers' messages when many rows have the same fault.
 //
 // Pure.
 #pragma once

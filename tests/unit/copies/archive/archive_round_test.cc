@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// archive_round_test.cc — runs and restores with cut lines, thieves, lost objects, two histories,
-// and the years going by.
+// archive_round_test.cc — runs and restores with broken links, thieves, lost objects, two
+// histories, and the years going by.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
