@@ -101,12 +101,14 @@ std::string ListedChangeText(const changes::ListedChange& change,
   }
   std::string tables;
   for (const auto& table : by_rows) tables += (tables.empty() ? "" : "; ") + table.second;
-  const Msg packages = change.packages.size() == 1
-                           ? Msg::Plain(*change.packages.begin())
-                           : Msg("in {} {package|packages}", {CountMsg(change.packages.size())});
-  return Say("Change {} at {}: {} {row|rows}, {}",
-             {change.end.index, MomentMsg(change.end.time_us), CountMsg(change.rows), packages}) +
-         "\n  " + FirstCharactersOf(tables, kLineCharacters) + "\n";
+  std::string heading =
+      Say("Change {} at {}: {} {row|rows}",
+          {change.end.index, MomentMsg(change.end.time_us), CountMsg(change.rows)});
+  // A row outside the packages may still lead one to its file, so "in 0 packages" could be false.
+  if (change.packages.size() == 1) heading += ", " + Printable(*change.packages.begin());
+  if (change.packages.size() > 1)
+    heading += ", " + Say("in {} {package|packages}", {CountMsg(change.packages.size())});
+  return heading + "\n  " + FirstCharactersOf(tables, kLineCharacters) + "\n";
 }
 
 Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {

@@ -17,7 +17,7 @@ class ChangeList(UndoCase):
         return [int(number) for number in re.findall(r"Change (\d+) at", self.shown)]
 
     def test_the_text_ranks_by_what_was_overwritten(self):
-        self.open_twins("")
+        self.open_twins("CREATE TABLE content (id int PRIMARY KEY); INSERT INTO content VALUES (1);")
         self.slip("INSERT INTO tawar (paket, harga) SELECT 1, n FROM generate_series(1, 80) n")
         self.assertEqual(self.numbers("--table", "public.tawar"), [])
         self.assertRegex(self.shown, "knows the database up to .* restore postgres .*--table public.tawar --as-of TIME")
@@ -39,6 +39,10 @@ class ChangeList(UndoCase):
         picked = subprocess.run(pipe, shell=True, check=True, text=True, capture_output=True,
                                 input=self.cluster.ctl("change", "list", "--table", "public.tawar").out)
         self.assertEqual(picked.stdout.split(), [str(small), str(again)])
+
+        outside = self.slip("DELETE FROM content")
+        self.assertEqual(self.numbers("--table", "public.content"), [outside])
+        self.assertRegex(self.shown, r": 1 row public.content: 1 row deleted")
 
     def test_a_time_warns_of_commits_that_arrived_after_it(self):
         self.open_twins("")
