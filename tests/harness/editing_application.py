@@ -57,6 +57,7 @@ class EditingApplication:
     def __init__(self, sql, folder, choices):
         self.sql, self.folder, self.random = sql, pathlib.Path(folder), choices
         self.holders, self.sent, self.resent, self.numbers = [], {}, set(), itertools.count(100)
+        self.unnamed = []  # the paths that no row has ever named
         sql(SCHEMA)
 
     def shown(self):
@@ -76,6 +77,10 @@ class EditingApplication:
         self._commit("".join(self._attach(holder) for _ in range(files))
                      + f"INSERT INTO {holder.table} VALUES ({values})")
         return holder
+
+    def upload_without_row(self):
+        self.unnamed.append(self._new_path())
+        self._store(self.unnamed[-1])
 
     def add_file(self, holder):
         self._commit(self._attach(holder))

@@ -119,6 +119,21 @@ Status AskedPast::FileVersions(const std::string& prefix, const Each& each) {
       .Prepend(Msg("list all versions of documents"));
 }
 
+Result<client::Needs> AskedPast::NeedsOfAllVersions(uint64_t as_of) {
+  const auto list = [this](v1::ListItemsRequest request,
+                           const client::Each<v1::ItemVersion>& each) {
+    request.set_log(log_);
+    if (request.living()) request.set_versions_max(restore::kAllVersions);
+    request.set_living(false);
+    return client::ListItems(node_.get(), request, each);
+  };
+  // As in Versions, a damaged version is no loss of the restore.
+  auto losses = std::exchange(node_->losses, std::make_shared<client::Losses>());
+  Result<client::Needs> needs = client::FindNeeds(list, restore::AtIndex(as_of), client::AllRows());
+  node_->losses = std::move(losses);
+  return needs;
+}
+
 // A node that cannot tell must not stop a restore.
 std::map<uint64_t, std::string> AskedPast::Released() {
   const Result<ReleasedContents> released =

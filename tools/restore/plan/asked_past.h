@@ -39,6 +39,7 @@ class AskedPast final : public PlanPast {
     return documents::ListPlaces(node_.get(), log_, as_of);
   }
   Status FileVersions(const std::string& prefix, const Each& each) override;
+  Result<client::Needs> NeedsOfAllVersions(uint64_t as_of) override;
   std::map<uint64_t, std::string> Released() override;
   Result<bool> AllRecordsPass(uint64_t from, uint64_t to,
                               const client::Each<v1::Record>& each) override;

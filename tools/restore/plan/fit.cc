@@ -172,6 +172,8 @@ Losses FitPlan(const RestorePlan& plan, const TargetFacts& target) {
   Losses losses = plan.losses;
   if (!plan.files.suspects.empty())
     losses.push_back(LossOfSuspectFiles(plan.files.suspects, target.restore_command));
+  if (!plan.files.suspect_copies.empty())
+    losses.push_back(LossOfSuspectCopies(plan.files.suspect_copies));
   if (plan.database) {
     FitServer(*plan.database, target, &losses);
     FitRights(plan.database->captured, target, &losses);

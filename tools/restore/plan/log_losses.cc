@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "node/service/language.h"
 #include "replicator/base/join.h"
 #include "replicator/health/exclusions.h"
 #include "replicator/health/gaps.h"
@@ -423,10 +424,7 @@ class LossFinder {
     return {};
   }
 
-  Status FindSuspects() {
-    ASSIGN_OR_RETURN(plan_->files.suspects, FindSuspectFiles(past_, request_, found_));
-    return {};
-  }
+  Status FindSuspects() { return FindSuspectFiles(past_, request_, &plan_->files); }
 
   void AddFiles() {
     std::map<std::string, NamedFiles> released;  // by order

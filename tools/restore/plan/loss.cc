@@ -45,6 +45,7 @@ constexpr auto PolicyTable() {
     {kUnprovenFiles,  "unproven-files",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kUncheckedRows,  "unchecked-rows",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kSuspectFiles,   "suspect-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
+    {kSuspectCopies,  "suspect-copies",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
     {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
     {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -225,7 +226,7 @@ Loss ForPeople(Loss loss) {
   using enum LossKind;
   // The other kinds name no file, or name it as the file system does.
   constexpr LossKind kOfEncodedPaths[] = {
-      kGap,          kAcceptedGap, kFilesLeftOut, kSuspectFiles,  kReleased,
+      kGap,          kAcceptedGap, kFilesLeftOut, kSuspectFiles,  kSuspectCopies, kReleased,
       kMissingFiles, kMismatch,    kPassedOver,   kChangedTarget, kFilesDiffer};
   if (std::ranges::count(kOfEncodedPaths, loss.kind) > 0) loss.what = WithShownPaths(loss.what);
   return loss;

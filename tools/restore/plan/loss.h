@@ -32,6 +32,7 @@ enum class LossKind : uint8_t {
   kUnprovenFiles,
   kUncheckedRows,
   kSuspectFiles,
+  kSuspectCopies,
   kReleased,
   kMissingFiles,
   kMismatch,

@@ -28,7 +28,9 @@ class PlanPast : public LogPast {
   virtual Result<documents::Places> Places(const v1::AsOf& as_of) = 0;
   // All versions of the documents whose items begin with `prefix`, in any order.
   virtual Status FileVersions(const std::string& prefix, const Each& each) = 0;
-  // The orders by which this site has erased contents, by the records of these contents.
+  // As NeedsOf for AllRows(), but every version of a row up to the record `as_of` counts.
+  virtual Result<client::Needs> NeedsOfAllVersions(uint64_t as_of) = 0;
+  // The orders by which this site has let contents go, by the records of these contents.
   virtual std::map<uint64_t, std::string> Released() = 0;
   // Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
   virtual Result<bool> AllRecordsPass(uint64_t from, uint64_t to,

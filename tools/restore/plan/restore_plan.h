@@ -45,6 +45,7 @@ struct FilesCopy {
   documents::Places places = {};
   uint64_t newer = 0;  // how many files of the log are too new for the plan's record
   std::vector<SuspectFile> suspects = {};
+  std::vector<std::string> suspect_copies = {};  // paths; the likeliest come first
   // The rest is only for a whole office.
   // The captured directories that are not retired. The one with the most files is the first.
   std::vector<std::string> sources = {};

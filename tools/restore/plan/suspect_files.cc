@@ -4,12 +4,17 @@
 #include <absl/strings/ascii.h>
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <map>
+#include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
+#include "replicator/health/gaps.h"
 #include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
@@ -30,20 +35,155 @@ Result<SuspectPeriod> FindSuspectPeriod(LogPast* past, uint64_t last_good, uint6
   return period;
 }
 
-// The documents of which a version was superseded in the period. No payload is read.
-Result<std::set<std::string>> ItemsSupersededIn(LogPast* past, const SuspectPeriod& period) {
-  std::set<std::string> items;
-  PastVersion newer;
-  const PastQuery query{"", kDocumentPrefix, period.last_good, /*older=*/true};
-  RETURN_IF_ERROR(past->Versions(query, [&](const PastVersion& one) {
-    if (one.item == newer.item && newer.time_us >= period.since_us &&
-        !documents::IsOwnFile(documents::PathOfItem(one.item)))
-      items.insert(one.item);
-    newer = one;
-    return true;
-  }));
+// The folder of a path or an item, with its last slash.
+std::string_view FolderOfSuspect(std::string_view path) {
+  return path.substr(0, path.rfind('/') + 1);
+}
+
+// The names that a file had if ransomware has appended a suffix: "a.pdf" and "a" for
+// "a.pdf.locked".
+std::vector<std::string> ItemsWithoutSuffix(const std::string& item) {
+  std::vector<std::string> items;
+  for (size_t at = FolderOfSuspect(item).size() + 1; at < item.size(); ++at) {
+    if (item[at] == '.') items.push_back(item.substr(0, at));
+  }
   return items;
 }
+
+class SuspectFinder {
+ public:
+  SuspectFinder(PlanPast* past, const RestoreScope& scope, const SuspectPeriod& period,
+                FilesCopy* files)
+      : past_(past), scope_(scope), period_(period), files_(files) {}
+
+  Status Run() {
+    ListRecentFiles();
+    RETURN_IF_ERROR(ScanVersions());
+    if (superseded_.empty() && recent_.empty()) return {};
+    ASSIGN_OR_RETURN(needs_, NeedsOfRestoredRows(past_, client::AllRows(), files_->found));
+    RETURN_IF_ERROR(FindChangedFiles());
+    return FindCopies();
+  }
+
+ private:
+  // The initial sync also records old files, so the ctime counts too.
+  void ListRecentFiles() {
+    for (const documents::PlacedDocument& one : files_->found.documents) {
+      const Document& file = one.document;
+      if (one.time_us < period_.since_us || documents::IsOwnFile(file.path) ||
+          (file.ctime_ns != 0 && file.ctime_ns / 1000 < period_.since_us) ||
+          (!file.source.empty() && !file.source.starts_with(kDocumentsSources)))
+        continue;
+      std::string item = DocumentItem(EncodePath(file.path));
+      for (std::string& original : ItemsWithoutSuffix(item))
+        is_in_log_.emplace(std::move(original), false);
+      recent_.insert(std::move(item));
+    }
+  }
+
+  // No payload is read.
+  Status ScanVersions() {
+    PastVersion newer;
+    const PastQuery query{"", kDocumentPrefix, period_.last_good, /*older=*/true};
+    return past_->Versions(query, [&](const PastVersion& one) {
+      if (one.item == newer.item && newer.time_us >= period_.since_us &&
+          !documents::IsOwnFile(documents::PathOfItem(one.item)))
+        superseded_.insert(one.item);
+      if (const auto original = is_in_log_.find(one.item); original != is_in_log_.end())
+        original->second = true;
+      if (one.time_us < period_.since_us) recent_.erase(one.item);
+      newer = one;
+      return true;
+    });
+  }
+
+  // Whether the restore would write this file if it had not been deleted.
+  bool IsDeletedInScope(const std::vector<PastVersion>& versions) const {
+    if (!scope_.IsPart()) return true;
+    if (scope_.pick) return false;
+    const PastContents contents = ContentsOf(versions);
+    const auto last = std::ranges::find_if(
+        contents, [this](const PastContent& one) { return one.index <= period_.last_good; });
+    return last != contents.end() && !LivesAt(*last, versions, period_.last_good) &&
+           std::ranges::count(scope_.packages, last->package) > 0;
+  }
+
+  Status FindChangedFiles() {
+    std::map<std::string, uint64_t> restored;  // their records, by item
+    for (const documents::PlacedDocument& one : files_->found.documents) {
+      std::string item = DocumentItem(EncodePath(one.document.path));
+      if (superseded_.contains(item)) restored[std::move(item)] = one.index;
+    }
+    for (const ReleasedDocument& one : files_->found.released)
+      superseded_.erase(DocumentItem(EncodePath(one.placed.document.path)));
+    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past_, superseded_));
+    std::optional<client::Needs> ever;  // it is read only if a file is deleted and not needed
+    for (const auto& [item, versions] : histories) {
+      const bool is_deleted = !restored.contains(item), is_needed = needs_.documents.contains(item);
+      if (is_deleted && !IsDeletedInScope(versions)) continue;
+      const auto earlier =
+          VersionBeforeSuspectChange(versions, restored[item], StatedOf(item), period_);
+      if (!earlier) continue;
+      if (is_deleted && !is_needed) {
+        if (!ever) {
+          ASSIGN_OR_RETURN(ever, past_->NeedsOfAllVersions(period_.last_good));
+        }
+        // A row has named it, and no longer does. So the application has removed it.
+        if (ever->documents.contains(item)) continue;
+      }
+      if (is_deleted) folders_with_deletions_.emplace(FolderOfSuspect(item));
+      files_->suspects.push_back({earlier->document.path, earlier->index, earlier->until});
+    }
+    return {};
+  }
+
+  // A row that names a folder names a copy in it too, but states nothing about it.
+  bool IsNamedLikeACopy(const std::string& item) const {
+    return std::ranges::all_of(StatedOf(item),
+                               [](const StatedFile& row) { return row == StatedFile(); }) &&
+           std::ranges::any_of(ItemsWithoutSuffix(item),
+                               [this](const std::string& one) { return is_in_log_.at(one); });
+  }
+
+  // If no row names any file, a missing row says nothing about a file.
+  bool LacksItsRow(const std::string& item) const {
+    return needs_.documents.empty() ? folders_with_deletions_.contains(FolderOfSuspect(item))
+                                    : !needs_.documents.contains(item);
+  }
+
+  Status FindCopies() {
+    std::erase_if(recent_, [this](const std::string& item) {
+      return !IsNamedLikeACopy(item) && !LacksItsRow(item);
+    });
+    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past_, recent_));
+    std::vector<std::string> items;
+    for (const auto& [item, versions] : histories) {
+      // TakeGoodFiles judges the files that are newer.
+      if (std::ranges::min(versions, {}, &PastVersion::index).index <= period_.last_good)
+        items.push_back(item);
+    }
+    std::stable_partition(items.begin(), items.end(),
+                          [this](const std::string& item) { return IsNamedLikeACopy(item); });
+    for (const std::string& item : items)
+      files_->suspect_copies.push_back(documents::PathOfItem(item));
+    return {};
+  }
+
+  std::vector<StatedFile> StatedOf(const std::string& item) const {
+    const auto need = needs_.documents.find(item);
+    return need == needs_.documents.end() ? std::vector<StatedFile>() : need->second.stated;
+  }
+
+  PlanPast* const past_;
+  const RestoreScope& scope_;
+  const SuspectPeriod period_;
+  FilesCopy* const files_;
+  client::Needs needs_;
+  std::set<std::string> superseded_;  // the items of which a version was superseded in the period
+  std::set<std::string> recent_;      // the restored items that had no version before the period
+  std::map<std::string, bool> is_in_log_;  // for ItemsWithoutSuffix of each recent item
+  std::set<std::string, std::less<>> folders_with_deletions_;  // of suspect files
+};
 
 // --path also takes the name of the item, which cannot be mistaken for an option or a list.
 std::string PathOption(const std::string& path) {
@@ -53,37 +193,11 @@ std::string PathOption(const std::string& path) {
 
 }  // namespace
 
-Result<std::vector<SuspectFile>> FindSuspectFiles(PlanPast* past, const PlanRequest& request,
-                                                  const DocumentsOfMoment& found) {
-  std::vector<SuspectFile> suspects;
+Status FindSuspectFiles(PlanPast* past, const PlanRequest& request, FilesCopy* files) {
   const uint64_t last_good = request.is_last_good ? request.as_of.index() : request.good_files;
-  if (last_good == 0 || !request.scope.files) return suspects;
+  if (last_good == 0 || !request.scope.files) return {};
   ASSIGN_OR_RETURN(const SuspectPeriod period, FindSuspectPeriod(past, last_good, request.last));
-  ASSIGN_OR_RETURN(std::set<std::string> items, ItemsSupersededIn(past, period));
-  std::map<std::string, uint64_t> restored;  // their records, by item
-  for (const documents::PlacedDocument& one : found.documents) {
-    std::string item = DocumentItem(EncodePath(one.document.path));
-    if (items.contains(item)) restored[std::move(item)] = one.index;
-  }
-  for (const ReleasedDocument& one : found.released)
-    items.erase(DocumentItem(EncodePath(one.placed.document.path)));
-  if (request.scope.IsPart())
-    std::erase_if(items, [&restored](const std::string& item) { return !restored.contains(item); });
-  if (items.empty()) return suspects;
-  ASSIGN_OR_RETURN(client::Needs needs, NeedsOfRestoredRows(past, client::AllRows(), found));
-  // A file that was deleted together with its row was deleted by the application. If no row names
-  // any file, nothing tells such a deletion from the ransomware's renaming.
-  const bool rows_name_files = !needs.documents.empty();
-  std::erase_if(items, [&](const std::string& item) {
-    return rows_name_files && !restored.contains(item) && !needs.documents.contains(item);
-  });
-  ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past, items));
-  for (const auto& [item, versions] : histories) {
-    const auto earlier =
-        VersionBeforeSuspectChange(versions, restored[item], needs.documents[item].stated, period);
-    if (earlier) suspects.push_back({earlier->document.path, earlier->index, earlier->until});
-  }
-  return suspects;
+  return SuspectFinder(past, request.scope, period, files).Run();
 }
 
 Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& restore_command) {
@@ -113,6 +227,23 @@ Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& resto
   loss.hint = Msg(
       "open these files after the restore. Leave out the --path of each one that was changed on "
       "purpose, and restore the earlier versions of the others:");
+  return loss;
+}
+
+Loss LossOfSuspectCopies(const std::vector<std::string>& paths) {
+  constexpr size_t kCopiesNamed = 20;
+  std::vector<std::string> names;
+  std::ranges::transform(paths, std::back_inserter(names),
+                         [](const std::string& path) { return JsonPath(path); });
+  Loss loss{
+      LossKind::kSuspectCopies,
+      Msg("{} restored {file was|files were} created in the 24 hours before the incident, and "
+          "may come from ransomware: {}",
+          {CountMsg(names.size()), SubjectsMsg(names, kCopiesNamed)}),
+      {names.begin(), names.end()}};
+  loss.hint = Msg(
+      "open these files after the restore, and delete the encrypted copies and ransom notes among "
+      "them. --output json lists all of them");
   return loss;
 }
 

@@ -4,7 +4,7 @@
 # Subjects: restore/changes restore/repair
 """An application edits its data. Then comes a mistake or an uneven attack, and a person types the printed commands.
 Afterwards each row opens the file that was sent, or the output has named that file. No row is doubled, and no later
-work is lost.
+work is lost. The uploads that no row names come back too. The attack's own files stay out, or the output names them.
 
 KEMBAR_SEED is the first seed, and KEMBAR_ROUNDS says how many run (36).
 """
@@ -23,6 +23,7 @@ from pg_case import DATABASE, CaptureTest
 ROUNDS, AT_ONCE = int(os.environ.get("KEMBAR_ROUNDS", 36)), 6
 LOSING_EDITS = ("remove_attachment", "remove_file", "replace_file", "replace_attachment", "withdraw")
 BURST, PAUSE_S = 104, 9  # enough files for an incident, and a pause that hides a few earlier ones from its estimate
+COPIES_IN_TEXT = 20  # only the JSON names more
 
 
 class Scenario:
@@ -112,15 +113,16 @@ class Attack(Scenario):
         return renamed
 
     def attack(self, edits):
-        """Returns the files that the ransomware has created since the estimated start of the incident."""
+        """Returns the files that the ransomware has created."""
         office, app = self.office, self.app
         self.work(app.holders[:-1], *edits)
         office.wait_recorded(app)
         first = [one.paths[0] for one in self.random.sample(app.holders, self.random.randint(0, 4))]
-        self.encrypt(first)
+        first += self.random.sample(app.unnamed, self.random.randint(0, len(app.unnamed)))
+        created = self.encrypt(first)
         office.wait_recorded(app)
         time.sleep(PAUSE_S if first else 0)
-        created = self.encrypt(self.random.sample([path for path in app.paths() if path not in first], BURST))
+        created += self.encrypt(self.random.sample([path for path in app.paths() if path not in first], BURST))
         office.wait("the incident", office.last_good)
         (app.folder / "2026/README.txt").write_text("pay")
         self.work([one for one in app.holders if len(one.paths) < 10], *edits)
@@ -128,8 +130,7 @@ class Attack(Scenario):
         office.wait_recorded(app, deletions=False)
         created += self.encrypt(self.random.sample(later, self.random.randint(0, 2)))
         office.wait_recorded(app, deletions=False)
-        return [path for path in (*created, "2026/README.txt")
-                if office.newest[f"document/{path}"]["index"] > office.last_good()]
+        return [*created, "2026/README.txt"]
 
     def encrypt_before_it_is_read(self):
         """Returns the path of an upload of which the log has no good version."""
@@ -143,6 +144,8 @@ class Attack(Scenario):
     def run(self):
         office, app = self.office, self.app
         app.upload(PACKAGES[0], BURST + 14 - len(app.paths()))
+        for _ in range(3):
+            app.upload_without_row()
         office.protect()
         # Without a hash, Kembar cannot tell new contents from damage. Only the JSON names each such file.
         as_json = self.random.random() < 0.5
@@ -159,14 +162,29 @@ class Attack(Scenario):
         assert "confirm-deletions" not in done.text, "it advises to confirm the ransomware's deletions"
         for words in commands_in(done.err):
             at = words.index("--path")
-            damaged = [path for path in words[at + 1::2] if path in app.paths() and not app.opens(path, folder)]
+            removed = set(words[at + 1::2]) - {*app.paths(), *app.unnamed}
+            assert not removed, f"it offers files that the application had removed: {removed}"
+            damaged = [path for path in words[at + 1::2]
+                       if path in (*app.paths(), *app.unnamed) and not app.opens(path, folder)]
             if damaged:
                 self.succeed(*words[:at], *(word for path in damaged for word in ("--path", path)))
         # Being named excuses no other file, because the printed commands must repair those.
         named = [path for path in doubtful if re.search(re.escape(path) + r"(?!\.locked)", done.text)]
         self.judge(expected, folder, named)
-        strays = [path for path in created if folder != office.dir and pathlib.Path(folder, path).exists()]
+        wrong = [path for path in app.unnamed if not app.opens(path, folder)]
+        assert not wrong, f"these files without a row are not back: {wrong}"
+        self.judge_copies(created, folder, done.text, as_json)
+
+    def judge_copies(self, created, folder, text, as_json):
+        """Those from before the estimated start are restored, so the output must name them. No other is restored."""
+        office = self.office
+        early = [path for path in created if office.newest[f"document/{path}"]["index"] <= office.last_good()]
+        strays = [path for path in created
+                  if path not in early and folder != office.dir and pathlib.Path(folder, path).exists()]
         assert not strays, f"the ransomware's files were restored: {strays}"
+        unnamed = [path for path in early if path not in text]
+        assert not unnamed or (not as_json and len(early) - len(unnamed) >= COPIES_IN_TEXT), (
+            f"the ransomware's files were restored, and are not named: {unnamed}")
 
 
 class EveryDocumentTest(CaptureTest):

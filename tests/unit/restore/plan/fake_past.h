@@ -57,6 +57,11 @@ class FakePast : public PlanPast, public restore::FakeLog {
              }));
     return files;
   }
+  Result<client::Needs> NeedsOfAllVersions(uint64_t) override {
+    client::Needs ever = needs;
+    for (const std::string& item : named_earlier) ever.documents.try_emplace(item);
+    return ever;
+  }
   restore::LogReader* items() override { return this; }
   std::map<uint64_t, std::string> Released() override { return released; }
 
@@ -71,7 +76,8 @@ class FakePast : public PlanPast, public restore::FakeLog {
   }
 
   std::map<uint64_t, std::string> released;
-  std::string damaged = "nothing";  // the prefix of items that cannot be listed
+  std::vector<std::string> named_earlier;  // the documents that only earlier rows have named
+  std::string damaged = "nothing";         // the prefix of items that cannot be listed
 };
 
 }  // namespace kembar::admin

@@ -15,13 +15,22 @@ namespace {
 
 class SuspectFilesTest : public ::testing::Test {
  protected:
-  std::string CommandsOf(PlanRequest request) {
-    request.scope.rows = false;
+  Loss LossOf(LossKind kind, PlanRequest request) {
+    request.scope = {.rows = false, .packages = packages_};
     request.last = past_.last();
     const Losses losses = FitPlan(*PlanRestore(&past_, request), {.restore_command = "restore"});
     const Losses read = LossesFrom(LossesJson(losses));
-    const Loss* const loss = FindLoss(read, LossKind::kSuspectFiles);
-    return loss == nullptr ? "" : kembar::Join(loss->commands, "; ");
+    const Loss* const loss = FindLoss(read, kind);
+    return loss == nullptr ? Loss() : *loss;
+  }
+  std::string CommandsOf(const PlanRequest& request) {
+    return kembar::Join(LossOf(LossKind::kSuspectFiles, request).commands, "; ");
+  }
+  Loss Copies(uint64_t last_good) {
+    Loss loss = LossOf(LossKind::kSuspectCopies, {.good_files = last_good});
+    const PlanRequest earlier{.as_of = restore::AtIndex(last_good), .is_last_good = true};
+    EXPECT_EQ(LossOf(LossKind::kSuspectCopies, earlier).subjects, loss.subjects);
+    return loss;
   }
   // The incident begins after the last record. Both values of --as-of must agree.
   std::string Commands() {
@@ -36,6 +45,7 @@ class SuspectFilesTest : public ::testing::Test {
   }
 
   FakePast past_;
+  std::vector<std::string> packages_;
 };
 
 TEST_F(SuspectFilesTest, OnlyAHashClearsAnOverwrittenFile) {
@@ -54,15 +64,54 @@ TEST_F(SuspectFilesTest, UploadsRepairsAndWithdrawalsAreNotSuspect) {
   for (const uint64_t size : {1U, 2U}) past_.Write(kCanaryFile, size);
   past_.Write("withdrawn", 1);
   past_.Delete("paket/1", "document/withdrawn");
+  past_.named_earlier = {"document/withdrawn"};
   past_.needs.documents["document/uploaded"] = {"paket/1", {StatedFile()}};
   EXPECT_EQ(Commands(), "");
 }
 
-TEST_F(SuspectFilesTest, ARenamedFileIsSuspectIfNoRowNamesAnyFile) {
+TEST_F(SuspectFilesTest, ARenamedFileThatNoRowHasNamedIsSuspect) {
   past_.Write("a", 1);
   past_.Delete("paket/1", "document/a");
   past_.Write("a.locked", 2);
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
+  past_.Write("b", 1);
+  past_.needs.documents["document/b"] = {"paket/1", {StatedFile()}};
+  EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
+  packages_ = {"paket/1"};
+  EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
+  packages_ = {"paket/2"};
+  EXPECT_EQ(Commands(), "");
+}
+
+TEST_F(SuspectFilesTest, AFileThatHasMovedToAnotherPackageIsNotSuspect) {
+  past_.Write("a", 1);
+  past_.Put("paket/2", "document/a",
+            VersionsOfFiles(&past_, {"document/a"})->at("document/a").front().payload);
+  past_.Delete("paket/1", "document/a");
+  packages_ = {"paket/1"};
+  EXPECT_EQ(Commands(), "");
+}
+
+TEST_F(SuspectFilesTest, NewFilesWithoutARowMayBeCopies) {
+  for (const char* path : {"d/a.pdf", "d/0f3c", "d/a.pdf.locked"}) past_.Write(path, 1);
+  const uint64_t last_good = past_.Write("d/old.pdf", 1, -100'000);
+  past_.Write("d/a.pdf.later", 1);
+  past_.needs.documents["document/d/a.pdf"] = {"paket/1", {StatedFile()}};
+  EXPECT_THAT(Copies(last_good).what.English(), ::testing::EndsWith(": d/a.pdf.locked, d/0f3c"));
+  // A row names the folder.
+  for (const char* item : {"document/d/0f3c", "document/d/a.pdf.locked"})
+    past_.needs.documents[item] = {"paket/1", {StatedFile()}};
+  EXPECT_THAT(Copies(last_good).subjects, ::testing::ElementsAre("d/a.pdf.locked"));
+  past_.needs.documents["document/d/a.pdf.locked"].stated = {HashOf(1)};
+  EXPECT_THAT(Copies(last_good).subjects, ::testing::IsEmpty());
+}
+
+TEST_F(SuspectFilesTest, WithoutAnyRowACopyIsKnownByItsNameOrByADeletionInItsFolder) {
+  for (const char* path : {"d/a.pdf", "d/a.pdf.locked", "d/b.pdf", "e/c.pdf", "e/0f3c"})
+    past_.Write(path, 1);
+  EXPECT_THAT(Copies(past_.last()).subjects, ::testing::ElementsAre("d/a.pdf.locked"));
+  const uint64_t last_good = past_.Delete("paket/1", "document/e/c.pdf");
+  EXPECT_THAT(Copies(last_good).subjects, ::testing::ElementsAre("d/a.pdf.locked", "e/0f3c"));
 }
 
 TEST_F(SuspectFilesTest, AFileThatArrivedDuringTheAttackGetsItsOwnCommand) {
