@@ -26,7 +26,8 @@ class GoodFilesTest(GoodFilesCase):
                          {"paket/1/late.bin", *(f"paket/1/{number}.doc" for number in range(FILES))})
         self.assertEqual(named["unproven-files"], {"paket/1/late.bin", "paket/1/later.bin"})
         self.assertEqual(done["shortfall"]["spoiled"], [])
-        self.cluster.ctl(*done["losses"][-1]["what"].split("kembarctl ")[1].split())
+        (unchecked,) = [one for one in done["losses"] if one["kind"] == "unchecked-rows"]
+        self.cluster.ctl(*unchecked["what"].split("kembarctl ")[1].split())
         self.cluster["tebo"].start()
         before = len(self.incidents())
         self.jambi.agent.start(wait=False)
