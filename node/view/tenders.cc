@@ -70,11 +70,9 @@ Result<PageSettings> ReadPageSettings(const LogReadContext& sight) {
 }
 
 Result<PageSettings> SettingsOfSummaries(const LogReadContext& sight) {
-  const Result<std::optional<std::string>> payload = PersonsPayload(sight, kPageSettingsItem);
-  if (payload.status().code() != Code::kCorrupt) RETURN_IF_ERROR(payload.status());
-  if (!payload.ok() || !*payload) return PageSettings();
-  Result<PageSettings> settings = DecodePageSettings(**payload);
-  return settings.ok() ? std::move(settings) : PageSettings();
+  Result<PageSettings> settings = ReadPageSettings(sight);
+  const Code code = settings.status().code();
+  return code == Code::kCorrupt || code == Code::kInvalid ? PageSettings() : std::move(settings);
 }
 
 std::string TenderInfo::Code() const {

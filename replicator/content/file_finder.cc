@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replicator/content/file_versions.h"
+#include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/file_fit.h"
 #include "replicator/schema/file_walk.h"
@@ -21,14 +22,6 @@ FileMarks MarksOfPayload(const std::string_view* payload) {
   if (payload == nullptr) return {};
   const Result<Document> document = DecodeDocument(*payload);
   return document.ok() ? MarksOf(*document) : FileMarks();
-}
-
-// Empty if the record is damaged.
-Result<std::string> PayloadOrNothing(const Store& store, const std::string& log, uint64_t index) {
-  Result<Record> record = ReadRecord(store, log, index);
-  if (record.status().code() == Code::kCorrupt) return std::string();
-  RETURN_IF_ERROR(record.status());
-  return std::move(record->payload);
 }
 
 // Whether an item of "-" begins with `prefix` and is not deleted.
@@ -70,8 +63,8 @@ Result<std::string> NewestMappingText(const Store& store, const std::string& log
     if (version.kind == RecordKind::kPut) newest = std::max(newest, version.index);
     return Visit::kNextItem;
   }));
-  if (newest == 0) return std::string();
-  return PayloadOrNothing(store, log, newest);
+  ASSIGN_OR_RETURN(Record record, ReadRecordOrEmpty(store, log, newest));
+  return std::move(record.payload);
 }
 
 }  // namespace
@@ -97,8 +90,8 @@ Status PickPayloads(const Store& store, const std::string& log, std::span<const 
     if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
     // One of the others is damaged.
     for (; next < end; ++next) {
-      ASSIGN_OR_RETURN(const std::string text, PayloadOrNothing(store, log, indices[next]));
-      const std::string_view payload = text;
+      ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store, log, indices[next]));
+      const std::string_view payload = record.payload;
       each(next, payload.empty() ? nullptr : &payload);
     }
   }
@@ -233,8 +226,8 @@ Result<FileFinder::Found> FileFinder::Find(NameId id, bool with_marks) {
     return Visit::kNextPackage;  // the shortest name comes first
   }));
   if (found.index == 0 || !with_marks) return found;
-  ASSIGN_OR_RETURN(const std::string text, PayloadOrNothing(store_, log_, found.index));
-  const std::string_view payload = text;
+  ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, log_, found.index));
+  const std::string_view payload = record.payload;
   found.marks = MarksOfPayload(&payload);
   return found;
 }

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/fit.h"
@@ -44,7 +45,7 @@ class Rewrites::Reader {
   Reader(const Store& store, std::string log, uint64_t as_of)
       : store_(store), log_(std::move(log)), as_of_(as_of) {}
 
-  // `asked_package` is the package whose history is asked for.
+  // `home` is the package whose history is asked for.
   Result<MaybeVersion> OriginOf(const ItemVersion& put, const ItemVersion* before,
                                 const std::string& home) {
     const bool is_row = IsRowItem(put.item);
@@ -90,12 +91,10 @@ class Rewrites::Reader {
   }
 
  private:
-  // Empty if it is damaged, or is not visible.
+  // Empty if it is damaged, or comes after `as_of_`.
   Result<Record> RecordAt(uint64_t index) const {
-    Result<Record> record =
-        index == 0 || index > as_of_ ? Record() : ReadRecord(store_, log_, index);
-    const Code code = record.status().code();
-    return code == Code::kCorrupt || code == Code::kNotFound ? Record() : std::move(record);
+    Result<Record> record = ReadRecordOrEmpty(store_, log_, index > as_of_ ? 0 : index);
+    return record.status().code() == Code::kNotFound ? Record() : std::move(record);
   }
 
   Result<MaybeVersion> LivingAt(const std::string& package, const std::string& item,

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
@@ -148,7 +149,7 @@ Status PackageSummarizer::Finish(PackageSummary* summary) {
 Result<bool> PackageSummarizer::IsDeleted(const PackageSummary& summary) const {
   if (summary.gone || (state_.had_rows && !summary.captured && summary.items == 0)) return true;
   if (!state_.had_namesake) return false;
-  ASSIGN_OR_RETURN(const Record titled, RecordOrEmpty(state_.titled_by));
+  ASSIGN_OR_RETURN(const Record titled, ReadRecordOrEmpty(store_, options_.log, state_.titled_by));
   if (!IsRowItem(titled.item)) return false;
   if (NameOfDeletion(summary.package, titled.item) != kDeletedNamesakeItem) return false;
   ASSIGN_OR_RETURN(const ItemVersion own,
@@ -158,11 +159,12 @@ Result<bool> PackageSummarizer::IsDeleted(const PackageSummary& summary) const {
 
 // The package's own row decides, or else the newest deletion of the most telling kind.
 Result<bool> PackageSummarizer::IsRegrouped(const std::string& package) {
-  ASSIGN_OR_RETURN(Record row, RecordOrEmpty(state_.titled_by));
+  ASSIGN_OR_RETURN(Record row, ReadRecordOrEmpty(store_, options_.log, state_.titled_by));
   const bool titled = IsRowItem(row.item);
   for (const auto name : {kDeletedNamesakeItem, kDeletedRowItem, kDeletedOtherItem}) {
     if (IsRowItem(row.item) || !state_.deletions.contains(name)) continue;
-    ASSIGN_OR_RETURN(row, RecordOrEmpty(state_.deletions.find(name)->second));
+    ASSIGN_OR_RETURN(row,
+                     ReadRecordOrEmpty(store_, options_.log, state_.deletions.find(name)->second));
   }
   if (row.item.empty()) return false;
   ASSIGN_OR_RETURN(const ItemVersion last,
@@ -229,14 +231,8 @@ Result<NameId> PackageSummarizer::MarkOfLack(const std::string& package, const P
   return MarkOfFile(lack.item, newest);
 }
 
-// A record that is damaged gives an empty one. The package's flaws already tell of it.
-Result<Record> PackageSummarizer::RecordOrEmpty(uint64_t index) const {
-  Result<Record> record = index == 0 ? Record() : ReadRecord(store_, options_.log, index);
-  return record.status().code() == Code::kCorrupt ? Record() : std::move(record);
-}
-
 Result<Attachment> PackageSummarizer::AttachmentAt(uint64_t index) const {
-  ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(index));
+  ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, options_.log, index));
   Result<Attachment> attachment = DecodeAttachment(record.payload);
   return attachment.ok() ? std::move(attachment) : Attachment();
 }
@@ -257,7 +253,7 @@ Result<NeededDocument> PackageSummarizer::Describe(const PackageNeed& need) cons
     out.number = holding.numbers[end.number.nth].number;
   }
   if (end.flaw == Flaw::kSizeDiffers) out.stated_size = last.stated.size.value_or(0);
-  ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(end.index));
+  ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, options_.log, end.index));
   out.received_us = RecordTime(record);
   if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
     out.received_us = document->ReceivedUs(RecordTime(record));
@@ -272,7 +268,7 @@ Result<NeededDocument> PackageSummarizer::Describe(const PackageNeed& need) cons
 Status PackageSummarizer::FindFirstReceipt(NeededDocument* document) const {
   constexpr uint64_t kVersionsSearchedMax = 1'000;
   if (document->sha256 == Digest{}) return {};  // it has no record that can be read
-  ASSIGN_OR_RETURN(const Record newest, RecordOrEmpty(document->index));
+  ASSIGN_OR_RETURN(const Record newest, ReadRecordOrEmpty(store_, options_.log, document->index));
   const ItemQuery query{.package = newest.package,
                         .item_prefix = newest.item,
                         .as_of = newest.index,
@@ -286,7 +282,7 @@ Status PackageSummarizer::FindFirstReceipt(NeededDocument* document) const {
     return true;
   }));
   for (const uint64_t index : puts) {
-    ASSIGN_OR_RETURN(const Record record, RecordOrEmpty(index));
+    ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, options_.log, index));
     const Result<Document> earlier = DecodeDocument(record.payload);
     if (!earlier.ok() || earlier->sha256 != document->sha256) continue;
     document->received_us =

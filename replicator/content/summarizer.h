@@ -76,7 +76,6 @@ class PackageSummarizer {
   Status FindNamed(PackageSummary* summary);
   Status FollowRows(PackageSummary* summary);
   Result<NameId> MarkOfLack(const std::string& package, const PackageNeed& need);
-  Result<Record> RecordOrEmpty(uint64_t index) const;
   Result<Attachment> AttachmentAt(uint64_t index) const;
 
   const Store& store_;
