@@ -148,6 +148,10 @@ Result<bool> SummaryHeader::Matches(const LogStore& store, const std::string& lo
 
 uint64_t ChecksumOf(const TenderSummary& summary) { return IdOfName(EncodeSummary(summary)); }
 
+uint64_t ChecksumOfRowKeys(const TenderSummary& summary) {
+  return IdOfName(EncodeRowKeys(summary));
+}
+
 Result<std::optional<SummaryHeader>> SummaryTable::Header() const {
   ASSIGN_OR_RETURN(const auto discarded, store_->GetSummary(log_, kSummariesDiscardedKey));
   if (discarded) return std::optional<SummaryHeader>();
@@ -155,7 +159,8 @@ Result<std::optional<SummaryHeader>> SummaryTable::Header() const {
   return DecodeSummaryHeader(bytes.value_or(""));
 }
 
-Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each) {
+Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each,
+                                const RowKeysVisitor& row_keys) {
   std::optional<SummaryHeader> header;
   Result<bool> going = false;
   bool decoded = true;
@@ -165,6 +170,10 @@ Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each) {
       if (key == kSummaryHeaderKey) header = DecodeSummaryHeader(value);
       if (header) going = accept(*header);
       return going.ok() && *going;
+    }
+    if (row_keys && key.starts_with(kRowKeysKeyPrefix)) {
+      row_keys(key.substr(1), IdOfName(value));
+      return true;
     }
     if (!key.starts_with(kSummaryKeyPrefix)) return false;
     TenderSummary summary;
@@ -199,14 +208,13 @@ Status SummaryTable::VisitWithoutRowKey(
   return store_->VisitSummaries(log_, kRowKeysKeyPrefix, visit);
 }
 
-Result<bool> SummaryTable::HasRowKeysOf(const TenderSummary& summary) const {
-  ASSIGN_OR_RETURN(const auto bytes, store_->GetSummary(log_, kRowKeysKeyPrefix + summary.package));
-  return bytes &&
-         (*bytes == EncodeRowKeys(summary) || ByteReader(*bytes).U64() > summary.last_index);
-}
-
-Status SummaryTable::Put(const TenderSummary& summary) {
-  waiting_.emplace_back(kSummaryKeyPrefix + summary.package, EncodeSummary(summary));
+Status SummaryTable::Put(const TenderSummary& summary, uint64_t* checksum) {
+  std::string bytes = EncodeSummary(summary);
+  if (checksum != nullptr) {
+    const uint64_t stored = std::exchange(*checksum, IdOfName(bytes));
+    if (stored == *checksum) return {};
+  }
+  waiting_.emplace_back(kSummaryKeyPrefix + summary.package, std::move(bytes));
   waiting_bytes_ += waiting_.back().second.size();
   waiting_.emplace_back(kRowKeysKeyPrefix + summary.package, EncodeRowKeys(summary));
   waiting_bytes_ += waiting_.back().second.size();
@@ -227,6 +235,12 @@ Status SummaryTable::WriteWithHeader(std::string header) {
 // The mark has its own key, because a count that has already begun will overwrite the header.
 Status SummaryTable::Discard() {
   return store_->PutSummaries(log_, {{kSummariesDiscardedKey, ""}});
+}
+
+Status SummaryTable::Drop() {
+  waiting_.clear();
+  waiting_bytes_ = 0;
+  return store_->DropSummaries(log_);
 }
 
 }  // namespace kembar

@@ -2,9 +2,9 @@
 // summary_table.h — the stored summaries of one log: one for each package, and a header that says
 // up to which record they are right. docs/internals/formats.md has the format.
 //
-// PackageCounter writes them. They are never trusted as they are: the header names the log's Merkle
+// SummaryUpdater writes them. They are never trusted as they are: the header names the log's Merkle
 // root, and holds a checksum over all summaries. A table that fails the checksum is discarded, and
-// the counter then builds it again.
+// the updater then rebuilds it.
 //
 // Thread-safety: an object belongs to one thread. Several may use the same log, but only one of
 // them may write.
@@ -46,6 +46,7 @@ struct SummaryHeader {
 
 // The checksum of a summary, without its row keys.
 uint64_t ChecksumOf(const TenderSummary& summary);
+uint64_t ChecksumOfRowKeys(const TenderSummary& summary);
 
 class SummaryTable {
  public:
@@ -57,23 +58,27 @@ class SummaryTable {
 
   // Visits the summaries of one snapshot in the order of their names, without their row keys.
   // Returns false if there is no header, if `accept` refuses it, or if the checksum fails. Then the
-  // caller must forget what it has visited.
+  // caller must forget what it has visited. `row_keys` gets the ChecksumOfRowKeys of each package,
+  // from the same snapshot.
   using Accept = std::function<Result<bool>(const SummaryHeader&)>;
   using Visitor = std::function<Status(TenderSummary summary, uint64_t checksum)>;
-  Result<bool> Read(const Accept& accept, const Visitor& each);
+  using RowKeysVisitor = std::function<void(std::string_view package, uint64_t checksum)>;
+  Result<bool> Read(const Accept& accept, const Visitor& each, const RowKeysVisitor& row_keys = {});
 
   // Visits the packages that have no row with this HashOfRowKey, each with its `last_index`.
   Status VisitWithoutRowKey(uint32_t hash,
                             const std::function<void(std::string_view, uint64_t)>& each) const;
-  // Whether the stored row keys are those of this summary, or belong to a later one.
-  Result<bool> HasRowKeysOf(const TenderSummary& summary) const;
 
   // Readers see either all summaries that were put before a Commit, or no table at all.
-  Status Put(const TenderSummary& summary);
+  // `checksum` is that of the stored summary, and becomes that of this one. If they are equal,
+  // nothing is written.
+  Status Put(const TenderSummary& summary, uint64_t* checksum = nullptr);
   Status Commit(const SummaryHeader& header);
 
-  // Makes the table unusable until SummaryStore::DropSummaries. A reader may call this too.
+  // Makes the table unusable until it is dropped. A reader may call this too.
   Status Discard();
+  // Deletes the table, and what was put since the last Commit.
+  Status Drop();
 
  private:
   Status WriteWithHeader(std::string header);

@@ -132,12 +132,13 @@ Result<bool> IsUsable(const SummaryHeader& header, const LogReadContext& sight, 
 }
 
 // The first package whose stored summary is not that of a full pass; empty: there is none.
-Result<std::string> FirstDifference(const std::vector<TenderSummary>& full,
-                                    std::map<std::string, uint64_t> checksums,
-                                    const SummaryTable& table) {
+std::string FirstDifference(const std::vector<TenderSummary>& full,
+                            std::map<std::string, uint64_t> checksums,
+                            const std::map<std::string, uint64_t>& row_keys) {
   for (const TenderSummary& summary : full) {
     const auto stored = checksums.extract(summary.package);
-    ASSIGN_OR_RETURN(const bool same_keys, table.HasRowKeysOf(summary));
+    const auto keys = row_keys.find(summary.package);
+    const bool same_keys = keys != row_keys.end() && keys->second == ChecksumOfRowKeys(summary);
     if (!stored || stored.mapped() != ChecksumOf(summary) || !same_keys) return summary.package;
   }
   return checksums.empty() ? std::string() : checksums.begin()->first;
@@ -212,7 +213,8 @@ Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>&
   SummaryHeader stored;
   PackageRules rules;
   PageSettings settings;
-  std::map<std::string, uint64_t> checksums;
+  // Both come from one snapshot, because the table may be rebuilt during the full pass.
+  std::map<std::string, uint64_t> checksums, row_keys;
   const auto accept = [&](const SummaryHeader& header) -> Result<bool> {
     stored = header;
     then.scope.as_of = header.applied.index;
@@ -220,15 +222,17 @@ Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>&
     ASSIGN_OR_RETURN(settings, SettingsOfSummaries(then));
     return IsUsable(header, then, BasisOfSummaries(settings, rules));
   };
-  ASSIGN_OR_RETURN(const bool read, table.Read(accept, [&](const TenderSummary& one, uint64_t sum) {
+  const auto take = [&](const TenderSummary& one, uint64_t sum) {
     checksums[one.package] = sum;
     return Status();
-  }));
+  };
+  const auto take_keys = [&](std::string_view name, uint64_t sum) { row_keys.emplace(name, sum); };
+  ASSIGN_OR_RETURN(const bool read, table.Read(accept, take, take_keys));
   if (!read) return {};  // no reader uses them either
   const SummarizerOptions options{log, then.scope.as_of, rules.unfinished, /*marks=*/true};
   ASSIGN_OR_RETURN(const std::vector<TenderSummary> full,
                    SummarizeTenders(*sight.store, options, settings, std::nullopt, go_on));
-  ASSIGN_OR_RETURN(const std::string differs, FirstDifference(full, std::move(checksums), table));
+  const std::string differs = FirstDifference(full, std::move(checksums), row_keys);
   if (differs.empty()) return {};
   // A truncation or a rebuild meanwhile explains the difference.
   ASSIGN_OR_RETURN(const bool same_log, stored.Matches(*sight.store, log));

@@ -345,6 +345,52 @@ TEST_F(SummariesTest, ACountThatOverlapsVerifyDoesNotBringTheWrongSummaryBack) {
   EXPECT_TRUE(ExpectSameList(Sight(last_)));
 }
 
+// A rebuild of the table "tebo" that ends just before its header is read for the next time.
+class RebuiltSummaries final : public SummaryStore {
+ public:
+  explicit RebuiltSummaries(MemorySummaries* store) : store_(store), table_(store->Of("tebo")) {}
+
+  Result<std::optional<std::string>> GetSummary(const std::string& log,
+                                                const std::string& key) const override {
+    if (key == "h") RETURN_IF_ERROR(store_->PutSummaries(log, {table_.begin(), table_.end()}));
+    return store_->GetSummary(log, key);
+  }
+  Status VisitSummaries(const std::string& log, const std::string& from,
+                        const EntryVisitor& each) const override {
+    return store_->VisitSummaries(log, from, each);
+  }
+  Status PutSummaries(const std::string& log, const Entries& entries) override {
+    return store_->PutSummaries(log, entries);
+  }
+  Status DropSummaries(const std::string& log) override { return store_->DropSummaries(log); }
+  Status SyncSummaries() override { return {}; }
+
+ private:
+  MemorySummaries* const store_;
+  const MemorySummaries::Table table_;
+};
+
+TEST_F(SummariesTest, ARebuildDuringVerifyIsNotReportedAsCorruption) {
+  AppendRow("paket/1");
+  Count();
+  Stop();
+  RebuiltSummaries rebuilt(&summaries_);
+  LogReadContext context = Sight(0);
+  context.summaries = &rebuilt;
+  bool begun = false;
+  EXPECT_OK(
+      VerifySummaries(context, [&] { return begun = summaries_.DropSummaries("tebo").ok(); }));
+  EXPECT_TRUE(begun);
+}
+
+TEST_F(SummariesTest, VerifyFindsWrongRowKeys) {
+  AppendRow("paket/1");
+  Count();
+  Stop();
+  Falsify([](TenderSummary* one) { one->row_keys = {1}; });
+  EXPECT_EQ(VerifySummaries(Sight(0), Always).code(), Code::kCorrupt);
+}
+
 TEST_F(SummariesTest, ADamagedTableIsNeverUsed) {
   AppendRow("paket/1", "document/a");
   AppendRow("paket/2");
