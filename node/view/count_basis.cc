@@ -11,11 +11,11 @@
 namespace kembar {
 namespace {
 
-// The follower and the mirrors are always a moment behind. Beyond these, they have a backlog.
+// The follower and the mirrors are always slightly behind. Beyond these, they have a backlog.
 constexpr uint64_t kRecordsUnderWayMax = 1'000;
 
-bool FirstCopyMayHaveEnded(const CountBasis& basis, const CountMarks& now) {
-  const uint64_t counted = basis.sight.scope.as_of;
+bool InitialSyncMayHaveEnded(const CountBasis& basis, const CountMarks& now) {
+  const uint64_t counted = basis.inputs.scope.as_of;
   return (basis.unfinished.of_rows && now.rows_copied > counted) ||
          (basis.unfinished.of_files && now.files_copied > counted);
 }
@@ -89,24 +89,26 @@ bool CountInputs::IsFarBehind() const {
 }
 
 bool CountBasis::IsOutdated(const CountInputs& now) const {
-  const InventoryScope& then = sight.scope;
+  const InventoryScope& then = inputs.scope;
   if (now.marks.package > then.as_of || now.scope.as_of < then.as_of) return true;
-  if (now.FollowerLags() || FirstCopyMayHaveEnded(*this, now.marks)) return true;
-  if (sight.IsLevel() && now.IsLevel())
+  if (now.FollowerLags() || InitialSyncMayHaveEnded(*this, now.marks)) return true;
+  if (inputs.IsLevel() && now.IsLevel())
     return then.documents.damaged != now.scope.documents.damaged;
   return !JudgesAlike(then, now.scope, needs_to);
 }
 
 bool CountBasis::InitialSyncGoesOn(const CountMarks& now) const {
-  const uint64_t counted = sight.scope.as_of;
+  const uint64_t counted = inputs.scope.as_of;
   return (unfinished.of_rows && now.rows_copied <= counted) ||
          (unfinished.of_files && now.files_copied <= counted);
 }
 
 bool CountBasis::IsOvertaken(const CountInputs& now, bool fell_behind) const {
   if (now.catches_up || now.FollowerLags()) return false;
-  return FirstCopyMayHaveEnded(*this, now.marks) ||
-         ((fell_behind || !sight.IsLevel()) && now.IsLevel() && IsOutdated(now));
+  if (InitialSyncMayHaveEnded(*this, now.marks)) return true;
+  // During an initial sync, the sites fall behind and catch up again and again.
+  if (InitialSyncGoesOn(now.marks)) return false;
+  return (fell_behind || !inputs.IsLevel()) && now.IsLevel() && IsOutdated(now);
 }
 
 }  // namespace kembar

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// count_basis.h — whether a count of packages is out of date, and whether it must be made again at
-// once.
+// count_basis.h — decides whether a count of packages is out of date, and whether a new one is
+// urgent.
 //
 // Pure.
 #pragma once
@@ -13,21 +13,21 @@
 
 namespace kembar {
 
-// Whether Judge says the same in both scopes of each package that needs no record after `last`.
+// Whether each package that needs no record after `last` has the same state in both scopes.
 bool JudgesAlike(const InventoryScope& a, const InventoryScope& b, uint64_t last);
 
 // The newest records that matter to a count.
 struct CountMarks {
   uint64_t package = 0;  // it may change a package
   uint64_t document = 0;
-  uint64_t rows_copied = 0, files_copied = 0;  // they may end a first copy
+  uint64_t rows_copied = 0, files_copied = 0;  // they may end an initial sync
 
   // Nothing is known about the records up to this one.
   static CountMarks Unread(uint64_t index) { return {index, index, index, index}; }
   void Add(const RecordView& record);
 };
 
-// A log at one instant.
+// The state of a log at one point in time.
 struct CountInputs {
   InventoryScope scope;  // as of the last record that the counter was given
   CountMarks marks;
@@ -38,13 +38,13 @@ struct CountInputs {
   bool FollowerLags() const;
   // Whether this site and enough others hold all records and documents that matter.
   bool IsLevel() const;
-  // Whether one of them lacks more than what daily work has under way, or is no site of the log.
+  // Whether one of them lags more than daily work explains, or the log has too few sites.
   bool IsFarBehind() const;
 };
 
 // What a count was made from.
 struct CountBasis {
-  CountInputs sight;
+  CountInputs inputs;
   InitialSyncs unfinished = {};
   uint64_t needs_to = 0;  // no package needs a later record
 
@@ -52,7 +52,7 @@ struct CountBasis {
   bool IsOutdated(const CountInputs& now) const;
   // Whether the initial sync that was unfinished then is still unfinished.
   bool InitialSyncGoesOn(const CountMarks& now) const;
-  // Whether a catch-up or a first copy has ended since. The verdict may turn "Safe" then.
+  // Whether a catch-up or an initial sync has ended since. The verdict may turn "Safe" then.
   // `fell_behind`: the log was seen far behind after the count.
   bool IsOvertaken(const CountInputs& now, bool fell_behind = false) const;
 };

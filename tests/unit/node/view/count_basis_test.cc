@@ -87,6 +87,15 @@ TEST_F(CountBasisTest, TheEndOfAFirstCopyCannotWait) {
   EXPECT_TRUE(files.IsOvertaken(now_));
 }
 
+TEST_F(CountBasisTest, ACatchUpDuringAnInitialSyncIsNotUrgent) {
+  const CountBasis count = Count({.of_rows = true});
+  Add("paket/2", "row/a");
+  EXPECT_TRUE(count.IsOutdated(now_));
+  EXPECT_FALSE(count.IsOvertaken(now_, /*fell_behind=*/true));
+  Add("-", "transaction/postgres/db");
+  EXPECT_TRUE(count.IsOvertaken(now_));
+}
+
 TEST_F(CountBasisTest, AWholeCatchUpMayFallIntoOnePause) {
   const CountBasis count = Count();
   Add("paket/2", "document/b");

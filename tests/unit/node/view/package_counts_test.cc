@@ -122,6 +122,27 @@ TEST_F(PackageCountsTest, FollowRowsWithoutAPackage) {
   EXPECT_TRUE(Become(0, 1));
 }
 
+// The count of rows without a package stops at twenty times the rows of packages.
+TEST_F(PackageCountsTest, ACutOffCountOfLooseRowsContinuesWhenPackagesGrow) {
+  const auto loose = [this](uint64_t rows) {
+    return WaitUntil([&] { return counter_->Counts()["tebo"].loose_rows == rows; });
+  };
+  for (const char* item : {"row/a", "row/b", "row/c"}) Append("-", item);
+  EXPECT_TRUE(Counted(node_.engine->CommitIndex("tebo")));
+  EXPECT_TRUE(loose(1));
+  Append("paket/1", "row/a");
+  EXPECT_TRUE(loose(3));
+}
+
+TEST_F(PackageCountsTest, ARemovedLogLeavesNoCountAndNoSummary) {
+  EXPECT_TRUE(Counted(Append("paket/1", "row/a")));
+  follower_->Stop();
+  ASSERT_OK(counter_->Forget("tebo"));
+  EXPECT_TRUE(counter_->Counts().empty());
+  counter_->Stop();
+  EXPECT_TRUE(summaries_.Of("tebo").empty());
+}
+
 TEST_F(PackageCountsTest, TheEndOfAFirstCopyIsCountedDuringAPause) {
   MemorySummaries summaries;
   PackageCounter resting(node_.engine.get(), &summaries,
