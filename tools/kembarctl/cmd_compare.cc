@@ -208,13 +208,13 @@ void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
 // A restored folder has the version that fits the row. SPSE's own folder has the newest one.
 Result<DocumentsOfMoment> DocumentsToCompare(Context* context, const std::string& dir) {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
-  const bool of_files = context->selected.as_of == kLastGoodFiles;
+  const bool of_files = context->restore_target.IsLastGoodFiles();
   ASSIGN_OR_RETURN(const v1::AsOf as_of, of_files ? Result<v1::AsOf>(v1::AsOf()) : context->AsOf());
   ASSIGN_OR_RETURN(const uint64_t good_files,
                    of_files ? FindLastGoodFiles(context->handle) : Result<uint64_t>(uint64_t{0}));
   ASSIGN_OR_RETURN(DocumentsOfMoment found,
                    ListFilesOfPlan(context->handle, as_of, packages,
-                                   context->selected.as_of == kLastGood, good_files));
+                                   context->restore_target.IsLastGood(), good_files));
   Referenced& referenced = found.referenced;
   if (const size_t in_vain = referenced.dangling.size() + referenced.differing.size();
       in_vain > 0) {

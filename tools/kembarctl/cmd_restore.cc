@@ -21,6 +21,7 @@
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/moment.h"
 #include "tools/restore/repair/package_past.h"
 #include "tools/restore/repair/repair.h"
 #include "tools/restore/repair/replaced.h"
@@ -65,9 +66,9 @@ void NameDocuments(Context* context, restore::LogReader* log, const v1::AsOf& as
     index = boundary.index;
   }
   std::string words = "restore documents --to DIR";
-  const std::string& typed = context->selected.as_of;
-  if (*index != 0 || typed == kNewest || typed == kLastGoodFiles)
-    words += " --as-of " + (*index != 0 ? std::to_string(*index) : typed);
+  const RestoreTarget& target = context->restore_target;
+  if (*index != 0 || target.kind == RestoreTarget::Kind::kNewestState || target.IsLastGoodFiles())
+    words += " --as-of " + (*index != 0 ? std::to_string(*index) : target.text);
   if (!context->selected.at.empty()) words += " --at " + ShellWord(context->selected.at);
   answer->json["documents_as_of"] = OrNull(*index != 0, *index);
   answer->layout =
@@ -420,7 +421,7 @@ Result<Answer> RunRestoreDocuments(Context* context, const TargetOptions& option
     std::erase_if(plan.losses, [](const Loss& one) { return one.kind == LossKind::kFirstCopy; });
   const bool is_back = is_own && rules.whole && report->missing.empty() && report->refused.empty();
   if (is_back) MarkUploadsAgain(context->handle, options.dir);
-  if (is_back && context->selected.as_of == kLastGood)
+  if (is_back && context->restore_target.IsLastGood())
     RETURN_IF_ERROR(RestoreNewestCanary(&log, &fetcher, options.dir, rules));
   const bool lacks_later =
       is_back && occupied.empty() && report->skipped == 0 && plan.files.newer > 0;
@@ -503,7 +504,7 @@ Result<Answer> RunPromote(Context* context, const TargetOptions& options) {
     return WrongUsage(Msg("nothing to promote"),
                       Msg("name the warm standby with --dsn, --dir or both"));
   }
-  RETURN_IF_ERROR(CheckPromotion(context->handle, context->selected.as_of));
+  RETURN_IF_ERROR(CheckPromotion(context->handle, context->restore_target));
   RETURN_IF_ERROR(CheckWarmCopies(context, options).Prepend(Msg("promote")));
   Json directory;
   if (!options.dir.empty()) {

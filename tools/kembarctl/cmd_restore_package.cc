@@ -122,7 +122,7 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(log_, restore::OpenLog(context_->handle));
     ASSIGN_OR_RETURN(package_, CompletePackage(context_->handle, options_.package));
     if (package_ == kNoPackage) return WrongUsage(Msg("- is no package"), Msg());
-    PackageWish wish{.with_deleted = context_->selected.as_of.empty()};
+    PackageWish wish{.with_deleted = !context_->restore_target.IsGiven()};
     for (const std::string& name : options_.also) {
       ASSIGN_OR_RETURN(TableName table, ParseTableName(name));
       wish.also.insert(std::move(table));

@@ -9,7 +9,6 @@
 #include "tools/office/drills/rehearsal.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/takeover.h"
-#include "tools/restore/plan/incidents.h"
 
 namespace kembar::admin {
 namespace {
@@ -21,7 +20,7 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
   options.here = context->globals.here;
   options.tls = context->globals.tls;
   if (options.rehearse) {
-    if (options.as_of == kLastGoodFiles) {
+    if (context->restore_target.IsLastGoodFiles()) {
       return WrongUsage(Msg("a rehearsal cannot use --as-of last-good-files"),
                         Msg("--dry-run shows what such a takeover would bring"));
     }

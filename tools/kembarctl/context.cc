@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "replicator/base/decimal.h"
-#include "tools/restore/plan/moment.h"
 #include "tools/restore/plan/package_names.h"
 
 namespace kembar::admin {
@@ -19,14 +18,17 @@ void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals) {
 }
 
 Context::Context(Globals given, Selection chosen)
-    : globals(std::move(given)), selected(std::move(chosen)), terminal(globals.yes) {
+    : globals(std::move(given)),
+      selected(std::move(chosen)),
+      restore_target(ParseRestoreTarget(selected.as_of, WallUs())),
+      terminal(globals.yes) {
   const client::Millis timeout(static_cast<int64_t>(globals.timeout_s * 1000));
   handle = client::LogHandle({globals.node, globals.log, timeout}, &terminal).At(selected.at);
 }
 
 Result<v1::AsOf> Context::AsOf() {
   if (!as_of_) {
-    ASSIGN_OR_RETURN(as_of_, ChooseMoment(handle, selected.as_of, selected.source));
+    ASSIGN_OR_RETURN(as_of_, ChooseMoment(handle, restore_target, selected.source));
   }
   return *as_of_;
 }

@@ -14,6 +14,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/kembarctl/terminal/terminal.h"
+#include "tools/restore/plan/moment.h"
 #include "tools/restore/plan/moment_documents.h"
 
 namespace kembar::admin {
@@ -39,7 +40,7 @@ void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals);
 // The options that several commands share; see CommandLine::Shared.
 struct Selection {
   std::string at;                     // the node to read from; empty: the primary
-  std::string as_of;                  // an index, a time, or "cut"; empty: now
+  std::string as_of;                  // as typed; commands read Context::restore_target
   std::string source;                 // a captured database or directory; empty: the only one
   std::vector<std::string> packages;  // empty: all
   std::string reason;                 // why the operator makes a change; it is recorded in the log
@@ -62,6 +63,7 @@ class Context {
 
   const Globals globals;
   const Selection selected;
+  const RestoreTarget restore_target;
   Terminal terminal;
   client::LogHandle handle;  // it reads where --at says
 

@@ -38,7 +38,7 @@ std::string DeletionAdvice(const Json& deleted) {
 }
 
 void NoteDeletions(const Context& context, const std::vector<std::string>& packages) {
-  if (!context.selected.as_of.empty()) return;
+  if (context.restore_target.IsGiven()) return;
   for (const std::string& package : packages) {
     if (package == kNoPackage) continue;
     const Result<Json> deleted = DeletionJson(context.handle, package, {});

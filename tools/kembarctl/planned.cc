@@ -16,18 +16,18 @@
 namespace kembar::admin {
 
 Result<PlanRequest> RequestOfRestore(Context* context, RestoreScope scope) {
-  const std::string& as_of = context->selected.as_of;
-  RETURN_IF_ERROR(CheckAsOf(as_of, WallUs()).status());
+  const RestoreTarget& target = context->restore_target;
+  RETURN_IF_ERROR(CheckAsOf(target, WallUs()).status());
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   scope.packages.insert(scope.packages.end(), packages.begin(), packages.end());
   scope.source = context->selected.source;
   std::vector<Incident> open;
-  if (as_of.empty() || (scope.files && as_of != kLastGood && as_of != kNewest)) {
+  if (!target.IsGiven() || (scope.files && !target.IsLastGood() && !target.IsNewest())) {
     ASSIGN_OR_RETURN(open, OpenIncidents(context->handle));
   }
   RETURN_IF_ERROR(
-      RequireChoice(context->handle, as_of, open, /*of_files=*/!scope.rows || !scope.IsPart()));
-  return RequestOf(context->handle, as_of, open, std::move(scope));
+      RequireChoice(context->handle, target, open, /*of_files=*/!scope.rows || !scope.IsPart()));
+  return RequestOf(context->handle, target, open, std::move(scope));
 }
 
 void AcceptFilesInPlace(const std::string& dir, RestorePlan* plan) {

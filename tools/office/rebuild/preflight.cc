@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <utility>
 
+#include "node/service/clock.h"
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
@@ -163,14 +164,14 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   RETURN_IF_ERROR(server.CheckAgentRole());
   RETURN_IF_ERROR(LookAtContents(setting.options, preflight));
   RETURN_IF_ERROR(ProbeValues(log, preflight));
-  // A warm standby reads at the primary, so it may be ahead of the plan. The recovery point is
-  // chosen again after the switch, and only then must the standby be exactly there.
-  const bool newest = setting.options.as_of.empty() || setting.options.as_of == kNewest;
+  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
+  // again after the switch, and only then must the warm copy be exactly there.
+  const bool newest = setting.restore_target.IsNewest();
   const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
   bool is_usable = standby && (newest || standby->index <= copy.captured.boundary.index);
   // The incident holds it back until the move, so that it protects the files until then.
-  if (is_usable && setting.options.as_of == kLastGoodFiles)
+  if (is_usable && setting.restore_target.IsLastGoodFiles())
     is_usable = standby->index == copy.captured.boundary.index;
   if (is_usable) {
     // A superuser must not add an extension where objects of the log are.
@@ -389,7 +390,9 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   const TakeoverOptions typed = options;
   options.config_dir = absolute(options.config_dir);
   const bool installed = options.config_dir == kConfigDir;
-  TakeoverSetting setting{.options = std::move(options), .typed = typed};
+  TakeoverSetting setting{.options = std::move(options),
+                          .typed = typed,
+                          .restore_target = ParseRestoreTarget(typed.as_of, WallUs())};
   TakeoverOptions& o = setting.options;
   ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
   const client::LogHandle handle =
@@ -440,7 +443,7 @@ Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& 
 
 Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
                                       const std::vector<Incident>& open) {
-  return RequestOf(setting.handle, setting.options.as_of, open, {.to_run = true});
+  return RequestOf(setting.handle, setting.restore_target, open, {.to_run = true});
 }
 
 Status ProbeValues(restore::LogReader* log, Preflight* preflight) {

@@ -17,6 +17,7 @@
 #include "tools/office/rebuild/server.h"
 #include "tools/office/switching/failover.h"
 #include "tools/restore/plan/ask.h"
+#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
 
@@ -28,8 +29,9 @@ struct TakeoverSetting {
   LocalAgent local = {};
   std::optional<documents::Owner> owner = {};  // of --owner
   bool starts_agent = false;
-  bool lacks_files = false;    // it is a new server, and they are still on their way
-  TakeoverOptions typed = {};  // before they were completed
+  bool lacks_files = false;           // it is a new server, and they are still on their way
+  TakeoverOptions typed = {};         // before they were completed
+  RestoreTarget restore_target = {};  // of --as-of
 
   std::string Reason() const { return options.reason.empty() ? "takeover" : options.reason; }
   failover::Request SwitchoverTo(const std::string& site) const;

@@ -213,7 +213,7 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
                       FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
                       plan.database.has_value() != facts.database.has_value() ||
                       plan.files.sources.empty() == facts.directory.has_value() ||
-                      (options().as_of.empty() && !open_.empty()) ||
+                      (!setting_.restore_target.IsGiven() && !open_.empty()) ||
                       (journal_.good_files != 0 && std::ranges::any_of(open_, is_unplanned));
   if (outcome->outdated) return {};
   if (!journal_.newest) journal_.safe_until_us = plan.safe_until_us;

@@ -16,7 +16,7 @@ namespace kembar::admin {
 
 bool TakeoverAttempt::IsAbout(const TakeoverJournal& found) const {
   return found.log == handle_.log() && found.site == options().to &&
-         (options().as_of.empty() || options().as_of == found.as_of);
+         (!setting_.restore_target.IsGiven() || setting_.restore_target.text == found.as_of);
 }
 
 // Whether the command goes on in the places of the interrupted takeover. If not, it says so.
@@ -84,9 +84,9 @@ Status TakeoverAttempt::RecallMoment() {
 }
 
 Status TakeoverAttempt::ChooseMoment() {
-  RETURN_IF_ERROR(RequireChoice(handle_, options().as_of, open_));
+  RETURN_IF_ERROR(RequireChoice(handle_, setting_.restore_target, open_));
   // The plan of the files names its own cost.
-  if (!open_.empty() && options().as_of != kLastGoodFiles) {
+  if (!open_.empty() && !setting_.restore_target.IsLastGoodFiles()) {
     ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open_));
   }
   ASSIGN_OR_RETURN(request_, RequestOfTakeover(setting_, open_));
@@ -96,7 +96,7 @@ Status TakeoverAttempt::ChooseMoment() {
   const LogView view = View();
   journal_.log = handle_.log();
   journal_.site = options().to;
-  journal_.as_of = options().as_of;
+  journal_.as_of = setting_.restore_target.text;
   const bool leads = view.primary == options().to;
   journal_.site_lost = !options().without.empty();
   if (!journal_.site_lost || leads) {

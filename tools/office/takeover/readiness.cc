@@ -57,9 +57,8 @@ void PreviewSwitch(const TakeoverSetting& setting, const Preflight& preflight, A
 
 // With --remember, the place is a choice for a later restore. Otherwise the takeover would refuse.
 void JudgeOtherPlace(const TakeoverSetting& setting, const Preflight& preflight, Agenda* agenda) {
-  const std::string& as_of = setting.options.as_of;
   const Status refusal = RefuseOtherPlace(setting, preflight);
-  if (refusal.ok() || (!as_of.empty() && as_of != kNewest)) return;  // going back restores
+  if (refusal.ok() || !setting.restore_target.IsNewest()) return;  // going back restores
   if (!setting.options.remember) return agenda->lacks.push_back({"takeover", refusal});
   setting.handle.audience()->Note(Msg("Note: {}", {refusal.Told()}));
 }
@@ -174,7 +173,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
   std::vector<Msg> of_rehearsal;
   ASSIGN_OR_RETURN(Preflight preflight,
                    PreflightBehindRehearsal(setting, std::move(plan), &of_rehearsal));
-  preflight.facts.may_replace |= !options.as_of.empty() && options.as_of != kNewest;
+  preflight.facts.may_replace |= !setting.restore_target.IsNewest();
   const bool remembers = options.remember && !HasTargetOfOthers(preflight.facts, options);
   if (remembers) RETURN_IF_ERROR(RememberOptions(setting));
   Losses losses = preflight.runs_here ? preflight.plan.losses : preflight.AllLosses();
@@ -213,14 +212,14 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
                           preflight.plan.notes,
                           account,
                           noted,
-                          /*more_may_come=*/options.as_of.empty(),
+                          /*more_may_come=*/!setting.restore_target.IsGiven(),
                           repairs};
   Msg text = DryRunText(preview, time.text,
                         remembers ? setting.options.config_dir + "/" + kTakeoverFile : "");
   if (preflight.runs_here && agenda.lacks.empty()) {
     preview.agenda = {};
-    text =
-        Paragraphs({RunsHereMsg(preflight), options.as_of.empty() ? Msg() : OutlookText(preview)});
+    text = Paragraphs(
+        {RunsHereMsg(preflight), setting.restore_target.IsGiven() ? OutlookText(preview) : Msg()});
   }
   return Readiness{std::move(json), text, agenda.lacks.empty()};
 }

@@ -11,7 +11,6 @@
 #include "tools/restore/plan/asked_past.h"
 #include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/incidents.h"
-#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
 namespace {
@@ -75,25 +74,24 @@ Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest r
   return request;
 }
 
-Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,
+Result<PlanRequest> RequestOf(const client::LogHandle& handle, const RestoreTarget& target,
                               const std::vector<Incident>& open, RestoreScope scope) {
-  if (as_of == kLastGoodFiles) {
+  if (target.IsLastGoodFiles()) {
     ASSIGN_OR_RETURN(const uint64_t last_good, FindLastGoodFiles(handle));
     return RequestAtSite(
         handle, {.scope = std::move(scope), .later_is_suspect = true, .good_files = last_good});
   }
-  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(as_of, WallUs()));
+  ASSIGN_OR_RETURN(const Msg zone, CheckAsOf(target, WallUs()));
   handle.audience()->Note(zone);
-  ASSIGN_OR_RETURN(const v1::AsOf moment, ChooseMoment(handle, as_of, scope.source));
-  if (const auto typed = ParseAsOf(as_of, WallUs());
-      scope.IsOffice() && typed.ok() && typed->has_time_us())
+  ASSIGN_OR_RETURN(const v1::AsOf moment, ChooseMoment(handle, target, scope.source));
+  if (scope.IsOffice() && target.kind == RestoreTarget::Kind::kTime)
     RETURN_IF_ERROR(CheckOfficeExisted(handle, moment));
   const bool is_last_good =
-      as_of == kLastGood ||
+      target.IsLastGood() ||
       std::ranges::count(open, moment.index(), &Incident::last_good_index) > 0;
   return RequestAtSite(handle, {.as_of = moment,
                                 .scope = std::move(scope),
-                                .later_is_suspect = as_of == kLastGood || !open.empty(),
+                                .later_is_suspect = target.IsLastGood() || !open.empty(),
                                 .is_last_good = is_last_good});
 }
 

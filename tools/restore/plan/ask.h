@@ -8,14 +8,15 @@
 #include <vector>
 
 #include "replicator/schema/incident.h"
+#include "tools/restore/plan/moment.h"
 #include "tools/restore/plan/restore_plan.h"
 
 namespace kembar::admin {
 
 // Adds what the site from which `handle` reads reports about itself.
 Result<PlanRequest> RequestAtSite(const client::LogHandle& handle, PlanRequest request);
-// The request for what was typed after --as-of. `open` are the open incidents.
-Result<PlanRequest> RequestOf(const client::LogHandle& handle, const std::string& as_of,
+// The request for this target. `open` are the open incidents.
+Result<PlanRequest> RequestOf(const client::LogHandle& handle, const RestoreTarget& target,
                               const std::vector<Incident>& open, RestoreScope scope);
 
 Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,

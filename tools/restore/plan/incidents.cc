@@ -191,9 +191,9 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
   return text + "\n  " + Msg("It also leaves out the work that the agent could not record.");
 }
 
-Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& target,
                      const std::vector<Incident>& open, bool of_files) {
-  if (!as_of.empty() || open.empty()) return {};
+  if (target.IsGiven() || open.empty()) return {};
   const Result<Msg> choices = DescribeChoices(handle, open, of_files);
   handle.audience()->Note(choices.ok() ? *choices : Msg("warning: {}", {choices.status().what()}));
   return {Code::kPrecondition,
@@ -203,11 +203,11 @@ Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
               : Msg("choose with --as-of last-good or --as-of newest")};
 }
 
-Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of) {
+Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& target) {
   ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  if (as_of.empty()) return RequireChoice(handle, as_of, open, /*of_files=*/false);
+  if (!target.IsGiven()) return RequireChoice(handle, target, open, /*of_files=*/false);
   const bool held = std::ranges::any_of(open, [](const Incident& one) { return one.index != 0; });
-  if (held == (as_of == kLastGood)) return {};
+  if (held == target.IsLastGood()) return {};
   if (held) {
     return {Code::kPrecondition,
             Msg("the warm standbys stay at the last good recovery point while an incident is open"),

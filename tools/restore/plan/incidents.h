@@ -12,12 +12,9 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/restore/plan/moment.h"
 
 namespace kembar::admin {
-
-inline constexpr char kLastGood[] = "last-good";
-inline constexpr char kLastGoodFiles[] = "last-good-files";
-inline constexpr char kNewest[] = "newest";
 
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
 // the agent has not written an incident for; the `index` of that one is 0.
@@ -38,10 +35,10 @@ bool IsOfFiles(const Incident& incident);
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open,
                             bool of_files = true);
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
-Status RequireChoice(const client::LogHandle& handle, const std::string& as_of,
+Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& target,
                      const std::vector<Incident>& open, bool of_files = true);
-// The same for warm standbys. They can only be promoted at the point at which they are held.
-Status CheckPromotion(const client::LogHandle& handle, const std::string& as_of);
+// The same for warm copies. They can only be promoted at the moment at which they are held.
+Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& target);
 
 // Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the
 // lost rows, so they would refuse these keys, or find other rows for them.

@@ -54,11 +54,46 @@ Result<v1::AsOf> MomentAtTime(const client::LogHandle& handle, int64_t time_us) 
   return restore::AtIndex(index);
 }
 
+Result<v1::AsOf> FindLastGoodPoint(const client::LogHandle& handle) {
+  ASSIGN_OR_RETURN(const uint64_t index, FindLastGood(handle));
+  handle.audience()->Note(Msg("as of the last good recovery point, record {}", {index}));
+  return ParseAsOf(std::to_string(index), WallUs());
+}
+
+Result<v1::AsOf> FindNewestWholeCut(const client::LogHandle& handle, const std::string& source) {
+  ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(handle, source));
+  const auto whole = std::ranges::find(cuts, uint64_t{0}, &Cut::missing_documents);
+  if (whole == cuts.end()) {
+    return Status(
+        Code::kNotFound,
+        Msg("documents are missing at every recovery point that was tried; the newest lacks {}",
+            {cuts.front().example}),
+        Msg("--as-of INDEX restores as of any point and names what is missing"));
+  }
+  handle.audience()->Note(Msg("as of the cut at record {}, {}",
+                              {whole->boundary.index, MomentMsg(whole->boundary.time_us)}));
+  return restore::AtIndex(whole->boundary.index);
+}
+
 }  // namespace
+
+RestoreTarget ParseRestoreTarget(const std::string& text, int64_t now_us) {
+  using Kind = RestoreTarget::Kind;
+  if (text.empty()) return {};
+  if (text == kNewest) return {Kind::kNewestState, text};
+  if (text == kLastGood) return {Kind::kLastGoodState, text};
+  if (text == kLastGoodFiles) return {Kind::kGoodFiles, text};
+  if (text == "cut") return {Kind::kCut, text};
+  const Result<v1::AsOf> point = ParseAsOf(text, now_us);
+  if (!point.ok()) return {.kind = Kind::kInvalid, .text = text, .error = point.status()};
+  if (point->has_index()) return {Kind::kIndex, text, *point};
+  const bool has_zone = !IsDate(text) && !ParseTime(StandardTime(text, now_us) + "Z").ok();
+  return {Kind::kTime, text, *point, has_zone};
+}
 
 Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
   v1::AsOf as_of;
-  if (text.empty() || text == kNewest) return as_of;
+  if (text.empty()) return as_of;
   if (const std::string number = PlainNumber(text); IsDigits(number)) {
     uint64_t index = 0;
     if (!ReadNumber(number, &index) || index == 0) {
@@ -77,53 +112,38 @@ Result<v1::AsOf> ParseAsOf(const std::string& text, int64_t now_us) {
   return as_of;
 }
 
-Result<Msg> CheckAsOf(const std::string& text, int64_t now_us) {
+Result<Msg> CheckAsOf(const RestoreTarget& target, int64_t now_us) {
   constexpr int64_t kClocksApartUs = 60'000'000;
-  const Result<v1::AsOf> as_of = ParseAsOf(text, now_us);
-  if (!as_of.ok() || !as_of->has_time_us()) return Msg();  // ChooseMoment reports the error
-  const int64_t time_us = as_of->time_us();
+  if (target.kind != RestoreTarget::Kind::kTime) return Msg();
+  const int64_t time_us = target.point.time_us();
   // A day means its end, and today may still be named.
-  const bool today = text == FormatTime(now_us, "%F");
+  const bool today = target.text == FormatTime(now_us, "%F");
   if (time_us > now_us + kClocksApartUs && !today) {
     return WrongUsage(
         Msg("--as-of {} is in the future; on this machine it is now {}",
-            {text, FormatTime(now_us)}),
+            {target.text, FormatTime(now_us)}),
         Msg("add a time zone such as WIB or +07; for the newest state, leave --as-of out"));
   }
-  const bool has_zone = !IsDate(text) && !ParseTime(StandardTime(text, now_us) + "Z").ok();
-  if (has_zone) return Msg();
+  if (target.has_zone) return Msg();
   return Msg("--as-of was read in this machine's time zone, as {}", {FormatTime(time_us)});
 }
 
-Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const std::string& text,
+Result<v1::AsOf> ChooseMoment(const client::LogHandle& handle, const RestoreTarget& target,
                               const std::string& source) {
-  if (text == kLastGood) {
-    ASSIGN_OR_RETURN(const uint64_t index, FindLastGood(handle));
-    handle.audience()->Note(Msg("as of the last good recovery point, record {}", {index}));
-    return ParseAsOf(std::to_string(index), WallUs());
+  switch (target.kind) {
+    case RestoreTarget::Kind::kNotGiven:
+    case RestoreTarget::Kind::kNewestState:
+    case RestoreTarget::Kind::kIndex: return target.point;
+    case RestoreTarget::Kind::kTime: return MomentAtTime(handle, target.point.time_us());
+    case RestoreTarget::Kind::kCut: return FindNewestWholeCut(handle, source);
+    case RestoreTarget::Kind::kLastGoodState: return FindLastGoodPoint(handle);
+    case RestoreTarget::Kind::kGoodFiles:
+      return WrongUsage(
+          Msg("--as-of last-good-files is no single point in time, so this command cannot use it"),
+          Msg("use --as-of newest for its rows, or --as-of last-good for its damaged files"));
+    case RestoreTarget::Kind::kInvalid: break;
   }
-  if (text == kLastGoodFiles) {
-    return WrongUsage(
-        Msg("--as-of last-good-files is no single point in time, so this command cannot use it"),
-        Msg("use --as-of newest for its rows, or --as-of last-good for its damaged files"));
-  }
-  if (text != "cut") {
-    ASSIGN_OR_RETURN(v1::AsOf typed, ParseAsOf(text, WallUs()));
-    if (typed.has_time_us()) return MomentAtTime(handle, typed.time_us());
-    return typed;
-  }
-  ASSIGN_OR_RETURN(const std::vector<Cut> cuts, FindCuts(handle, source));
-  const auto whole = std::ranges::find(cuts, uint64_t{0}, &Cut::missing_documents);
-  if (whole == cuts.end()) {
-    return Status(
-        Code::kNotFound,
-        Msg("documents are missing at every recovery point that was tried; the newest lacks {}",
-            {cuts.front().example}),
-        Msg("--as-of INDEX restores as of any point and names what is missing"));
-  }
-  handle.audience()->Note(Msg("as of the cut at record {}, {}",
-                              {whole->boundary.index, MomentMsg(whole->boundary.time_us)}));
-  return restore::AtIndex(whole->boundary.index);
+  return target.error;
 }
 
 }  // namespace kembar::admin
