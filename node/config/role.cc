@@ -14,6 +14,21 @@ bool IsHubFor(const NodeConfig& config, const std::string& log) {
       config.hub_for, [&log](const std::string& one) { return one == kEveryLog || one == log; });
 }
 
+bool IsOnlyHub(const NodeConfig& config, const HubSigns& signs) {
+  return IsHubFor(config, kEveryLog) ||
+         (config.hub_for.empty() && signs.logs > 1 && !signs.prepared_for_spse);
+}
+
+bool IsHubOfPeer(const NodeConfig& config, const HubSigns& signs, const std::string& peer,
+                 const std::vector<std::string>& shared_logs) {
+  const auto is_hub_for = [&config](const std::string& log) { return IsHubFor(config, log); };
+  if (is_hub_for(kEveryLog) || std::ranges::any_of(shared_logs, is_hub_for) || signs.logs > 1)
+    return true;
+  // A hub has never asked its office, and is not prepared to run SPSE.
+  return std::ranges::count(config.peers, peer, &PeerConfig::name) > 0 && !signs.asks_other_sites &&
+         !signs.prepared_for_spse;
+}
+
 // In every release, only a hub's draft names no log. People may have renamed the draft. But `init`
 // writes a peer above [mirror] unless the site begins alone, and later peers come at the end.
 bool LooksLikeHub(const std::string& config_file, const std::string& text) {

@@ -74,6 +74,11 @@ Status TryPutMember(const client::LogHandle& handle, const v1::Site& site) {
       .status();
 }
 
+HubSigns ReadHubSigns(const std::string& node_file, const v1::StatusResponse& here) {
+  return {.logs = static_cast<size_t>(here.logs_size()),
+          .prepared_for_spse = IsPreparedForSpse(node_file)};
+}
+
 // Whether this site has taken its peer `name` in as a hub.
 Result<bool> KnowsAsHub(const SiteFiles& site, const std::string& name) {
   if (!site.peers.contains(name)) return false;
@@ -108,7 +113,6 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   SiteFiles site;
   site.name = node.name;
   site.hub = IsHubFor(node, kEveryLog);
-  site.hub_for = node.hub_for;
   site.listen = node.listen;
   site.address = node.address;
   site.authorities_file = node.tls.authorities;
@@ -124,15 +128,15 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
 
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other) {
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
-  const std::vector<std::string> shared = LogsOfSite(here, other);
-  const bool is_named = std::ranges::find_first_of(shared, site.hub_for) != shared.end();
-  if (site.hub || is_named || here.logs_size() > 1) return true;
-  // People may have written the files. But a hub has never asked its office, and is not prepared to
-  // run SPSE.
-  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
-  return site.peers.contains(other) && saved.nodes.find(',') == std::string::npos &&
-         !IsPreparedForSpse(dir + "/" + kNodeFile);
+  const std::string file = dir + "/" + kNodeFile;
+  ASSIGN_OR_RETURN(const NodeConfig node, LoadConfig(file));
+  const Result<SavedSites> saved = ReadSavedSites(dir);
+  HubSigns signs = ReadHubSigns(file, here);
+  // A kembarctl.toml that cannot be read is an error only if the answer may depend on it.
+  signs.asks_other_sites = !saved.ok() || saved->nodes.find(',') != std::string::npos;
+  if (IsHubOfPeer(node, signs, other, LogsOfSite(here, other))) return true;
+  RETURN_IF_ERROR(saved.status());
+  return false;
 }
 
 Status SiteChanges::Edit(const std::string& file,
@@ -210,13 +214,11 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
 Status SiteChanges::BecomeHub(const std::string& dir, const v1::StatusResponse& here,
                               const std::string& log) {
   if (!here.has_hub()) return {};  // that node would refuse its file
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
-  // People may have written the files of a hub.
-  const bool only_hub = site.hub || (site.hub_for.empty() && here.logs_size() > 1 &&
-                                     !IsPreparedForSpse(dir + "/" + kNodeFile));
-  return Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
-    return WithHubFor(text, only_hub ? kEveryLog : log);
-  });
+  const std::string file = dir + "/" + kNodeFile;
+  ASSIGN_OR_RETURN(const NodeConfig node, LoadConfig(file));
+  const bool only_hub = IsOnlyHub(node, ReadHubSigns(file, here));
+  return Edit(
+      file, [&](const std::string& text) { return WithHubFor(text, only_hub ? kEveryLog : log); });
 }
 
 Status SiteChanges::AddReceivers(const std::string& dir, const MailReceivers& mail,

@@ -27,8 +27,7 @@ struct SiteFiles {
   std::string authorities_file, access_file;
   std::string authorities;  // as PEM
   std::map<std::string, Peer> peers;
-  bool hub = false;                       // it is nothing but a hub
-  std::vector<std::string> hub_for = {};  // see node/config/role.h
+  bool hub = false;  // it is nothing but a hub
 
   // This site or one of its peers, as another site must know it. Without a CA: unknown.
   v1::Site Describe(const std::string& site) const;

@@ -26,6 +26,28 @@ TEST(HubFiles, TheRoleNamesLogsAndEndsTheGuess) {
   }
 }
 
+TEST(HubFiles, WithoutTheKeyOtherSignsTellOfAHub) {
+  NodeConfig config;
+  config.peers.emplace_back().name = "tebo";
+  const HubSigns mirror{.logs = 1, .asks_other_sites = true};
+  EXPECT_FALSE(IsHubOfPeer(config, mirror, "tebo", {"tebo"}));
+  EXPECT_TRUE(IsHubOfPeer(config, {.logs = 1}, "tebo", {"tebo"}));
+  EXPECT_FALSE(IsHubOfPeer(config, {.logs = 1}, "bungo", {}));
+  EXPECT_FALSE(IsHubOfPeer(config, {.logs = 1, .prepared_for_spse = true}, "tebo", {"tebo"}));
+  EXPECT_TRUE(IsHubOfPeer(config, {.logs = 2, .prepared_for_spse = true}, "tebo", {"tebo"}));
+  EXPECT_FALSE(IsOnlyHub(config, {.logs = 1}));
+  EXPECT_TRUE(IsOnlyHub(config, {.logs = 2}));
+  EXPECT_FALSE(IsOnlyHub(config, {.logs = 2, .prepared_for_spse = true}));
+
+  config.looks_like_hub = true;
+  EXPECT_TRUE(IsOnlyHub(config, mirror) && IsHubOfPeer(config, mirror, "bungo", {}));
+
+  config.hub_for = {"bungo"};
+  EXPECT_FALSE(IsOnlyHub(config, {.logs = 2}));
+  EXPECT_TRUE(IsHubOfPeer(config, mirror, "bungo", {"bungo"}));
+  EXPECT_FALSE(IsHubOfPeer(config, mirror, "tebo", {"tebo"}));
+}
+
 TEST(HubFiles, ANewOfficeIsAddedToNoReceiver) {
   const std::string receiver = "[[mail]]\nlogs = [\"tebo\"]\n";
   EXPECT_EQ(WithWatchedLog(receiver, "bungo"), receiver);
