@@ -9,6 +9,7 @@
 
 #include "node/service/users.h"
 #include "replicator/base/cause.h"
+#include "tools/common/postgres/dsn.h"
 
 namespace kembar::postgres {
 namespace {
@@ -16,12 +17,11 @@ namespace {
 // libpq would look for the password in root's home, which the service cannot read.
 ConnectOptions WithPasswordFileOfService(ConnectOptions options) {
   const std::optional<std::string> home = HomeOfService();
-  const auto keywords = KeywordsOf(options.dsn);
+  DsnKeywords keywords = KeywordsOf(options.dsn);
   const bool named = keywords.contains("passfile") || std::getenv("PGPASSFILE") != nullptr;
   if (!home || named || keywords.empty()) return options;
-  options.dsn.clear();
-  for (const auto& [keyword, value] : keywords) AppendOption(keyword, value, &options.dsn);
-  AppendOption("passfile", *home + "/.pgpass", &options.dsn);
+  keywords["passfile"] = *home + "/.pgpass";
+  options.dsn = DsnOfKeywords(keywords, EmptyValues::kKeep);
   return options;
 }
 

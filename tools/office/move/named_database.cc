@@ -2,7 +2,6 @@
 #include "tools/office/move/named_database.h"
 
 #include <cstdlib>
-#include <map>
 #include <utility>
 #include <vector>
 
@@ -12,6 +11,7 @@
 #include "replicator/base/postgres_command.h"
 #include "replicator/log/record.h"
 #include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/refusal.h"
 #include "tools/common/postgres/standby_names.h"
@@ -25,15 +25,7 @@
 namespace kembar::admin {
 namespace {
 
-using DsnKeywords = std::map<std::string, std::string>;
-
-std::string DsnOfKeywords(const DsnKeywords& keywords) {
-  std::string dsn;
-  for (const auto& [keyword, value] : keywords) {
-    if (!value.empty()) postgres::AppendOption(keyword, value, &dsn);
-  }
-  return dsn.empty() ? dsn : dsn.substr(1);
-}
+using postgres::DsnKeywords, postgres::DsnOfKeywords;
 
 // ---- On this machine
 

@@ -12,6 +12,7 @@
 #include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/dsn.h"
 #include "tools/common/target/database.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
@@ -91,11 +92,7 @@ std::string TargetServer::DsnWith(const std::string& role, const std::string& pa
       keywords.erase(secret);
   }
   keywords["dbname"] = database;
-  std::string dsn;
-  for (const auto& [keyword, value] : keywords) {
-    if (!value.empty()) postgres::AppendOption(keyword, value, &dsn);
-  }
-  return dsn.substr(dsn.find_first_not_of(' '));
+  return postgres::DsnOfKeywords(keywords);
 }
 
 Result<std::string> TargetServer::WayIn(const std::string& role, const std::string& password,

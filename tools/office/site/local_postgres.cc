@@ -22,6 +22,7 @@
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/connection.h"
+#include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/office/site/site_files.h"
 
@@ -268,10 +269,7 @@ Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& 
                                       {"sslrootcert", "/.postgresql/root.crt"},
                                       {"sslcrl", "/.postgresql/root.crl"}})
     keywords.emplace(keyword, *home + file);
-  std::string own = "password=''";
-  for (const auto& [keyword, value] : keywords) {
-    if (!value.empty()) postgres::AppendOption(keyword, value, &own);
-  }
+  const std::string own = "password='' " + postgres::DsnOfKeywords(keywords);
   std::unique_ptr<postgres::Connection> connection;
   RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {
     ASSIGN_OR_RETURN(connection, postgres::Connection::Open({own, "kembarctl"}));
