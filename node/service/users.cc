@@ -10,6 +10,7 @@
 #include <climits>
 #include <vector>
 
+#include "node/service/passwd_entry.h"
 #include "replicator/base/check.h"
 
 namespace kembar {
@@ -33,9 +34,8 @@ std::vector<gid_t> GroupsOfUser(const std::string& name, gid_t group) {
 }  // namespace
 
 std::optional<SystemUser> FindUser(const std::string& name) {
-  const passwd* const user = ::getpwnam(name.c_str());
-  if (user == nullptr) return std::nullopt;
-  return SystemUser{user->pw_uid, user->pw_gid};
+  const std::optional<PasswdEntry> entry = FindPasswdEntry(name);
+  return entry ? std::optional(entry->ids) : std::nullopt;
 }
 
 std::optional<SystemUser> ServiceUser() {

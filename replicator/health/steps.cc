@@ -116,6 +116,10 @@ Msg WithSite(const Words& words, const std::string& site, const Words& unknown) 
   return Msg(words, {site.empty() ? Msg(unknown) : Msg::Plain(SiteName(site))});
 }
 
+Msg StepWithCondition(const NextStep& step) {
+  return step.when.empty() ? step.text : Msg("if {}: {}", {step.when, step.text});
+}
+
 }  // namespace
 
 const SituationFacts::Site* SituationFacts::Find(const std::string& name) const {
@@ -193,7 +197,7 @@ Runbook RunbookOf(const Alarm& alarm) {
 Msg AdviceOf(const Alarm& alarm) { return AdviceOf(StepsOfAlarm({}, {alarm})); }
 
 Msg StepSentence(const NextStep& step) {
-  const Msg text = step.when.empty() ? step.text : Msg("if {}: {}", {step.when, step.text});
+  const Msg text = StepWithCondition(step);
   if (step.command.empty()) return WithFullStop(text);
   return step.at.empty() ? text + ":" : Msg("{}. In {}:", {text, SiteName(step.at)});
 }
@@ -214,8 +218,7 @@ std::vector<Msg> StepLines(const std::vector<NextStep>& steps) {
 Msg AdviceOf(const std::vector<NextStep>& steps) {
   std::vector<Msg> parts;
   for (const NextStep& step : steps) {
-    const Msg text = step.when.empty() ? step.text : Msg("if {}: {}", {step.when, step.text});
-    parts.push_back(step.command.empty() ? text
+    parts.push_back(step.command.empty() ? StepWithCondition(step)
                                          : StepSentence(step) + " " + Msg::Plain(step.command));
   }
   return Msg::Join(parts, "; ");

@@ -19,6 +19,7 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
   options.reason = context->selected.reason;
   options.here = context->globals.here;
   options.tls = context->globals.tls;
+  options.one_screen = OutputsShareScreen();
   if (options.rehearse) {
     if (context->restore_target.IsLastGoodFiles()) {
       return WrongUsage(Msg("a rehearsal cannot use --as-of last-good-files"),
@@ -38,12 +39,9 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
                       Msg::Plain("kembarctl takeover --help"));
   }
   ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
-  const bool below_plan = OutputsShareScreen() && !done.text_below_plan.empty();
   const Layout next =
       done.trouble.ok() ? Stack({Fixed(std::string("\n")), NextIsStatus(*context)}) : Stack({});
-  return Answer{std::move(done.json),
-                Stack({Fixed(below_plan ? done.text_below_plan : done.text), next}), kExitOk,
-                done.trouble};
+  return Answer{std::move(done.json), Stack({Fixed(done.text), next}), kExitOk, done.trouble};
 }
 
 }  // namespace

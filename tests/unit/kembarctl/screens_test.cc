@@ -369,17 +369,19 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
   journal.safe_until_us = journal.recovery.safe_until_us;
   journal.shown = journal.losses = preview.losses;
   journal.shown_account = AccountText(journal.Account(), journal.site);
-  const auto end = [&journal] { return LastLines(journal, {}, {.config_dir = "/srv/kembar"}, 0); };
+  const auto end = [&journal](bool below_plan) {
+    return LastLines(journal, {}, {.config_dir = "/srv/kembar"}, 0, below_plan).text;
+  };
   Expect(
       "takeover-plan", [&preview] { return Say(QuestionText(preview, {})); }, 2 * kLines);
-  Expect("takeover-end", [&end] { return Say(end().text_below_plan); });
+  Expect("takeover-end", [&end] { return Say(end(/*below_plan=*/true)); });
   Expect(
-      "takeover-end-without-plan", [&end] { return Say(end().text); }, 2 * kLines);
+      "takeover-end-without-plan", [&end] { return Say(end(/*below_plan=*/false)); }, 2 * kLines);
 
   // What differs from the plan is told in full.
   journal.recovery.AddMissing("paket/4698", "late%0A%1B.pdf");
   journal.losses.erase(journal.losses.begin());
-  EXPECT_THAT(end().text_below_plan.English(),
+  EXPECT_THAT(end(/*below_plan=*/true).English(),
               ::testing::AllOf(HasSubstr("late%0A%1B.pdf"), HasSubstr("Daftar Harga.xlsx")));
   std::filesystem::remove_all(programs);
 }

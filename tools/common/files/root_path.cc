@@ -60,8 +60,7 @@ class PathWalk {
   };
 
   Status Failure(int error) const {
-    const bool gone =
-        error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
+    const bool gone = IsGoneError(error);
     return Status(gone ? Code::kNotFound : Code::kIo,
                   Msg("{}: {}", {Msg("directory {}", {named_}), ErrnoMsg(error)}))
         .Because(gone ? Cause::kFolderGone : CauseOfReading(error));
@@ -136,6 +135,10 @@ class PathWalk {
 
 Result<OpenedRoot> OpenRootPath(const std::string& path, bool create) {
   return PathWalk(path).Open(create);
+}
+
+bool IsGoneError(int error) {
+  return error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
 }
 
 Cause CauseOfReading(int error) {

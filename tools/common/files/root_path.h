@@ -25,6 +25,8 @@ struct OpenedRoot {
 // kDenied: a link on the way may not be followed. kIo: any other error.
 Result<OpenedRoot> OpenRootPath(const std::string& path, bool create);
 
+// Whether this errno says that a path leads to nothing.
+bool IsGoneError(int error);
 // Why a file or a folder cannot be opened or read.
 Cause CauseOfReading(int error);
 

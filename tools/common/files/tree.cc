@@ -26,10 +26,6 @@ namespace {
 constexpr int kDepthMax = 200;  // each level needs an open descriptor
 constexpr size_t kShortBytes = 1'000;
 
-bool IsGoneError(int error) {
-  return error == ENOENT || error == ENOTDIR || error == ELOOP || error == ENAMETOOLONG;
-}
-
 // Turns errno into a Status with the code kNotFound or kIo.
 Status Failed(const Msg& what) {
   const int error = errno;

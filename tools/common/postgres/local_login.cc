@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/postgres/local_login.h"
 
-#include <pwd.h>
-
-#include <array>
 #include <cstdlib>
+#include <optional>
 #include <utility>
 
+#include "node/service/passwd_entry.h"
 #include "node/service/users.h"
 #include "replicator/base/cause.h"
 #include "tools/common/postgres/dsn.h"
@@ -16,11 +15,11 @@ namespace {
 
 // libpq would look for the password in root's home, which the service cannot read.
 ConnectOptions WithPasswordFileOfService(ConnectOptions options) {
-  const std::optional<std::string> home = HomeOfService();
+  const std::optional<PasswdEntry> service = FindPasswdEntry(kServiceUserName);
   DsnKeywords keywords = KeywordsOf(options.dsn);
   const bool named = keywords.contains("passfile") || std::getenv("PGPASSFILE") != nullptr;
-  if (!home || named || keywords.empty()) return options;
-  keywords["passfile"] = *home + "/.pgpass";
+  if (!service || named || keywords.empty()) return options;
+  keywords["passfile"] = service->home + "/.pgpass";
   options.dsn = DsnOfKeywords(keywords, EmptyValues::kKeep);
   return options;
 }
@@ -44,15 +43,6 @@ Result<std::unique_ptr<Kind>> OpenAsSelfOrAgent(const ConnectOptions& options) {
 }
 
 }  // namespace
-
-std::optional<std::string> HomeOfService() {
-  passwd entry{};
-  passwd* found = nullptr;
-  std::array<char, 4096> buffer{};
-  ::getpwnam_r(kServiceUserName, &entry, buffer.data(), buffer.size(), &found);
-  if (found == nullptr) return std::nullopt;
-  return entry.pw_dir;
-}
 
 Result<std::unique_ptr<Connection>> OpenForOperator(const std::string& dsn) {
   return OpenAsSelfOrAgent<Connection>({.dsn = dsn});

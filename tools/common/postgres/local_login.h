@@ -5,16 +5,11 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 
 #include "tools/common/postgres/replication.h"
 
 namespace kembar::postgres {
-
-// Where libpq finds the password file and the certificates of the user kembar. Unset: this machine
-// has no such user.
-std::optional<std::string> HomeOfService();
 
 // PostgreSQL knows local users by their names, and has no role for root. So if the server refuses
 // root, this connects as the user kembar, whose role may read and write the application's tables.

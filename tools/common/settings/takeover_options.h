@@ -25,9 +25,10 @@ struct TakeoverOptions {
   std::vector<std::string> extensions = {};  // a superuser may create these
   bool dry_run = false, rehearse = false, due = false, remember = false, no_start = false;
   bool trust_schema = false, accept_loss = false, emergency = false;
-  // These two are no options.
-  std::string here = {};  // the node of this server; empty: not known
-  TlsFiles tls = {};      // of this program
+  // These are no options.
+  std::string here = {};    // the node of this server; empty: not known
+  TlsFiles tls = {};        // of this program
+  bool one_screen = false;  // the answer is printed on the screen that shows the plan
 };
 
 struct TakeoverOption {

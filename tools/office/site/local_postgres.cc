@@ -15,6 +15,7 @@
 
 #include "node/service/config_file.h"
 #include "node/service/files.h"
+#include "node/service/passwd_entry.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "tools/common/client/deadline.h"
@@ -23,7 +24,6 @@
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/dsn.h"
-#include "tools/common/postgres/local_login.h"
 #include "tools/office/site/site_files.h"
 
 namespace kembar::admin {
@@ -257,8 +257,8 @@ std::optional<std::string> LocalPortOf(const std::string& dsn) {
 
 Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& dsn) {
   const std::optional<SystemUser> user = ServiceUser();
-  const std::optional<std::string> home = postgres::HomeOfService();
-  if (!user || !home)
+  const std::optional<PasswdEntry> service = FindPasswdEntry(kServiceUserName);
+  if (!user || !service)
     return Status(Code::kNotFound, Msg("this server has no user {}", {kServiceUserName}));
   std::map<std::string, std::string> keywords = postgres::KeywordsOf(dsn);
   keywords.emplace("user", kServiceUserName);
@@ -268,7 +268,7 @@ Result<std::unique_ptr<postgres::Connection>> LogInAsService(const std::string& 
                                       {"sslkey", "/.postgresql/postgresql.key"},
                                       {"sslrootcert", "/.postgresql/root.crt"},
                                       {"sslcrl", "/.postgresql/root.crl"}})
-    keywords.emplace(keyword, *home + file);
+    keywords.emplace(keyword, service->home + file);
   const std::string own = "password='' " + postgres::DsnOfKeywords(keywords);
   std::unique_ptr<postgres::Connection> connection;
   RETURN_IF_ERROR(AsUser(*user, [&]() -> Status {

@@ -294,10 +294,14 @@ Status TakeoverAttempt::Refusal() const {
 }
 
 TakenOver TakeoverAttempt::End() const {
-  TakenOver lines = LastLines(journal_, LateAtSite(handle_, journal_.site), preflight_.facts.real,
-                              command_->start_ns);
-  if (!journal_.warm_dir) return lines;
-  return ReadTrustedFiles(handle_, preflight_.plan.files, journal_.dir, std::move(lines));
+  const TakeoverBook late = LateAtSite(handle_, journal_.site);
+  const auto last_lines = [&](bool reads_files) {
+    // The reading of files pushes the plan off the screen.
+    return LastLines(journal_, late, preflight_.facts.real, command_->start_ns,
+                     /*below_plan=*/options().one_screen && !reads_files);
+  };
+  if (!journal_.warm_dir) return last_lines(/*reads_files=*/false);
+  return ReadTrustedFiles(handle_, preflight_.plan.files, journal_.dir, last_lines);
 }
 
 // Lets the agents record again, if a takeover by another server was given up. Those that a takeover

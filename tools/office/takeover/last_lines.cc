@@ -170,13 +170,11 @@ Json TakeoverJson(const TakeoverJournal& journal, const std::map<std::string, st
 }
 
 TakenOver LastLines(const TakeoverJournal& journal, const TakeoverBook& late,
-                    const TakeoverOptions& command, int64_t start_ns) {
+                    const TakeoverOptions& command, int64_t start_ns, bool below_plan) {
   const Losses losses = Settled(journal, command);
-  const std::string dir = ConfigDirOf(command);
-  TakenOver answer{
-      .json = TakeoverJson(journal, StepResults(journal), start_ns),
-      .text = EndText(journal, losses, late, dir, /*below_plan=*/false),
-      .text_below_plan = "\n" + EndText(journal, losses, late, dir, /*below_plan=*/true)};
+  const Msg text = EndText(journal, losses, late, ConfigDirOf(command), below_plan);
+  TakenOver answer{.json = TakeoverJson(journal, StepResults(journal), start_ns),
+                   .text = below_plan ? "\n" + text : text};
   for (const Loss& loss : losses) {
     if (PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kFail)
       answer.trouble = {Code::kDiverged, Msg("all else is done, but {}", {loss.what}), loss.hint};

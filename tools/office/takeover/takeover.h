@@ -22,8 +22,6 @@ struct TakenOver {
   Json json;
   Msg text;             // what was done, and what only people can do
   Status trouble = {};  // all else is done, but parts of the database were refused
-  // For a screen that still shows the plan: `text` without what that has told. Empty: all is new.
-  Msg text_below_plan = {};
 };
 // Shows its plan and what can be lost, and asks once. After an interruption, the same call
 // continues.

@@ -71,14 +71,16 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
 }
 
 TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
-                           const std::string& dir, TakenOver answer) {
+                           const std::string& dir,
+                           const std::function<TakenOver(bool reads_files)>& last_lines) {
   const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  const bool reads_files = tree.ok() && documents::CheckedFiles::Load(*tree).HasOwed();
+  TakenOver answer = last_lines(reads_files);
   if (!tree.ok() && answer.trouble.ok())
     answer.trouble = TroubleOfTrusted(handle, tree.status(), dir);
-  if (!tree.ok() || !documents::CheckedFiles::Load(*tree).HasOwed()) return answer;
+  if (!reads_files) return answer;
   Audience* const audience = handle.audience();
   audience->Note(answer.text);
-  answer.text_below_plan = {};  // by the end, the plan has left the screen
   if (!answer.trouble.ok()) audience->Warn(answer.trouble);
   audience->Note(
       Msg("SPSE may start now. Do these tasks in a second terminal. Meanwhile this command "

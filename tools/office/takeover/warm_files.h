@@ -12,6 +12,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -27,9 +28,10 @@ Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::Log
                                                                const FilesCopy& files,
                                                                const TakeoverJournal& journal);
 
-// If files in `dir` were trusted, shows the `answer` at once, so that people can go on. Then it
-// reads and repairs these files, and returns the answer with what it has found.
+// If files in `dir` were trusted, shows the `last_lines` at once, so that people can go on. Then it
+// reads and repairs these files, and returns those lines with what it has found.
 TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
-                           const std::string& dir, TakenOver answer);
+                           const std::string& dir,
+                           const std::function<TakenOver(bool reads_files)>& last_lines);
 
 }  // namespace kembar::admin
