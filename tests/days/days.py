@@ -10,6 +10,7 @@ import unittest
 from collections.abc import Callable
 
 from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER
+from cells import as_postgres
 from chaos_faults import FAKETIME
 from cluster import wait_for
 from day import Day
@@ -107,17 +108,21 @@ def mirror_lost(day):
 
 @bad_day
 def failed_upgrade_of_spse(day):
-    """Its administrator has not read the guide. He undoes the upgrade from his own dump."""
+    """Its administrator has not read the guide. He undoes the upgrade from his own dump. An upgrade outlasts a
+    canary, so Kembar sees that the database was set back. The office does not want the upgraded rows."""
     day.morning()
     day.spse.stop()
     day.tebo.shell(f"pg_dump --create {DATABASE} >/tmp/before.sql", "postgres")
+    canary = "SELECT max(at) FROM kembar.canary"
+    dumped = as_postgres(day.tebo, canary)
+    wait_for("a newer canary", lambda: as_postgres(day.tebo, canary) != dumped, 90, poll_s=3)
     day.spse.sql("ALTER TABLE paket ADD pkt_tahun int DEFAULT 2026; ALTER TABLE peserta RENAME psr_harga TO harga")
     wait_for("the upgrade in the log", lambda: day.tebo.try_shell(
         f"kembarctl compare postgres --dsn dbname={DATABASE}").code == 0, 90, poll_s=3)
     day.person.type(day.tebo, printed(INSTALL, "systemctl stop kembar-agent"))
     day.tebo.shell(f"dropdb --force {DATABASE}; psql -qv ON_ERROR_STOP=1 -f /tmp/before.sql", "postgres")
     day.person.type(day.tebo, printed(INSTALL, "systemctl start kembar-agent"))
-    day.safe_with_a_new_bid()
+    day.alarm("the Head of LPSE gives them up")
 
 
 @bad_day

@@ -25,7 +25,7 @@ from spse import install_spse
 LOOK_EVERY_S, READS_S, LASTS_S, GIVES_UP_S = 3, 6, 45 * PATIENCE, 200 * PATIENCE
 SCREEN_LINES, DOCTOR_ROUNDS = 24, 5
 ANSWERS = {r"Type (?!the |yes)([\w/-]+) to [^:]*: ": r"\1", r"Type yes(, no or later| or no): ": "yes",
-           r"Enter (new password.*|it again): ": PASSWORD, r"\]: ": ""}
+           r"Enter (new password.*|it again): ": PASSWORD, r"\]: ": "", r"Type the id (\d+) to go on: ": r"\1"}
 ONLY_READS = re.compile(r"kembarctl (status|doctor|space|report|\w+ (list|show))|--dry-run|journalctl")
 ELSEWHERE = re.compile(r"Run this on (\S+):")
 DOCTOR = re.compile(r"(sudo )?kembarctl doctor")
