@@ -180,7 +180,10 @@ class StatusPage : HtmlPage {
     Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
     if (!LeadsWithTakeover()) Paragraph(TextIn(language, BacklogMsg(backlog_)));
     if (verdict_.safe) {
-      Paragraph(Undisturbed() + Say(Words("There is nothing to do.")));
+      // Nodes do not send each other the alarms about their own servers.
+      Paragraph(Undisturbed() + Say(Words("There is nothing to do in {}. This page does not show "
+                                          "the alarms of other sites."),
+                                    {SiteName(node_.node)}));
       return EndSection();
     }
     if (LeadsWithTakeover()) {  // its own section follows the steps

@@ -132,6 +132,12 @@ class ViewsTest(unittest.TestCase):
                 judge.inspect([Desk("tebo")])
             self.assertEqual(len(judge.wrongs([], [], None)), count)
 
+    def test_a_safe_page_beside_another_sites_alarm_must_state_its_limit(self):
+        for sentence, found in ((views.ALL_CLEAR, ["all clear"]), (f"This page {views.OWN_ALARMS_ONLY}.", [])):
+            reading = self.reading("Warning", page=f'class="verdict ok">Safe</span>\n<h2>Stored.</h2><p>{sentence}')
+            reading.status.update(notes=[], alarms=[{"id": "disk-low", "severity": "warning", "nodes": ["jambi"]}])
+            self.assertEqual([name for name, _ in views.judge_page(reading)], found)
+
     def test_the_report_must_fit_the_receipts(self):
         early, late = Bid(7, "a.pdf", 1, "sum", 99), Bid(7, "b.pdf", 1, "sum", 101)
         report = {"safe_until": "1970-01-01T00:01:40Z", "recovery": {"missing": [{"files": ["b.pdf"]}]}}

@@ -18,6 +18,7 @@ PAGE_PORT, READINGS, PAUSE_S, ROUNDING_S = 7481, 4, 4 * PATIENCE, 2
 EXIT_CODES = {"Safe": 0, "Warning": 1, "Critical": 2, "Unknown": 3}
 RANKS = {"Safe": 0, "Warning": 1, "Unknown": 1, "Critical": 2}
 RECORDING, NETWORK = "Recording of SPSE", "Network between the sites"
+ALL_CLEAR, OWN_ALARMS_ONLY = "There is nothing to do.", "does not show the alarms of other sites"
 ONLY_THE_PAST = re.compile("no trouble|last trouble|no data")  # such a row says nothing against the present
 
 
@@ -114,11 +115,13 @@ def judge_commands(views):
 
 
 def judge_page(views):
-    """A page knows only the alarms of its own site."""
+    """A page knows only the alarms of its own site. So it may be Safe beside another site's alarm, if it says so."""
     verdict, (shown, sentence) = verdict_of(views.status_text), views.page_verdict()
     said = f"the page says `{shown}: {sentence}`"
     if verdict == "Safe" and shown != "Safe":
         yield "page", f"status says Safe, but {said}"
+    if shown == "Safe" and verdict != "Safe" and (ALL_CLEAR in views.page or OWN_ALARMS_ONLY not in views.page):
+        yield "all clear", f"status says {verdict}, but {said}, and does not say that it lacks other sites' alarms"
     notes = {note["id"] for note in views.status["notes"]}
     for alarm in views.status["alarms"]:
         rank = min(RANKS[alarm["severity"].title()], RANKS[verdict])

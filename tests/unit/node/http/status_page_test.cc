@@ -161,7 +161,7 @@ TEST(StatusPage, ShowsTheMomentOfTheVerdictAndItsEvidence) {
   EXPECT_TRUE(Shows(page, "<title>Safe: Lpse-tebo<")) << page;
   EXPECT_TRUE(
       Shows(page, "<h2>All tender data up to 05:58:20 WIB is stored in Tebo and in Jambi.<"));
-  EXPECT_TRUE(Shows(page, "There is nothing to do."));
+  EXPECT_TRUE(Shows(page, "nothing to do in Jambi. This page does not show the alarms of other"));
   EXPECT_TRUE(
       Shows(page, "database is recorded</span><td class=wide>05:58:20 WIB<td class=n>1 h ago"));
   EXPECT_FALSE(Shows(Unfolded(page), "is recorded")) << "the evidence is folded away";
