@@ -99,6 +99,35 @@ void FitSources(std::vector<SourceSeen>* sources) {
   for (SourceSeen& source : *sources) FitAlarms(&source.notes, &room);
 }
 
+// The drill that counts at record `as_of`. `book` has those up to record `known`.
+Result<Drill> CountingDrillAt(const Store& store, const std::string& log, DrillBook book,
+                              uint64_t known, uint64_t as_of) {
+  if (as_of <= known) return book.counting();
+  std::set<uint64_t> records;
+  const ItemRange range{
+      .package = kNoPackage, .item_prefix = kDrillPrefix, .as_of = as_of, .brief = true};
+  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
+    if (version.index <= known) return Visit::kNextItem;
+    if (version.kind == RecordKind::kPut) records.insert(version.index);
+    return Visit::kNext;
+  }));
+  for (const uint64_t index : records) {
+    const Result<Record> record = ReadRecord(store, log, index);
+    if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
+    RETURN_IF_ERROR(record.status());
+    book.Take(DrillOf(*record));
+  }
+  return book.counting();
+}
+
+// Without the readiness of sites that were removed.
+DrillsSeen DrillsOfMembers(DrillsSeen drills, const LogFacts& facts) {
+  std::erase_if(drills.unready, [&facts](const auto& site) {
+    return facts.control.config.Find(site.first) == nullptr;
+  });
+  return drills;
+}
+
 void TakeReadiness(const Record& record, DrillsSeen* drills) {
   const std::string site = record.item.substr(sizeof kReadinessPrefix - 1);
   drills->unready.erase(site);
@@ -341,10 +370,11 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
   {
     const MutexLock lock(&mutex_);
     if (const auto known = logs_.find(log); known != logs_.end()) {
-      facts->drills = known->second.drills;
-      std::erase_if(facts->drills.unready, [facts](const auto& site) {
-        return facts->control.config.Find(site.first) == nullptr;  // it was removed
-      });
+      facts->drills = DrillsOfMembers(known->second.drills, *facts);
+      // The page's history reads up to the commit index, which the follower may not have reached.
+      ASSIGN_OR_RETURN(facts->drills.last,
+                       CountingDrillAt(*store_, log, known->second.drill_book,
+                                       known->second.applied.index, facts->commit_index));
       facts->proof.standbys = StandbysOf(known->second);
       facts->archives = ListArchives(known->second.archives);
       return AddAcknowledged(log, known->second, facts);
@@ -360,6 +390,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
     }
     FitSources(&facts->sources);
   }
+  facts->drills = DrillsOfMembers(state.drills, *facts);
   facts->proof.standbys = StandbysOf(state);
   facts->archives = ListArchives(state.archives);
   return AddAcknowledged(log, state, facts);

@@ -74,6 +74,25 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
 };
 
+TEST_F(SourcesTest, ACommittedDrillCountsBeforeTheFollowerReachesIt) {
+  Put("agent/spse", "progress/postgres/epns");
+  const Applied before{last_, *store_.RootAt(kLog, last_)};
+  Put("kembarctl/root@jambi", "drill/jambi", "-",
+      EncodeDrill({.site = "jambi", .time_us = kSecond}));
+  for (const bool has_begun : {false, true}) {
+    Sources sources(&store_, "tebo", "");
+    if (has_begun) {
+      ASSERT_OK(sources.Rewind(kLog, before));
+    }
+    for (const uint64_t committed : {before.index, last_}) {
+      LogFacts facts;
+      facts.commit_index = committed;
+      ASSERT_OK(sources.Describe(kLog, &facts));
+      EXPECT_EQ(facts.drills.last.site, committed == last_ ? "jambi" : "") << has_begun;
+    }
+  }
+}
+
 TEST_F(SourcesTest, OnlyProgressCounts) {
   Put("agent/spse", "progress/postgres/epns");
   Put("postgres/epns", "transaction/postgres/epns");  // a session that begins writes one, too
