@@ -78,28 +78,26 @@ const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<Loca
   return faults.empty() ? nullptr : &*std::ranges::min_element(faults, {}, order);
 }
 
-// If every site that is away has been left out, the sites' own steps say how to bring it back.
-std::vector<LocalFault> WithoutLeftOutSites(const std::vector<Situation>& situations,
-                                            std::vector<LocalFault> faults) {
+}  // namespace
+
+// A finding does not name its site, so every site that is away must have been left out.
+bool IsOfLeftOutSite(const SituationFacts& facts, const Status& found) {
+  if (found.cause() != Cause::kNodeUnreachable) return false;
+  const std::vector<Situation> situations = SituationsOf(facts);
   const auto is_left_out = [](const Situation& one) {
     return one.kind == Situation::Kind::kMirrorAway && one.layer == Layer::kUpkeep;
   };
-  if (std::ranges::any_of(situations, is_left_out) &&
-      std::ranges::count(situations, Layer::kLink, &Situation::layer) == 0) {
-    std::erase_if(faults, [](const LocalFault& fault) {
-      return fault.found.cause() == Cause::kNodeUnreachable;
-    });
-  }
-  return faults;
+  return std::ranges::any_of(situations, is_left_out) &&
+         std::ranges::count(situations, Layer::kLink, &Situation::layer) == 0;
 }
-
-}  // namespace
 
 std::vector<NextStep> StepsAfterProbes(SituationFacts facts,
                                        const std::vector<LocalFault>& faults) {
   facts.probed = true;
   const std::vector<Situation> situations = SituationsOf(facts);
-  const std::vector<LocalFault> unexplained = WithoutLeftOutSites(situations, faults);
+  std::vector<LocalFault> unexplained = faults;
+  std::erase_if(unexplained,
+                [&facts](const LocalFault& one) { return IsOfLeftOutSite(facts, one.found); });
   const LocalFault* const fault = FirstFault(facts, unexplained);
   const auto first = std::ranges::find_if(
       situations, [](const Situation& one) { return !one.Has(trait::kBlocksSpse); });

@@ -20,6 +20,10 @@ struct LocalFault {
   std::vector<NextStep> steps = {};  // of a probe that knows more than the cause tells
 };
 
+// Whether this finding only says that a site is away which has been left out. Then the steps of the
+// sites say how to bring it back, and the finding's own hint does not apply.
+bool IsOfLeftOutSite(const SituationFacts& facts, const Status& found);
+
 // `facts` has no alarms if the log is safe, and nothing but `here` if no site can be asked. No step
 // leads back to `doctor` on this server without a repair before it. Empty: nothing is to be done.
 std::vector<NextStep> StepsAfterProbes(SituationFacts facts, const std::vector<LocalFault>& faults);

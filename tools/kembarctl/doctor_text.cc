@@ -52,6 +52,14 @@ Json WithoutHintsOf(const std::vector<NextStep>& steps, Json answer) {
   return answer;
 }
 
+std::vector<Check> WithoutHintsForLeftOutSites(const LogView& view, std::vector<Check> checks) {
+  const SituationFacts facts = FactsOfView(view);
+  for (Check& check : checks) {
+    if (IsOfLeftOutSite(facts, check.result)) check.result = check.result.WithHint({});
+  }
+  return checks;
+}
+
 }  // namespace
 
 Answer FaultsOf(const std::vector<Check>& checks) {
@@ -111,7 +119,7 @@ Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& n
 
 Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& checks,
                     const std::string& doubts, const std::vector<NextStep>& steps) {
-  Answer answer = FaultsOf(checks);
+  Answer answer = FaultsOf(view.ok() ? WithoutHintsForLeftOutSites(*view, checks) : checks);
   const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
   const bool faultless = answer.code == kExitOk;
