@@ -17,6 +17,12 @@ Msg ReasonOfDoubt(const Doubt& doubt, const PartProof& doubted) {
   if (!CapturesRows(doubted)) return Msg("new rows name files that do not arrive in this folder");
   if (!doubt.whole_bids_again)
     return Msg("files of new bids keep arriving, but this database lacks their rows");
+  if (!IsUnmatchedCountExact(doubt.unmatched)) {
+    return Msg(
+        "whole bids arrive again, but this database still has no rows for at least {} files; "
+        "kembarctl doctor names the first of them",
+        {doubt.unmatched});
+  }
   return Msg(
       "whole bids arrive again, but this database still has no rows for {} {file|files}, "
       "which kembarctl doctor names",

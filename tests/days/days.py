@@ -420,6 +420,9 @@ def uploads_moved_to_a_nas(day):
     day.spse.configure(uploads=NAS)
     day.bids(3)
     day.wait_for_alarm("source-in-doubt")
+    for command in ("doctor", "protect --spse-is-here --dry-run"):
+        done = day.tebo.try_shell(f"kembarctl {command}")
+        assert f"kembarctl protect --spse-is-here --documents {NAS}" in flat(done.out + done.err), done
     shown = flat(day.tebo.try_shell(f"kembarctl package show paket/{day.spse.accepted[-3].package}").out)
     assert "do not ask for a new upload yet" in shown and "again in SPSE" not in shown, shown
 

@@ -83,14 +83,13 @@ std::string ExplainDoubts(const Context& context, const LogView& view, const std
                           Json* json, std::vector<NextStep>* steps) {
   // `protect` moves only the installed agent. The checks report a file that cannot be read.
   const Result<AgentFile> file = ReadAgentFile(dir + "/agent.toml");
-  const agent::PostgresConfig* const own =
-      dir == kConfigDir && file.ok() && file->config.postgres ? &*file->config.postgres : nullptr;
+  const agent::AgentConfig* const own = dir == kConfigDir && file.ok() ? &file->config : nullptr;
   const client::LogHandle handle = context.handle.OfLog(view.log);
   std::string text;
   for (const DoubtEvidence& evidence : GatherDoubtEvidence(handle, view, own)) {
     json->push_back(DoubtEvidenceJson(evidence));
     text += "\n" + Say(DoubtEvidenceText(evidence));
-    AddLikelyDatabases(evidence, steps);
+    AddLikelyPlaces(evidence, steps);
   }
   return text;
 }

@@ -2,15 +2,20 @@
 #include "tools/office/move/doubt_evidence.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <set>
+#include <system_error>
 #include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/condition_table.h"
+#include "replicator/health/place_alarms.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/items.h"
 #include "tools/common/past/captured.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
@@ -19,7 +24,9 @@
 namespace kembar::admin {
 namespace {
 
-Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvidence* evidence) {
+// `first_record` gets the record of the first bid that has only one half.
+Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvidence* evidence,
+                          uint64_t* first_record) {
   const auto take_file = [evidence](const restore::Version& record) -> Result<bool> {
     if (IsDocument(record.item))
       evidence->files.push_back(record.item.substr(sizeof kDocumentPrefix - 1));
@@ -33,6 +40,7 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
     if (!report) continue;
     const Doubt doubt = DecodeCaptureReport(report->payload).value_or(CaptureReport{}).doubt;
     evidence->unmatched += doubt.unmatched;
+    if (doubt.unmatched != 0) *first_record = doubt.from;
     evidence->whole_bids_again = evidence->whole_bids_again || doubt.whole_bids_again;
     for (const uint64_t index : doubt.file_records)
       RETURN_IF_ERROR(log->Read(index, index, take_file));
@@ -43,6 +51,45 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
                                  " -type f -newerct @" +
                                  std::to_string(doubt.since_us / 1'000'000 - 1));
   }
+  return {};
+}
+
+// The items of the files that this record names, or of their folder.
+Result<std::vector<std::string>> FilesNamedByRecord(restore::LogReader* log,
+                                                    const restore::Version& record) {
+  if (record.deleted) return std::vector<std::string>();
+  if (record.item.starts_with(kAttachmentPrefix)) {
+    ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
+    return std::vector{row.document.value_or(row.folder)};
+  }
+  if (!record.item.starts_with(kRowPrefix)) return std::vector<std::string>();
+  ASSIGN_OR_RETURN(const auto row,
+                   log->Get(record.package, record.item, restore::AtIndex(record.index)));
+  return row ? row->documents : std::vector<std::string>();
+}
+
+// A few of the files that the recorded folder lacks suffice to recognise the new folder.
+Status SearchLocalFolders(restore::LogReader* log, uint64_t first_record,
+                          const std::filesystem::path& recorded, DoubtEvidence* evidence) {
+  constexpr uint64_t kRecordsMax = 500;
+  std::set<std::string> missing;
+  const auto take_record = [&](const restore::Version& record) -> Result<bool> {
+    ASSIGN_OR_RETURN(const std::vector<std::string> items, FilesNamedByRecord(log, record));
+    for (const std::string& item : items) {
+      if (!IsDocument(item)) continue;
+      const std::string path = PercentToBytes(item.substr(sizeof kDocumentPrefix - 1));
+      std::error_code unreadable;
+      if (!std::filesystem::exists(recorded / path, unreadable)) missing.insert(path);
+    }
+    return missing.size() < Doubt::kFilesMax;
+  };
+  RETURN_IF_ERROR(log->Read(first_record, first_record + kRecordsMax, take_record));
+  if (missing.empty()) return {};
+  ASSIGN_OR_RETURN(const FolderSearch search, FindFoldersWith({missing.begin(), missing.end()}));
+  evidence->files_sought = missing.size();
+  evidence->folders = search.folders;
+  if (search.cut_short && search.folders.empty())
+    evidence->unknown.push_back(Msg("not all folders of this server could be searched"));
   return {};
 }
 
@@ -113,11 +160,15 @@ Msg UnmatchedText(const DoubtEvidence& evidence) {
   }
   Msg text;
   if (evidence.whole_bids_again) text += Msg("Whole bids arrive in this database again.") + "\n";
-  text += Msg("It has no rows for {} {file|files}:", {evidence.unmatched}) + "\n";
+  text += Msg(IsUnmatchedCountExact(evidence.unmatched)
+                  ? Words("It has no rows for {} {file|files}:")
+                  : Words("It has no rows for at least {} files:"),
+              {evidence.unmatched}) +
+          "\n";
   for (const std::string& file : evidence.files)
     text += "  " + Msg::Plain(PlainLine(PercentToBytes(file))) + "\n";
   if (evidence.unmatched > evidence.files.size())
-    text += "  " + Msg("and {} more", {evidence.unmatched - evidence.files.size()}) + "\n";
+    text += "  " + Msg("and at least {} more", {evidence.unmatched - evidence.files.size()}) + "\n";
   if (!evidence.listings.empty())
     text += Msg("To list all uploads since the first of them, type on SPSE's server:") + "\n";
   for (const std::string& command : evidence.listings) text += "  " + Msg::Plain(command) + "\n";
@@ -134,10 +185,21 @@ Msg DatabaseInUseText(const DatabaseInUse& one) {
              {PlainLine(one.database.name), one.database.port, sessions});
 }
 
+Msg FoundFoldersText(const DoubtEvidence& evidence) {
+  if (evidence.files_sought == 0) return {};
+  Msg text =
+      Msg("Kembar has searched this server for {} of the missing files:", {evidence.files_sought}) +
+      "\n";
+  if (evidence.folders.empty()) text += "  " + Msg("none of them was found") + "\n";
+  for (const FolderWithFiles& one : evidence.folders)
+    text += "  " + Msg("{} has {} of them", {PlainLine(one.path), one.files}) + "\n";
+  return text;
+}
+
 }  // namespace
 
 std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, const LogView& view,
-                                               const agent::PostgresConfig* own) {
+                                               const agent::AgentConfig* own) {
   std::set<std::string> doubted;
   for (const AlarmRow& row : view.alarms) {
     if (row.alarm && row.alarm->condition == Condition::kSourceInDoubt)
@@ -150,17 +212,21 @@ std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, 
       if (!read.ok()) evidence.unknown.push_back(read.what());
     };
     const auto log = restore::OpenLog(handle);
-    note(log.ok() ? ReadUnmatchedFiles(log->get(), view, &evidence) : log.status());
+    uint64_t first_record = 0;
+    note(log.ok() ? ReadUnmatchedFiles(log->get(), view, &evidence, &first_record) : log.status());
     if (evidence.unmatched == 0 && evidence.unknown.empty())
       evidence.unknown.push_back(Msg("the agent has not reported which bids are affected"));
-    if (log.ok() && own != nullptr && own->Source() == source)
-      note(ReadLocalDatabases(log->get(), *own, &evidence));
+    if (!log.ok() || own == nullptr) continue;
+    if (own->postgres && own->postgres->Source() == source)
+      note(ReadLocalDatabases(log->get(), *own->postgres, &evidence));
+    if (own->documents && own->documents->options.Source() == source && first_record != 0)
+      note(SearchLocalFolders(log->get(), first_record, own->documents->options.dir, &evidence));
   }
   return all;
 }
 
 // Neither sign suffices alone: a training instance has sessions, and an old copy has a canary.
-std::vector<NextStep> StepsToLikelyDatabases(const DoubtEvidence& evidence) {
+std::vector<NextStep> StepsToLikelyPlaces(const DoubtEvidence& evidence) {
   if (evidence.whole_bids_again) return {};
   const auto signs = [](const DatabaseInUse& one) {
     return (one.sessions > 0 ? 1 : 0) + (one.is_ours ? 1 : 0);
@@ -181,14 +247,22 @@ std::vector<NextStep> StepsToLikelyDatabases(const DoubtEvidence& evidence) {
                      .command = "kembarctl protect --spse-is-here --database " + ShellWord(name) +
                                 " --port " + ShellWord(port)});
   }
+  for (const FolderWithFiles& one : evidence.folders) {
+    steps.push_back(
+        {.when = Msg("SPSE's configuration names the folder {}", {PlainLine(one.path)}),
+         .text = Msg("tell Kembar"),
+         .command = "kembarctl protect --spse-is-here --documents " + ShellWord(one.path)});
+  }
   return steps;
 }
 
-void AddLikelyDatabases(const DoubtEvidence& evidence, std::vector<NextStep>* steps) {
-  const auto general =
-      std::ranges::find(*steps, condition_table::kDatabaseMoved.command, &NextStep::command);
+void AddLikelyPlaces(const DoubtEvidence& evidence, std::vector<NextStep>* steps) {
+  const StepRow& moved = evidence.source.starts_with(kDatabaseSources)
+                             ? condition_table::kDatabaseMoved
+                             : condition_table::kFolderMoved;
+  const auto general = std::ranges::find(*steps, moved.command, &NextStep::command);
   if (general == steps->end()) return;
-  std::vector<NextStep> likely = StepsToLikelyDatabases(evidence);
+  std::vector<NextStep> likely = StepsToLikelyPlaces(evidence);
   for (NextStep& step : likely) {
     step.at = general->at;
     step.page = general->page;
@@ -198,7 +272,7 @@ void AddLikelyDatabases(const DoubtEvidence& evidence, std::vector<NextStep>* st
 
 Msg DoubtEvidenceText(const DoubtEvidence& evidence) {
   Msg text = Msg("The alarm source-in-doubt is open for {}.", {evidence.source}) + "\n" +
-             UnmatchedText(evidence);
+             UnmatchedText(evidence) + FoundFoldersText(evidence);
   if (!evidence.databases.empty())
     text += Msg("Databases on this server, without Kembar's own sessions:") + "\n";
   for (const DatabaseInUse& one : evidence.databases) text += "  " + DatabaseInUseText(one) + "\n";
@@ -208,7 +282,7 @@ Msg DoubtEvidenceText(const DoubtEvidence& evidence) {
 }
 
 Json DoubtEvidenceJson(const DoubtEvidence& evidence) {
-  Json databases = Json::array(), files = Json::array();
+  Json databases = Json::array(), files = Json::array(), folders = Json::array();
   for (const DatabaseInUse& one : evidence.databases) {
     databases.push_back({{"database", one.database.name},
                          {"port", one.database.port},
@@ -216,10 +290,13 @@ Json DoubtEvidenceJson(const DoubtEvidence& evidence) {
                          {"recorded", one.is_recorded}});
   }
   for (const std::string& file : evidence.files) files.push_back(JsonPath(PercentToBytes(file)));
+  for (const FolderWithFiles& one : evidence.folders)
+    folders.push_back({{"folder", JsonPath(one.path)}, {"files", one.files}});
   return {{"source", evidence.source},
           {"unmatched", OrNull(evidence.unmatched != 0, evidence.unmatched)},
           {"files", std::move(files)},
           {"databases", std::move(databases)},
+          {"folders", std::move(folders)},
           {"complete", evidence.unknown.empty()}};
 }
 

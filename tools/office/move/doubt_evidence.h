@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // doubt_evidence.h — what a person must see before answering the alarm `source-in-doubt`: the files
-// that have no rows, and the local databases that the application may be using instead.
+// that have no rows, and the local databases or folders that the application may be using instead.
 //
 // The agent decides which files those are (replicator/health/cross_check.h). Its report has only
 // their record numbers, so that no alarm or mail can show the name of a sealed file.
@@ -15,6 +15,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/status/log_view.h"
+#include "tools/office/move/folder_search.h"
 #include "tools/office/site/postgres_plan.h"
 
 namespace kembar::admin {
@@ -35,21 +36,23 @@ struct DoubtEvidence {
   std::vector<std::string> listings = {};  // commands whose output includes the other files
   bool whole_bids_again = false;
   std::vector<DatabaseInUse> databases = {};
+  size_t files_sought = 0;  // missing files that were looked for in other folders
+  std::vector<FolderWithFiles> folders = {};
   std::vector<Msg> unknown = {};  // why a part of the evidence could not be read
 };
 
-// One entry for each source in doubt. `own` is the database of this server's agent. If it is null,
-// no database is examined.
+// One entry for each source in doubt. `own` configures this server's agent. If it is null, no
+// database or folder is examined.
 std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, const LogView& view,
-                                               const agent::PostgresConfig* own);
+                                               const agent::AgentConfig* own);
 
 // ---- Pure
 
-// A command for each of the databases that the application most likely uses now. Only its
-// configuration proves that, so each step has a condition.
-std::vector<NextStep> StepsToLikelyDatabases(const DoubtEvidence& evidence);
-// Inserts those steps before the general one that asks for a connection string, if `steps` have it.
-void AddLikelyDatabases(const DoubtEvidence& evidence, std::vector<NextStep>* steps);
+// A command for each of the databases or folders that the application most likely uses now. Only
+// its configuration proves that, so each step has a condition.
+std::vector<NextStep> StepsToLikelyPlaces(const DoubtEvidence& evidence);
+// Inserts those steps before the general one that has a placeholder, if `steps` have it.
+void AddLikelyPlaces(const DoubtEvidence& evidence, std::vector<NextStep>* steps);
 Msg DoubtEvidenceText(const DoubtEvidence& evidence);
 Json DoubtEvidenceJson(const DoubtEvidence& evidence);
 

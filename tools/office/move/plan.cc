@@ -52,8 +52,7 @@ class MovePlanner {
       handle_ = handle_.At(plan_.diverged);
     ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
     ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
-    plan_.doubts =
-        GatherDoubtEvidence(handle_, view_, config_.postgres ? &*config_.postgres : nullptr);
+    plan_.doubts = GatherDoubtEvidence(handle_, view_, &config_);
     handle_.audience()->Note(DoubtsText(plan_));
     RETURN_IF_ERROR(ChooseSources());
     RETURN_IF_ERROR(AwaitOtherSite());

@@ -67,7 +67,7 @@ Msg DoubtsText(const MovePlan& plan) {
   Msg text;
   for (const DoubtEvidence& evidence : plan.doubts) {
     text += DoubtEvidenceText(evidence);
-    for (const NextStep& step : StepsToLikelyDatabases(evidence))
+    for (const NextStep& step : StepsToLikelyPlaces(evidence))
       text += Capitalised(StepSentence(step)) + "\n  " + Msg::Plain(step.command) + "\n";
   }
   return text;

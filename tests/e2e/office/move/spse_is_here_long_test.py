@@ -129,7 +129,7 @@ class SpseIsHere(unittest.TestCase):
         self.wait_doubt("keep arriving")
         for number in range(20, 24):
             self.bid(self.tebo, number, 2)
-        self.wait_doubt("whole bids arrive again, but this database still has no rows for 22 files")
+        self.wait_doubt("whole bids arrive again, but this database still has no rows for at least 22 files")
         said, files = self.doctor(), {f"paket/1/{number}.pdf" for number in range(100, 122)}
         self.assertNotIn("--database baru", said)
         [evidence] = self.tebo.ask("doctor")["in_doubt"]

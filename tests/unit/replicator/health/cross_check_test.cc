@@ -457,6 +457,13 @@ TEST(PlaceAlarmsTest, TheAlarmNamesTheOtherSource) {
   EXPECT_EQ(alarms[0].since_us, 7);
 }
 
+TEST(PlaceAlarmsTest, ALargeCountOfFilesIsALowerBound) {
+  const Doubt doubt{.level = DoubtLevel::kAlarm, .unmatched = 2'000, .whole_bids_again = true};
+  const std::vector<Alarm> alarms =
+      PlaceAlarms({{.name = "documents/a", .doubt = doubt}, {.name = "postgres/b"}});
+  EXPECT_THAT(alarms.at(0).values.at(0), ::testing::HasSubstr("no rows for at least 2"));
+}
+
 TEST(PlaceAlarmsTest, ThreeDaysWithoutARowGiveANote) {
   const auto notes = [](int64_t rows_silent_us, int64_t files_silent_us) {
     return PlaceAlarms(
