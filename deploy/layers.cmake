@@ -46,7 +46,7 @@ kembar_layer(replicator/health replicator USES ${records} core text)
 kembar_layer(replicator/plan replicator USES ${records} health text)
 kembar_layer(replicator/proof replicator USES ${records})
 kembar_layer(replicator/content replicator USES ${records} core link health plan proof)
-kembar_layer(replicator/release replicator USES ${records} core content health)
+kembar_layer(replicator/erasure replicator USES ${records} core content health)
 kembar_layer(replicator/checkpoints replicator USES ${records} core health)
 set(floor ${kembar_layers} node/service)
 
@@ -70,12 +70,12 @@ kembar_layer(node/repair repair USES ${floor} store engine chunks content)
 kembar_layer(node/view view USES ${floor} engine content)
 kembar_layer(node/watch watch USES ${floor} config engine view)
 kembar_layer(node/signing signing USES ${floor} store engine)
-kembar_layer(node/release release USES ${floor} engine chunks content signing)
+kembar_layer(node/erasure erasure USES ${floor} engine chunks content signing)
 kembar_layer(node/migrate migrate USES ${records} replicator/core service copy objects store chunks repair signing)
-kembar_layer(node/rpc rpc USES ${floor} ${wire} config engine content repair view signing release)
+kembar_layer(node/rpc rpc USES ${floor} ${wire} config engine content repair view signing erasure)
 kembar_layer(node/http http USES ${floor} config engine chunks content view watch)
 kembar_layer(node node USES ${floor} ${wire} objects config store engine chunks content repair view watch signing
-  release migrate rpc http)
+  erasure migrate rpc http)
 
 # The tools. Only kembarctl uses the terminal, so no other library prints.
 set(tool ${records} replicator/text node/service)
@@ -84,53 +84,53 @@ kembar_layer(tools/common/json json USES ${tool} kembar/v1 proto/wire)
 kembar_layer(tools/common/mapping mapping USES ${tool})
 kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire replicator/health replicator/text)
 kembar_layer(tools/common/postgres postgres USES ${tool})
-kembar_layer(tools/common/past past USES ${client})
+kembar_layer(tools/common/history history USES ${client})
 kembar_layer(tools/common/files files USES ${client})
-kembar_layer(tools/common/sql sql USES ${client} common/postgres common/past)
-kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/past)
+kembar_layer(tools/common/sql sql USES ${client} common/postgres common/history)
+kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/history)
 kembar_layer(tools/common/settings settings USES ${tool} proto/wire common/mapping common/files)
-kembar_layer(tools/common/room room USES ${client} common/mapping common/postgres common/files common/settings)
+kembar_layer(tools/common/disk_space disk_space USES ${client} common/mapping common/postgres common/files common/settings)
 kembar_layer(tools/common/status status USES ${client} common/json)
-kembar_layer(tools/common/target target USES ${client} common/postgres common/past common/files common/settings)
+kembar_layer(tools/common/target target USES ${client} common/postgres common/history common/files common/settings)
 
 kembar_layer(tools/restore/files restore_files USES ${client} common/files)
-kembar_layer(tools/restore/rows restore_rows USES ${client} common/mapping common/postgres common/past common/sql)
-kembar_layer(tools/restore/warm warm USES ${client} common/past common/files common/sql restore/files restore/rows)
+kembar_layer(tools/restore/rows restore_rows USES ${client} common/mapping common/postgres common/history common/sql)
+kembar_layer(tools/restore/warm warm USES ${client} common/history common/files common/sql restore/files restore/rows)
 kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json common/mapping common/postgres
-  common/past common/files common/sql common/incidents common/settings common/status restore/files restore/rows)
-kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/past common/sql
+  common/history common/files common/sql common/incidents common/settings common/status restore/files restore/rows)
+kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/history common/sql
   common/incidents common/settings restore/rows restore/plan)
-kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/past common/sql
+kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/history common/sql
   common/files common/target replicator/proof restore/files restore/rows restore/plan restore/repair)
 
 kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
-kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/past common/status
+kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/history common/status
   common/target)
-kembar_layer(tools/office/site site USES ${client} node/config node/transfer common/json common/postgres common/past
-  common/files common/sql common/settings common/room common/status common/target office/propose)
-kembar_layer(tools/office/rebuild rebuild USES ${client} common/json common/mapping common/postgres common/past
+kembar_layer(tools/office/site site USES ${client} node/config node/transfer common/json common/postgres common/history
+  common/files common/sql common/settings common/disk_space common/status common/target office/propose)
+kembar_layer(tools/office/rebuild rebuild USES ${client} common/json common/mapping common/postgres common/history
   common/settings common/status common/target restore/files restore/rows restore/plan office/switching office/site)
-kembar_layer(tools/office/leftovers leftovers USES ${client} common/json common/postgres common/past common/files
+kembar_layer(tools/office/leftovers leftovers USES ${client} common/json common/postgres common/history common/files
   common/target restore/files office/rebuild)
 kembar_layer(tools/office/takeover takeover USES ${client} common/json common/postgres common/files common/settings
   common/target restore/files restore/rows restore/warm restore/plan office/switching office/site office/rebuild
   office/leftovers)
 kembar_layer(tools/office/move move USES ${client} common/mapping common/postgres common/files common/settings
-  common/past common/status common/target restore/rows restore/plan office/switching office/site office/rebuild
+  common/history common/status common/target restore/rows restore/plan office/switching office/site office/rebuild
   office/takeover)
 kembar_layer(tools/office/drills drills USES ${client} common/json common/postgres common/settings common/status
   common/target restore/plan office/rebuild office/leftovers office/takeover)
 
 kembar_layer(tools/copies/archive archive USES ${tool} node/copy node/objects replicator/health)
 kembar_layer(tools/copies/import import USES ${tool})
-kembar_layer(tools/copies copies USES ${client} node/copy common/json common/mapping common/past common/files
+kembar_layer(tools/copies copies USES ${client} node/copy common/json common/mapping common/history common/files
   common/target office/switching copies/archive copies/import)
 
-kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/past common/incidents common/settings
+kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/history common/incidents common/settings
   common/target)
 kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/files agent/base)
-kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/past common/sql
-  common/incidents common/settings common/room common/target restore/rows agent/base)
+kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/history common/sql
+  common/incidents common/settings common/disk_space common/target restore/rows agent/base)
 kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm
   agent/base agent/documents agent/postgres)
 
@@ -138,7 +138,7 @@ kembar_layer(tools/notify notify USES ${client} node/transfer common/settings co
 
 kembar_layer(tools/kembarctl/terminal terminal USES ${client} common/json)
 kembar_layer(tools/kembarctl ctl USES ${client} replicator/checkpoints replicator/plan replicator/proof common/json
-  common/mapping common/postgres common/past common/files common/sql common/settings common/status common/target
+  common/mapping common/postgres common/history common/files common/sql common/settings common/status common/target
   restore/files restore/rows restore/warm restore/plan restore/repair restore/changes office/propose office/switching
   office/site office/rebuild office/leftovers office/takeover office/move office/drills copies/archive copies/import
   copies kembarctl/terminal)

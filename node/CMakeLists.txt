@@ -63,7 +63,7 @@ target_link_libraries(kembar_node PRIVATE gRPC::grpc++_reflection)
 kembar_optimise_less(kembar_config kembar_watch kembar_migrate kembar_http kembar_daemon kembar_node)
 
 kembar_join(kembar_node_joined kembar_grpc_pch kembar_store kembar_engine kembar_signing kembar_chunks kembar_content
-  kembar_repair kembar_release kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
+  kembar_repair kembar_erasure kembar_migrate kembar_view kembar_watch kembar_http kembar_rpc kembar_node)
 
 add_executable(kembard main.cc)
 target_link_libraries(kembard PRIVATE kembar_allocator kembar_node kembar_daemon)

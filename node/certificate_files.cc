@@ -8,11 +8,11 @@
 
 namespace kembar {
 
-std::map<std::string, int64_t> EndsOfCertificateFiles(const NodeConfig& config) {
+std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config) {
   namespace fs = std::filesystem;
   std::map<std::string, int64_t> ends;
   const auto add = [&ends](const fs::path& file, const std::string& pem) {
-    const Result<int64_t> end_us = CertificateEndUs(pem);
+    const Result<int64_t> end_us = CertificateExpiryUs(pem);
     if (end_us.ok()) ends[file.filename()] = *end_us;
   };
   if (!config.page.listen.empty())

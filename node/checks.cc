@@ -65,7 +65,7 @@ Status CheckCertificate(const NodeConfig& config) {
 // The CAs of the peers are known only after these have been asked.
 Status CheckRenewals(const NodeConfig& config) {
   const std::vector<Alarm> alarms =
-      WorstFirst(RenewalAlarms({EndsOfCertificateFiles(config), AuthoritiesInUse()}, WallUs()));
+      WorstFirst(RenewalAlarms({CertificateFileExpiries(config), CaExpiriesInUse()}, WallUs()));
   if (alarms.empty()) return {};
   const Status due(Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front()));
   const bool is_own = alarms.front().Get(Field::kName).empty();  // otherwise it names a CA
@@ -91,7 +91,7 @@ Status CheckAccess(const NodeConfig& config) {
               Msg("write its institution into its section [[peer]]")};
     }
     const Identity node{peer.institution, Identity::Kind::kNode, peer.name};
-    const Wish any_log{.right = Right::kReplicate, .log = "*"};
+    const AccessRequest any_log{.right = Right::kReplicate, .log = "*"};
     if (peer.institution != self->institution &&
         rules.Judge(node, any_log, self->institution, WallUs()).allowed) {
       return {Code::kPrecondition, Msg("peer {} may replicate every log", {peer.name}),
@@ -226,7 +226,7 @@ Status CheckExposure(const NodeConfig& config) {
 
 // The logs of a damaged directory are not known. So a hub, whose peers each hold some of them, is
 // never told that it has a copy elsewhere.
-Status WithWayOut(const NodeConfig& config, const Status& damage) {
+Status WithRecoveryHint(const NodeConfig& config, const Status& damage) {
   constexpr size_t kPeersOfOfficeMax = 2;
   if (config.peers.empty() || config.peers.size() > kPeersOfOfficeMax) return damage;
   const auto holds_records = [](const v1::LogStatus& log) { return log.durable_index() > 0; };
@@ -244,8 +244,8 @@ Status WithWayOut(const NodeConfig& config, const Status& damage) {
           "deletes nothing, and fetches everything from there"));
 }
 
-std::vector<Check> CheckNode(const NodeConfig& config) {
-  std::vector<Check> checks = {{"certificate", CheckCertificate(config)}};
+std::vector<CheckResult> CheckNode(const NodeConfig& config) {
+  std::vector<CheckResult> checks = {{"certificate", CheckCertificate(config)}};
   if (Status mistake = RevocationMistake(); !mistake.ok())
     checks.push_back({"authorities", std::move(mistake)});
   if (!checks.front().result.ok()) return checks;  // the other checks need the certificate

@@ -19,7 +19,7 @@ constexpr BucketOptions kNodeRequests{
     .connect_ms = 5'000, .stall_ms = 30'000, .attempts = 2, .first_pause_ms = 250};
 constexpr size_t kOldChunksStepBytes = size_t{4} << 20;
 
-RoomLimits RoomOf(const BlobsConfig& config) {
+PackSpaceLimits PackSpaceLimitsOf(const BlobsConfig& config) {
   return {config.local_room_bytes, config.upload_after_s * 1'000};
 }
 
@@ -41,10 +41,11 @@ Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobSt
     RETURN_IF_ERROR(CheckNoBucket(config.data));
     return BlobStore::Open(options);
   }
-  BucketPacksOptions own{.data = config.data, .node = config.name, .room = RoomOf(config.blobs)};
+  BucketPacksOptions own{
+      .data = config.data, .node = config.name, .space = PackSpaceLimitsOf(config.blobs)};
   if (patient) own.wait_ms = 3'600'000;
   BucketPacks* made = nullptr;
-  options.pack_bytes = PackBytesFor(own.room.bytes);
+  options.pack_bytes = PackBytesFor(own.space.bytes);
   options.wrap_packs = [&](std::unique_ptr<PackStore> local) -> Result<std::unique_ptr<PackStore>> {
     ASSIGN_OR_RETURN(auto bucket,
                      OpenBucket(config.blobs.bucket, patient ? BucketOptions() : kNodeRequests));
@@ -106,7 +107,7 @@ void ChunkBucket::MoveOldChunks() {
 }
 
 void ChunkBucket::Reload(const BlobsConfig& config) {
-  if (packs_ != nullptr) packs_->SetRoom(RoomOf(config));
+  if (packs_ != nullptr) packs_->SetSpaceLimits(PackSpaceLimitsOf(config));
 }
 
 std::optional<BucketFacts> ChunkBucket::Facts() const {
@@ -118,7 +119,7 @@ std::optional<BucketFacts> ChunkBucket::Facts() const {
 
 ChunkBucket::Refused ChunkBucket::AddRefused(Refused refused, const Engine& engine) const {
   const std::optional<BucketFacts> facts = Facts();
-  if (!facts || !facts->room_full) return refused;
+  if (!facts || !facts->local_full) return refused;
   for (const std::string& log : engine.Logs()) {
     refused.emplace(
         log, Status(Code::kFull, Msg("the local storage is full, and the bucket cannot be used: {}",

@@ -15,7 +15,7 @@
 namespace kembar {
 
 // The size of each log's records and documents.
-Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
+Result<std::map<std::string, uint64_t>> NodeParts::LogBytes() const {
   ASSIGN_OR_RETURN(auto bytes, store->LogBytes());
   for (const auto& [log, chunks] : blobs->Stats().logs) bytes[log] += chunks.bytes;
   return bytes;
@@ -23,7 +23,7 @@ Result<std::map<std::string, uint64_t>> Parts::LogBytes() const {
 
 // Whether a source is copied for the first time, or this site fetches what the others have long
 // had. With a bucket, that takes no space on the disk.
-bool Parts::GetsFirstCopy(const std::string& log) const {
+bool NodeParts::IsInInitialSync(const std::string& log) const {
   auto status = engine->ReadStatus(log);
   if (!status.ok() || bucket.Facts()) return false;
   const NodeFacts facts = Facts(*std::move(status));
@@ -34,8 +34,8 @@ bool Parts::GetsFirstCopy(const std::string& log) const {
 }
 
 // If some facts cannot be read, `unreadable` receives the reason.
-LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
-                        std::string* unreadable) const {
+LogFacts NodeParts::FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
+                            std::string* unreadable) const {
   LogFacts facts{std::move(status)};
   if (const auto quarantines = store->Quarantines(log); quarantines.ok()) {
     facts.quarantines = quarantines->size();
@@ -43,7 +43,7 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, StatusTime
     *unreadable = quarantines.status().ToString();
   }
   facts.signing = notary->FactsOf(log, facts);
-  facts.releases = releaser->AlarmsOf(log);
+  facts.erasures = erasure_runner->AlarmsOf(log);
   facts.packs_read_percent = blobs->PercentRecovered(log);
   if (!facts.packs_read_percent) facts.filling = ledgers->FillingOf(log);
   facts.damage = repairs->DamageOf(log);
@@ -69,23 +69,23 @@ LogFacts Parts::FactsOf(const std::string& log, ReplicaStatus status, StatusTime
 }
 
 // A log whose proof cannot be read has none, and so is not safe.
-void Parts::AddProofs(NodeFacts* facts) const {
-  MomentFacts known{.node = facts->node,
-                    .now_us = facts->wall_us,
-                    .source_silence_ms = facts->source_silence_ms,
-                    .clocks_apart_ms = facts->clocks_apart_ms,
-                    .uptime_ms = MonoMs() - started_ms};
+void NodeParts::AddProofs(NodeFacts* facts) const {
+  RecoveryPointFacts known{.node = facts->node,
+                           .now_us = facts->wall_us,
+                           .source_silence_ms = facts->source_silence_ms,
+                           .clocks_apart_ms = facts->clocks_apart_ms,
+                           .uptime_ms = MonoMs() - started_ms};
   for (auto& [log, one] : facts->logs) {
     known.here = ledgers->Documents(log);
-    known.told = ledgers->Others(log);
-    const Status proven = one.followed ? moments->Prove(log, known, &one) : Status::Ok();
+    known.holdings = ledgers->HoldingsOfPeers(log);
+    const Status proven = one.followed ? recovery_points->Prove(log, known, &one) : Status::Ok();
     if (!proven.ok() || !one.followed) one.proof = {};
     // kNotFound: the log has just been removed.
     if (!proven.ok() && proven.code() != Code::kNotFound) facts->unreadable = proven.ToString();
   }
 }
 
-NodeFacts Parts::Facts(Engine::Statuses logs) const {
+NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
   NodeFacts facts;
   facts.node = config.name;
   facts.node_uuid = store->node_uuid();
@@ -123,7 +123,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   DescribeNotify(config.file, config.data, MonoMs() - started_ms, &facts);
   AddProofs(&facts);
   facts.certificate_s = OwnSecondsValid();
-  facts.ends.authorities = AuthoritiesInUse();
+  facts.ends.ca_certificates = CaExpiriesInUse();
   if (access) facts.access_unreadable = access->trouble().message();
   if (access) facts.access_mistake = access->mistake().message();
   facts.revocation_mistake = RevocationMistake().message();
@@ -132,7 +132,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   facts.not_mounted = directory.not_mounted();
   facts.disk_free_bytes = space.free_bytes;
   facts.disk_reserve_bytes = at->disk_reserve_bytes;
-  facts.room_needed_bytes = kBlobReserves * at->disk_reserve_bytes;
+  facts.space_needed_bytes = kBlobReserves * at->disk_reserve_bytes;
   facts.documents_refused = blobs->Stats().disk_full;
   facts.bucket = bucket.Facts();
   facts.disk_full = space.full;
@@ -151,7 +151,7 @@ NodeFacts Parts::Facts(Engine::Statuses logs) const {
   return facts;
 }
 
-NodeSnapshot Parts::Snapshot() const {
+NodeSnapshot NodeParts::Snapshot() const {
   auto logs = engine->ReadStatus({});
   NodeSnapshot snapshot{Facts(logs.ok() ? *logs : Engine::Statuses())};
   if (!logs.ok()) snapshot.unreadable = logs.status().ToString();

@@ -17,14 +17,14 @@
 namespace kembar {
 namespace {
 
-void SayLine(const Msg& line) {
+void PrintLine(const Msg& line) {
   std::puts(TextIn(ReaderLanguage(), line).c_str());
   std::fflush(stdout);
 }
 
 Status MigrateDirectoryOf(const std::string& file, const std::string& /*value*/) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfig(file));
-  return migrate::Migrate(config.data, config.name, SayLine);
+  return migrate::Migrate(config.data, config.name, PrintLine);
 }
 
 // The service could not open the files that root would leave. A plain start learns the name of the
@@ -44,7 +44,7 @@ Result<NodeConfig> LoadConfigOfOwner(const std::string& file) {
 
 migrate::BucketJob BucketJobOf(const NodeConfig& config) {
   return {config.data, config.name, config.blobs.bucket, kBlobReserves * config.disk_reserve_bytes,
-          SayLine};
+          PrintLine};
 }
 
 Status TakeBucketOf(const std::string& file, const std::string& folder) {
@@ -60,13 +60,13 @@ Status LeaveBucketOf(const std::string& file, const std::string& /*value*/) {
 Status MigrateBackDirectoryOf(const std::string& file, const std::string& /*value*/) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   RETURN_IF_ERROR(CheckNoBucket(config.data));
-  return migrate::MigrateBack(config.data, SayLine);
+  return migrate::MigrateBack(config.data, PrintLine);
 }
 
 Status RestoreDirectoryOf(const std::string& file, const std::string& copy) {
   ASSIGN_OR_RETURN(const NodeConfig config, LoadConfigOfOwner(file));
   const auto open_chunks = [&config] { return ChunkBucket::OpenForCommand(config); };
-  return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, SayLine});
+  return migrate::RestoreFromCopy({copy, config.data, config.name, open_chunks, PrintLine});
 }
 
 }  // namespace

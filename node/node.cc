@@ -38,7 +38,7 @@ constexpr uint64_t kIndexedAtStartMax = 20'000;
 
 }  // namespace
 
-Status Parts::Start() {
+Status NodeParts::Start() {
   RETURN_IF_ERROR(UseTls(config.tls));
   RETURN_IF_ERROR(CheckExposure(config));
   RETURN_IF_ERROR(OpenPorts());
@@ -51,11 +51,11 @@ Status Parts::Start() {
 
 // This runs first, so that a port in use is noticed before anything is opened, and the engine knows
 // the address that it sends to mirrors. Clients that connect early wait until the servers run.
-Status Parts::OpenPorts() {
+Status NodeParts::OpenPorts() {
   ASSIGN_OR_RETURN(ListeningSocket socket, ListeningSocket::Open(config.listen));
   address = config.address == config.listen ? socket.address() : config.address;
   if (OwnIdentity() != nullptr) {
-    access = std::make_shared<Access>(OwnIdentity()->institution, config.access);
+    access = std::make_shared<AccessControl>(OwnIdentity()->institution, config.access);
     RETURN_IF_ERROR(access->trouble());
     LimitThreadsOfCallers();
   }
@@ -69,7 +69,7 @@ Status Parts::OpenPorts() {
   return {};
 }
 
-Status Parts::OpenStore() {
+Status NodeParts::OpenStore() {
   ASSIGN_OR_RETURN(store, RocksStore::Open({.dir = config.data,
                                             .node_name = config.name,
                                             .now_us = WallUs(),
@@ -97,7 +97,7 @@ Status Parts::OpenStore() {
   return {};
 }
 
-Status Parts::MakeLinks() {
+Status NodeParts::MakeLinks() {
   LinkOptions options{.node = config.name,
                       .identity = {store->node_uuid(), store->created_us()},
                       .address = address,
@@ -134,12 +134,12 @@ Status Parts::MakeLinks() {
   return {};
 }
 
-void Parts::MakeRepairs() {
+void NodeParts::MakeRepairs() {
   RepairsOptions options{.dir = config.data};
   options.send = [this](const std::string& peer, const std::string& log, RepairMessage message) {
     links->Send(peer, log, std::move(message));
   };
-  options.reread = std::bind_front(&Follower::Reread, follower.get());
+  options.reread = std::bind_front(&CommitFollower::Reread, follower.get());
   repairs = std::make_unique<Repairs>(std::move(options), engine.get(), store.get(), blobs.get(),
                                       ledgers.get());
   scrub = std::make_unique<Scrub>(
@@ -147,7 +147,7 @@ void Parts::MakeRepairs() {
       store.get(), blobs.get(), repairs.get());
 }
 
-void Parts::MakeNotary() {
+void NodeParts::MakeNotary() {
   NotaryOptions options{.data = config.data,
                         .rebuilt_from = rebuilt_from,
                         .node = config.name,
@@ -168,18 +168,18 @@ void Parts::MakeNotary() {
                      access->Judge(*who, {.right = Right::kAdminister, .log = log}).allowed;
     return may ? who->institution : std::string();
   };
-  notary = std::make_unique<Notary>(std::move(options), engine.get());
+  notary = std::make_unique<CheckpointNotary>(std::move(options), engine.get());
 }
 
-void Parts::MakeReleaser() {
-  ReleaserOptions options{.data = config.data, .node = config.name};
+void NodeParts::MakeErasureRunner() {
+  ErasureRunnerOptions options{.data = config.data, .node = config.name};
   options.wait_s = [this] { return Current()->release_wait_s; };
   options.program_of = [this](const std::string& peer) { return links->Peers()[peer].release; };
-  releaser = std::make_unique<Releaser>(std::move(options), engine.get(), blobs.get(),
-                                        ledgers.get(), notary.get());
+  erasure_runner = std::make_unique<ErasureRunner>(std::move(options), engine.get(), blobs.get(),
+                                                   ledgers.get(), notary.get());
 }
 
-Status Parts::MakeEngine() {
+Status NodeParts::MakeEngine() {
   const auto send = [this](const std::string& peer, const std::string& log, auto message) {
     links->Send(peer, log, std::move(message));
   };
@@ -199,45 +199,46 @@ Status Parts::MakeEngine() {
   engine = std::make_unique<Engine>(std::move(engine_options), store.get(), send);
   LedgersOptions ledgers_options{.send = send};
   ledgers_options.early_logs_max = std::max(ledgers_options.early_logs_max, config.logs_per_peer);
-  ledgers = std::make_unique<Ledgers>(std::move(ledgers_options), engine.get(), blobs.get());
-  BlobRunnerOptions runner_options{.node = config.name};
+  ledgers =
+      std::make_unique<DocumentLedgers>(std::move(ledgers_options), engine.get(), blobs.get());
+  ExchangeRunnerOptions runner_options{.node = config.name};
   runner_options.rate = [this] {
     return BlobLimitAt(Current()->link_limits, MinuteOfDay(WallUs()));
   };
   runner_options.send = [this](const std::string& peer, blob::Message message) {
     links->Send(peer, {}, std::move(message));
   };
-  runner = std::make_unique<BlobRunner>(std::move(runner_options), engine.get(), blobs.get(),
-                                        ledgers.get());
+  runner = std::make_unique<ExchangeRunner>(std::move(runner_options), engine.get(), blobs.get(),
+                                            ledgers.get());
   PackageCounterOptions counter_options;
-  counter_options.documents = std::bind_front(&Ledgers::Documents, ledgers.get());
+  counter_options.documents = std::bind_front(&DocumentLedgers::Documents, ledgers.get());
   counter_options.first_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
   counter_options.certified = access != nullptr;
-  counter_options.told = std::bind_front(&Ledgers::Others, ledgers.get());
+  counter_options.peer_holdings = std::bind_front(&DocumentLedgers::HoldingsOfPeers, ledgers.get());
   spot_checks = std::make_unique<SpotChecks>(send, engine.get(), blobs.get(), ledgers.get());
   package_counter =
       std::make_unique<PackageCounter>(engine.get(), store.get(), std::move(counter_options));
-  sources =
-      std::make_unique<Sources>(store.get(), config.name, access ? OwnIdentity()->institution : "");
-  moments = std::make_unique<Moments>(store.get());
+  sources = std::make_unique<SourceTracker>(store.get(), config.name,
+                                            access ? OwnIdentity()->institution : "");
+  recovery_points = std::make_unique<RecoveryPoints>(store.get());
   refused_writers = std::make_unique<RefusedWriters>(store.get());
   MakeNotary();
-  MakeReleaser();
-  follower = std::make_unique<Follower>(
+  MakeErasureRunner();
+  follower = std::make_unique<CommitFollower>(
       engine.get(),
       std::vector<Fold*>{sources.get(), refused_writers.get(), package_counter.get(),
-                         releaser.get(), ledgers.get()},
-      FollowerOptions{.needs_no_index = ledgers.get()});
+                         erasure_runner.get(), ledgers.get()},
+      CommitFollowerOptions{.needs_no_index = ledgers.get()});
   blobs->OnStored([this](const std::string& log, std::span<const Digest> digests) {
     ledgers->OnStored(log, digests);
     runner->Stored(log, digests);
   });
-  blobs->OnDamage(std::bind_front(&Ledgers::OnDamage, ledgers.get()));
+  blobs->OnDamage(std::bind_front(&DocumentLedgers::OnDamage, ledgers.get()));
   MakeRepairs();
   return MakeLinks();
 }
 
-Status Parts::StartEngine() {
+Status NodeParts::StartEngine() {
   RETURN_IF_ERROR(MakeEngine());
   RETURN_IF_ERROR(engine->Start());
   RETURN_IF_ERROR(ledgers->Start());
@@ -247,20 +248,20 @@ Status Parts::StartEngine() {
   bucket.Start();
   spot_checks->Start();
   notary->Start();
-  releaser->Start();
+  erasure_runner->Start();
   follower->Start();
   package_counter->Start();
   CheckDisk();
   links->Configure(config.peers, config.link_limits);
-  web = std::make_unique<Web>(config.name, engine.get(), ledgers.get(), access != nullptr,
-                              store.get(), [this] { return Snapshot(); });
+  web = std::make_unique<WebFrontend>(config.name, engine.get(), ledgers.get(), access != nullptr,
+                                      store.get(), [this] { return Snapshot(); });
   hooks =
       std::make_unique<Hooks>([this] { return Current()->hooks; }, [this] { return Snapshot(); });
   hooks->Start();
   return {};
 }
 
-Status Parts::StartServer() {
+Status NodeParts::StartServer() {
   const ServiceParts parts{.server = &server,
                            .engine = engine.get(),
                            .gate = &gate.emplace(engine.get(), access.get()),
@@ -269,19 +270,19 @@ Status Parts::StartServer() {
                            .ledgers = ledgers.get(),
                            .repairs = repairs.get(),
                            .notary = notary.get(),
-                           .releaser = releaser.get(),
+                           .erasure_runner = erasure_runner.get(),
                            .node = config.name,
                            .address = address,
                            .peers = std::bind_front(&Links::Peers, links.get()),
-                           .facts = std::bind_front(&Parts::Facts, this),
-                           .raise = std::bind_front(&Sources::RaiseFor, sources.get()),
+                           .facts = std::bind_front(&NodeParts::Facts, this),
+                           .raise = std::bind_front(&SourceTracker::RaiseFor, sources.get()),
                            .check_files = [this] { return repairs->CheckFiles(); },
-                           .statement = std::bind_front(&Web::WriteStatement, web.get()),
+                           .statement = std::bind_front(&WebFrontend::WriteStatement, web.get()),
                            .summaries = store.get(),
-                           .serving = std::bind_front(&Parts::IsServing, this),
+                           .serving = std::bind_front(&NodeParts::IsServing, this),
                            .wait_ms = config.append_wait_ms};
   for (const auto make : {NewLogService, NewAdminService, NewTenderService, NewBlobService,
-                          NewCheckpointsService, NewReleaseService, NewHealthService}) {
+                          NewCheckpointsService, NewErasureService, NewHealthService}) {
     server.builder()->RegisterService(services.emplace_back(make(parts)).get());
   }
   std::function<void(int)> take =
@@ -295,52 +296,53 @@ Status Parts::StartServer() {
 }
 
 // Tells the engine and the store of chunks which logs have no space for new data.
-void Parts::CheckDisk() {
+void NodeParts::CheckDisk() {
   const std::shared_ptr<const NodeConfig> at = Current();
   CheckQuotas(*at);
-  const bool changed = disk->Look(
+  const bool changed = disk->Poll(
       {.reserve_bytes = at->disk_reserve_bytes, .shares = at->shares}, MeasureDisk(config.data),
-      {[this] { return LogBytes(); }, std::bind_front(&Parts::GetsFirstCopy, this)});
+      {[this] { return LogBytes(); }, std::bind_front(&NodeParts::IsInInitialSync, this)});
   const DiskUse space = disk->Space();
   ChunkBucket::Refused refused;
   for (const auto& [log, why] : RefusedLogs(space))
     refused[log] = Status(Code::kFull, Msg::Finished(why)).Because(Cause::kNoSpace);
   blobs->SetLimits(kBlobReserves * at->disk_reserve_bytes, bucket.AddRefused(refused, *engine));
   if (changed) {
-    LogAt(refused.empty() && !space.full ? Loudness::kInfo : Loudness::kError,
+    LogAt(refused.empty() && !space.full ? LogSeverity::kInfo : LogSeverity::kError,
           "disk_space full={} free_bytes={} refused_logs={}", space.full, space.free_bytes,
           refused.size());
   }
-  MakeWay(space);
+  EvictCarriedChunks(space);
   const std::set<std::string> given_up = blobs->LogsWithGivenUp();
-  std::map<std::string, DiskSpace> rooms;
+  std::map<std::string, DiskSpace> space_by_log;
   for (const auto& [log, one] : space.logs) {
-    const bool releases = releaser->IsDue(log);
+    const bool releases = erasure_runner->IsDue(log);
     if (one.contents_refused.empty() && !releases) continue;
-    rooms[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log),
-                  one.contents_refused};
+    space_by_log[log] = {one.refused, one.spare_bytes, releases || given_up.contains(log),
+                         one.contents_refused};
   }
-  if (std::exchange(told_rooms, rooms) == rooms && !changed) return;
-  engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(rooms));
+  if (std::exchange(reported_space, space_by_log) == space_by_log && !changed) return;
+  engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(space_by_log));
 }
 
 // Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no space on the
 // disk.
-void Parts::MakeWay(const DiskUse& space) {
+void NodeParts::EvictCarriedChunks(const DiskUse& space) {
   const bool on_disk = !bucket.Facts(), nearly_full = blobs->Stats().disk_full;
   const std::vector<std::string> lacking = ledgers->Lacking();
-  std::map<std::string, RoomOfLog> rooms;
+  std::map<std::string, SpaceOfLog> space_by_log;
   for (const auto& [log, one] : space.logs) {
-    rooms[log] = {.over_quota = one.quota_bytes != 0 && one.bytes > one.quota_bytes,
-                  .disk_refuses = on_disk && (nearly_full || !one.refused.empty()),
-                  .waits = !one.refused.empty() || std::ranges::binary_search(lacking, log) ||
-                           blobs->AwaitsNeeded(log)};
+    space_by_log[log] = {.over_quota = one.quota_bytes != 0 && one.bytes > one.quota_bytes,
+                         .disk_refuses = on_disk && (nearly_full || !one.refused.empty()),
+                         .waits = !one.refused.empty() ||
+                                  std::ranges::binary_search(lacking, log) ||
+                                  blobs->AwaitsNeeded(log)};
   }
-  ledgers->SetGivingWay(LogsThatGiveWay(rooms));
+  ledgers->SetGivingWay(LogsThatGiveWay(space_by_log));
 }
 
 // Measures the logs exactly at the start, and when one may have reached its quota.
-void Parts::CheckQuotas(const NodeConfig& at) {
+void NodeParts::CheckQuotas(const NodeConfig& at) {
   Quotas::Bytes own;
   for (const LogShare& share : at.shares) own[share.log] = share.quota_bytes;
   const uint64_t others = own["*"];
@@ -362,10 +364,10 @@ void Parts::CheckQuotas(const NodeConfig& at) {
   if (!sizes.ok()) return LogError("log_sizes_unknown error=\"{}\"", sizes.status().ToString());
   quotas.SetSizes(*sizes, written.value_or(Quotas::Bytes()));
   taken_before = quotas.Taken();
-  disk->MeasureAtNextLook();
+  disk->MeasureAtNextPoll();
 }
 
-void Parts::SettleEnds() {
+void NodeParts::SettleEnds() {
   for (const auto& [log, end] : store->lost_ends()->Unsettled()) {
     const auto statuses = engine->ReadStatus(log);
     if (!statuses.ok() || !SettlesLostEnd(end, statuses->at(log))) continue;
@@ -374,20 +376,20 @@ void Parts::SettleEnds() {
   }
 }
 
-void Parts::LookAtCertificates() {
+void NodeParts::CheckCertificates() {
   const std::shared_ptr<const NodeConfig> at = Current();
   web->TakeRenewedCertificate();
-  std::map<std::string, int64_t> ends = EndsOfCertificateFiles(*at);
+  std::map<std::string, int64_t> ends = CertificateFileExpiries(*at);
   const MutexLock lock(&mutex);
   certificate_files = std::move(ends);
 }
 
 // Runs once a second, until the store is closed.
-void Parts::Watch() {
+void NodeParts::Watch() {
   directory.ExitIfCovered();
   CheckDisk();
   SettleEnds();
-  if (watches % kCertificatesEveryWatches == 0) LookAtCertificates();
+  if (watches % kCertificatesEveryWatches == 0) CheckCertificates();
   if (watches++ % kDelaysEveryWatches == 0)
     NoteDelays(engine.get(), *store, *sources, recording.get(), delays.get());
   std::string error = engine->stats().store_error;
@@ -411,7 +413,7 @@ void Parts::Watch() {
   on_failure();
 }
 
-void Parts::Reload(const NodeConfig& next) {
+void NodeParts::Reload(const NodeConfig& next) {
   {
     const MutexLock lock(&mutex);
     current = std::make_shared<const NodeConfig>(next);
@@ -421,7 +423,7 @@ void Parts::Reload(const NodeConfig& next) {
   bucket.Reload(next.blobs);
 }
 
-Status Parts::Stop() {
+Status NodeParts::Stop() {
   {
     const MutexLock lock(&mutex);
     if (std::exchange(stopping, true)) return {};
@@ -434,7 +436,7 @@ Status Parts::Stop() {
   if (listener) listener->Stop();
   bucket.Stop();
   // These parts ask the engine, so they stop first. The runner answers every waiting Ensure.
-  if (releaser) releaser->Stop();
+  if (erasure_runner) erasure_runner->Stop();
   if (notary) notary->Stop();
   if (scrub) scrub->Stop();
   if (repairs) repairs->Stop();
@@ -463,8 +465,8 @@ class Node final : public Daemon {
     return {};
   }
   std::vector<ConfigTable> Tables() override { return NodeTables(&config_); }
-  std::vector<Check> Checks() override {
-    std::vector<Check> checks = CheckNode(config_);
+  std::vector<CheckResult> Checks() override {
+    std::vector<CheckResult> checks = CheckNode(config_);
     if (older_.check) checks.push_back(older_.check(config_.data));
     return checks;
   }
@@ -483,12 +485,12 @@ class Node final : public Daemon {
     }
     if (older_.prepare) RETURN_IF_ERROR(older_.prepare(config_.data));
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();  // before the server is made
-    auto parts = std::make_unique<Parts>(config_, on_failure_);
+    auto parts = std::make_unique<NodeParts>(config_, on_failure_);
     parts->salvage = options.contains(kSalvageOption);
     parts->rebuilt_from = aside;
     if (const Status started = parts->Start(); !started.ok()) {
       parts.reset();
-      return started.cause() == Cause::kDamagedLog ? WithWayOut(config_, started) : started;
+      return started.cause() == Cause::kDamagedLog ? WithRecoveryHint(config_, started) : started;
     }
     parts_ = std::move(parts);
     return "node=" + config_.name + " grpc=" + parts_->listener->address() +
@@ -510,7 +512,7 @@ class Node final : public Daemon {
   NodeConfig config_;
   const std::function<void()> on_failure_;
   const OlderFormats older_;
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<NodeParts> parts_;
 };
 
 }  // namespace

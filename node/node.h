@@ -28,17 +28,17 @@ Status CheckExposure(const NodeConfig& config);
 
 // Runs the tests of `kembard --check`: certificates, port, data directory, and each peer with its
 // clock. Another kembard may be running with this configuration. Do not call UseTls before this.
-std::vector<Check> CheckNode(const NodeConfig& config);
+std::vector<CheckResult> CheckNode(const NodeConfig& config);
 
 // Returns `damage` with the remedy that fits. It advises --rebuild only if a peer answers and holds
 // a copy.
-Status WithWayOut(const NodeConfig& config, const Status& damage);
+Status WithRecoveryHint(const NodeConfig& config, const Status& damage);
 
 // What the node needs from the code for older formats, which it does not know. Both get the data
 // directory, and may be unset.
 struct OlderFormats {
   std::function<Status(const std::string&)> prepare;  // runs before the store is opened
-  std::function<Check(const std::string&)> check;
+  std::function<CheckResult(const std::string&)> check;
   std::function<Status(const NodeConfig&, bool repairs)> enter = {};  // runs before any change
 };
 

@@ -12,7 +12,7 @@
 
 #include "node/chunk_bucket.h"
 #include "node/config/config.h"
-#include "node/release/releaser.h"
+#include "node/erasure/erasure_runner.h"
 #include "node/repair/scrub.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
@@ -21,9 +21,9 @@
 #include "node/signing/notary.h"
 #include "node/store/rocks_store.h"
 #include "node/view/follower.h"
-#include "node/view/moments.h"
 #include "node/view/package_counts.h"
 #include "node/view/recording.h"
+#include "node/view/recovery_points.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/watch/data_directory.h"
@@ -33,10 +33,10 @@
 
 namespace kembar {
 
-struct Parts {
-  Parts(NodeConfig config_in, std::function<void()> on_failure_in)
+struct NodeParts {
+  NodeParts(NodeConfig config_in, std::function<void()> on_failure_in)
       : config(std::move(config_in)), on_failure(std::move(on_failure_in)) {}
-  ~Parts() { Stop().IgnoreError(); }
+  ~NodeParts() { Stop().IgnoreError(); }
 
   Status Start();
   // If a failure forced the node to stop, the first call returns that failure.
@@ -48,7 +48,7 @@ struct Parts {
   Status MakeLinks();
   void MakeRepairs();
   void MakeNotary();
-  void MakeReleaser();
+  void MakeErasureRunner();
   Status MakeEngine();
   Status StartEngine();
   Status StartServer();
@@ -62,10 +62,10 @@ struct Parts {
   }
   void Watch();
   void CheckDisk();
-  void MakeWay(const DiskUse& space);
+  void EvictCarriedChunks(const DiskUse& space);
   void CheckQuotas(const NodeConfig& at);
   void SettleEnds();
-  void LookAtCertificates();
+  void CheckCertificates();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
                    std::string* unreadable) const;
   // Collects the facts that decide the alarms of these logs and of the node itself.
@@ -73,7 +73,7 @@ struct Parts {
   void AddProofs(NodeFacts* facts) const;
   NodeSnapshot Snapshot() const;
   Result<std::map<std::string, uint64_t>> LogBytes() const;
-  bool GetsFirstCopy(const std::string& log) const;
+  bool IsInInitialSync(const std::string& log) const;
 
   const NodeConfig config;  // as it was at the start; Current() gives what may have changed since
   const std::function<void()> on_failure;
@@ -91,34 +91,35 @@ struct Parts {
 
   // In the order of their creation. They are destroyed in reverse order.
   std::optional<ListeningSocket> http_socket;
-  std::shared_ptr<Access> access;  // null without TLS
+  std::shared_ptr<AccessControl> access;  // null without TLS
   Quotas quotas;
-  std::optional<Quotas::Bytes> taken_before;    // at the last watch; all of it is written by now
-  std::map<std::string, DiskSpace> told_rooms;  // what the engine knows of the logs without space
+  std::optional<Quotas::Bytes> taken_before;  // at the last watch; all of it is written by now
+  std::map<std::string, DiskSpace>
+      reported_space;  // what the engine knows of the logs without space
   DataDirectory directory{config.data, config.name};
   std::unique_ptr<RocksStore> store;
   RpcServer server;
   std::unique_ptr<Engine> engine;
-  std::optional<Gate> gate;
+  std::optional<AccessGate> gate;
   std::unique_ptr<BlobStore> blobs;
   ChunkBucket bucket;
   std::unique_ptr<DiskWatch> disk;
   std::unique_ptr<DelayHistory> delays;
-  std::unique_ptr<Ledgers> ledgers;
-  std::unique_ptr<BlobRunner> runner;
+  std::unique_ptr<DocumentLedgers> ledgers;
+  std::unique_ptr<ExchangeRunner> runner;
   std::unique_ptr<SpotChecks> spot_checks;
-  std::unique_ptr<Sources> sources;
-  std::unique_ptr<Moments> moments;
-  std::unique_ptr<Recording> recording = std::make_unique<Recording>();
+  std::unique_ptr<SourceTracker> sources;
+  std::unique_ptr<RecoveryPoints> recovery_points;
+  std::unique_ptr<RecordingHistory> recording = std::make_unique<RecordingHistory>();
   std::unique_ptr<RefusedWriters> refused_writers;
   std::unique_ptr<PackageCounter> package_counter;
-  std::unique_ptr<Notary> notary;
-  std::unique_ptr<Releaser> releaser;
-  std::unique_ptr<Follower> follower;
+  std::unique_ptr<CheckpointNotary> notary;
+  std::unique_ptr<ErasureRunner> erasure_runner;
+  std::unique_ptr<CommitFollower> follower;
   std::unique_ptr<Repairs> repairs;
   std::unique_ptr<Scrub> scrub;
   std::unique_ptr<Links> links;
-  std::unique_ptr<Web> web;
+  std::unique_ptr<WebFrontend> web;
   std::unique_ptr<Hooks> hooks;
   std::vector<std::unique_ptr<grpc::Service>> services;
   std::unique_ptr<Listener> listener;

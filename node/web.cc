@@ -16,45 +16,46 @@ constexpr int64_t kStatementWaitMs = 300'000;
 
 }  // namespace
 
-Web::Web(const std::string& node, Engine* engine, const Ledgers* ledgers, bool certified,
-         SummaryStore* summaries, const std::function<NodeSnapshot()>& snapshot)
+WebFrontend::WebFrontend(const std::string& node, Engine* engine, const DocumentLedgers* ledgers,
+                         bool certified, SummaryStore* summaries,
+                         const std::function<NodeSnapshot()>& snapshot)
     : snapshot_(snapshot),
       catalog_(node, engine, ledgers, certified, summaries),
       committee_(node, snapshot, {&catalog_, kBrowserWaitMs}),
       https_([this](const WebRequest& request) { return committee_.Answer(request); }) {}
 
-HttpPages Web::PlainPages(const std::string& listen) {
+HttpPages WebFrontend::PlainPages(const std::string& listen) {
   const bool local = IsLoopback(ParseHostPort(listen)->host);
   return NodePages(snapshot_, {local ? &catalog_ : nullptr, kPlainWaitMs});
 }
 
-void Web::Serve(const PageConfig& config) {
+void WebFrontend::Serve(const PageConfig& config) {
   const MutexLock lock(&serving_);
   served_ = config;
   https_.Serve(config);
 }
 
-void Web::TakeRenewedCertificate() {
+void WebFrontend::TakeRenewedCertificate() {
   const MutexLock lock(&serving_);
   if (https_.IsRenewed(served_)) https_.Serve(served_);
 }
 
-Status Web::WriteStatement(const std::string& log, const v1::StatementRequest& request,
-                           v1::StatementResponse* response) {
+Status WebFrontend::WriteStatement(const std::string& log, const v1::StatementRequest& request,
+                                   v1::StatementResponse* response) {
   const NodeSnapshot node = snapshot_();
   ASSIGN_OR_RETURN(const LogAccess access,
                    LogAccess::Open(node, {&catalog_, kStatementWaitMs, nullptr, true}, log));
-  const StatementWish wish{request.package(),
-                           request.indonesian() ? Language::kIndonesian : Language::kEnglish,
-                           request.from_us(), request.to_us()};
-  ASSIGN_OR_RETURN(const Statement statement, MakeStatement(access, wish));
+  const StatementOptions wish{request.package(),
+                              request.indonesian() ? Language::kIndonesian : Language::kEnglish,
+                              request.from_us(), request.to_us()};
+  ASSIGN_OR_RETURN(const PrintedStatement statement, MakeStatement(access, wish));
   response->set_text(request.html() ? StatementHtml(statement) : StatementMarkdown(statement));
   response->set_facts(statement.facts);
   return {};
 }
 
 // The catalog stops first, because requests may be waiting for it.
-void Web::Stop() {
+void WebFrontend::Stop() {
   catalog_.Stop();
   https_.Stop();
 }

@@ -20,12 +20,13 @@ class StatementRequest;
 class StatementResponse;
 }  // namespace v1
 
-class Web {
+class WebFrontend {
  public:
   // The engine and the ledgers must outlive this object. `certified`: the node has a certificate.
-  Web(const std::string& node, Engine* engine, const Ledgers* ledgers, bool certified,
-      SummaryStore* summaries, const std::function<NodeSnapshot()>& snapshot);
-  ~Web() { Stop(); }
+  WebFrontend(const std::string& node, Engine* engine, const DocumentLedgers* ledgers,
+              bool certified, SummaryStore* summaries,
+              const std::function<NodeSnapshot()>& snapshot);
+  ~WebFrontend() { Stop(); }
 
   // The pages for plain HTTP. They show packages only at a loopback address.
   HttpPages PlainPages(const std::string& listen);
@@ -40,7 +41,7 @@ class Web {
 
  private:
   const std::function<NodeSnapshot()> snapshot_;
-  Catalog catalog_;
+  PackageCatalog catalog_;
   CommitteePages committee_;
   Mutex serving_;  // only one thread starts the server
   PageConfig served_ GUARDED_BY(serving_);

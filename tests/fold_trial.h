@@ -15,17 +15,17 @@
 
 #include "node/service/clock.h"
 #include "node/view/arrivals.h"
-#include "node/view/disturbance.h"
-#include "node/view/moments.h"
+#include "node/view/outage.h"
+#include "node/view/recovery_points.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
 #include "node/view/space.h"
 #include "node/view/tender_list.h"
 #include "replicator/base/check.h"
+#include "replicator/erasure/survey.h"
 #include "replicator/health/verdict.h"
-#include "replicator/log/release_book.h"
+#include "replicator/log/erasure_orders.h"
 #include "replicator/proof/gather.h"
-#include "replicator/release/survey.h"
 #include "replicator/schema/items.h"
 #include "tests/memory_store.h"
 
@@ -64,7 +64,7 @@ class FoldTrial {
   }
 
   uint64_t taken = 0;
-  std::string said;    // the verdicts and the alarms
+  std::string output;  // the verdicts and the alarms
   std::string errors;  // of the readers that may refuse to answer
 
  private:
@@ -95,7 +95,7 @@ class FoldTrial {
     for (Fold* fold : Folds()) CHECK(fold->Apply(log_, views, {taken, batch->root}).ok());
     const LedgerStep step = StepOf(ledger_.position(), views, batch->root);
     ledger_.Apply(step, step.Chunks());
-    releases_.Take(views[0]);
+    erasures_.Take(views[0]);
     if (record.package != kNoPackage) packages_.insert(record.package);
   }
 
@@ -108,31 +108,31 @@ class FoldTrial {
     facts.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
     facts.refused_writers = writers_.Of(log_, now_us_);
     CHECK(sources_.Describe(log_, &facts).ok());
-    const MomentFacts known{node.node, now_us_, node.source_silence_ms, ledger_.Documents()};
-    CHECK(Moments(&store_).Prove(log_, known, &facts).ok());
+    const RecoveryPointFacts known{node.node, now_us_, node.source_silence_ms, ledger_.Documents()};
+    CHECK(RecoveryPoints(&store_).Prove(log_, known, &facts).ok());
     const std::vector<Alarm> alarms = NodeAlarms(node);
     const LogVerdict verdict = VerdictOf(node, log_, alarms);
     for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
-      said += VerdictSentence(verdict, now_us_, language) + "\n";
-      for (const Alarm& alarm : alarms) said += AlarmText(alarm, language) + "\n";
-      for (const Alarm& note : NodeNotes(node)) said += AlarmText(note, language) + "\n";
+      output += VerdictSentence(verdict, now_us_, language) + "\n";
+      for (const Alarm& alarm : alarms) output += AlarmText(alarm, language) + "\n";
+      for (const Alarm& note : NodeNotes(node)) output += AlarmText(note, language) + "\n";
     }
     Note(FindLatestOutage(store_, node, log_, 0).status());
     Note(ArrivingAfter(store_, log_, taken, facts, now_us_).status());
   }
 
   void ReadPackages() {
-    const LogReadContext sight{
+    const LogReadContext context{
         .store = &store_,
         .scope = {
             .log = log_, .as_of = taken, .documents = ledger_.Documents(), .mark_lacks = true}};
-    CHECK(ForEachPackage(store_, sight.scope, [](const PackageInfo&) { return true; }).ok());
-    Note(ReadAccount(sight, "tamu").status());
-    const Result<PageSettings> settings = ReadPageSettings(sight);
-    Note(settings.ok() ? ReadTenders(sight, *settings, [] { return true; }).status()
+    CHECK(ForEachPackage(store_, context.scope, [](const PackageInfo&) { return true; }).ok());
+    Note(ReadAccount(context, "tamu").status());
+    const Result<PageSettings> settings = ReadPageSettings(context);
+    Note(settings.ok() ? ReadTenders(context, *settings, [] { return true; }).status()
                        : settings.status());
     for (const std::string& package : packages_) {
-      Note(DocumentsOfPackage(store_, sight.scope, package).status());
+      Note(DocumentsOfPackage(store_, context.scope, package).status());
       Note(proof::Gather(store_, log_, taken, package, true).status());
     }
   }
@@ -141,28 +141,29 @@ class FoldTrial {
     for (const char* prefix : {kAuditPrefix, kDrillPrefix}) {
       Note(ReadPastChecks(store_, log_, taken, prefix, 0).status());
     }
-    const Result<TakeoverBook> book = ReadTakeovers(store_, log_, taken);
-    Note(book.status());
-    for (const auto& late : book.ok() ? book->Late() : TakeoverBook().Late()) said += late.first;
+    const Result<TakeoverHistory> takeovers = ReadTakeovers(store_, log_, taken);
+    Note(takeovers.status());
+    for (const auto& late : takeovers.ok() ? takeovers->Late() : TakeoverHistory().Late())
+      output += late.first;
     const LogAsOf log{store_, log_, taken};
     Note(CheckNoIncident(log));
     Note(CheckArchivesHold(log, taken));
-    for (const auto& release : releases_.entries()) {
-      Note(SurveyRelease(log, release.second.order.puts).status());
+    for (const auto& erasure : erasures_.entries()) {
+      Note(SurveyErasure(log, erasure.second.order.puts).status());
     }
     SpaceTally space(now_us_, [](std::span<const Digest>) { return std::vector<Digest>(); });
     Note(space.Read(store_, log_, 1, taken));
-    for (const SpaceTaker& taker : space.Lists(3, taken).largest) said += taker.name + "\n";
+    for (const SpaceConsumer& taker : space.Lists(3, taken).largest) output += taker.name + "\n";
   }
 
   const std::string log_ = "tebo";
   const int64_t now_us_ = WallUs();
   MemoryStore store_{"uuid"};
   merkle::Frontier frontier_;
-  Sources sources_{&store_, "tebo", ""};
+  SourceTracker sources_{&store_, "tebo", ""};
   RefusedWriters writers_{&store_};
   Ledger ledger_;
-  ReleaseBook releases_{std::vector<NoteKey>()};
+  ErasureOrders erasures_{std::vector<NoteKey>()};
   std::set<std::string> packages_;
 };
 

@@ -408,7 +408,7 @@ Status MemoryStore::VisitItems(const std::string& log, const ItemRange& range,
     const LogData& data = FindLog(log);
     const auto is_living = [&](const auto& entry) {
       const auto later = std::ranges::upper_bound(entry.second, range.as_of);
-      return !entry.first.second.starts_with(kStatement) && later != entry.second.begin() &&
+      return !entry.first.second.starts_with(kAttributeMark) && later != entry.second.begin() &&
              entry.first.second.starts_with(range.item_prefix) &&
              data.At(*std::prev(later)).version->kind == RecordKind::kPut;
     };
@@ -425,9 +425,9 @@ Status MemoryStore::VisitItems(const std::string& log, const ItemRange& range,
                                         : end_of(package);
         continue;
       }
-      if (item.starts_with(kStatement)) {
-        if (!range.statements) continue;
-        if (range.living && !range.all_statements && std::none_of(at, end_of(package), is_living))
+      if (item.starts_with(kAttributeMark)) {
+        if (!range.attributes) continue;
+        if (range.living && !range.all_attributes && std::none_of(at, end_of(package), is_living))
           continue;
       } else if (range.living && !is_living(*at)) {
         continue;

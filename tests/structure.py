@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""The structure of the tree, as a test: layering by #include, no cycles, limits on files and
+"""The structure of the tree, as a test: layering by #include, no cycles, namespaces, limits on files and
 functions, an opening comment in each file, every test compiled in, no links to nowhere in the docs.
 
 Usage: structure.py SOURCE_DIR. Prints each breach as FILE:LINE: text; exit status 1 if there is one.
@@ -82,6 +82,14 @@ def check_includes(path, lines, layers, graph):
         elif path.startswith(PURE):
             if not PURE_SYSTEM.match(target) or target in PURE_BANNED:
                 error(path, number, f"the pure core may not include <{target}>")
+
+
+def check_namespaces(path, lines):
+    """A file of the tools is in the namespace of one of its folders. A block of forward declarations may differ."""
+    folders = path.replace("kembarctl", "ctl").split("/")[1:-1]
+    for number, line in enumerate(lines, 1):
+        if (match := re.fullmatch(r"\}  // namespace kembar(?:::(\w+))?", line)) and match[1] not in folders:
+            error(path, number, f"the namespace must be kembar::NAME, with one of these names: {', '.join(folders)}")
 
 
 def check_cycles(graph):
@@ -209,6 +217,8 @@ def main():
         if path.endswith((".h", ".cc")):
             check_includes(path, lines, layers, graph)
             check_functions(path, lines)
+            if path.startswith("tools/"):
+                check_namespaces(path, lines)
     check_cycles(graph)
     check_docs(root)
     for line in errors:

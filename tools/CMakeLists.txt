@@ -22,7 +22,7 @@ kembar_libraries(${layers} PCH kembar_grpc_pch)
 target_link_libraries(kembar_client PUBLIC nlohmann_json::nlohmann_json fmt::fmt)
 target_link_libraries(kembar_files PUBLIC OpenSSL::Crypto)
 target_link_libraries(kembar_ctl PUBLIC CLI11::CLI11)
-kembar_optimise_less(kembar_json kembar_settings kembar_room kembar_status kembar_target kembar_plan kembar_switching
+kembar_optimise_less(kembar_json kembar_settings kembar_disk_space kembar_status kembar_target kembar_plan kembar_switching
   kembar_site kembar_rebuild kembar_leftovers kembar_takeover kembar_move kembar_drills kembar_copies kembar_notify
   kembar_terminal kembar_ctl)
 

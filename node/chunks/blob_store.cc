@@ -91,7 +91,7 @@ struct BlobStore::Parts {
   // Whether a file was rescued, and the chunks of this log were not read since.
   bool IsUnchecked(const std::string& log) const EXCLUDES(mutex);
   // kFull: after this many more bytes, less than `reserve` would be free.
-  Status CheckRoom(uint64_t bytes, uint64_t reserve) const;
+  Status CheckSpace(uint64_t bytes, uint64_t reserve) const;
   Status Admit(const std::string& log, size_t chunks, uint64_t bytes);
 
   Quotas* quotas = nullptr;
@@ -111,13 +111,13 @@ struct BlobStore::Parts {
   BlobStats totals GUARDED_BY(mutex);                         // only what counts from the start
 
   std::unique_ptr<RocksDatabase> db;
-  std::unique_ptr<Rescue> files;
+  std::unique_ptr<DatabaseRescue> files;
   std::unique_ptr<ChunkIndex> index;
   std::unique_ptr<PackStore> packs;
   std::unique_ptr<PackWriter> writer;
   std::unique_ptr<ChunkChecks> checks;
   std::unique_ptr<PackRecovery> recovery;
-  std::unique_ptr<Collector> collector;
+  std::unique_ptr<ChunkCollector> collector;
 };
 
 // ---- Opening -----------------------------------------------------------------------------------
@@ -150,9 +150,9 @@ Status BlobStore::Parts::OpenIndex(const BlobStoreOptions& options) {
     RETURN_IF_ERROR(KeepWals(options.dir, WallUs()));
   }
   const auto may_lose = [this](RocksDatabase*, Family family, bool) { return MayLose(family); };
-  ASSIGN_OR_RETURN(db, Rescue::Open(database, may_lose));
+  ASSIGN_OR_RETURN(db, DatabaseRescue::Open(database, may_lose));
   new_index = db->rocks()->GetLatestSequenceNumber() == 0;
-  files = std::make_unique<Rescue>(db.get(), may_lose);
+  files = std::make_unique<DatabaseRescue>(db.get(), may_lose);
   index = std::make_unique<ChunkIndex>(db.get());
   // A rescue before a crash may have concerned any family.
   if (files->has_lost()) RETURN_IF_ERROR(MayLose(Family::kChunkSizes));
@@ -182,13 +182,13 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
                                          });
   recovery = std::make_unique<PackRecovery>(index.get(), packs.get(),
                                             [this, store](const std::string& log, auto digests) {
-                                              checks->Mended(log, digests);
+                                              checks->NoteRepaired(log, digests);
                                               collector->NoteFound(log, digests);
                                               if (store->on_stored_)
                                                 store->on_stored_(log, digests);
                                             });
   // Replacing a pack frees space, so it may use nearly all of the reserve.
-  collector = std::make_unique<Collector>(Collector::Parts{
+  collector = std::make_unique<ChunkCollector>(ChunkCollector::Parts{
       .index = index.get(),
       .packs = packs.get(),
       .writer = writer.get(),
@@ -197,9 +197,9 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
           [this](const std::string& log) {
             return !rescued && !IsUnchecked(log) && !recovery->pending(log);
           },
-      .check_room =
+      .check_space =
           [this](uint64_t bytes) {
-            return CheckRoom(bytes, std::min(reserve_bytes / 16, kLeftByMovesBytes));
+            return CheckSpace(bytes, std::min(reserve_bytes / 16, kLeftByMovesBytes));
           }});
 
   if (options.salvage && packs->has_remote()) {
@@ -226,7 +226,7 @@ Status BlobStore::Parts::OpenPacks(const BlobStoreOptions& options, BlobStore* s
 
 // ---- Storing and reading -----------------------------------------------------------------------
 
-Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
+Status BlobStore::Parts::CheckSpace(uint64_t bytes, uint64_t reserve) const {
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(db->dir()));
   if (free >= reserve + bytes) return {};
   return Status(Code::kFull, Msg(kNoSpaceForChunks, {reserve + bytes}),
@@ -235,18 +235,18 @@ Status BlobStore::Parts::CheckRoom(uint64_t bytes, uint64_t reserve) const {
 }
 
 Status BlobStore::Parts::Admit(const std::string& log, size_t chunks, uint64_t bytes) {
-  constexpr Words kRefused("contents of documents are refused");
-  const Status room = CheckRoom(bytes, reserve_bytes);
+  constexpr MsgPattern kRefused("contents of documents are refused");
+  const Status space = CheckSpace(bytes, reserve_bytes);
   MutexLock lock(&mutex);
   if (const auto why = refused.find(log); why != refused.end()) {
     return why->second.Prepend(kRefused);
   }
-  if (room.code() == Code::kFull) {
+  if (space.code() == Code::kFull) {
     totals.refused_chunks += chunks;
     refused_bytes = std::max(refused_bytes.load(), bytes);
   }
   lock.Unlock();
-  RETURN_IF_ERROR(room.Prepend(kRefused));
+  RETURN_IF_ERROR(space.Prepend(kRefused));
   return quotas == nullptr || quotas->Take(log, bytes) ? Status() : QuotaIsMeasured(log);
 }
 
@@ -310,7 +310,7 @@ Status BlobStore::PutHashed(const std::string& log, std::span<const HashedChunk>
   if (!written.empty()) {
     RETURN_IF_ERROR(parts_->Admit(log, written.size(), bytes));
     RETURN_IF_ERROR(parts_->collector->WriteNew(log, written));
-    parts_->checks->Mended(log, digests);
+    parts_->checks->NoteRepaired(log, digests);
   }
   {
     const MutexLock lock(&parts_->mutex);
@@ -441,7 +441,7 @@ std::string BlobStore::TakeDamage(const std::string& log, const Digest& digest) 
 
 std::set<ChunkId> BlobStore::Damaged() const { return parts_->checks->Damaged(); }
 uint64_t BlobStore::FailedChecks() const { return parts_->checks->failed_checks(); }
-Rescue& BlobStore::files() const { return *parts_->files; }
+DatabaseRescue& BlobStore::files() const { return *parts_->files; }
 
 // ---- Reclaiming space --------------------------------------------------------------------------
 
@@ -469,24 +469,25 @@ std::set<std::string> BlobStore::LogsWithGivenUp() const {
 }
 
 Status BlobStore::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
-                                 const Spare& spare) {
-  return parts_->collector->CollectGivenUp(log, here, now_us, spare);
+                                 const KeepNeededFn& keep_needed) {
+  return parts_->collector->CollectGivenUp(log, here, now_us, keep_needed);
 }
 
 bool BlobStore::AwaitsNeeded(const std::string& log) const {
   return parts_->collector->AwaitsNeeded(log);
 }
 
-Status BlobStore::CollectCarried(const std::string& log, int64_t now_us, const Spare& spare) {
-  return parts_->collector->CollectCarried(log, now_us, spare);
+Status BlobStore::CollectCarried(const std::string& log, int64_t now_us,
+                                 const KeepNeededFn& keep_needed) {
+  return parts_->collector->CollectCarried(log, now_us, keep_needed);
 }
 
 // Blob files are never rewritten, so the contents are cut out of them.
-Status BlobStore::DeleteReleased(const std::string& log, std::span<const Digest> digests,
-                                 bool again) {
+Status BlobStore::DeleteErased(const std::string& log, std::span<const Digest> digests,
+                               bool again) {
   if (doubtful(log)) return {Code::kUnavailable, Msg("not all chunks were checked")};
   ASSIGN_OR_RETURN(const std::set<std::string> gone,
-                   parts_->collector->DeleteReleased(log, digests, again));
+                   parts_->collector->DeleteErased(log, digests, again));
   const bool has_blobs = parts_->checks->aside() > 0 || !BlobFilesOf(*parts_->db).empty();
   if (again || gone.empty() || !has_blobs) return {};
   for (const Family family : {Family::kChunks, Family::kAside}) {
@@ -503,8 +504,9 @@ Status BlobStore::Keep(const std::string& log, std::span<const Digest> digests) 
   return parts_->collector->Keep(log, digests);
 }
 
-Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare) {
-  return parts_->collector->CollectUnnamed(log, now_us, spare);
+Status BlobStore::CollectUnnamed(const std::string& log, int64_t now_us,
+                                 const KeepNeededFn& keep_needed) {
+  return parts_->collector->CollectUnnamed(log, now_us, keep_needed);
 }
 
 Status BlobStore::BeginWeekOfFound(const std::string& log, int64_t now_us) {
@@ -515,7 +517,7 @@ Result<uint64_t> BlobStore::MoveOldChunks(size_t bytes_max) {
   return parts_->collector->MoveOldChunks(bytes_max);
 }
 
-Status BlobStore::Tend() {
+Status BlobStore::Maintain() {
   RETURN_IF_ERROR(parts_->index->Save());
   RETURN_IF_ERROR(parts_->writer->SealWanted());
   if (MonoMs() < parts_->replace_at_ms) return {};
@@ -579,7 +581,7 @@ BlobStats BlobStore::Stats() const {
   }
   stats.aside = parts_->checks->aside();
   stats.failed_checks = FailedChecks();
-  stats.disk_full = !parts_->CheckRoom(parts_->refused_bytes, parts_->reserve_bytes).ok();
+  stats.disk_full = !parts_->CheckSpace(parts_->refused_bytes, parts_->reserve_bytes).ok();
   return stats;
 }
 

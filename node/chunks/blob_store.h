@@ -45,7 +45,7 @@
 namespace kembar {
 
 class Quotas;
-class Rescue;
+class DatabaseRescue;
 class RocksDatabase;
 struct RecordsHere;
 
@@ -123,7 +123,7 @@ class BlobStore {
                                       std::span<const Digest> digests) const;
 
   // An upload calls NoteAsked before it looks whether chunks are held. That keeps them from
-  // CollectUnnamed for another week. While NoteAsks is on, it also keeps them from DeleteReleased,
+  // CollectUnnamed for another week. While NoteAsks is on, it also keeps them from DeleteErased,
   // until a newer record names them or a week has passed.
   void NoteAsks(const std::string& log, bool on);
   Status NoteAsked(const std::string& log, std::span<const Digest> digests);
@@ -134,13 +134,14 @@ class BlobStore {
                                        std::span<const std::string_view> chunks,
                                        const blob::UploadClaim& claim);
   // See ErasureHost::Delete. The saved ledger must cover all records. `digests` are ascending.
-  Status DeleteReleased(const std::string& log, std::span<const Digest> digests, bool again);
+  Status DeleteErased(const std::string& log, std::span<const Digest> digests, bool again);
   // Keeps these chunks for ever, although no record of the log names them.
   Status Keep(const std::string& log, std::span<const Digest> digests);
   // Deletes the log's chunks that the saved ledger has not named within a week. If there are any,
   // `keep_needed` first takes out those that other records need; these wait for another week.
-  using Spare = std::function<Status(std::set<Digest>* chunks)>;
-  Status CollectUnnamed(const std::string& log, int64_t now_us, const Spare& spare = {});
+  using KeepNeededFn = std::function<Status(std::set<Digest>* chunks)>;
+  Status CollectUnnamed(const std::string& log, int64_t now_us,
+                        const KeepNeededFn& keep_needed = {});
   // Chunks that were found in packs wait for this call. See RecordsHere::HasAllRecords.
   Status BeginWeekOfFound(const std::string& log, int64_t now_us);
   // Notes what an uploader has given up. CollectGivenUp deletes it as soon as the rule for chunks
@@ -148,15 +149,15 @@ class BlobStore {
   void Abandon(blob::Abandon abandon);
   std::set<std::string> LogsWithGivenUp() const;
   Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
-                        const Spare& spare);
+                        const KeepNeededFn& keep_needed);
   // Whether an upload has asked for a chunk that has not come. A carried disk is no upload.
   bool AwaitsNeeded(const std::string& log) const;
   // Deletes the chunks that came on a disk, unless anybody else has named them or asked for them.
-  Status CollectCarried(const std::string& log, int64_t now_us, const Spare& spare);
+  Status CollectCarried(const std::string& log, int64_t now_us, const KeepNeededFn& keep_needed);
   // Call this once in a second. It saves the index, seals packs that the store of packs asks for,
   // and moves the chunks out of some packs that have deleted or damaged ones. A later call deletes
   // these packs.
-  Status Tend();
+  Status Maintain();
   // Moves about `bytes_max` of the chunks in blob files into packs, and returns their size. 0: none
   // is left, and the blob files are deleted.
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
@@ -189,7 +190,7 @@ class BlobStore {
   // The chunks that were set aside as damaged, and have not come again. This survives a restart.
   std::set<blob::ChunkId> Damaged() const;
   uint64_t FailedChecks() const;  // as in Stats, which costs more
-  Rescue& files() const;
+  DatabaseRescue& files() const;
   // Rescues damaged files, and ends the doubts about them when all chunks were read. True: the
   // saved ledgers may have lost entries.
   Result<bool> RescueFiles();

@@ -98,7 +98,7 @@ Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
                   Msg("another version of kembard wrote it: install that one again"));
   }
   if (state.before == kNoToken) state.before.clear();
-  for (std::string key; in >> key;) state.condemned.insert(key);
+  for (std::string key; in >> key;) state.pending_erasures.insert(key);
   std::unique_ptr<BucketClaim> claim(new BucketClaim(data, folder, bucket));
   {
     const MutexLock lock(&claim->mutex_);
@@ -114,7 +114,7 @@ Status BucketClaim::Take(const std::string& data, const std::string& folder, Obj
   if (!known.ok() || !(*known)->made()) {
     RETURN_IF_ERROR(CheckFolderExists(folder, bucket));
   } else if ((*known)->folder_ == folder) {
-    state.condemned = (*known)->Condemned();
+    state.pending_erasures = (*known)->PendingErasures();
   } else {
     return {Code::kPrecondition,
             Msg("the packs of this node are in the folder {}", {(*known)->folder_}),
@@ -130,7 +130,7 @@ Status BucketClaim::Take(const std::string& data, const std::string& folder, Obj
 Status BucketClaim::Save(State state) {
   std::string text = std::string(kBucketFileFormat) + "\n" + folder_ + "\n" +
                      (state.before.empty() ? kNoToken : state.before) + "\n" + state.token + "\n";
-  for (const std::string& key : state.condemned) text += key + "\n";
+  for (const std::string& key : state.pending_erasures) text += key + "\n";
   RETURN_IF_ERROR(SaveSmallFile(data_ + kBucketFile, text));
   state_ = std::move(state);
   return {};
@@ -172,7 +172,8 @@ Status BucketClaim::Check() const { return ReadOwnToken().status(); }
 Status BucketClaim::Renew() {
   ASSIGN_OR_RETURN(const std::string held, ReadOwnToken());
   MutexLock lock(&mutex_);
-  if (held == state_.token) RETURN_IF_ERROR(Save({held, NewBucketToken(), state_.condemned}));
+  if (held == state_.token)
+    RETURN_IF_ERROR(Save({held, NewBucketToken(), state_.pending_erasures}));
   const std::string token = state_.token;
   lock.Unlock();
   ASSIGN_OR_RETURN(std::string version, bucket_->Put(kOwners + folder_, token, 0));
@@ -180,32 +181,32 @@ Status BucketClaim::Renew() {
   std::swap(version, version_);
   if (!version.empty()) bucket_->Delete({kOwners + folder_, version}).IgnoreError();
   lock.Lock();
-  return state_.before.empty() ? Save({token, token, state_.condemned}) : Status();
+  return state_.before.empty() ? Save({token, token, state_.pending_erasures}) : Status();
 }
 
-Status BucketClaim::Condemn(const std::string& key) {
+Status BucketClaim::MarkForErasure(const std::string& key) {
   const MutexLock lock(&mutex_);
   State next = state_;
-  return next.token.empty() || !next.condemned.insert(key).second ? Status() : Save(next);
+  return next.token.empty() || !next.pending_erasures.insert(key).second ? Status() : Save(next);
 }
 
 Status BucketClaim::Narrow(const std::string& key, const std::set<std::string>& rest) {
   const MutexLock lock(&mutex_);
   State next = state_;
-  next.condemned.erase(key);
-  next.condemned.insert(rest.begin(), rest.end());
+  next.pending_erasures.erase(key);
+  next.pending_erasures.insert(rest.begin(), rest.end());
   return Save(std::move(next));
 }
 
-std::set<std::string> BucketClaim::Condemned() const {
+std::set<std::string> BucketClaim::PendingErasures() const {
   const MutexLock lock(&mutex_);
-  return state_.condemned;
+  return state_.pending_erasures;
 }
 
-bool BucketClaim::IsCondemned(const PackId& pack) const {
+bool BucketClaim::IsMarkedForErasure(const PackId& pack) const {
   const MutexLock lock(&mutex_);
-  return state_.condemned.contains(KeyOfLog(pack.log)) ||
-         state_.condemned.contains(KeyOfPack(pack));
+  return state_.pending_erasures.contains(KeyOfLog(pack.log)) ||
+         state_.pending_erasures.contains(KeyOfPack(pack));
 }
 
 }  // namespace kembar

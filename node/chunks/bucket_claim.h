@@ -65,20 +65,20 @@ class BucketClaim {
   Status Renew();
 
   // Notes durably that all keys in the folder which begin with `key` must be erased.
-  Status Condemn(const std::string& key);
+  Status MarkForErasure(const std::string& key);
   // Notes that they are erased.
   Status Erased(const std::string& key) { return Narrow(key, {}); }
   // Notes that of all these keys only `rest` must still be erased.
   Status Narrow(const std::string& key, const std::set<std::string>& rest);
-  std::set<std::string> Condemned() const;
-  bool IsCondemned(const PackId& pack) const;
+  std::set<std::string> PendingErasures() const;
+  bool IsMarkedForErasure(const PackId& pack) const;
 
  private:
   struct State {
     // The object holds one of the two. Both are empty before the first Renew. If only `before` is
     // empty, the object may not exist yet.
     std::string before, token;
-    std::set<std::string> condemned;
+    std::set<std::string> pending_erasures;
   };
   BucketClaim(std::string data, std::string folder, ObjectStore* bucket)
       : data_(std::move(data)), folder_(std::move(folder)), bucket_(bucket) {}

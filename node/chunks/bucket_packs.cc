@@ -110,7 +110,7 @@ Result<std::vector<PackInfo>> ListBucketPacks(ObjectStore* bucket, const BucketC
   RETURN_IF_ERROR(bucket->List(prefix, [&](const ObjectInfo& object) {
     if (!object.name.key.starts_with(prefix)) return Status();
     const Result<PackId> pack = PackOfKey(object.name.key.substr(prefix.size()));
-    if (pack.ok() && !claim.IsCondemned(*pack)) packs.push_back({*pack, object.size, true});
+    if (pack.ok() && !claim.IsMarkedForErasure(*pack)) packs.push_back({*pack, object.size, true});
     return Status();
   }));
   return packs;
@@ -130,7 +130,7 @@ BucketPacks::BucketPacks(const BucketPacksOptions& options, std::unique_ptr<Pack
       local_(std::move(local)),
       bucket_(std::move(bucket)),
       claim_(std::move(claim)),
-      room_(options.room, local_->ListLocal(), MonoMs()) {}
+      space_(options.space, local_->ListLocal(), MonoMs()) {}
 
 void BucketPacks::Start() {
   thread_.Run([this] { Work(); });
@@ -147,10 +147,10 @@ void BucketPacks::Stop() {
   thread_.Stop();
 }
 
-void BucketPacks::SetRoom(RoomLimits room) {
+void BucketPacks::SetSpaceLimits(PackSpaceLimits space) {
   const MutexLock lock(&mutex_);
-  if (room.bytes > room_.bytes()) refused_ = false;
-  room_.SetLimits(room);
+  if (space.bytes > space_.bytes()) refused_ = false;
+  space_.SetLimits(space);
   freed_.NotifyAll();
 }
 
@@ -163,15 +163,15 @@ BucketFacts BucketPacks::Facts() const {
   const MutexLock lock(&mutex_);
   BucketFacts facts = counts_;
   if (const Status fault = Fault(); !fault.ok()) facts.fault = fault.ToString();
-  facts.room_full = refused_ && !(away_.ok() && write_fault_.ok());
-  facts.room_bytes = room_.bytes();
-  facts.local_bytes = room_.used();
+  facts.local_full = refused_ && !(away_.ok() && write_fault_.ok());
+  facts.local_limit_bytes = space_.bytes();
+  facts.local_bytes = space_.used();
   return facts;
 }
 
 bool BucketPacks::IsAhead() const {
   const MutexLock lock(&mutex_);
-  return Fault().ok() && room_.sealed_bytes() <= room_.bytes() / 8;
+  return Fault().ok() && space_.sealed_bytes() <= space_.bytes() / 8;
 }
 
 void BucketPacks::Wake() {
@@ -181,23 +181,23 @@ void BucketPacks::Wake() {
 
 // ---- What the owner of the packs calls ---------------------------------------------------------
 
-Status BucketPacks::TakeRoom(uint64_t bytes) {
+Status BucketPacks::ReserveSpace(uint64_t bytes) {
   const auto until = SteadyAtMs(MonoMs() + options_.wait_ms);
   MutexLock lock(&mutex_);
-  for (bool in_time = true; !room_.Fits(bytes); in_time = freed_.WaitUntil(&lock, until)) {
+  for (bool in_time = true; !space_.Fits(bytes); in_time = freed_.WaitUntil(&lock, until)) {
     const std::string full =
-        Msg("the local storage of {} is full", {SizeText(room_.bytes())}).English();
+        Msg("the local storage of {} is full", {SizeText(space_.bytes())}).English();
     if (const Status fault = away_.ok() ? write_fault_ : away_; !fault.ok()) {
       refused_ = true;
       return {Code::kFull, Msg("{}, and {}", {full, BucketNotNow(fault).what()}), fault.advice()};
     }
     // Without a sealed pack no space is freed, until the owner has sealed one.
-    if (!in_time || stopping_ || room_.sealed_bytes() == 0) {
+    if (!in_time || stopping_ || space_.sealed_bytes() == 0) {
       return {Code::kUnavailable, Msg("{} until the bucket has taken more packs", {full}),
               Msg("if this lasts, raise blobs.local_room")};
     }
   }
-  room_.Begin(bytes);
+  space_.Begin(bytes);
   return {};
 }
 
@@ -206,10 +206,10 @@ Status BucketPacks::Append(const PackId& pack, uint64_t offset,
   uint64_t bytes = 0;
   for (const std::string_view part : parts) bytes += part.size();
   if (bytes == 0) return local_->Append(pack, offset, parts);
-  RETURN_IF_ERROR(TakeRoom(bytes));
+  RETURN_IF_ERROR(ReserveSpace(bytes));
   Status appended = local_->Append(pack, offset, parts);
   const MutexLock lock(&mutex_);
-  room_.End(bytes, appended.ok() ? &pack : nullptr, MonoMs());
+  space_.End(bytes, appended.ok() ? &pack : nullptr, MonoMs());
   return appended;
 }
 
@@ -217,21 +217,22 @@ Status BucketPacks::Seal(const PackId& pack) {
   const MutexLock changing(&changing_);
   RETURN_IF_ERROR(local_->Seal(pack));
   const MutexLock lock(&mutex_);
-  room_.Seal(pack);
+  space_.Seal(pack);
   Wake();
   return {};
 }
 
 std::vector<PackId> BucketPacks::WantedSealed() {
   const MutexLock lock(&mutex_);
-  return room_.ToSeal(MonoMs());
+  return space_.ToSeal(MonoMs());
 }
 
 // A pack is in the bucket before its local file goes, so one of the two reads finds it.
 Result<std::string> BucketPacks::Read(const PackId& pack, uint64_t offset, size_t bytes,
                                       PackRead how) {
   Result<std::string> read = local_->Read(pack, offset, bytes, how);
-  if (read.status().code() != Code::kNotFound || !claim_->made() || claim_->IsCondemned(pack)) {
+  if (read.status().code() != Code::kNotFound || !claim_->made() ||
+      claim_->IsMarkedForErasure(pack)) {
     return read;
   }
   return ReadRemote(pack, {offset, bytes});
@@ -258,7 +259,7 @@ Result<std::string> BucketPacks::ReadRemote(const PackId& pack, ObjectRange rang
 Result<std::string> BucketPacks::ReadTable(const PackId& pack, uint64_t pack_bytes) {
   const bool is_local =
       local_->Read(pack, 0, 1, PackRead::kCached).status().code() != Code::kNotFound;
-  if (is_local || !claim_->made() || claim_->IsCondemned(pack)) return NeedsNoTable();
+  if (is_local || !claim_->made() || claim_->IsMarkedForErasure(pack)) return NeedsNoTable();
   if (const MutexLock lock(&mutex_); !away_.ok()) return BucketNotNow(away_);
   return bucket_->Get({claim_->prefix() + KeyOfPack(pack).append(kTableEnding)},
                       {0, pack::TableBytesMax(pack_bytes)});
@@ -280,10 +281,10 @@ Status BucketPacks::PutTable(const PackId& pack, std::string_view table) {
 // A pack that is here may be in the bucket too, because a crash can come between the two steps.
 Status BucketPacks::Delete(const PackId& pack) {
   const MutexLock changing(&changing_);
-  RETURN_IF_ERROR(claim_->Condemn(KeyOfPack(pack)));
+  RETURN_IF_ERROR(claim_->MarkForErasure(KeyOfPack(pack)));
   RETURN_IF_ERROR(local_->Delete(pack));
   const MutexLock lock(&mutex_);
-  room_.Remove(pack);
+  space_.Remove(pack);
   refused_ = false;
   freed_.NotifyAll();
   Wake();
@@ -293,10 +294,10 @@ Status BucketPacks::Delete(const PackId& pack) {
 Status BucketPacks::DeleteLog(const std::string& log) {
   if (log.empty()) return {};
   const MutexLock changing(&changing_);
-  RETURN_IF_ERROR(claim_->Condemn(KeyOfLog(log)));
+  RETURN_IF_ERROR(claim_->MarkForErasure(KeyOfLog(log)));
   RETURN_IF_ERROR(local_->DeleteLog(log));
   const MutexLock lock(&mutex_);
-  room_.RemoveLog(log);
+  space_.RemoveLog(log);
   refused_ = false;
   freed_.NotifyAll();
   Wake();
@@ -306,13 +307,14 @@ Status BucketPacks::DeleteLog(const std::string& log) {
 // An empty list from a wrong bucket would make the owner give up its packs.
 Result<std::vector<PackInfo>> BucketPacks::ListRemote() {
   if (!claim_->made()) return std::vector<PackInfo>();
-  const std::set<std::string> condemned = claim_->Condemned();
+  const std::set<std::string> pending_erasures = claim_->PendingErasures();
   const Status checked = claim_->Check();
   Result<std::vector<PackInfo>> packs =
       checked.ok() ? ListBucketPacks(bucket_.get(), *claim_) : checked;
   if (!packs.ok()) return BucketNotNow(packs.status());
   // A page may name what was erased while it was read.
-  if (!condemned.empty() && condemned != claim_->Condemned()) return ListRemote();
+  if (!pending_erasures.empty() && pending_erasures != claim_->PendingErasures())
+    return ListRemote();
   return packs;
 }
 
@@ -332,8 +334,8 @@ void BucketPacks::Work() {
     lock.Lock();
     if (stopping_) return;
     write_fault_ = stepped.status();
-    if (const Status fault = Fault(); fault.ok() == told_fault_) {
-      told_fault_ = !fault.ok();
+    if (const Status fault = Fault(); fault.ok() == logged_fault_) {
+      logged_fault_ = !fault.ok();
       fault.ok() ? LogInfo("bucket_back") : LogError("bucket_away error=\"{}\"", fault.ToString());
     }
     // Asking whether the bucket is back costs little. Sending a pack again and again costs much.
@@ -367,7 +369,7 @@ Status BucketPacks::CheckClaim() {
   const Status renewed = claim_->Renew();
   if (renewed.ok()) renew_at_ms_ = MonoMs() + options_.renew_ms;
   // Erasing may be what frees space in a full bucket.
-  const bool may_erase = renewed.code() == Code::kFull && !claim_->Condemned().empty();
+  const bool may_erase = renewed.code() == Code::kFull && !claim_->PendingErasures().empty();
   return may_erase ? Status() : renewed;
 }
 
@@ -375,24 +377,24 @@ Status BucketPacks::CheckClaim() {
 // the packs of a log that was removed and created again never meet.
 Result<bool> BucketPacks::Step() {
   std::optional<PackId> pack;
-  std::set<std::string> condemned;
+  std::set<std::string> pending_erasures;
   {
     const MutexLock changing(&changing_);
-    condemned = claim_->Condemned();
+    pending_erasures = claim_->PendingErasures();
     const auto waits = [&](const PackId& one) {
-      return unreadable_.contains(one) || condemned.contains(KeyOfLog(one.log));
+      return unreadable_.contains(one) || pending_erasures.contains(KeyOfLog(one.log));
     };
     const MutexLock lock(&mutex_);
-    const std::optional<PackId> first = pack = room_.SealedAfter(tried_);
+    const std::optional<PackId> first = pack = space_.SealedAfter(tried_);
     while (pack && waits(*pack)) {
-      pack = room_.SealedAfter(*pack);
+      pack = space_.SealedAfter(*pack);
       if (pack == first) pack.reset();
     }
   }
-  if (!condemned.empty() && MonoMs() >= erase_at_ms_) {
+  if (!pending_erasures.empty() && MonoMs() >= erase_at_ms_) {
     RETURN_IF_ERROR(claim_->Check());
-    const auto next = condemned.upper_bound(erasing_);
-    TryToErase(erasing_ = next == condemned.end() ? *condemned.begin() : *next);
+    const auto next = pending_erasures.upper_bound(erasing_);
+    TryToErase(erasing_ = next == pending_erasures.end() ? *pending_erasures.begin() : *next);
   } else if (pack) {
     RETURN_IF_ERROR(Upload(tried_ = *pack));
   } else if (MonoMs() >= count_at_ms_) {
@@ -420,8 +422,9 @@ void BucketPacks::TryToErase(const std::string& key) {
         std::min(std::max(2 * erase_pause_ms_, options_.retry_ms), 3 * options_.check_ms);
     erase_at_ms_ = MonoMs() + erase_pause_ms_;
   }
-  const std::set<std::string> condemned = claim_->Condemned();
-  std::erase_if(not_erased_, [&](const auto& one) { return !condemned.contains(one.first); });
+  const std::set<std::string> pending_erasures = claim_->PendingErasures();
+  std::erase_if(not_erased_,
+                [&](const auto& one) { return !pending_erasures.contains(one.first); });
   const MutexLock lock(&mutex_);
   counts_.not_erased = not_erased_.empty() ? "" : not_erased_.begin()->second.ToString();
   if (erased.ok()) return;
@@ -489,7 +492,7 @@ Status BucketPacks::Upload(const PackId& pack) {
   const MutexLock changing(&changing_);
   RETURN_IF_ERROR(local_->Delete(pack));
   const MutexLock lock(&mutex_);
-  room_.Remove(pack);
+  space_.Remove(pack);
   refused_ = false;
   freed_.NotifyAll();
   if (!bytes.ok()) return {};
@@ -516,7 +519,7 @@ Status BucketPacks::Count() {
   }));
   for (const PackId& pack : tables) {
     if (!packs.contains(pack))
-      RETURN_IF_ERROR(claim_->Condemn(KeyOfPack(pack).append(kTableEnding)));
+      RETURN_IF_ERROR(claim_->MarkForErasure(KeyOfPack(pack).append(kTableEnding)));
   }
   uint64_t bytes = 0;
   for (const auto& [pack, size] : packs) bytes += size;

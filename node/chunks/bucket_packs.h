@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "node/chunks/bucket_claim.h"
-#include "node/chunks/pack_room.h"
+#include "node/chunks/pack_space.h"
 #include "node/chunks/pack_store.h"
 #include "node/objects/objects.h"
 #include "node/service/mutex.h"
@@ -35,7 +35,7 @@ namespace kembar {
 struct BucketPacksOptions {
   std::string data;  // the node's data directory
   std::string node;  // its name
-  RoomLimits room;
+  PackSpaceLimits space;
   int64_t wait_ms = 5'000;    // how long Append waits for space while the bucket works
   int64_t check_ms = 10'000;  // how often the bucket is asked whether it is there
   int64_t retry_ms = 1'000;   // the same, while it is away
@@ -60,7 +60,7 @@ class BucketPacks final : public PackStore {
   // No pack leaves before Start. Stop ends all requests; the local packs stay usable.
   void Start();
   void Stop();
-  void SetRoom(RoomLimits room);
+  void SetSpaceLimits(PackSpaceLimits space);
   BucketFacts Facts() const;
   // Whether the bucket works, and few packs wait for it. Work that can wait is done only then.
   bool IsAhead() const;
@@ -84,7 +84,7 @@ class BucketPacks final : public PackStore {
   BucketPacks(const BucketPacksOptions& options, std::unique_ptr<PackStore> local,
               std::unique_ptr<ObjectStore> bucket, std::unique_ptr<BucketClaim> claim);
 
-  Status TakeRoom(uint64_t bytes);
+  Status ReserveSpace(uint64_t bytes);
   Result<std::string> ReadRemote(const PackId& pack, ObjectRange range);
   Status PutTable(const PackId& pack, std::string_view table);
   Status Fault() const REQUIRES(mutex_);
@@ -113,12 +113,12 @@ class BucketPacks final : public PackStore {
   int64_t erase_at_ms_ = 0, erase_pause_ms_ = 0;
   size_t failed_erasures_ = 0;
   std::map<std::string, Status> not_erased_;  // by key
-  bool told_fault_ = false;                   // the log says that the bucket is away
+  bool logged_fault_ = false;                 // the log says that the bucket is away
 
   Mutex changing_;  // held while local packs are sealed or deleted; it comes before `mutex_`
   mutable Mutex mutex_;
   CondVar work_, freed_;
-  PackRoom room_ GUARDED_BY(mutex_);
+  PackSpace space_ GUARDED_BY(mutex_);
   bool has_work_ GUARDED_BY(mutex_) = false;
   bool stopping_ GUARDED_BY(mutex_) = false;
   bool refused_ GUARDED_BY(mutex_) = false;  // an Append found no space, and none was freed since

@@ -82,9 +82,10 @@ Status ChunkChecks::Read(const ChunkId& chunk, PackRead how, std::string* conten
   if (!read.ok()) return read.status().Prepend(ChunkName(chunk));
   *content = *std::move(read);
   if (Sha256({*content}) == chunk.digest) return {};
-  const Words what = content->size() < place.size
-                         ? Words("{} is truncated: the file ends too early: {}")
-                         : Words("{} is altered: its content does not match its name, in {}");
+  const MsgPattern what =
+      content->size() < place.size
+          ? MsgPattern("{} is truncated: the file ends too early: {}")
+          : MsgPattern("{} is altered: its content does not match its name, in {}");
   return {Code::kCorrupt, Msg(what, {ChunkName(chunk), PackPath(pack)})};
 }
 
@@ -276,7 +277,7 @@ std::set<ChunkId> ChunkChecks::Damaged() const {
   return damaged_;
 }
 
-void ChunkChecks::Mended(const std::string& log, std::span<const Digest> digests) {
+void ChunkChecks::NoteRepaired(const std::string& log, std::span<const Digest> digests) {
   const MutexLock lock(&mutex_);
   if (damaged_.empty()) return;
   for (const Digest& digest : digests) damaged_.erase({log, digest});

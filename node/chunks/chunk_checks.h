@@ -30,7 +30,8 @@ namespace kembar {
 class ChunkChecks {
  public:
   // `damaged` is called for each chunk that is set aside. The pointers must outlive this object.
-  ChunkChecks(ChunkIndex* index, PackStore* packs, Rescue* files, BlobStore::OnDamageFn damaged)
+  ChunkChecks(ChunkIndex* index, PackStore* packs, DatabaseRescue* files,
+              BlobStore::OnDamageFn damaged)
       : index_(index), packs_(packs), files_(files), on_damage_(std::move(damaged)) {}
 
   // Finds out which chunks were set aside, and have not come again.
@@ -49,7 +50,7 @@ class ChunkChecks {
                    const std::function<bool()>& go_on);
 
   // These chunks are held again, or nobody needs them. The caller has reserved them.
-  void Mended(const std::string& log, std::span<const Digest> digests);
+  void NoteRepaired(const std::string& log, std::span<const Digest> digests);
   // Whether a chunk of this log was set aside, and has not come again.
   bool Awaits(const std::string& log) const;
   void Forget(const std::string& log);
@@ -69,7 +70,7 @@ class ChunkChecks {
 
   ChunkIndex* const index_;
   PackStore* const packs_;
-  Rescue* const files_;
+  DatabaseRescue* const files_;
   const BlobStore::OnDamageFn on_damage_;
   std::atomic<int64_t> blob_files_checked_ms_ = -1'000'000;
   std::atomic<uint64_t> aside_ = 0;

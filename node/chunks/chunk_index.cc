@@ -12,7 +12,7 @@ namespace {
 
 using blob::ChunkId;
 
-constexpr Words kChunksDamagedHint(
+constexpr MsgPattern kChunksDamagedHint(
     "move this directory away, put its folder \"packs\" back into an empty one, and start: the "
     "index is made from the packs, and what they lack is fetched from another node; keep the old "
     "directory if this is the only copy");

@@ -26,7 +26,7 @@ constexpr uint64_t kMoveGroupBytes = uint64_t{4} << 20;
 // ---- Chunks that no record names ---------------------------------------------------------------
 
 // The index, as the rule for chunks sees it during one call.
-class Collector::Shelf final : public ChunkShelf {
+class ChunkCollector::Shelf final : public ChunkShelf {
  public:
   Shelf(const Parts& parts, const std::string& log)
       : index_(*parts.index), checks_(*parts.checks), log_(log) {}
@@ -87,7 +87,7 @@ class Collector::Shelf final : public ChunkShelf {
     had_old_ = had_old_ || (place && place->pack == 0);
     gone_.push_back(chunk);
     // If it was set aside as damaged, nobody will fetch it again.
-    checks_.Mended(log_, std::span(&chunk, 1));
+    checks_.NoteRepaired(log_, std::span(&chunk, 1));
     index_.Add([&](rocksdb::WriteBatch* batch) {
       batch->Delete(index_.db().family(Family::kAside), ChunkKey(id));
     });
@@ -105,14 +105,14 @@ class Collector::Shelf final : public ChunkShelf {
   bool changed_ = false, had_old_ = false;
 };
 
-void Collector::NoteAsks(const std::string& log, bool on) {
+void ChunkCollector::NoteAsks(const std::string& log, bool on) {
   const MutexLock lock(&uploads_mutex_);
   uploads_[log].NoteAsks(on);
 }
 
 // A repeated question does not wait for the write of its own chunks.
-Status Collector::NoteAsked(const std::string& log, std::span<const Digest> digests,
-                            const blob::UploadClaim& claim) {
+Status ChunkCollector::NoteAsked(const std::string& log, std::span<const Digest> digests,
+                                 const blob::UploadClaim& claim) {
   std::vector<Digest> fresh;
   for (const Digest& digest : digests) {
     const MutexLock lock(&uploads_mutex_);
@@ -125,7 +125,7 @@ Status Collector::NoteAsked(const std::string& log, std::span<const Digest> dige
   });
 }
 
-Status Collector::WriteNew(const std::string& log, std::span<PackWriter::Chunk> chunks) {
+Status ChunkCollector::WriteNew(const std::string& log, std::span<PackWriter::Chunk> chunks) {
   MutexLock lock(&uploads_mutex_);
   for (PackWriter::Chunk& chunk : chunks)
     chunk.mark = uploads_[log].FreshMark(chunk.digest, WallUs());
@@ -136,7 +136,7 @@ Status Collector::WriteNew(const std::string& log, std::span<PackWriter::Chunk> 
   return {};
 }
 
-void Collector::NoteFound(const std::string& log, std::span<const Digest> digests) {
+void ChunkCollector::NoteFound(const std::string& log, std::span<const Digest> digests) {
   const MutexLock lock(&uploads_mutex_);
   ChunkUploads& uploads = uploads_[log];
   for (const Digest& digest : digests) {
@@ -148,23 +148,23 @@ void Collector::NoteFound(const std::string& log, std::span<const Digest> digest
   }
 }
 
-Status Collector::BeginWeekOfFound(const std::string& log, int64_t now_us) {
+Status ChunkCollector::BeginWeekOfFound(const std::string& log, int64_t now_us) {
   Shelf shelf(parts_, log);
   return kembar::BeginWeekOfFound(&shelf, now_us);
 }
 
-void Collector::Forget(const std::string& log) {
+void ChunkCollector::Forget(const std::string& log) {
   const MutexLock lock(&uploads_mutex_);
   uploads_.erase(log);
 }
 
-void Collector::Abandon(blob::Abandon abandon) {
+void ChunkCollector::Abandon(blob::Abandon abandon) {
   const MutexLock lock(&uploads_mutex_);
   ChunkUploads& uploads = uploads_[abandon.log];
   uploads.Hear(std::move(abandon), WallUs());
 }
 
-std::set<std::string> Collector::LogsWithGivenUp() {
+std::set<std::string> ChunkCollector::LogsWithGivenUp() {
   std::set<std::string> logs;
   const MutexLock lock(&uploads_mutex_);
   for (const auto& [log, uploads] : uploads_) {
@@ -173,7 +173,7 @@ std::set<std::string> Collector::LogsWithGivenUp() {
   return logs;
 }
 
-Status Collector::NoteUnwanted(const std::string& log, std::span<const Digest> digests) {
+Status ChunkCollector::NoteUnwanted(const std::string& log, std::span<const Digest> digests) {
   Shelf shelf(parts_, log);
   return shelf.ChangeEach(digests, [&](const Digest& digest) {
     const MutexLock lock(&uploads_mutex_);
@@ -181,14 +181,14 @@ Status Collector::NoteUnwanted(const std::string& log, std::span<const Digest> d
   });
 }
 
-Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
-                                 const BlobStore::Spare& spare) {
+Status ChunkCollector::CollectGivenUp(const std::string& log, const RecordsHere& here,
+                                      int64_t now_us, const BlobStore::KeepNeededFn& keep_needed) {
   MutexLock lock(&uploads_mutex_);
   const ChunkSweep sweep{ChunkSweep::Cause::kGivenUp, now_us, uploads_[log].TakeDue(here, now_us)};
   lock.Unlock();
   if (sweep.given_up.empty()) return {};
   Shelf shelf(parts_, log);
-  Status swept = SweepMarked(&shelf, sweep, spare);
+  Status swept = SweepMarked(&shelf, sweep, keep_needed);
   if (swept.ok()) swept = NoteUnwanted(log, shelf.gone());
   if (!shelf.gone().empty()) LogInfo("chunks_given_up log={} chunks={}", log, shelf.gone().size());
   lock.Lock();
@@ -196,18 +196,18 @@ Status Collector::CollectGivenUp(const std::string& log, const RecordsHere& here
   return swept;
 }
 
-bool Collector::AwaitsNeeded(const std::string& log) {
+bool ChunkCollector::AwaitsNeeded(const std::string& log) {
   const MutexLock lock(&uploads_mutex_);
   return uploads_[log].awaits_needed();
 }
 
-Status Collector::CollectCarried(const std::string& log, int64_t now_us,
-                                 const BlobStore::Spare& spare) {
+Status ChunkCollector::CollectCarried(const std::string& log, int64_t now_us,
+                                      const BlobStore::KeepNeededFn& keep_needed) {
   MutexLock lock(&uploads_mutex_);
   if (!uploads_[log].TakeCarried()) return {};
   lock.Unlock();
   Shelf shelf(parts_, log);
-  Status swept = SweepMarked(&shelf, {ChunkSweep::Cause::kNoRoom, now_us}, spare);
+  Status swept = SweepMarked(&shelf, {ChunkSweep::Cause::kNoSpace, now_us}, keep_needed);
   if (!shelf.gone().empty()) {
     LogWarning("carried_chunks_gave_way log={} chunks={}", log, shelf.gone().size());
   }
@@ -216,34 +216,34 @@ Status Collector::CollectCarried(const std::string& log, int64_t now_us,
   return swept;
 }
 
-Status Collector::CollectUnnamed(const std::string& log, int64_t now_us,
-                                 const BlobStore::Spare& spare) {
+Status ChunkCollector::CollectUnnamed(const std::string& log, int64_t now_us,
+                                      const BlobStore::KeepNeededFn& keep_needed) {
   Shelf shelf(parts_, log);
-  RETURN_IF_ERROR(SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, spare));
+  RETURN_IF_ERROR(SweepMarked(&shelf, {ChunkSweep::Cause::kWeek, now_us}, keep_needed));
   if (!shelf.had_old()) return {};
   return parts_.index->db().Compact(Family::kChunks, keys::LogPrefix(log));
 }
 
-Result<std::set<std::string>> Collector::DeleteReleased(const std::string& log,
-                                                        std::span<const Digest> digests,
-                                                        bool again) {
+Result<std::set<std::string>> ChunkCollector::DeleteErased(const std::string& log,
+                                                           std::span<const Digest> digests,
+                                                           bool again) {
   using enum ChunkSweep::Cause;
   Shelf shelf(parts_, log);
   if (!again) RETURN_IF_ERROR(NoteUnwanted(log, digests));
-  RETURN_IF_ERROR(SweepThese(&shelf, {again ? kReleaseAgain : kRelease}, digests));
+  RETURN_IF_ERROR(SweepThese(&shelf, {again ? kErasureAgain : kErasure}, digests));
   std::set<std::string> gone;
   for (const Digest& digest : shelf.gone()) gone.insert(ChunkKey({log, digest}));
   return gone;
 }
 
-Status Collector::Keep(const std::string& log, std::span<const Digest> digests) {
+Status ChunkCollector::Keep(const std::string& log, std::span<const Digest> digests) {
   for (const Digest& digest : digests) parts_.index->SetMark({log, digest}, std::nullopt);
   return parts_.index->Save();
 }
 
 // ---- Moving chunks -----------------------------------------------------------------------------
 
-std::set<PackId> Collector::Replaceable() const {
+std::set<PackId> ChunkCollector::Replaceable() const {
   std::set<PackId> packs = parts_.index->Wasteful();
   std::erase_if(packs, [this](const PackId& pack) { return !parts_.index_is_whole(pack.log); });
   for (const PackId& pack : parts_.index->DamagedPacks()) {
@@ -253,7 +253,7 @@ std::set<PackId> Collector::Replaceable() const {
 }
 
 // A pack is deleted only in a turn in which a whole index names no chunk in it.
-Status Collector::ReplaceSomePacks() {
+Status ChunkCollector::ReplaceSomePacks() {
   ChunkIndex& index = *parts_.index;
   const MutexLock moving(&moving_);
   const std::set<PackId> wasteful = Replaceable();
@@ -286,7 +286,7 @@ Status Collector::ReplaceSomePacks() {
   return index.Save();
 }
 
-Result<uint64_t> Collector::MoveOldChunks(size_t bytes_max) {
+Result<uint64_t> ChunkCollector::MoveOldChunks(size_t bytes_max) {
   ChunkIndex& index = *parts_.index;
   const MutexLock moving(&moving_);
   if (!index.has_old_chunks() && compacted_) return uint64_t{0};
@@ -316,7 +316,7 @@ Result<uint64_t> Collector::MoveOldChunks(size_t bytes_max) {
   return bytes;
 }
 
-Status Collector::Move(std::vector<HeldChunk> chunks) {
+Status ChunkCollector::Move(std::vector<HeldChunk> chunks) {
   std::ranges::sort(chunks, {}, [](const HeldChunk& chunk) {
     return std::pair(chunk.place.pack, chunk.place.offset);
   });
@@ -324,14 +324,14 @@ Status Collector::Move(std::vector<HeldChunk> chunks) {
     size_t count = 0;
     uint64_t bytes = 0;
     while (count < left.size() && bytes < kMoveGroupBytes) bytes += left[count++].place.size;
-    RETURN_IF_ERROR(parts_.check_room(bytes));
+    RETURN_IF_ERROR(parts_.check_space(bytes));
     RETURN_IF_ERROR(MoveGroup(left.first(count)));
     left = left.subspan(count);
   }
   return {};
 }
 
-Status Collector::MoveGroup(std::span<const HeldChunk> chunks) {
+Status ChunkCollector::MoveGroup(std::span<const HeldChunk> chunks) {
   std::deque<std::string> contents;
   std::set<ChunkId> ids;
   for (const HeldChunk& chunk : chunks) {

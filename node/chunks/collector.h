@@ -27,7 +27,7 @@
 
 namespace kembar {
 
-class Collector {
+class ChunkCollector {
  public:
   // The pointers must outlive the collector.
   struct Parts {
@@ -37,13 +37,14 @@ class Collector {
     ChunkChecks* checks = nullptr;
     // False: a pack of this log may have chunks that the index lacks.
     std::function<bool(const std::string& log)> index_is_whole;
-    std::function<Status(uint64_t bytes)> check_room;  // whether this much more may be written
+    std::function<Status(uint64_t bytes)> check_space;  // whether this much more may be written
   };
-  explicit Collector(Parts parts) : parts_(std::move(parts)) {}
+  explicit ChunkCollector(Parts parts) : parts_(std::move(parts)) {}
 
   // These are those of BlobStore.
   Status Keep(const std::string& log, std::span<const Digest> digests);
-  Status CollectUnnamed(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
+  Status CollectUnnamed(const std::string& log, int64_t now_us,
+                        const BlobStore::KeepNeededFn& keep_needed);
   Status BeginWeekOfFound(const std::string& log, int64_t now_us);
   Result<uint64_t> MoveOldChunks(size_t bytes_max);
   void NoteAsks(const std::string& log, bool on);
@@ -52,12 +53,13 @@ class Collector {
   void Abandon(blob::Abandon abandon);
   std::set<std::string> LogsWithGivenUp();
   Status CollectGivenUp(const std::string& log, const RecordsHere& here, int64_t now_us,
-                        const BlobStore::Spare& spare);
+                        const BlobStore::KeepNeededFn& keep_needed);
   bool AwaitsNeeded(const std::string& log);
-  Status CollectCarried(const std::string& log, int64_t now_us, const BlobStore::Spare& spare);
+  Status CollectCarried(const std::string& log, int64_t now_us,
+                        const BlobStore::KeepNeededFn& keep_needed);
   // Returns the keys of those chunks that are not here any more.
-  Result<std::set<std::string>> DeleteReleased(const std::string& log,
-                                               std::span<const Digest> digests, bool again);
+  Result<std::set<std::string>> DeleteErased(const std::string& log,
+                                             std::span<const Digest> digests, bool again);
 
   // Writes new chunks, each with the claim of those who have asked for it. They must be reserved.
   Status WriteNew(const std::string& log, std::span<PackWriter::Chunk> chunks);

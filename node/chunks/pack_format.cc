@@ -8,9 +8,9 @@
 namespace kembar::pack {
 namespace {
 
-constexpr std::string_view kPackWords = "kembar pack ";
+constexpr std::string_view kPackMagic = "kembar pack ";
 constexpr std::string_view kPackVersion = "1\n";
-constexpr std::string_view kTableWords = "kembar toc 1\n";
+constexpr std::string_view kTableMagic = "kembar toc 1\n";
 constexpr std::string_view kEntryMark = "CHNK";
 constexpr size_t kEntryHeaderBytes = kEntryMark.size() + 4 + 8 + sizeof(Digest);
 constexpr size_t kSalvageBytes = size_t{16} << 10;
@@ -35,7 +35,7 @@ EntryState ParseEntry(uint64_t at, std::string_view bytes, Entry* entry) {
 std::string Header(const PackId& pack) {
   std::string header;
   ByteWriter out(&header);
-  out.Raw(kPackWords);
+  out.Raw(kPackMagic);
   out.Raw(kPackVersion);
   out.Str(pack.log);
   out.U64(pack.number);
@@ -79,8 +79,8 @@ Piece Parse(const PackId& pack, uint64_t at, std::string_view bytes, bool last) 
 }
 
 bool HasOtherVersion(std::string_view bytes) {
-  if (!bytes.starts_with(kPackWords)) return false;
-  const std::string_view rest = bytes.substr(kPackWords.size());
+  if (!bytes.starts_with(kPackMagic)) return false;
+  const std::string_view rest = bytes.substr(kPackMagic.size());
   const size_t digits = rest.find_first_not_of("0123456789");
   return digits != 0 && digits != rest.npos && rest[digits] == '\n' &&
          !rest.starts_with(kPackVersion);
@@ -89,7 +89,7 @@ bool HasOtherVersion(std::string_view bytes) {
 std::string EncodeTable(const PackId& pack, std::span<const Entry> entries) {
   std::string table;
   ByteWriter out(&table);
-  out.Raw(kTableWords);
+  out.Raw(kTableMagic);
   out.Str(pack.log);
   out.U64(pack.number);
   for (const Entry& entry : entries) {
@@ -106,7 +106,7 @@ std::optional<std::vector<Entry>> DecodeTable(const PackId& pack, uint64_t pack_
   if (table.size() < sizeof(Digest)) return std::nullopt;
   const std::string_view body = table.substr(0, table.size() - sizeof(Digest));
   ByteReader in(body);
-  if (!table.ends_with(AsBytes(Sha256({body}))) || in.Raw(kTableWords.size()) != kTableWords ||
+  if (!table.ends_with(AsBytes(Sha256({body}))) || in.Raw(kTableMagic.size()) != kTableMagic ||
       in.Str() != pack.log || in.U64() != pack.number) {
     return std::nullopt;
   }

@@ -20,7 +20,7 @@ constexpr std::array<std::string_view, 6> kRights = {"status",    "read",       
                                                      "replicate", "administer", "report"};
 
 // Applies the default rights, for a caller that the file does not name.
-Verdict JudgeKind(const Identity& caller, Right right, const std::string& institution) {
+AccessDecision JudgeKind(const Identity& caller, Right right, const std::string& institution) {
   const bool own = caller.institution == institution;
   if (right == Right::kStatus) return {.allowed = true, .if_shared = !own};
   switch (caller.kind) {
@@ -39,12 +39,12 @@ bool Fits(std::string_view pattern, std::string_view name) {
 }
 
 // `granted` is a right as in the file: "read", "append", "append:postgres/*".
-bool Grants(std::string_view granted, const Wish& wish) {
-  if (wish.right == Right::kReport && granted == RightName(Right::kAppend)) return true;
+bool Grants(std::string_view granted, const AccessRequest& request) {
+  if (request.right == Right::kReport && granted == RightName(Right::kAppend)) return true;
   const size_t colon = granted.find(':');
-  if (granted.substr(0, colon) != RightName(wish.right)) return false;
-  return colon == granted.npos || wish.source.empty() ||
-         Fits(granted.substr(colon + 1), wish.source);
+  if (granted.substr(0, colon) != RightName(request.right)) return false;
+  return colon == granted.npos || request.source.empty() ||
+         Fits(granted.substr(colon + 1), request.source);
 }
 
 Status CheckWho(const std::string& text) {
@@ -85,7 +85,7 @@ constinit const ConfigRange kMay{.text = "a list of rights", .check = CheckRight
 
 std::string_view RightName(Right right) { return kRights.at(static_cast<size_t>(right)); }
 
-std::string Wish::ToString() const {
+std::string AccessRequest::ToString() const {
   std::string text(RightName(right));
   if (!log.empty()) text += " log " + log;
   if (!source.empty()) text += " as " + source;
@@ -191,8 +191,8 @@ Status AccessRules::FindExcess(int64_t now_us) const {
     const Identity drill{std::string(name.substr(0, name.find('/'))), Identity::Kind::kAgent,
                          "drill"};
     const auto may_write_rows = [&](const std::string& log) {
-      const Wish wish{.right = Right::kAppend, .log = log, .source = "postgres/"};
-      return Judge(drill, wish, "", now_us).allowed;
+      const AccessRequest request{.right = Right::kAppend, .log = log, .source = "postgres/"};
+      return Judge(drill, request, "", now_us).allowed;
     };
     if (!Fits(entry.who, drill.ToString()) || std::ranges::none_of(entry.logs, may_write_rows)) {
       continue;
@@ -212,22 +212,22 @@ Result<AccessRules> AccessRules::Load(const std::string& file) {
   return Parse(text, file);
 }
 
-Verdict AccessRules::Judge(const Identity& caller, const Wish& wish, const std::string& institution,
-                           int64_t now_us) const {
+AccessDecision AccessRules::Judge(const Identity& caller, const AccessRequest& request,
+                                  const std::string& institution, int64_t now_us) const {
   const std::string name = caller.ToString();
   bool named = false;
   for (const Entry& entry : entries_) {
     if (!Fits(entry.who, name)) continue;
     named = true;
-    const auto has = [&wish](const std::string& log) { return Fits(log, wish.log); };
-    if (!wish.log.empty() && std::ranges::none_of(entry.logs, has)) continue;
-    const auto gives = [&wish](const std::string& granted) { return Grants(granted, wish); };
+    const auto has = [&request](const std::string& log) { return Fits(log, request.log); };
+    if (!request.log.empty() && std::ranges::none_of(entry.logs, has)) continue;
+    const auto gives = [&request](const std::string& granted) { return Grants(granted, request); };
     const bool grants = now_us < entry.until_us && std::ranges::any_of(entry.may, gives);
     // If the wish names no log, a later entry may grant for another log what this one does not.
-    const bool last = !wish.log.empty() || entry.logs == std::vector<std::string>{"*"};
+    const bool last = !request.log.empty() || entry.logs == std::vector<std::string>{"*"};
     if (grants || last) return {grants, entry.letter};
   }
-  return named ? Verdict() : JudgeKind(caller, wish.right, institution);
+  return named ? AccessDecision() : JudgeKind(caller, request.right, institution);
 }
 
 std::vector<std::string> AccessRules::Granted(const Identity& caller, const std::string& log,

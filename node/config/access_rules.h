@@ -35,7 +35,7 @@ enum class Right : uint8_t { kStatus, kRead, kAppend, kReplicate, kAdminister, k
 std::string_view RightName(Right right);
 
 // What a caller wants to do. An empty log or source means "at least one".
-struct Wish {
+struct AccessRequest {
   Right right = Right::kStatus;
   std::string log = {};
   std::string source = {};  // the source under which an append is made
@@ -43,7 +43,7 @@ struct Wish {
   std::string ToString() const;  // for example "append log tebo as postgres/epns"
 };
 
-struct Verdict {
+struct AccessDecision {
   bool allowed = false;
   std::string letter = {};
   bool if_shared = false;  // allowed only if a node of the caller's institution is in the log
@@ -62,8 +62,8 @@ class AccessRules {
   static Result<AccessRules> Load(const std::string& file);
 
   // `institution` is that of this node. `now_us` is the wall clock.
-  Verdict Judge(const Identity& caller, const Wish& wish, const std::string& institution,
-                int64_t now_us) const;
+  AccessDecision Judge(const Identity& caller, const AccessRequest& request,
+                       const std::string& institution, int64_t now_us) const;
   // What Judge allows each caller of `callers_institution`, including the default rights.
   std::vector<EffectiveRights> RightsOf(const std::string& callers_institution,
                                         const std::string& institution, int64_t now_us) const;

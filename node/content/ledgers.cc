@@ -9,8 +9,8 @@
 #include "node/service/refusals.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/content/outside_ledger.h"
+#include "replicator/erasure/coordinator.h"
 #include "replicator/log/merkle.h"
-#include "replicator/release/keeper.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -25,7 +25,7 @@ constexpr size_t kBacklogReadTogether = 128;  // records
 
 }  // namespace
 
-Status Ledgers::Start() {
+Status DocumentLedgers::Start() {
   for (const std::string& log : engine_->Logs()) {
     Result<LedgerStep> loaded = blobs_->LoadLedger(log);
     if (loaded.status().code() == Code::kCorrupt) {
@@ -37,8 +37,8 @@ Status Ledgers::Start() {
     logs_[log].ledger.Apply(saved, saved.Chunks());
     logs_[log].saved_to = saved.position.index;
   }
-  thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SayWhatIsDue(); });
-  thread_.Run([this] { TendBacklogs(); });
+  thread_.Every(std::chrono::milliseconds(options_.turn_ms), [this] { SendDueHoldings(); });
+  thread_.Run([this] { UpdateBacklogs(); });
   thread_.Every(kUnreadableRetriedEvery, [this] {
     const MutexLock lock(&mutex_);
     for (auto& [log, own] : logs_) own.ledger.backlog().RetryUnreadable();
@@ -51,7 +51,7 @@ Status Ledgers::Start() {
   return {};
 }
 
-void Ledgers::SayWhatIsDue() {
+void DocumentLedgers::SendDueHoldings() {
   const size_t logs_lacking = Lacking().size();
   std::vector<std::string> due;
   const int64_t now_ms = MonoMs();
@@ -60,21 +60,22 @@ void Ledgers::SayWhatIsDue() {
     for (const auto& [log, own] : logs_) {
       // When the last missing document has arrived, report that at once: somebody waits for it.
       const bool whole_now =
-          own.said != nullptr && !own.said->missing.empty() && own.ledger.missing_documents() == 0;
-      if (now_ms >= own.say_ms || whole_now) due.push_back(log);
+          own.sent != nullptr && !own.sent->missing.empty() && own.ledger.missing_documents() == 0;
+      if (now_ms >= own.send_at_ms || whole_now) due.push_back(log);
     }
   }
-  for (const std::string& log : due) Say(log, logs_lacking);
+  for (const std::string& log : due) SendHolding(log, logs_lacking);
 }
 
-RecordsHere Ledgers::LedgerFacts(const std::string& log) const {
+RecordsHere DocumentLedgers::LedgerFacts(const std::string& log) const {
   return {.ledger_to = Covers(log),
           .commit_index = engine_->CommitIndex(log),
           .in_doubt = blobs_->doubtful(log) || FirstUnreadable(log) != 0 ||
                       !engine_->store()->CheckIndexed(log).ok()};
 }
 
-BlobStore::Spare Ledgers::SpareAfter(const std::string& log, uint64_t ledger_to) const {
+BlobStore::KeepNeededFn DocumentLedgers::KeepNeededAfter(const std::string& log,
+                                                         uint64_t ledger_to) const {
   return [this, log, ledger_to](std::set<Digest>* chunks) {
     if (Covers(log) < ledger_to) {
       return Status(Code::kUnavailable, Msg("the ledger of documents has begun again"));
@@ -84,60 +85,61 @@ BlobStore::Spare Ledgers::SpareAfter(const std::string& log, uint64_t ledger_to)
 }
 
 // This also deletes chunks that another node sent for a log just while the log was removed.
-void Ledgers::CollectUnnamed(int64_t now_us) {
+void DocumentLedgers::CollectUnnamed(int64_t now_us) {
   for (const auto& [log, held] : blobs_->Stats().logs) {
     const auto statuses = engine_->ReadStatus(log);  // it fails for a log that is not here
     const RecordsHere here = LedgerFacts(log);
     if (!here.KnowsCommitted()) continue;
     const bool has_all = statuses.ok() && here.HasAllRecords(statuses->at(log));
     Status done = has_all ? blobs_->BeginWeekOfFound(log, now_us) : Status();
-    if (done.ok()) done = blobs_->CollectUnnamed(log, now_us, SpareAfter(log, here.ledger_to));
+    if (done.ok()) done = blobs_->CollectUnnamed(log, now_us, KeepNeededAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }
 
-void Ledgers::CollectGivenUp(int64_t now_us) {
+void DocumentLedgers::CollectGivenUp(int64_t now_us) {
   for (const std::string& log : blobs_->LogsWithGivenUp()) {
     const auto statuses = engine_->ReadStatus(log);
     if (!statuses.ok()) continue;  // the log is not here, or the engine is stopping
     RecordsHere here = LedgerFacts(log);
     here.durable_index = statuses->at(log).durable_index;
     here.last_epoch = statuses->at(log).history.LastEpoch();
-    const Status done = blobs_->CollectGivenUp(log, here, now_us, SpareAfter(log, here.ledger_to));
+    const Status done =
+        blobs_->CollectGivenUp(log, here, now_us, KeepNeededAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }
 
-void Ledgers::SetGivingWay(std::set<std::string> logs) {
+void DocumentLedgers::SetGivingWay(std::set<std::string> logs) {
   const MutexLock lock(&mutex_);
   giving_way_ = std::move(logs);
 }
 
 // A full site may take no records, so this does not wait for those of the primary. No record was
 // acknowledged because of these chunks: its upload would have asked for them here.
-void Ledgers::CollectCarried(int64_t now_us) {
+void DocumentLedgers::CollectCarried(int64_t now_us) {
   MutexLock lock(&mutex_);
   const std::set<std::string> logs = giving_way_;
   lock.Unlock();
   for (const std::string& log : logs) {
     const RecordsHere here = LedgerFacts(log);
     if (here.in_doubt || here.ledger_to == 0) continue;
-    const Status done = blobs_->CollectCarried(log, now_us, SpareAfter(log, here.ledger_to));
+    const Status done = blobs_->CollectCarried(log, now_us, KeepNeededAfter(log, here.ledger_to));
     if (!done.ok()) LogError("chunks_not_collected log={} error=\"{}\"", log, done.ToString());
   }
 }
 
 // ---- The fold ----------------------------------------------------------------------------------
 
-Applied Ledgers::applied(const std::string& log) const {
+Applied DocumentLedgers::applied(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   if (own == logs_.end()) return {};
   return {own->second.ledger.position().index, own->second.ledger.position().root};
 }
 
-Status Ledgers::Apply(const std::string& log, std::span<const RecordView> records,
-                      const Applied& end) {
+Status DocumentLedgers::Apply(const std::string& log, std::span<const RecordView> records,
+                              const Applied& end) {
   const MutexLock stepping(&stepping_);
   MutexLock lock(&mutex_);
   const Ledger& ledger = logs_[log].ledger;
@@ -149,7 +151,7 @@ Status Ledgers::Apply(const std::string& log, std::span<const RecordView> record
   return Take(log, StepOf(at, records, end.root));
 }
 
-Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
+Status DocumentLedgers::Rewind(const std::string& log, const Applied& /*committed*/) {
   const MutexLock stepping(&stepping_);
   MutexLock lock(&mutex_);
   logs_[log].ledger.backlog().RetryUnreadable();
@@ -166,29 +168,29 @@ Status Ledgers::Rewind(const std::string& log, const Applied& /*committed*/) {
   return {};
 }
 
-void Ledgers::Doubt() {
+void DocumentLedgers::Doubt() {
   const MutexLock lock(&mutex_);
   for (auto& [log, own] : logs_) own.doubted = true;
 }
 
-void Ledgers::SetDamaged(const std::string& log,
-                         std::shared_ptr<const std::set<std::string>> packages) {
+void DocumentLedgers::SetDamaged(const std::string& log,
+                                 std::shared_ptr<const std::set<std::string>> packages) {
   const MutexLock lock(&mutex_);
   if (packages != nullptr || logs_.contains(log)) logs_[log].damaged = std::move(packages);
 }
 
-void Ledgers::SetReleases(const std::string& log, const ReleaseNews& news) {
+void DocumentLedgers::SetErasures(const std::string& log, const ErasureNews& news) {
   const MutexLock lock(&mutex_);
-  const bool is_empty = news.released == nullptr && news.cancelled.empty() && news.ordered_to == 0;
+  const bool is_empty = news.erased == nullptr && news.cancelled.empty() && news.ordered_to == 0;
   if (is_empty && !logs_.contains(log)) return;
   Log& own = logs_[log];
-  own.released = news.released;
+  own.erased = news.erased;
   own.agreed = news.agreed;
   own.ordered_to = news.ordered_to;
   own.cancelled = news.cancelled;
 }
 
-Status Ledgers::Unname(const std::string& log, std::span<const DocumentChunks> documents) {
+Status DocumentLedgers::Unname(const std::string& log, std::span<const DocumentChunks> documents) {
   const MutexLock stepping(&stepping_);
   RETURN_IF_ERROR(blobs_->Unname(log, documents));
   const MutexLock lock(&mutex_);
@@ -196,41 +198,41 @@ Status Ledgers::Unname(const std::string& log, std::span<const DocumentChunks> d
   return {};
 }
 
-Status Ledgers::Restart(const std::string& log) {
+Status DocumentLedgers::Restart(const std::string& log) {
   const MutexLock stepping(&stepping_);
   return Take(log, {.cut = true, .position = {.root = merkle::EmptyRoot()}});
 }
 
 // No step may come between the check of the ledger and the deletion: it could go back.
-Status Ledgers::DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
-                               uint64_t ledger_to) {
+Status DocumentLedgers::DeleteErased(const std::string& log, std::span<const Digest> chunks,
+                                     bool again, uint64_t ledger_to) {
   const MutexLock stepping(&stepping_);
   RETURN_IF_ERROR(engine_->store()->CheckIndexed(log));
   if (Covers(log) < ledger_to || FirstUnreadable(log) != 0) {
     return {Code::kUnavailable, Msg("this site has not checked all its documents yet")};
   }
-  return blobs_->DeleteReleased(log, chunks, again);
+  return blobs_->DeleteErased(log, chunks, again);
 }
 
-bool Ledgers::MayBeReleased(const std::string& log, uint64_t put) const {
+bool DocumentLedgers::MayBeErased(const std::string& log, uint64_t put) const {
   const MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   return own != logs_.end() && own->second.agreed != nullptr && own->second.agreed->contains(put);
 }
 
-uint64_t Ledgers::Covers(const std::string& log) const {
+uint64_t DocumentLedgers::Covers(const std::string& log) const {
   const Applied at = applied(log);
   const Result<Digest> root = engine_->store()->RootAt(log, at.index);
   return root.ok() && *root == at.root ? std::min(at.index, Documents(log).checked_to) : 0;
 }
 
-uint64_t Ledgers::FirstUnreadable(const std::string& log) const {
+uint64_t DocumentLedgers::FirstUnreadable(const std::string& log) const {
   const MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   return own == logs_.end() ? 0 : own->second.ledger.position().unreadable;
 }
 
-Status Ledgers::Forget(const std::string& log) {
+Status DocumentLedgers::Forget(const std::string& log) {
   {
     MutexLock lock(&mutex_);
     logs_.erase(log);
@@ -238,20 +240,20 @@ Status Ledgers::Forget(const std::string& log) {
   return blobs_->Remove(log);
 }
 
-Status Ledgers::Take(const std::string& log, LedgerStep step) {
+Status DocumentLedgers::Take(const std::string& log, LedgerStep step) {
   MutexLock lock(&mutex_);
   uint64_t saved_to = logs_[log].saved_to;
   const uint64_t ordered_to = logs_[log].ordered_to;
-  if (const auto& released = logs_[log].released) {
+  if (const auto& erased = logs_[log].erased) {
     std::erase_if(step.documents,
-                  [&](const DocumentChunks& one) { return released->contains(one.index); });
+                  [&](const DocumentChunks& one) { return erased->contains(one.index); });
   }
   lock.Unlock();
-  uint64_t told = 0;
+  uint64_t next_index = 0;
   for (const DocumentChunks& document : step.documents) {
     // One line is enough for a whole gap.
     if (document.chunks != std::vector{kUnreadableRecord}) continue;
-    if (std::exchange(told, document.index + 1) == document.index) continue;
+    if (std::exchange(next_index, document.index + 1) == document.index) continue;
     LogError("document_unreadable log={} index={} hint=\"see kembarctl verify\"", log,
              document.index);
   }
@@ -267,8 +269,8 @@ Status Ledgers::Take(const std::string& log, LedgerStep step) {
   ASSIGN_OR_RETURN(const std::vector<Digest> missing, blobs_->Missing(log, step.Chunks()));
   Ledger& ledger = logs_[log].ledger;
   if (ledger.position().index == 0) {
-    for (auto& [peer, said] : early_) {
-      if (auto early = said.extract(log)) ledger.Hear(peer, std::move(early.mapped()));
+    for (auto& [peer, sent] : early_) {
+      if (auto early = sent.extract(log)) ledger.Hear(peer, std::move(early.mapped()));
     }
   }
   ledger.Apply(step, missing);
@@ -279,7 +281,7 @@ Status Ledgers::Take(const std::string& log, LedgerStep step) {
 
 // ---- Chunks ------------------------------------------------------------------------------------
 
-void Ledgers::OnStored(const std::string& log, std::span<const Digest> digests) {
+void DocumentLedgers::OnStored(const std::string& log, std::span<const Digest> digests) {
   MutexLock lock(&mutex_);
   auto own = logs_.find(log);
   if (own == logs_.end()) return;
@@ -299,7 +301,7 @@ void Ledgers::OnStored(const std::string& log, std::span<const Digest> digests) 
   }
 }
 
-void Ledgers::OnDamage(const std::string& log, const Digest& digest) {
+void DocumentLedgers::OnDamage(const std::string& log, const Digest& digest) {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   if (own == logs_.end()) return;
@@ -311,7 +313,7 @@ void Ledgers::OnDamage(const std::string& log, const Digest& digest) {
   ++own->second.cuts;
 }
 
-std::vector<std::string> Ledgers::Lacking() const {
+std::vector<std::string> DocumentLedgers::Lacking() const {
   MutexLock lock(&mutex_);
   std::vector<std::string> names;
   for (const auto& [log, own] : logs_) {
@@ -320,7 +322,7 @@ std::vector<std::string> Ledgers::Lacking() const {
   return names;
 }
 
-std::vector<Digest> Ledgers::NextMissing(const std::string& log, size_t max) {
+std::vector<Digest> DocumentLedgers::NextMissing(const std::string& log, size_t max) {
   ReadForBacklog(log);
   const int64_t now_us = MonoUs();
   MutexLock lock(&mutex_);
@@ -328,7 +330,7 @@ std::vector<Digest> Ledgers::NextMissing(const std::string& log, size_t max) {
 }
 
 // The records are read without the lock. They count only if they are still those of the ledger.
-bool Ledgers::ReadForBacklog(const std::string& log) {
+bool DocumentLedgers::ReadForBacklog(const std::string& log) {
   MutexLock lock(&mutex_);
   auto own = logs_.find(log);
   if (own == logs_.end()) return false;
@@ -354,13 +356,14 @@ bool Ledgers::ReadForBacklog(const std::string& log) {
   return true;
 }
 
-void Ledgers::TendBacklogs() {
+void DocumentLedgers::UpdateBacklogs() {
   bool more = false;
   for (const std::string& log : Lacking()) more = ReadForBacklog(log) || more;
-  thread_.After(std::chrono::milliseconds(more ? 0 : options_.turn_ms), [this] { TendBacklogs(); });
+  thread_.After(std::chrono::milliseconds(more ? 0 : options_.turn_ms),
+                [this] { UpdateBacklogs(); });
 }
 
-void Ledgers::NoteFetched(const std::string& log, uint64_t bytes) {
+void DocumentLedgers::NoteFetched(const std::string& log, uint64_t bytes) {
   const MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   if (own == logs_.end()) return;
@@ -368,15 +371,15 @@ void Ledgers::NoteFetched(const std::string& log, uint64_t bytes) {
   if (own->second.ledger.missing_documents() == 0) own->second.pace = {};
 }
 
-Filling Ledgers::FillingOf(const std::string& log) const {
-  const bool has_room = blobs_->CheckAccepts(log).ok();
+Filling DocumentLedgers::FillingOf(const std::string& log) const {
+  const bool has_space = blobs_->CheckAccepts(log).ok();
   const MutexLock lock(&mutex_);
   const auto found = logs_.find(log);
   if (found == logs_.end() || found->second.ledger.missing_documents() == 0) return {};
   const Log& own = found->second;
   Filling filling{.documents = own.ledger.missing_documents(),
                   .bytes = own.ledger.backlog().missing_bytes(),
-                  .coming = has_room && own.ledger.CanBeFilledBy(linked_, own.agreed.get())};
+                  .coming = has_space && own.ledger.CanBeFilledBy(linked_, own.agreed.get())};
   if (filling.coming) filling.left_s = own.pace.SecondsFor(filling.bytes, MonoUs());
   return filling;
 }
@@ -385,66 +388,67 @@ Filling Ledgers::FillingOf(const std::string& log) const {
 
 // A new Holding goes to all nodes of the log; a newly linked node gets the last one. A change of
 // members is a record, so it causes a new Holding too.
-void Ledgers::Say(const std::string& log, size_t logs_lacking) {
-  SharedHolding said;
+void DocumentLedgers::SendHolding(const std::string& log, size_t logs_lacking) {
+  SharedHolding sent;
   std::set<std::string> peers;
   {
     MutexLock lock(&mutex_);
     const auto known = logs_.find(log);
     if (known == logs_.end()) return;  // the log has just been removed
     Log& own = known->second;
-    Holding holding = blobs_->doubtful(log) || own.doubted ? Holding() : own.ledger.Statement();
+    Holding holding = blobs_->doubtful(log) || own.doubted ? Holding() : own.ledger.OwnHolding();
     holding.cancelled = own.cancelled;
-    own.say_ms = MonoMs() + options_.pause_ms;
-    if (own.said == nullptr || holding != *own.said) {
+    own.send_at_ms = MonoMs() + options_.pause_ms;
+    if (own.sent == nullptr || holding != *own.sent) {
       const size_t listed = holding.missing.size() * std::max<size_t>(logs_lacking, 1);
-      own.say_ms += static_cast<int64_t>(listed) * 1'000 / options_.listed_per_s;
-      own.said = std::make_shared<const Holding>(std::move(holding));
-      own.said_to.clear();
+      own.send_at_ms += static_cast<int64_t>(listed) * 1'000 / options_.listed_per_s;
+      own.sent = std::make_shared<const Holding>(std::move(holding));
+      own.sent_to.clear();
     }
-    std::set_difference(linked_.begin(), linked_.end(), own.said_to.begin(), own.said_to.end(),
+    std::set_difference(linked_.begin(), linked_.end(), own.sent_to.begin(), own.sent_to.end(),
                         std::inserter(peers, peers.end()));
-    own.said_to.insert(peers.begin(), peers.end());
-    said = own.said;
+    own.sent_to.insert(peers.begin(), peers.end());
+    sent = own.sent;
   }
   if (peers.empty()) return;
   const auto statuses = engine_->ReadStatus(log);
   if (!statuses.ok()) return;  // the log is not here, or the engine is stopping
   for (const Member& node : statuses->at(log).control.config.Nodes()) {
-    if (peers.erase(node.name) > 0) options_.send(node.name, log, *said);
+    if (peers.erase(node.name) > 0) options_.send(node.name, log, *sent);
   }
 }
 
-void Ledgers::PeerConnected(const std::string& peer) {
+void DocumentLedgers::PeerConnected(const std::string& peer) {
   MutexLock lock(&mutex_);
   linked_.insert(peer);
   early_.erase(peer);
   for (auto& [log, own] : logs_) {
-    own.said_to.erase(peer);
+    own.sent_to.erase(peer);
     own.ledger.Forget(peer);
   }
 }
 
-void Ledgers::PeerDisconnected(const std::string& peer) {
+void DocumentLedgers::PeerDisconnected(const std::string& peer) {
   MutexLock lock(&mutex_);
   linked_.erase(peer);
 }
 
-void Ledgers::Receive(const std::string& peer, const std::string& log, Holding holding) {
+void DocumentLedgers::Receive(const std::string& peer, const std::string& log, Holding holding) {
   const bool held = engine_->Holds(log);
   MutexLock lock(&mutex_);
   std::map<std::string, Holding>& early = early_[peer];
   early.erase(log);
   if (held || logs_.contains(log)) return logs_[log].ledger.Hear(peer, std::move(holding));
   if (early.size() >= options_.early_logs_max || log.size() > kLogIdBytesMax) {
-    return ReportRefusal(Refused::kMessage, peer, "it reports on too many logs that are not here");
+    return ReportRefusal(RefusalKind::kMessage, peer,
+                         "it reports on too many logs that are not here");
   }
   early.emplace(log, std::move(holding));
 }
 
 // ---- Answers -----------------------------------------------------------------------------------
 
-DocumentsHere Ledgers::Documents(const std::string& log) const {
+DocumentsHere DocumentLedgers::Documents(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
   // While the packs are read, a document that seems to be missing is only not checked yet.
@@ -453,14 +457,14 @@ DocumentsHere Ledgers::Documents(const std::string& log) const {
   if (blobs_->doubtful(log) || (own != logs_.end() && own->second.doubted)) here.checked_to = 0;
   if (own == logs_.end()) return here;
   here.damaged = own->second.damaged;
-  here.released = own->second.released;
+  here.erased = own->second.erased;
   return here;
 }
 
-Told Ledgers::Others(const std::string& log) const {
+PeerHoldings DocumentLedgers::HoldingsOfPeers(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto own = logs_.find(log);
-  return own == logs_.end() ? Told() : own->second.ledger.Others();
+  return own == logs_.end() ? PeerHoldings() : own->second.ledger.Others();
 }
 
 }  // namespace kembar

@@ -33,7 +33,7 @@
 
 namespace kembar {
 
-struct ReleaseNews;
+struct ErasureNews;
 
 struct LedgersOptions {
   // Hands a report to the link layer; must not block. It is dropped if the peer is not linked.
@@ -46,10 +46,10 @@ struct LedgersOptions {
   size_t early_logs_max = 1'000;
 };
 
-class Ledgers final : public Fold {
+class DocumentLedgers final : public Fold {
  public:
   // `engine` and `blobs` must outlive this object.
-  Ledgers(LedgersOptions options, Engine* engine, BlobStore* blobs)
+  DocumentLedgers(LedgersOptions options, Engine* engine, BlobStore* blobs)
       : options_(std::move(options)), engine_(engine), blobs_(blobs) {}
 
   // Reads what was saved. The engine must run, and nobody may put chunks yet.
@@ -79,14 +79,14 @@ class Ledgers final : public Fold {
   // Sets DocumentsHere::damaged.
   void SetDamaged(const std::string& log, std::shared_ptr<const std::set<std::string>> packages);
   // Takes `erased`, `agreed` and `cancelled`. From now on the ledger leaves the erased puts out.
-  void SetReleases(const std::string& log, const ReleaseNews& news);
+  void SetErasures(const std::string& log, const ErasureNews& news);
   // These three are those of ErasureHost.
   Status Unname(const std::string& log, std::span<const DocumentChunks> documents);
   Status Restart(const std::string& log);
-  Status DeleteReleased(const std::string& log, std::span<const Digest> chunks, bool again,
-                        uint64_t ledger_to);
+  Status DeleteErased(const std::string& log, std::span<const Digest> chunks, bool again,
+                      uint64_t ledger_to);
   // Whether another site may have let the content of this put go.
-  bool MayBeReleased(const std::string& log, uint64_t put) const;
+  bool MayBeErased(const std::string& log, uint64_t put) const;
   // The saved ledger knows the records up to here. 0: it is in doubt, or has not yet gone back
   // after a truncation of the log.
   uint64_t Covers(const std::string& log) const;
@@ -99,7 +99,8 @@ class Ledgers final : public Fold {
 
   // Returns which documents of the log are not whole here, and how far that was checked.
   DocumentsHere Documents(const std::string& log) const;
-  Told Others(const std::string& log) const;  // what the other nodes said about its documents
+  PeerHoldings HoldingsOfPeers(
+      const std::string& log) const;  // what the other nodes said about its documents
 
   // Returns the logs whose documents lack chunks here, sorted by name.
   std::vector<std::string> Lacking() const;
@@ -113,12 +114,12 @@ class Ledgers final : public Fold {
   struct Log {
     Ledger ledger;
     uint64_t saved_to = 0;          // the last record whose step was made durable
-    SharedHolding said;             // the last report
-    std::set<std::string> said_to;  // linked peers that have `sent`, or do not need it
-    int64_t say_ms = 0;             // when the next report may be sent
+    SharedHolding sent;             // the last report
+    std::set<std::string> sent_to;  // linked peers that have `sent`, or do not need it
+    int64_t send_at_ms = 0;         // when the next report may be sent
     bool doubted = false;
     std::shared_ptr<const std::set<std::string>> damaged;
-    std::shared_ptr<const std::map<uint64_t, std::string>> released;
+    std::shared_ptr<const std::map<uint64_t, std::string>> erased;
     std::shared_ptr<const std::set<uint64_t>> agreed;
     uint64_t ordered_to = 0;
     std::vector<std::string> cancelled;
@@ -128,12 +129,12 @@ class Ledgers final : public Fold {
 
   // Reads some records for the log's backlog. False: none was needed, or the log has changed.
   bool ReadForBacklog(const std::string& log);
-  void TendBacklogs();
-  void SayWhatIsDue();
+  void UpdateBacklogs();
+  void SendDueHoldings();
   RecordsHere LedgerFacts(const std::string& log) const;  // without the facts about the log's end
-  BlobStore::Spare SpareAfter(const std::string& log, uint64_t ledger_to) const;
+  BlobStore::KeepNeededFn KeepNeededAfter(const std::string& log, uint64_t ledger_to) const;
   Status Take(const std::string& log, LedgerStep step) REQUIRES(stepping_);
-  void Say(const std::string& log, size_t logs_lacking);
+  void SendHolding(const std::string& log, size_t logs_lacking);
 
   const LedgersOptions options_;
   Engine* const engine_;

@@ -43,8 +43,8 @@ std::string EncodeCopySummary(const CopySummary& summary) {
     out.Varint(first);
     out.Varint(last);
   }
-  out.Varint(summary.released.size());
-  for (const uint64_t index : summary.released) out.Varint(index);
+  out.Varint(summary.erased.size());
+  for (const uint64_t index : summary.erased) out.Varint(index);
   WriteSummaryDigests(summary.missing, &out);
   WriteSummaryDigests(summary.held, &out);
   const Digest seal = Sha256({bytes});
@@ -76,7 +76,7 @@ std::optional<CopySummary> DecodeCopySummary(std::string_view bytes) {
     summary.gaps[first] = in.Varint();
   }
   for (uint64_t left = in.Varint(); left > 0 && in.ok(); --left) {
-    summary.released.insert(summary.released.end(), in.Varint());
+    summary.erased.insert(summary.erased.end(), in.Varint());
   }
   summary.missing = ReadSummaryDigests(&in);
   summary.held = ReadSummaryDigests(&in);

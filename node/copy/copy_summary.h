@@ -32,7 +32,7 @@ struct CopySummary {
   Digest last_leaf{};
   bool root_known = true;
   std::map<uint64_t, uint64_t> gaps;
-  std::set<uint64_t> released;  // the puts whose contents the copy does not need
+  std::set<uint64_t> erased;  // the puts whose contents the copy does not need
   std::vector<Digest> missing;
   std::vector<Digest> held;  // sorted
 };

@@ -21,7 +21,7 @@ namespace kembar {
 namespace {
 
 constexpr size_t kSizeBytes = 4;
-constexpr Words kDamagedHint("export the log into an empty directory");
+constexpr MsgPattern kDamagedHint("export the log into an empty directory");
 // Format 1 states no number. Its export could write a new root over damaged records, so its LOG.end
 // vouches for nothing.
 constexpr uint64_t kCopyFormat = 2;
@@ -102,7 +102,7 @@ Result<LogCopy> LogCopy::OpenUnread(const std::string& dir, const std::string& l
   LogCopy copy;
   copy.end_path_ = dir + "/" + log + ".end";
   copy.summary_path_ = dir + "/" + log + ".summary";
-  copy.released_path_ = dir + "/" + log + ".released";
+  copy.erased_path_ = dir + "/" + log + ".released";
   std::string word;
   std::istringstream(ContentOrNothing(copy.end_path_)) >> copy.end_records_ >> copy.end_root_ >>
       word >> copy.end_format_;
@@ -157,7 +157,7 @@ Result<LogCopy> LogCopy::Resume(const std::string& dir, const std::string& log, 
   copy.last_leaf_ = summary->last_leaf;
   copy.root_known_ = summary->root_known;
   copy.gaps_ = std::move(summary->gaps);
-  copy.released_ = std::move(summary->released);
+  copy.erased_ = std::move(summary->erased);
   copy.named_.insert(summary->missing.begin(), summary->missing.end());
   copy.held_before_ = std::move(summary->held);
   return copy;
@@ -218,52 +218,52 @@ bool LogCopy::Holds(const Digest& chunk) const {
   return held_.contains(chunk) || std::ranges::binary_search(held_before_, chunk);
 }
 
-Status LogCopy::LeaveOut(const ReleasedPuts& released) {
+Status LogCopy::LeaveOut(const ErasedPuts& erased) {
   std::set<uint64_t> puts;
-  for (const auto& put : released) puts.insert(puts.end(), put.first);
-  if (puts == released_) return {};
-  released_ = std::move(puts);
+  for (const auto& put : erased) puts.insert(puts.end(), put.first);
+  if (puts == erased_) return {};
+  erased_ = std::move(puts);
   named_.clear();
-  held_released_.clear();
+  held_erased_.clear();
   RETURN_IF_ERROR(ForEachRecord([this](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     const std::vector<Digest> chunks = ChunksNamedBy(record.kind, record.item, record.payload);
-    (IsLeftOut(record.index) ? held_released_ : named_).insert(chunks.begin(), chunks.end());
+    (IsLeftOut(record.index) ? held_erased_ : named_).insert(chunks.begin(), chunks.end());
     return {};
   }));
-  std::erase_if(held_released_,
+  std::erase_if(held_erased_,
                 [this](const Digest& chunk) { return named_.contains(chunk) || !Holds(chunk); });
   return {};
 }
 
-Status LogCopy::NoteReleased(const ReleasedPuts& released) const {
+Status LogCopy::NoteErased(const ErasedPuts& erased) const {
   std::set<std::string_view> ids;
-  for (const auto& put : released) ids.insert(put.second);
+  for (const auto& put : erased) ids.insert(put.second);
   std::string lines;
   for (const std::string_view id : ids) lines.append(id).append("\n");
-  if (lines == ContentOrNothing(released_path_)) return {};
-  return lines.empty() ? DeleteDurably(released_path_) : WriteFile(released_path_, lines);
+  if (lines == ContentOrNothing(erased_path_)) return {};
+  return lines.empty() ? DeleteDurably(erased_path_) : WriteFile(erased_path_, lines);
 }
 
-Status LogCopy::LeaveOutReleased() {
-  ASSIGN_OR_RETURN(const std::string lines, ReadFileIfAny(released_path_));
+Status LogCopy::LeaveOutErased() {
+  ASSIGN_OR_RETURN(const std::string lines, ReadFileIfAny(erased_path_));
   if (lines.empty() || Missing().empty()) return {};
-  ReleaseBook book{std::vector<NoteKey>()};
-  RETURN_IF_ERROR(ReadReleases(&book));
-  ReleasedPuts released;
+  ErasureOrders orders{std::vector<NoteKey>()};
+  RETURN_IF_ERROR(ReadErasures(&orders));
+  ErasedPuts erased;
   std::istringstream ids(lines);
   for (std::string id; ids >> id;) {
-    const ReleaseEntry* const entry = book.Find(id);
+    const ErasureEntry* const entry = orders.Find(id);
     if (entry == nullptr) continue;  // an interrupted export has not come to it
-    for (const uint64_t put : entry->order.puts) released.emplace(put, id);
+    for (const uint64_t put : entry->order.puts) erased.emplace(put, id);
   }
-  return LeaveOut(released);
+  return LeaveOut(erased);
 }
 
-Status LogCopy::ReadReleases(ReleaseBook* book) {
-  return ForEachRecord([book](std::string_view frame) -> Status {
+Status LogCopy::ReadErasures(ErasureOrders* orders) {
+  return ForEachRecord([orders](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-    book->Take(record);
+    orders->Take(record);
     return {};
   });
 }
@@ -286,7 +286,7 @@ Result<bool> LogCopy::CheckAgainst(
     }
     return theirs.size() < last;
   }));
-  if (theirs.size() < last) return MoreThanTheNode();
+  if (theirs.size() < last) return CopyAheadOfNode();
   if (same_root) return false;
   // Two logs that share a record share all before it. So either sign shows that the copy is
   // damaged, and that it is not the last copy of another history.
@@ -294,11 +294,11 @@ Result<bool> LogCopy::CheckAgainst(
     return Status(Code::kDiverged, Msg("{} holds another history of the log", {records_.path}),
                   kDamagedHint);
   }
-  RETURN_IF_ERROR(BeginAnew());
+  RETURN_IF_ERROR(BeginAgain());
   return true;
 }
 
-Status LogCopy::BeginAnew() {
+Status LogCopy::BeginAgain() {
   replaced_ = records_.path;
   // An interrupted export may have left a file of this name. It is not opened, because it may be a
   // link.
@@ -336,7 +336,7 @@ Result<bool> LogCopy::BeginWithoutGaps() {
   if (!root_known_ || !CheckEnd().ok()) return false;
   fills_gaps_ = true;
   tree_at_end_ = {};
-  RETURN_IF_ERROR(BeginAnew());
+  RETURN_IF_ERROR(BeginAgain());
   return true;
 }
 
@@ -361,7 +361,7 @@ Status LogCopy::Sync() {
     if (fsync(file->fd.get()) != 0) return SystemError(Msg("sync {}", {file->path}));
   }
   if (!replaced_.empty()) {
-    if (records() < end_records_) return MoreThanTheNode();
+    if (records() < end_records_) return CopyAheadOfNode();
     if (fills_gaps_ && !CheckEnd().ok()) {
       return {Code::kDiverged, Msg("{} holds another history of the log", {replaced_}),
               kDamagedHint};
@@ -397,7 +397,7 @@ Status LogCopy::ReadBack(int64_t now_us) {
   summary.last_leaf = last_leaf_;
   summary.root_known = root_known_;
   summary.gaps = gaps_;
-  summary.released = released_;
+  summary.erased = erased_;
   summary.missing = Missing();
   summary.held.reserve(held_before_.size() + held_.size());
   auto older = held_before_.cbegin();
@@ -438,7 +438,7 @@ Result<std::string> LogCopy::ReadChunk(const Digest& digest) const {
   return Status(Code::kCorrupt, Msg("chunk {} in {} is damaged", {ToHex(digest), chunks_.path}));
 }
 
-Status MoreThanTheNode() {
+Status CopyAheadOfNode() {
   return {
       Code::kPrecondition, Msg("the copy has more records than the node has committed"),
       Msg("use a site that is in sync; if a failover has lost records, use an empty directory")};

@@ -29,8 +29,8 @@
 #include "node/service/fd.h"
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
+#include "replicator/log/erasure_orders.h"
 #include "replicator/log/merkle.h"
-#include "replicator/log/release_book.h"
 
 namespace kembar {
 
@@ -57,17 +57,17 @@ class LogCopy {
 
   // Says that the contents of these puts are gone on purpose, so that they are not missing. It
   // reads the records again, if they are other puts than before.
-  Status LeaveOut(const ReleasedPuts& released);
+  Status LeaveOut(const ErasedPuts& erased);
   // Writes the ids of these orders into LOG.released. One site alone could write any record, so a
   // reader believes no other order.
-  Status NoteReleased(const ReleasedPuts& released) const;
+  Status NoteErased(const ErasedPuts& erased) const;
   // For a reader: if chunks are missing, it leaves out the puts of the orders in LOG.released.
-  Status LeaveOutReleased();
+  Status LeaveOutErased();
   // Gives all records to `orders`.
-  Status ReadReleases(ReleaseBook* book);
-  bool IsLeftOut(uint64_t put) const { return released_.contains(put); }
+  Status ReadErasures(ErasureOrders* orders);
+  bool IsLeftOut(uint64_t put) const { return erased_.contains(put); }
   // The chunks that the copy holds, and that LeaveOut has found to belong to erased puts only.
-  const std::set<Digest>& held_released() const { return held_released_; }
+  const std::set<Digest>& held_erased() const { return held_erased_; }
 
   // Call this before records are added. It compares the records that LOG.end does not vouch for
   // with those of a node. `read` passes the node's frames from an index on, until `each` returns
@@ -126,9 +126,9 @@ class LogCopy {
   Status ReadWhole(bool write);
   Status TakeRecord(std::string_view frame);
   Status TakeGap(std::string_view part);
-  Status BeginAnew();
+  Status BeginAgain();
 
-  std::string end_path_, summary_path_, released_path_;
+  std::string end_path_, summary_path_, erased_path_;
   uint64_t end_records_ = 0;      // the number of records that LOG.end states
   std::string end_root_;          // the Merkle root that LOG.end states
   uint64_t end_format_ = 0;       // the format that LOG.end states; 0: none
@@ -142,14 +142,14 @@ class LogCopy {
   bool root_known_ = true;  // false: the edge of a gap is missing, and the root is not the log's
   bool fills_gaps_ = false;
   std::optional<int64_t> read_whole_us_;
-  std::set<uint64_t> released_;
-  std::set<Digest> held_released_;
+  std::set<uint64_t> erased_;
+  std::set<Digest> held_erased_;
   std::set<Digest> named_;           // after Resume, without those that the copy held already
   std::vector<Digest> held_before_;  // sorted: the chunks that the summary lists
   std::map<Digest, std::pair<uint64_t, size_t>> held_;  // where each chunk begins, and its size
 };
 
 // The error for a node that lacks records of the copy.
-Status MoreThanTheNode();
+Status CopyAheadOfNode();
 
 }  // namespace kembar

@@ -5,23 +5,23 @@
 
 namespace kembar {
 
-uint64_t Commits::CommitIndex(const std::string& log) const {
+uint64_t CommitTracker::CommitIndex(const std::string& log) const {
   const MutexLock lock(&commits_mutex_);
   const auto found = logs_.find(log);
   return found == logs_.end() ? 0 : found->second.commit_index;
 }
 
-bool Commits::Holds(const std::string& log) const {
+bool CommitTracker::Holds(const std::string& log) const {
   const MutexLock lock(&commits_mutex_);
   return logs_.contains(log);
 }
 
-std::vector<std::string> Commits::Logs() const {
+std::vector<std::string> CommitTracker::Logs() const {
   uint64_t seen = 0;
   return LogsSince(&seen);
 }
 
-std::vector<std::string> Commits::LogsSince(uint64_t* seen) const {
+std::vector<std::string> CommitTracker::LogsSince(uint64_t* seen) const {
   const MutexLock lock(&commits_mutex_);
   std::vector<std::string> names;
   if (*seen == changes_) return names;
@@ -32,7 +32,8 @@ std::vector<std::string> Commits::LogsSince(uint64_t* seen) const {
   return names;
 }
 
-uint64_t Commits::WaitCommit(const std::string& log, uint64_t index, std::function<void()> wake) {
+uint64_t CommitTracker::WaitCommit(const std::string& log, uint64_t index,
+                                   std::function<void()> wake) {
   MutexLock lock(&commits_mutex_);
   const auto found = logs_.find(log);
   if (!ended_ && found != logs_.end() && found->second.commit_index <= index) {
@@ -44,12 +45,12 @@ uint64_t Commits::WaitCommit(const std::string& log, uint64_t index, std::functi
   return 0;
 }
 
-void Commits::CancelWait(uint64_t id) {
+void CommitTracker::CancelWait(uint64_t id) {
   const MutexLock lock(&commits_mutex_);
   for (auto& [name, log] : logs_) log.waits.erase(id);
 }
 
-void Commits::Publish(const std::string& log, uint64_t commit_index) {
+void CommitTracker::Publish(const std::string& log, uint64_t commit_index) {
   std::vector<Wait> over;
   MutexLock lock(&commits_mutex_);
   Log& known = logs_[log];
@@ -64,7 +65,7 @@ void Commits::Publish(const std::string& log, uint64_t commit_index) {
   for (const Wait& wait : over) wait.wake();
 }
 
-void Commits::Withdraw(const std::string& log) {
+void CommitTracker::Withdraw(const std::string& log) {
   MutexLock lock(&commits_mutex_);
   const auto removed = logs_.extract(log);
   lock.Unlock();
@@ -72,7 +73,7 @@ void Commits::Withdraw(const std::string& log) {
   for (const auto& [id, wait] : removed.mapped().waits) wait.wake();
 }
 
-void Commits::EndWaits() {
+void CommitTracker::EndWaits() {
   std::map<uint64_t, Wait> all;
   MutexLock lock(&commits_mutex_);
   ended_ = true;

@@ -16,7 +16,7 @@
 
 namespace kembar {
 
-class Commits {
+class CommitTracker {
  public:
   uint64_t CommitIndex(const std::string& log) const;  // 0 for an unknown log
   bool Holds(const std::string& log) const;

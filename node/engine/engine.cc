@@ -9,7 +9,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/check.h"
 #include "replicator/base/utf8.h"
-#include "replicator/log/room_use.h"
+#include "replicator/log/space_use.h"
 #include "replicator/schema/limits.h"
 
 namespace kembar {
@@ -208,7 +208,7 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
       waiter.position = append->position;
       waiter.records = append->drafts.size();
       for (const Draft& draft : append->drafts) waiter.bytes += draft.payload.size();
-      if (!HasRoom(log, waiter.bytes, waiter.records)) {
+      if (!HasSpace(log, waiter.bytes, waiter.records)) {
         return OnReply(log, {.ticket = ticket, .status = QuotaIsMeasured(log)});
       }
     }
@@ -219,10 +219,10 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
 }
 
 // True also for a log that is unknown or refused, because the answer then comes from elsewhere.
-bool Engine::HasRoom(const std::string& log, uint64_t bytes, size_t records) {
+bool Engine::HasSpace(const std::string& log, uint64_t bytes, size_t records) {
   if (options_.quotas == nullptr || pump_.Find(log) == nullptr) return true;
-  return !pump_.RoomOf(log).refused.empty() ||
-         options_.quotas->TakeRecords(log, RoomOfRecords(bytes, records));
+  return !pump_.SpaceOf(log).refused.empty() ||
+         options_.quotas->TakeRecords(log, DiskBytesOfRecords(bytes, records));
 }
 
 Status Engine::Begin(const std::string& log, Event order, Now now) {
@@ -327,8 +327,8 @@ void Engine::SetConnected(const std::string& peer, bool connected) {
   Post([this, peer, connected](Now now) { pump_.SetConnected(peer, connected, now); });
 }
 
-void Engine::NoteLineBusy(LineBusy busy) {
-  Post([this, busy = std::move(busy)](Now now) { pump_.NoteLineBusy(busy, now); });
+void Engine::NoteLinkBusy(LinkBusy busy) {
+  Post([this, busy = std::move(busy)](Now now) { pump_.NoteLinkBusy(busy, now); });
 }
 
 bool Engine::IsStranger(const std::string& peer, const std::string& log) const {
@@ -344,13 +344,13 @@ void Engine::PeerMessage(const std::string& peer, const std::string& log, Messag
       // A node begins to mirror a log only when it receives a primary's heartbeat.
       if (!std::holds_alternative<Heartbeat>(message)) return;
       if (Status status = Join(log, peer, now); !status.ok()) {
-        return ReportRefusal(Refused::kLog, peer, "log " + log + ": " + status.ToString());
+        return ReportRefusal(RefusalKind::kLog, peer, "log " + log + ": " + status.ToString());
       }
       LogInfo("log_joined log={} peer={}", log, peer);
     }
     // The primary sends again what is not acknowledged.
     const auto* const entries = std::get_if<Entries>(&message);
-    if (entries && !HasRoom(log, entries->batch->bytes, entries->batch->frames.size())) return;
+    if (entries && !HasSpace(log, entries->batch->bytes, entries->batch->frames.size())) return;
     pump_.Step(log, Received{peer, std::move(message), late_ms}, now);
   });
 }

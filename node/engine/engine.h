@@ -44,7 +44,7 @@ struct EngineOptions {
   CatchUpReader::IsLostFn is_lost = nullptr;  // null: no peer is told to leave a gap
 };
 
-class Engine final : public Commits, private PumpOwner {
+class Engine final : public CommitTracker, private PumpOwner {
  public:
   using ReplyFn = std::function<void(const Reply&)>;
 
@@ -72,7 +72,7 @@ class Engine final : public Commits, private PumpOwner {
 
   void PeerConnected(const std::string& peer) { SetConnected(peer, true); }
   void PeerDisconnected(const std::string& peer) { SetConnected(peer, false); }
-  void NoteLineBusy(LineBusy busy);
+  void NoteLinkBusy(LinkBusy busy);
   // `late_ms`: see Received.
   void PeerMessage(const std::string& peer, const std::string& log, Message message,
                    int64_t late_ms = 0);
@@ -122,7 +122,7 @@ class Engine final : public Commits, private PumpOwner {
   void Turn();
   Status Begin(const std::string& log, Event order, Now now);  // an append or an operator's order
   Status CheckGone(const std::string& log, Now now) const;
-  bool HasRoom(const std::string& log, uint64_t bytes, size_t records);
+  bool HasSpace(const std::string& log, uint64_t bytes, size_t records);
   Status Join(const std::string& log, const std::string& peer, Now now);
   Result<Statuses> StatusOf(const std::string& log, Now now) const;
   Status WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const;

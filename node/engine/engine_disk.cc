@@ -118,7 +118,7 @@ std::string GroupWriter::error() const {
 
 // ---- Reading -----------------------------------------------------------------------------------
 
-struct CatchUpReader::Room {
+struct CatchUpReader::SendBudget {
   struct Peer {
     size_t held = 0;                            // bytes that were read and are still in memory
     std::vector<Workers::Job> waiting;          // jobs that wait until `held` is lower
@@ -134,19 +134,19 @@ CatchUpReader::CatchUpReader(Store* store, SendToPeer send, DoneFn done, IsLostF
       send_(std::move(send)),
       done_(std::move(done)),
       is_lost_(std::move(is_lost)),
-      room_(std::make_shared<Room>()) {}
+      budget_(std::make_shared<SendBudget>()) {}
 
-void CatchUpReader::Stop() { room_->worker.Stop(); }
+void CatchUpReader::Stop() { budget_->worker.Stop(); }
 
 void CatchUpReader::Submit(const std::string& log, const ReadAndSend& order) {
-  const MutexLock lock(&room_->mutex);
-  const bool is_new = room_->peers[order.peer].orders.insert_or_assign(log, order).second;
-  if (is_new) room_->worker.Run([this, name = order.peer, log] { Serve(name, log); });
+  const MutexLock lock(&budget_->mutex);
+  const bool is_new = budget_->peers[order.peer].orders.insert_or_assign(log, order).second;
+  if (is_new) budget_->worker.Run([this, name = order.peer, log] { Serve(name, log); });
 }
 
 void CatchUpReader::Serve(const std::string& name, const std::string& log) {
-  MutexLock lock(&room_->mutex);
-  Room::Peer& peer = room_->peers[name];  // peers are never erased
+  MutexLock lock(&budget_->mutex);
+  SendBudget::Peer& peer = budget_->peers[name];  // peers are never erased
   if (peer.held >= kPeerBytesMax)
     return peer.waiting.push_back([this, name, log] { Serve(name, log); });
   const ReadAndSend order = std::move(peer.orders.extract(log).mapped());
@@ -159,10 +159,10 @@ void CatchUpReader::Serve(const std::string& name, const std::string& log) {
     lock.Lock();
     peer.held += bytes;
     lock.Unlock();
-    read.entries.claim = std::shared_ptr<void>(nullptr, [room = room_, &peer, bytes](void*) {
-      const MutexLock releasing(&room->mutex);
+    read.entries.claim = std::shared_ptr<void>(nullptr, [budget = budget_, &peer, bytes](void*) {
+      const MutexLock releasing(&budget->mutex);
       peer.held -= bytes;
-      for (Workers::Job& job : std::exchange(peer.waiting, {})) room->worker.Run(std::move(job));
+      for (Workers::Job& job : std::exchange(peer.waiting, {})) budget->worker.Run(std::move(job));
     });
     send_(name, log, std::move(read.entries));
   }

@@ -106,7 +106,7 @@ class CatchUpReader {
   uint64_t bytes() const { return bytes_; }
 
  private:
-  struct Room;  // lives until the last batch is dropped
+  struct SendBudget;  // lives until the last batch is dropped
 
   void Serve(const std::string& name, const std::string& log);
 
@@ -114,7 +114,7 @@ class CatchUpReader {
   const SendToPeer send_;
   const DoneFn done_;
   const IsLostFn is_lost_;
-  const std::shared_ptr<Room> room_;
+  const std::shared_ptr<SendBudget> budget_;
   std::atomic<uint64_t> bytes_{0};
 };
 

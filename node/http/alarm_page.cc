@@ -14,13 +14,13 @@ HttpAnswer RenderAlarm(const HttpQuery& query) {
     return RenderFailure(query, {Code::kNotFound, Msg("There is no alarm with this id.")});
   }
   const std::string title = TextIn(page.language, Msg("Alarm {}", {std::string(info->id)}));
-  ManualWriter writer(ManualWriter::Book::kGuide, &page);
+  ManualWriter writer(ManualWriter::Edition::kGuide, &page);
   writer.Begin(title);
   writer.Title(title);
   page.Paragraph(TextIn(page.language, SentenceWithoutValues(*info)));
-  page.Html("<h2>{}</h2>\n", {page.Say(Words("What it means"))});
+  page.Html("<h2>{}</h2>\n", {page.Say(MsgPattern("What it means"))});
   page.Paragraph(page.Say(info->meaning));
-  page.Html("<h2>{}</h2>\n", {page.Say(Words("What to do"))});
+  page.Html("<h2>{}</h2>\n", {page.Say(MsgPattern("What to do"))});
   const Msg advice = AdviceOf(Alarm{info->condition});
   page.Paragraph(TextIn(page.language, advice));
   LinkToRunbook(RunbookOf({.condition = info->condition}), &page);
@@ -32,7 +32,7 @@ void LinkToAlarm(const Alarm& alarm, HtmlPage* page) {
   page->Html(" ");
   page->Link("/alarm",
              {{"log", page->Asked("log")}, {"id", std::string(InfoOf(alarm.condition).id)}},
-             page->Say(Words("What it means")));
+             page->Say(MsgPattern("What it means")));
 }
 
 }  // namespace kembar

@@ -37,15 +37,16 @@ WebAnswer CommitteePages::Answer(const WebRequest& request) {
 Result<std::optional<Account>> CommitteePages::FindAccount(const std::string& log,
                                                            const std::string& name) const {
   if (std::ranges::count(packages_.catalog->Logs(), log) == 0) return std::optional<Account>();
-  ASSIGN_OR_RETURN(const LogReadContext sight, packages_.catalog->Sight(log));
-  return ReadAccount(sight, name);
+  ASSIGN_OR_RETURN(const LogReadContext context, packages_.catalog->ReadContext(log));
+  return ReadAccount(context, name);
 }
 
 // Settings that cannot be read leave an office the name of its log. Its own pages tell of the
 // fault.
 std::string CommitteePages::OfficeOf(const std::string& log) const {
-  const Result<LogReadContext> sight = packages_.catalog->Sight(log);
-  const Result<PageSettings> settings = sight.ok() ? ReadPageSettings(*sight) : sight.status();
+  const Result<LogReadContext> context = packages_.catalog->ReadContext(log);
+  const Result<PageSettings> settings =
+      context.ok() ? ReadPageSettings(*context) : context.status();
   return settings.ok() && !settings->office.empty() ? settings->office : SiteName(log);
 }
 
@@ -73,8 +74,8 @@ Result<bool> CommitteePages::IsRight(const std::string& typed, const PasswordHas
 
 Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
   if (request.post && request.from_other_site) {
-    ReportRefusal(Refused::kHttp, request.address, "another site has sent the form");
-    return LoginForm(request, 403, Words("Log in on this page."));
+    ReportRefusal(RefusalKind::kHttp, request.address, "another site has sent the form");
+    return LoginForm(request, 403, MsgPattern("Log in on this page."));
   }
   const auto cookie = request.cookies.find(cookie_);
   const std::string secret = cookie == request.cookies.end() ? "" : cookie->second;
@@ -108,10 +109,10 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   // A new password has a new salt, so it ends a lockout.
   const std::string who = log + "/" + name + "/" + ToHex(stored.salt);
   if (const int64_t wait_ms = attempts_.Begin(who, request.address, MonoMs()); wait_ms > 0) {
-    ReportRefusal(Refused::kHttp, request.address, "too many wrong passwords");
-    WebAnswer refused =
-        LoginForm(request, 429, Words("There were too many wrong attempts. Try again in {} min."),
-                  {std::to_string((wait_ms + 59'999) / 60'000)});
+    ReportRefusal(RefusalKind::kHttp, request.address, "too many wrong passwords");
+    WebAnswer refused = LoginForm(
+        request, 429, MsgPattern("There were too many wrong attempts. Try again in {} min."),
+        {std::to_string((wait_ms + 59'999) / 60'000)});
     refused.headers["Retry-After"] = std::to_string((wait_ms + 999) / 1'000);
     return refused;
   }
@@ -119,13 +120,14 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   if (!account || !right) {
     // What was typed as an unknown name may be a password.
     ReportRefusal(
-        Refused::kHttp, request.address,
+        RefusalKind::kHttp, request.address,
         account ? "a wrong password for " + log + "/" + name : "a login with an unknown name");
     return LoginForm(
         request, 403,
         logs.size() > 1
-            ? Words("Several offices have this name. Ask the IT staff for the short name of yours.")
-            : Words("The name or the password is wrong."));
+            ? MsgPattern(
+                  "Several offices have this name. Ask the IT staff for the short name of yours.")
+            : MsgPattern("The name or the password is wrong."));
   }
   attempts_.Succeed(who, request.address);
   LogInfo("page_login log={} account={} from={}", log, name, request.address);
@@ -134,15 +136,17 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   return BackToPage(request, cookie_ + "=" + secret + kCookieRules);
 }
 
-WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const Words& trouble,
+WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status,
+                                    const MsgPattern& trouble,
                                     const std::vector<std::string>& values) const {
   HtmlPage page(request.query, WallUs());
-  page.Head(page.Say(Words("Log in to Kembar")));
-  page.Html("<main class=login><h1>{}</h1>\n", {page.Say(Words("Log in to Kembar"))});
+  page.Head(page.Say(MsgPattern("Log in to Kembar")));
+  page.Html("<main class=login><h1>{}</h1>\n", {page.Say(MsgPattern("Log in to Kembar"))});
   // A hub does not tell strangers which offices it has.
   const std::vector<std::string> logs = packages_.catalog->Logs();
   if (logs.size() == 1) page.Html("<h2>{}</h2>\n", {OfficeOf(logs.front())});
-  page.Paragraph(page.Say(Words("See whether your tender packages are complete at both sites.")));
+  page.Paragraph(
+      page.Say(MsgPattern("See whether your tender packages are complete at both sites.")));
   if (!trouble.english.empty()) {
     page.Html("<p role=alert>");
     page.State(Severity::kCritical, page.Say(trouble, values));
@@ -154,16 +158,17 @@ WebAnswer CommitteePages::LoginForm(const WebRequest& request, int status, const
       R"(<label>{}<input name={} value="{}" required autocapitalize=none {}></label>)";
   if (logs.size() > 1) {
     const std::string office = Parameter(request.form, "office");
-    page.Html(kField, {page.Say(Words("Office")), "office",
+    page.Html(kField, {page.Say(MsgPattern("Office")), "office",
                        office.empty() ? page.Asked("log") : office, ""});
   }
-  page.Html(kField, {page.Say(Words("Name")), "name", Parameter(request.form, "name"),
+  page.Html(kField, {page.Say(MsgPattern("Name")), "name", Parameter(request.form, "name"),
                      "autocomplete=username"});
-  page.Html(kField, {page.Say(Words("Password")), "password", "",
+  page.Html(kField, {page.Say(MsgPattern("Password")), "password", "",
                      "type=password autocomplete=current-password"});
-  page.Html("<button>{}</button></form>\n<small>{}</small>\n",
-            {page.Say(Words("Log in")),
-             page.Say(Words("The IT staff of the LPSE give you an account, or a new password."))});
+  page.Html(
+      "<button>{}</button></form>\n<small>{}</small>\n",
+      {page.Say(MsgPattern("Log in")),
+       page.Say(MsgPattern("The IT staff of the LPSE give you an account, or a new password."))});
   WebAnswer answer{page.End()};
   answer.status = status;
   return answer;

@@ -39,7 +39,7 @@ class CommitteePages {
   Result<bool> IsRight(const std::string& typed, const PasswordHash& stored);
   Result<WebAnswer> Route(const WebRequest& request);
   Result<WebAnswer> LogIn(const WebRequest& request);
-  WebAnswer LoginForm(const WebRequest& request, int status, const Words& trouble,
+  WebAnswer LoginForm(const WebRequest& request, int status, const MsgPattern& trouble,
                       const std::vector<std::string>& values = {}) const;
   WebAnswer ShowTo(const std::string& log, const Account& account, const WebRequest& request) const;
 

@@ -9,11 +9,11 @@
 
 namespace kembar {
 
-std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Wording& wording,
+std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const PageWording& wording,
                                              const PackageHistory& history,
                                              const std::vector<ShownDocument>& documents) {
-  constexpr Words kEnds[] = {Words("Replaced at {}"), Words("Deleted at {}"),
-                             Words("Left the package at {}")};
+  constexpr MsgPattern kEnds[] = {MsgPattern("Replaced at {}"), MsgPattern("Deleted at {}"),
+                                  MsgPattern("Left the package at {}")};
   std::vector<ShownFormerFile> shown;
   for (FormerFile file : history.former) {
     const auto now = std::ranges::find(documents, file.newest, &ShownDocument::index);
@@ -22,13 +22,14 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Word
     named.foreign =
         !access.reader.SeesAll() && (file.shared || (now != documents.end() && now->foreign));
     ShownFormerFile& one = shown.emplace_back();
-    one.name = access.HidesNames() && named.unnamed == 0 ? wording.Say(Words("An earlier document"))
-                                                         : wording.DocumentName(named);
+    one.name = access.HidesNames() && named.unnamed == 0
+                   ? wording.Say(MsgPattern("An earlier document"))
+                   : wording.DocumentName(named);
     one.end =
-        wording.Say(kEnds[static_cast<size_t>(file.end)], {wording.DatedMoment(file.ended_us)});
+        wording.Say(kEnds[static_cast<size_t>(file.end)], {wording.DatedTimestamp(file.ended_us)});
     if (named.foreign) file = {.item = "", .end = file.end, .ended_us = file.ended_us};
     if (file.sha256 != Digest{}) {
-      one.received = wording.DatedMoment(file.received_us);
+      one.received = wording.DatedTimestamp(file.received_us);
       one.size = BytesText(file.size, wording.language);
       one.sha256 = ToHex(file.sha256);
     }
@@ -40,16 +41,17 @@ std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Word
   return shown;
 }
 
-std::string ReplacedSentence(const Wording& wording, const std::vector<ShownFormerFile>& files) {
+std::string ReplacedSentence(const PageWording& wording,
+                             const std::vector<ShownFormerFile>& files) {
   const auto is_replaced = [](const auto& one) {
     return one.file.end == FormerFile::End::kReplaced;
   };
   const auto last = std::ranges::find_if(files, is_replaced);
   if (last == files.end()) return {};
   return wording.Say(
-      Words("A document was replaced {} {time|times}, last at {}."),
+      MsgPattern("A document was replaced {} {time|times}, last at {}."),
       {wording.Number(static_cast<uint64_t>(std::ranges::count_if(files, is_replaced))),
-       wording.DatedMoment(last->file.ended_us)});
+       wording.DatedTimestamp(last->file.ended_us)});
 }
 
 }  // namespace kembar

@@ -19,10 +19,10 @@ struct ShownFormerFile {
 };
 
 // The one that ended last comes first. `documents` are those that the package has now.
-std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const Wording& wording,
+std::vector<ShownFormerFile> ShowFormerFiles(const LogAccess& access, const PageWording& wording,
                                              const PackageHistory& history,
                                              const std::vector<ShownDocument>& documents);
 // Says how often a document was replaced; empty: never.
-std::string ReplacedSentence(const Wording& wording, const std::vector<ShownFormerFile>& files);
+std::string ReplacedSentence(const PageWording& wording, const std::vector<ShownFormerFile>& files);
 
 }  // namespace kembar

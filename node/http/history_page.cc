@@ -7,7 +7,7 @@
 #include <cmath>
 #include <vector>
 
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
@@ -20,7 +20,7 @@ namespace {
 
 constexpr int64_t kPlotTopMs = 86'400'000;  // longer delays are clipped
 constexpr int64_t kDaysOfStrip = 30;
-constexpr int64_t kLineLateMs = 60'000;
+constexpr int64_t kLinkLateMs = 60'000;
 constexpr int64_t kSourceLateMs = 600'000;  // where the configuration sets no limit
 constexpr int64_t kQuarterHourUs = kOneDay.slot_s * 1'000'000;
 
@@ -96,7 +96,7 @@ class DayStrip {
   int64_t fine_us() const { return fine_us_; }
   int64_t troubled_us() const { return troubled_us_; }
 
-  void Write(const Words& name, const std::string& summary) const {
+  void Write(const MsgPattern& name, const std::string& summary) const {
     std::string flat, fine, troubled, missing;
     for (size_t i = 0; i < days_.size(); ++i) {
       const Day& day = days_[i];
@@ -142,13 +142,13 @@ class DayStrip {
 struct RowRemarks {
   std::string present = {};
   bool troubled = false;  // the present is trouble
-  std::string past = {};
+  std::string earlier = {};
 };
 
 RowRemarks LinkRemarks(const NodeSnapshot& node, const std::string& log, const HtmlPage& page) {
   const std::vector<SiteContact> sites = SiteContacts(node, node.logs.at(log));
   if (sites.empty() || std::ranges::any_of(sites, &SiteContact::responds)) return {};
-  return {page.Say(Words("no contact now")), true};
+  return {page.Say(MsgPattern("no contact now")), true};
 }
 
 RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, const HtmlPage& page) {
@@ -159,15 +159,16 @@ RowRemarks PresentRecording(const LogFacts& log, const LogVerdict& verdict, cons
   if (worst == log.proof.captures.end()) return {};
   const RecordingState state = RecordingStateOf(*worst);
   if (state == kInterrupted)
-    return {page.Say(Words("confirmed only up to {}"), {page.Moment(worst->time_us)}), true};
-  if (state == kNoRecoveryPoint) return {page.Say(Words("no recovery point is known"))};
-  if (!TakesRecords(log.state)) return {page.Say(Words("nothing is confirmed now")), true};
+    return {page.Say(MsgPattern("confirmed only up to {}"), {page.Timestamp(worst->time_us)}),
+            true};
+  if (state == kNoRecoveryPoint) return {page.Say(MsgPattern("no recovery point is known"))};
+  if (!TakesRecords(log.state)) return {page.Say(MsgPattern("nothing is confirmed now")), true};
   const auto is_fault = [](const Alarm& alarm) {
     return MeansDataIsLacking(alarm.condition) && !IsBacklog(alarm.cause);
   };
   if (std::ranges::any_of(verdict.reasons, is_fault))
-    return {page.Say(Words("an alarm is open")), true};
-  return {state == kBacklog ? page.Say(Words("uploads have a backlog now")) : ""};
+    return {page.Say(MsgPattern("an alarm is open")), true};
+  return {state == kBacklog ? page.Say(MsgPattern("uploads have a backlog now")) : ""};
 }
 
 RowRemarks RecordingRemarks(const NodeSnapshot& node, const std::string& log,
@@ -178,12 +179,12 @@ RowRemarks RecordingRemarks(const NodeSnapshot& node, const std::string& log,
   for (const MeasuredSlot& slot : slots) {
     if (slot.longest_ms <= late_ms) continue;
     const int64_t time_us = page.now_us - (slots.back().begin_us - slot.begin_us);
-    remarks.past = page.Say(Words("last backlog of uploads on {}"), {page.Day(time_us)});
+    remarks.earlier = page.Say(MsgPattern("last backlog of uploads on {}"), {page.Day(time_us)});
   }
   return remarks;
 }
 
-void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, const Words& name,
+void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, const MsgPattern& name,
                    const RowRemarks& remarks, HtmlPage* page) {
   DayStrip strip(page);
   int64_t first_us = 0, missing_us = 0, last_missing_us = 0;
@@ -199,43 +200,47 @@ void StripOfDelays(const std::vector<MeasuredSlot>& slots, int64_t late_ms, cons
   }
   // A log without a source or without a second site never has this delay.
   if (first_us == 0 && remarks.present.empty())
-    return DayStrip(page).Write(name, page->Say(Words("nothing is known")));
+    return DayStrip(page).Write(name, page->Say(MsgPattern("nothing is known")));
   std::vector<std::string> findings;
   if (!remarks.present.empty()) findings.push_back(remarks.present);
   if (strip.troubled_us() != 0) {
-    findings.push_back(page->Say(Words("last trouble on {}"), {page->Day(strip.troubled_us())}));
+    findings.push_back(
+        page->Say(MsgPattern("last trouble on {}"), {page->Day(strip.troubled_us())}));
   }
   if (missing_us != 0) {
-    findings.push_back(page->Say(Words("no data for {} in total, last on {}"),
+    findings.push_back(page->Say(MsgPattern("no data for {} in total, last on {}"),
                                  {page->Duration(missing_us / 1'000), page->Day(last_missing_us)}));
   }
   if (findings.empty()) {
     findings.push_back(slots.front().longest_ms >= 0
-                           ? page->Say(Words("no trouble"))
-                           : page->Say(Words("no trouble since {}"), {page->Day(first_us)}));
+                           ? page->Say(MsgPattern("no trouble"))
+                           : page->Say(MsgPattern("no trouble since {}"), {page->Day(first_us)}));
   }
-  if (!remarks.past.empty()) findings.push_back(remarks.past);
+  if (!remarks.earlier.empty()) findings.push_back(remarks.earlier);
   if (remarks.troubled) strip.Note(page->now_us, /*fine=*/false);
   strip.Write(name, Join(findings, "; "));
 }
 
 // A check says nothing about the days without one, so the summary names a date.
-void StripOfChecks(const LogAccess& access, const char* prefix, const Words& name, HtmlPage* page) {
-  const auto checks = ReadPastChecks(*access.sight.store, access.log(), access.sight.scope.as_of,
-                                     prefix, page->now_us - kDaysOfStrip * kDayUs);
-  if (!checks.ok()) return page->Paragraph(page->Say(FailureWords(checks.status())));
+void StripOfChecks(const LogAccess& access, const char* prefix, const MsgPattern& name,
+                   HtmlPage* page) {
+  const auto checks =
+      ReadPastChecks(*access.context.store, access.log(), access.context.scope.as_of, prefix,
+                     page->now_us - kDaysOfStrip * kDayUs);
+  if (!checks.ok()) return page->Paragraph(page->Say(FailurePattern(checks.status())));
   DayStrip strip(page);
   for (const PastCheck& check : *checks) strip.Note(check.time_us, check.passed);
   std::vector<std::string> findings;
   if (strip.troubled_us() != 0) {
-    findings.push_back(page->Say(Words("last trouble on {}"), {page->Day(strip.troubled_us())}));
+    findings.push_back(
+        page->Say(MsgPattern("last trouble on {}"), {page->Day(strip.troubled_us())}));
   }
   if (strip.fine_us() != 0) {
-    findings.push_back(page->Say(Words("last passed on {}"), {page->Day(strip.fine_us())}));
+    findings.push_back(page->Say(MsgPattern("last passed on {}"), {page->Day(strip.fine_us())}));
   }
-  if (findings.empty()) findings.push_back(page->Say(Words("none in these 30 days")));
+  if (findings.empty()) findings.push_back(page->Say(MsgPattern("none in these 30 days")));
   const bool sample = std::ranges::any_of(*checks, &PastCheck::sample);
-  strip.Write(sample ? Words("Restore drill, with samples of the files") : name,
+  strip.Write(sample ? MsgPattern("Restore drill, with samples of the files") : name,
               Join(findings, "; "));
 }
 
@@ -244,18 +249,18 @@ void StripOfChecks(const LogAccess& access, const char* prefix, const Words& nam
 void MonthSection(const NodeSnapshot& node, const std::string& log, const LogVerdict& verdict,
                   const LogAccess* access, HtmlPage* page) {
   if (node.delays == nullptr) return;
-  page->Section(Words("Last 30 days"),
-                page->Say(Words("One bar is one day. A high bar means trouble.")) + " " +
-                    page->Say(Words("An outline means missing data.")));
+  page->Section(MsgPattern("Last 30 days"),
+                page->Say(MsgPattern("One bar is one day. A high bar means trouble.")) + " " +
+                    page->Say(MsgPattern("An outline means missing data.")));
   const int64_t late_ms = node.source_silence_ms > 0 ? node.source_silence_ms / 3 : kSourceLateMs;
-  StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLineLateMs,
-                Words("Network between the sites"), LinkRemarks(node, log, *page), page);
+  StripOfDelays(MeasuredSlots(node, log, kOneMonth, kLinkDelay), kLinkLateMs,
+                MsgPattern("Network between the sites"), LinkRemarks(node, log, *page), page);
   StripOfDelays(MeasuredSlots(node, log, kOneMonth, kSourceDelay), late_ms,
-                Words("Recording of SPSE"), RecordingRemarks(node, log, verdict, late_ms, *page),
-                page);
+                MsgPattern("Recording of SPSE"),
+                RecordingRemarks(node, log, verdict, late_ms, *page), page);
   if (access != nullptr && access->reader.SeesAll()) {
-    StripOfChecks(*access, kAuditPrefix, Words("Audit of the content"), page);
-    StripOfChecks(*access, kDrillPrefix, Words("Restore drill"), page);
+    StripOfChecks(*access, kAuditPrefix, MsgPattern("Audit of the content"), page);
+    StripOfChecks(*access, kDrillPrefix, MsgPattern("Restore drill"), page);
   }
   page->EndSection();
 }
@@ -276,21 +281,22 @@ void DaySection(const NodeSnapshot& node, const std::string& log, HtmlPage* page
     missing_us += slots[i].missing_us;
   }
   const auto ago = [page](int64_t count) {
-    if (count == 0) return page->Say(Words("now"));
-    return page->Say(Words("{} ago"), {page->Duration(count * kOneDay.slot_s * 1'000)});
+    if (count == 0) return page->Say(MsgPattern("now"));
+    return page->Say(MsgPattern("{} ago"), {page->Duration(count * kOneDay.slot_s * 1'000)});
   };
   const auto longest = std::ranges::max_element(slots, {}, &MeasuredSlot::longest_ms);
-  std::string summary = page->Say(Words("Nothing is known yet."));
+  std::string summary = page->Say(MsgPattern("Nothing is known yet."));
   if (longest->longest_ms >= 0) {
     const std::string delay = page->Duration(longest->longest_ms),
                       when = ago(slots.end() - longest - 1);
     summary =
         missing_us == 0
-            ? page->Say(Words("At most {}, {}."), {delay, when})
-            : page->Say(Words("No data for {} (shaded). The longest measured delay was {}, {}."),
-                        {page->Duration(missing_us / 1'000), delay, when});
+            ? page->Say(MsgPattern("At most {}, {}."), {delay, when})
+            : page->Say(
+                  MsgPattern("No data for {} (shaded). The longest measured delay was {}, {}."),
+                  {page->Duration(missing_us / 1'000), delay, when});
   }
-  page->Section(Words("Delay to the other site, last 24 hours"), summary);
+  page->Section(MsgPattern("Delay to the other site, last 24 hours"), summary);
   page->Html(R"(<figure><svg class=plot aria-hidden=true><svg preserveAspectRatio=none )"
              R"(viewBox="0 0 {} 100"><path class=gap d="{}"/><path d="{}"/></svg>)",
              {std::to_string(slots.size()), gaps, bars});
@@ -308,7 +314,7 @@ bool LinkHasTroubleOrGapAfter(const NodeSnapshot& node, const std::string& log, 
   if (node.delays == nullptr) return false;
   const auto is_later = [time_us](const MeasuredSlot& slot) {
     return slot.last_missing_us > time_us ||
-           (slot.longest_ms > kLineLateMs && slot.begin_us > time_us);
+           (slot.longest_ms > kLinkLateMs && slot.begin_us > time_us);
   };
   return std::ranges::any_of(MeasuredSlots(node, log, kOneMonth, kLinkDelay), is_later);
 }

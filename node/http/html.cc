@@ -26,12 +26,10 @@ std::string ShapeOf(Severity severity) {
 
 // The class that gives a state its colour, and the path of its icon.
 struct StateMark {
-  std::string look, shape;
+  std::string css_class, shape;
 };
 
-StateMark MarkOfSeverity(Severity severity) {
-  return {LookOfSeverity(severity), ShapeOf(severity)};
-}
+StateMark MarkOfSeverity(Severity severity) { return {CssClassOf(severity), ShapeOf(severity)}; }
 
 // The icon is an hourglass.
 StateMark MarkOfArrival() {
@@ -61,7 +59,7 @@ void AddWithAmounts(std::string_view text, HtmlPage* page) {
 
 void AddVerdict(const StateMark& mark, const std::string& word, const std::string& sentence,
                 HtmlPage* page) {
-  page->Html(R"(<section class="verdict {}"><span class=state>)", {mark.look});
+  page->Html(R"(<section class="verdict {}"><span class=state>)", {mark.css_class});
   page->Html(kIcon, {mark.shape});
   page->Html("{}</span>\n<h2>", {word});
   AddWithAmounts(sentence, page);
@@ -69,7 +67,7 @@ void AddVerdict(const StateMark& mark, const std::string& word, const std::strin
 }
 
 void AddState(const StateMark& mark, const std::string& text, HtmlPage* page) {
-  page->Html(R"(<span class="state {}">)", {mark.look});
+  page->Html(R"(<span class="state {}">)", {mark.css_class});
   page->Html(kIcon, {mark.shape});
   page->Html("{}</span>", {text});
 }
@@ -109,7 +107,7 @@ std::string PageUrl(const std::string& path, const HttpQuery& query) {
   return url + "lang=" + CodeOf(LanguageOfQuery(query));
 }
 
-std::string LookOfSeverity(Severity severity) {
+std::string CssClassOf(Severity severity) {
   if (severity == Severity::kOk) return "ok";
   return severity == Severity::kWarning ? "warn" : "bad";
 }
@@ -130,17 +128,17 @@ void HtmlPage::ReloadSoon() {
 }
 
 void HtmlPage::Begin(Severity worst, const std::string& title, const std::string& below,
-                     const Words& search, const std::string& log) {
+                     const MsgPattern& search, const std::string& log) {
   Head(SeverityWord(worst, language) + ": " + title);
   Html("<header><div><h1>{}</h1><p class=dim>{}</p></div>\n", {title, below});
   if (!search.english.empty()) {
     Html(R"(<form role=search action="./"><label>{}<input type=search name=q value="{}"></label>)",
          {Say(search), Asked("q")});
     KeepInForm(log);
-    Html("<button>{}</button></form>", {Say(Words("Search"))});
+    Html("<button>{}</button></form>", {Say(MsgPattern("Search"))});
   }
   Html("</header>\n<p class=old role=status>{}</p>\n<main>\n",
-       {Say(Words(
+       {Say(MsgPattern(
            "This page is more than 5 minutes old. Load it again before you decide anything."))});
 }
 
@@ -154,13 +152,13 @@ HttpAnswer HtmlPage::End(const std::string& facts, const Account* account) {
   Link("", other, english ? "Bahasa Indonesia" : "English");
   if (account != nullptr) {
     Html(R"(<form method=post action="{}"><button>{}</button></form>)",
-         {Url("/logout", {}), Say(Words("Log out ({})"), {account->name})});
+         {Url("/logout", {}), Say(MsgPattern("Log out ({})"), {account->name})});
   }
   Html("</footer></body></html>\n");
   return {.body = std::move(out_), .type = "text/html; charset=utf-8"};
 }
 
-void HtmlPage::Section(const Words& heading, const std::string& below) {
+void HtmlPage::Section(const MsgPattern& heading, const std::string& below) {
   Html("<section class=part><h2>{}</h2>\n", {Say(heading)});
   if (below.empty()) return;
   Html("<small>");
@@ -196,19 +194,19 @@ void HtmlPage::Arriving(const std::string& text) { AddState(MarkOfArrival(), tex
 
 void HtmlPage::Calls(const std::vector<std::string>& calls) {
   if (calls.empty()) {
-    return Paragraph(Say(Words("Tell the IT staff of the LPSE.")));
+    return Paragraph(Say(MsgPattern("Tell the IT staff of the LPSE.")));
   }
   for (const std::string& call : calls) {
     // The telephone number is what the text ends with.
-    const size_t words = call.find_last_not_of("0123456789+-() ") + 1;
-    const size_t begin = std::min(call.find_first_not_of("- ", words), call.size());
+    const size_t text_end = call.find_last_not_of("0123456789+-() ") + 1;
+    const size_t begin = std::min(call.find_first_not_of("- ", text_end), call.size());
     std::string number = call.substr(begin);
     std::erase_if(number, [](char c) { return c != '+' && (c < '0' || c > '9'); });
     if (number.size() < kTelephoneDigitsMin) {
-      Paragraph(Say(Words("Call: ")) + call);
+      Paragraph(Say(MsgPattern("Call: ")) + call);
     } else {
       Html("<p>{}<a href=\"tel:{}\">{}</a></p>\n",
-           {Say(Words("Call: ")) + call.substr(0, begin), number, call.substr(begin)});
+           {Say(MsgPattern("Call: ")) + call.substr(0, begin), number, call.substr(begin)});
     }
   }
 }
@@ -227,9 +225,9 @@ void HtmlPage::KeepInForm(const std::string& log) {
   Html("<input type=hidden name=lang value={}>", {CodeOf(language)});
 }
 
-void HtmlPage::BeginTable(const std::vector<Words>& headings) {
+void HtmlPage::BeginTable(const std::vector<MsgPattern>& headings) {
   Html("<table><thead><tr>");
-  for (const Words& heading : headings) {
+  for (const MsgPattern& heading : headings) {
     const bool number = heading.english.starts_with('#');
     const std::string text = Say(heading);
     Html(number ? "<th scope=col class=n>{}" : "<th scope=col>{}",

@@ -29,13 +29,13 @@ std::string PageUrl(const std::string& path, const HttpQuery& query);
 Language LanguageOfQuery(const HttpQuery& query);
 
 // The class that gives an element the colour of a state: "ok", "warn" or "bad".
-std::string LookOfSeverity(Severity severity);
+std::string CssClassOf(Severity severity);
 std::string_view PageStyle();
 
-class HtmlPage : public Wording {
+class HtmlPage : public PageWording {
  public:
   HtmlPage(const HttpQuery& query, int64_t now)
-      : Wording(LanguageOfQuery(query), now), query_(query) {}
+      : PageWording(LanguageOfQuery(query), now), query_(query) {}
 
   std::string Asked(const std::string& name) const { return Parameter(query_, name); }
 
@@ -44,7 +44,7 @@ class HtmlPage : public Wording {
   // Begins a page that shows a state: its title with the worst severity, a line below it, and a
   // field that searches in `log`. Without `search`, there is no such field.
   void Begin(Severity worst, const std::string& title, const std::string& below,
-             const Words& search = {}, const std::string& log = {});
+             const MsgPattern& search = {}, const std::string& log = {});
   // Makes the browser load the page again after a few seconds. Call it after Head or Begin.
   void ReloadSoon();
   // Ends the page with a line of facts and with links. `account`: who can log out; may be null.
@@ -55,11 +55,13 @@ class HtmlPage : public Wording {
   // Adds HTML as it is: what a library has made of our own Markdown, or text that is escaped.
   void Trusted(std::string_view html) { out_ += html; }
   // Begins a section. It must be closed with EndSection.
-  void Section(const Words& heading, const std::string& below = {});
+  void Section(const MsgPattern& heading, const std::string& below = {});
   void EndSection() { Html("</section>\n"); }
-  // Begins a part that is closed until the reader opens it. It must be ended with EndFold.
-  void Fold(const std::string& summary) { Html("<details><summary>{}</summary>\n", {summary}); }
-  void EndFold() { Html("</details>\n"); }
+  // Begins a part that is closed until the reader opens it. It must be ended with EndDetails.
+  void BeginDetails(const std::string& summary) {
+    Html("<details><summary>{}</summary>\n", {summary});
+  }
+  void EndDetails() { Html("</details>\n"); }
   void Paragraph(const std::string& text);  // an empty text adds nothing
   // Begins the most prominent part of the page: a word and a sentence. EndSection ends it.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence);
@@ -79,7 +81,7 @@ class HtmlPage : public Wording {
   void KeepInForm(const std::string& log);
   // A leading '#' in the English heading marks a column of numbers. Their cells have the class "n".
   // Cells of the class "wide" are left out on phones, where headings have no space.
-  void BeginTable(const std::vector<Words>& headings);
+  void BeginTable(const std::vector<MsgPattern>& headings);
 
  private:
   const HttpQuery query_;

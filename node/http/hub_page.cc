@@ -46,9 +46,9 @@ class HubPage : HtmlPage {
   HttpAnswer Write() {
     Severity worst = offices_.empty() ? Severity::kWarning : offices_.front().verdict.severity;
     worst = std::min(worst, WorstOf(own_alarms_), IsWorse);
-    Begin(worst, Say(Words("Kembar at {}"), {SiteName(node_.node)}),
-          Say(Words("As of {}"), {DatedMoment(now_us)}),
-          offices_.empty() ? Words() : Words("Name of an office"));
+    Begin(worst, Say(MsgPattern("Kembar at {}"), {SiteName(node_.node)}),
+          Say(MsgPattern("As of {}"), {DatedTimestamp(now_us)}),
+          offices_.empty() ? MsgPattern() : MsgPattern("Name of an office"));
     ReadCountsAndValues();
     HubVerdict(worst);
     SituationFacts own;
@@ -60,15 +60,16 @@ class HubPage : HtmlPage {
     });
     ActionSection();
     if (!node_.logs.empty()) GridSection();
-    return End(NodeLine(node_, *this) + " · " +
-               Say(Words("{} free on the disk"), {BytesText(node_.disk_free_bytes, language)}));
+    return End(
+        NodeLine(node_, *this) + " · " +
+        Say(MsgPattern("{} free on the disk"), {BytesText(node_.disk_free_bytes, language)}));
   }
 
  private:
   Result<SharedTenders> TendersOf(const std::string& log, int64_t wait_ms) const {
-    const LogReadContext sight = reader_.catalog->Sight(log, node_.logs.at(log));
-    ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
-    return reader_.catalog->Current(sight, settings, wait_ms);
+    const LogReadContext context = reader_.catalog->ReadContext(log, node_.logs.at(log));
+    ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context));
+    return reader_.catalog->Current(context, settings, wait_ms);
   }
 
   // At stake are the incomplete packages if these are the trouble, and otherwise the open tenders.
@@ -109,30 +110,32 @@ class HubPage : HtmlPage {
       all = {all.packages + office.stake->packages, AddDecimals(all.value, office.stake->value),
              all.without_value + office.stake->without_value};
     }
-    const std::string count = Count(offices_.size(), Words("{office|offices}"));
+    const std::string count = Count(offices_.size(), MsgPattern("{office|offices}"));
     std::string sentence =
-        Say(Words("Of {}, {} critical and {} in need of a look."),
+        Say(MsgPattern("Of {}, {} critical and {} in need of a look."),
             {count, Number(critical), Number(offices_.size() - critical - safe)});
-    if (safe == offices_.size()) sentence = Say(Words("All {} are safe."), {count});
+    if (safe == offices_.size()) sentence = Say(MsgPattern("All {} are safe."), {count});
     if (offices_.empty()) {
-      sentence = Say(Words("This server does not hold a log yet."));
+      sentence = Say(MsgPattern("This server does not hold a log yet."));
     }
     Verdict(worst, SeverityWord(worst, language), sentence);
     if (all.packages > 0) {
-      Paragraph(SayWorth(
-          known ? Words("At stake: {} worth {}.") : Words("At stake: at least {} worth {}."),
-          known ? Words("At stake: {}.") : Words("At stake: at least {}."), Packages(all.packages),
-          all));
+      Paragraph(SayWorth(known ? MsgPattern("At stake: {} worth {}.")
+                               : MsgPattern("At stake: at least {} worth {}."),
+                         known ? MsgPattern("At stake: {}.") : MsgPattern("At stake: at least {}."),
+                         Packages(all.packages), all));
     }
     EndSection();
   }
 
   void ActionSection() {
     if (offices_.empty() || offices_.front().verdict.safe) return;
-    Section(Words("In need of action"),
-            Say(Words("The worst first. At stake are the incomplete packages, or the open tenders; "
-                      "without any schedule, all packages.")));
-    BeginTable({Words("Office"), Words("State"), Words("#Safe until"), Words("#At stake")});
+    Section(MsgPattern("In need of action"),
+            Say(MsgPattern(
+                "The worst first. At stake are the incomplete packages, or the open tenders; "
+                "without any schedule, all packages.")));
+    BeginTable({MsgPattern("Office"), MsgPattern("State"), MsgPattern("#Safe until"),
+                MsgPattern("#At stake")});
     for (size_t i = 0; i < std::min(offices_.size(), kOfficesInTable); ++i) {
       const HubOffice& office = offices_[i];
       const LogVerdict& verdict = office.verdict;
@@ -144,7 +147,7 @@ class HubPage : HtmlPage {
       const bool any = office.stake && office.stake->packages > 0;
       Html(
           "<td class=n>{}<td class=n>{}<small>{}</small>",
-          {verdict.safe_until_us == 0 ? "–" : Moment(verdict.safe_until_us),
+          {verdict.safe_until_us == 0 ? "–" : Timestamp(verdict.safe_until_us),
            office.stake ? Worth(*office.stake) : "?", any ? Packages(office.stake->packages) : ""});
     }
     Html("</table>\n");
@@ -152,16 +155,17 @@ class HubPage : HtmlPage {
   }
 
   void GridSection() {
-    Section(Words("All offices"),
-            Say(Words("The number is the age of the newest data that is proven at a mirror site. "
-                      "An office without a sign is safe.")));
+    Section(
+        MsgPattern("All offices"),
+        Say(MsgPattern("The number is the age of the newest data that is proven at a mirror site. "
+                       "An office without a sign is safe.")));
     Html("<nav>");
-    for (const auto& [sort, words] :
-         {std::pair("", Words("Worst first")), std::pair("name", Words("By name"))}) {
+    for (const auto& [sort, pattern] :
+         {std::pair("", MsgPattern("Worst first")), std::pair("name", MsgPattern("By name"))}) {
       if (Asked("sort") == sort) {
-        Html("<span aria-current=page>{}</span>", {Say(words)});
+        Html("<span aria-current=page>{}</span>", {Say(pattern)});
       } else {
-        Link("./", {{"q", Asked("q")}, {"sort", sort}}, Say(words));
+        Link("./", {{"q", Asked("q")}, {"sort", sort}}, Say(pattern));
       }
     }
     Html("</nav>\n<div class=grid>");
@@ -169,7 +173,7 @@ class HubPage : HtmlPage {
     for (const HubOffice& office : offices_) {
       const Severity severity = office.verdict.severity;
       Html(R"(<a class={} href="{}" title="{}: {}">)",
-           {LookOfSeverity(severity), Url("./", {{"log", office.log}}), office.name,
+           {CssClassOf(severity), Url("./", {{"log", office.log}}), office.name,
             SeverityWord(severity, language)});
       if (office.verdict.safe) {
         Html("<span>{}</span>", {office.name});
@@ -179,7 +183,7 @@ class HubPage : HtmlPage {
       Html("<span>{}</span></a>\n", {Age(office.verdict.safe_until_us)});
     }
     Html("</div>\n");
-    if (offices_.empty()) Paragraph(Say(Words("No office was found.")));
+    if (offices_.empty()) Paragraph(Say(MsgPattern("No office was found.")));
     EndSection();
   }
 

@@ -20,25 +20,27 @@ Status NoSuchPackage(const std::string& typed) {
 }
 
 // The packages in which the log holds a document, and the rows that name it by its number.
-Result<std::set<std::string>> HomesOf(const LogReadContext& sight, const NeededDocument& document) {
-  std::set<std::string> homes;
+Result<std::set<std::string>> HomesOf(const LogReadContext& context,
+                                      const NeededDocument& document) {
+  std::set<std::string> owners;
   if (document.index != 0) {
-    ASSIGN_OR_RETURN(const Record file, ReadRecord(*sight.store, sight.scope.log, document.index));
-    homes.insert(file.package);
+    ASSIGN_OR_RETURN(const Record file,
+                     ReadRecord(*context.store, context.scope.log, document.index));
+    owners.insert(file.package);
   }
-  if (document.table.empty()) return homes;
+  if (document.table.empty()) return owners;
   const ItemQuery rows{
       .package = kNoPackage,
       .item_prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
-      .as_of = sight.scope.as_of};
-  RETURN_IF_ERROR(ForEachRecord(*sight.store, sight.scope.log, rows, [&](const Record& record) {
+      .as_of = context.scope.as_of};
+  RETURN_IF_ERROR(ForEachRecord(*context.store, context.scope.log, rows, [&](const Record& record) {
     const Result<Attachment> row = DecodeAttachment(record.payload);  // a deletion has none
     if (!row.ok()) return true;
     const bool in_folder = !row->folder.empty() && document.item.starts_with(row->folder);
-    if (in_folder || row->document == document.item) homes.insert(row->package);
+    if (in_folder || row->document == document.item) owners.insert(row->package);
     return true;
   }));
-  return homes;
+  return owners;
 }
 
 // Leaves only the state of the documents that are recorded in packages of other work units.
@@ -46,16 +48,16 @@ Status ConcealForeign(const LogAccess& access, const std::string& package,
                       std::vector<ShownDocument>* documents) {
   std::map<std::string, bool> allowed = {{kNoPackage, true}, {package, true}};
   for (ShownDocument& document : *documents) {
-    const Result<std::set<std::string>> homes = HomesOf(access.sight, document);
-    bool foreign = homes.status().code() == Code::kCorrupt;  // nobody knows whose it is
-    if (!foreign) RETURN_IF_ERROR(homes.status());
-    for (const std::string& home : homes.ok() ? *homes : std::set<std::string>()) {
-      if (!allowed.contains(home)) {
-        const Status seen = access.Tender(home).status();
+    const Result<std::set<std::string>> owners = HomesOf(access.context, document);
+    bool foreign = owners.status().code() == Code::kCorrupt;  // nobody knows whose it is
+    if (!foreign) RETURN_IF_ERROR(owners.status());
+    for (const std::string& owner : owners.ok() ? *owners : std::set<std::string>()) {
+      if (!allowed.contains(owner)) {
+        const Status seen = access.Tender(owner).status();
         if (seen.code() != Code::kNotFound) RETURN_IF_ERROR(seen);
-        allowed[home] = seen.ok();
+        allowed[owner] = seen.ok();
       }
-      foreign = foreign || !allowed.at(home);
+      foreign = foreign || !allowed.at(owner);
     }
     if (!foreign) continue;
     document = {{.flaw = document.flaw, .index = document.index, .arriving = document.arriving}};
@@ -73,16 +75,18 @@ Result<LogAccess> LogAccess::Open(const NodeSnapshot& snapshot, const PackageRea
   const auto facts = snapshot.logs.find(log);
   if (facts == snapshot.logs.end())
     return Status(Code::kNotFound, Msg("there is no log {}", {log}));
-  LogAccess access{&snapshot, packages, packages.catalog->Sight(log, facts->second), {}};
-  ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.sight));
-  access.stale_us = StaleMoment(facts->second, VerdictOf(snapshot, log, NodeAlarms(snapshot)));
+  LogAccess access{&snapshot, packages, packages.catalog->ReadContext(log, facts->second), {}};
+  ASSIGN_OR_RETURN(access.settings, ReadPageSettings(access.context));
+  access.stale_us =
+      StaleRecoveryPoint(facts->second, VerdictOf(snapshot, log, NodeAlarms(snapshot)));
   return access;
 }
 
 Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
   Seen seen;
-  ASSIGN_OR_RETURN(seen.list, as_of == 0 ? reader.catalog->Current(sight, settings, reader.wait_ms)
-                                         : reader.catalog->Earlier(log(), as_of, reader.wait_ms));
+  ASSIGN_OR_RETURN(seen.list, as_of == 0
+                                  ? reader.catalog->Current(context, settings, reader.wait_ms)
+                                  : reader.catalog->Earlier(log(), as_of, reader.wait_ms));
   for (const TenderInfo& tender : *seen.list) {
     if (reader.Sees(tender)) seen.tenders.push_back(&tender);
   }
@@ -96,7 +100,7 @@ Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
 }
 
 Result<TenderInfo> LogAccess::Tender(const std::string& package) const {
-  Result<TenderInfo> tender = ReadTender(sight, package);
+  Result<TenderInfo> tender = ReadTender(context, package);
   if (tender.ok() ? reader.Sees(*tender) : tender.status().code() != Code::kNotFound) return tender;
   return NoSuchPackage(package);
 }
@@ -116,7 +120,7 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
   }
   if (found.empty()) found = coded;
   if (found.empty()) {
-    ASSIGN_OR_RETURN(found, TendersWithKey(sight, seen.tenders, typed, WhileReaderWaits()));
+    ASSIGN_OR_RETURN(found, TendersWithKey(context, seen.tenders, typed, WhileReaderWaits()));
   }
   if (found.empty()) return NoSuchPackage(typed);
   if (found.size() == 1) return Tender(found.front()->package);
@@ -127,7 +131,7 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
 
 Result<std::vector<ShownDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
   ASSIGN_OR_RETURN(std::vector<NeededDocument> needed,
-                   DocumentsOfPackage(*sight.store, sight.scope, tender.package));
+                   DocumentsOfPackage(*context.store, context.scope, tender.package));
   std::vector<ShownDocument> documents;
   documents.reserve(needed.size());
   for (NeededDocument& one : needed) documents.push_back({std::move(one)});
@@ -150,7 +154,7 @@ Result<std::vector<ShownDocument>> LogAccess::DocumentsOf(const TenderInfo& tend
   return documents;
 }
 
-std::string LogAccess::SilentSitesText(const Wording& wording) const {
+std::string LogAccess::SilentSitesText(const PageWording& wording) const {
   const LogFacts& facts = node->logs.at(log());
   std::vector<std::string> silent;
   if (facts.state == LogState::kNoPrimary && !facts.primary.empty()) silent = {facts.primary};
@@ -158,8 +162,9 @@ std::string LogAccess::SilentSitesText(const Wording& wording) const {
     if (peer.member && !peer.connected) silent.push_back(peer.name);
   }
   if (silent.empty()) return {};
-  return wording.Say(Words("{} is not responding now. What is shown for it is its last report."),
-                     {wording.Sites(silent)});
+  return wording.Say(
+      MsgPattern("{} is not responding now. What is shown for it is its last report."),
+      {wording.Sites(silent)});
 }
 
 void SortByValue(std::vector<const TenderInfo*>* tenders) {
@@ -176,18 +181,18 @@ void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* 
              TitleOfPackage(tender));
 }
 
-std::string NodeLine(const NodeSnapshot& node, const Wording& wording) {
-  return wording.Say(Words("Kembar {}, running for {}"),
+std::string NodeLine(const NodeSnapshot& node, const PageWording& wording) {
+  return wording.Say(MsgPattern("Kembar {}, running for {}"),
                      {node.version, wording.Duration(node.uptime_ms)});
 }
 
 void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page) {
   if (alarms.empty()) return;
-  std::set<std::string> said;
+  std::set<std::string> listed;
   page->Html("<ul class=alarms>");
   for (const Alarm& alarm : alarms) {
     const std::string sentence = page->AlarmSentence(alarm, see_all);
-    if (!said.insert(sentence).second) continue;
+    if (!listed.insert(sentence).second) continue;
     page->Html("<li>");
     page->State(SeverityOf(alarm), sentence);
   }

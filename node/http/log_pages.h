@@ -26,7 +26,7 @@ class LogAccess {
   static Result<LogAccess> Open(const NodeSnapshot& snapshot, const PackageReader& packages,
                                 std::string log);
 
-  const std::string& log() const { return sight.scope.log; }
+  const std::string& log() const { return context.scope.log; }
   std::string Office() const { return settings.office.empty() ? SiteName(log()) : settings.office; }
   // Whether the reader may not learn what could give a bidder away, such as the name of a file.
   bool HidesNames() const { return settings.hide_names && !reader.reads_log; }
@@ -52,19 +52,19 @@ class LogAccess {
   Result<std::vector<ShownDocument>> DocumentsOf(const TenderInfo& tender) const;
 
   // The other sites that do not answer now. What is said of them is what they last reported.
-  std::string SilentSitesText(const Wording& wording) const;
+  std::string SilentSitesText(const PageWording& wording) const;
 
   const NodeSnapshot* node = nullptr;
   PackageReader reader;
-  LogReadContext sight;
+  LogReadContext context;
   PageSettings settings;
-  std::optional<int64_t> stale_us = {};  // see StaleMoment
+  std::optional<int64_t> stale_us = {};  // see StaleRecoveryPoint
 };
 
 // The greater value first.
 void SortByValue(std::vector<const TenderInfo*>* tenders);
 // The field of the header that searches packages.
-inline constexpr Words kSearchPackages = Words("Tender code or name of a package");
+inline constexpr MsgPattern kSearchPackages = MsgPattern("Tender code or name of a package");
 
 // The list of packages, with its filters. The page's query: q, a tender's code or a part of the
 // name, the title or the unit; state, such as "incomplete" or "open"; unit; min, a value; skip.
@@ -74,15 +74,15 @@ bool AsksForPackages(const HtmlPage& page);
 void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* page);
 
 // The version of the node, for the footer.
-std::string NodeLine(const NodeSnapshot& node, const Wording& wording);
+std::string NodeLine(const NodeSnapshot& node, const PageWording& wording);
 // Lists alarms for officials.
 void AlarmList(const std::vector<Alarm>& alarms, bool see_all, HtmlPage* page);
 
-struct StatementWish {
+struct StatementOptions {
   std::string package;  // its name or a tender's code; empty: the outage report
   Language language = Language::kEnglish;
   int64_t from_us = 0, to_us = 0;  // of the outage; 0: taken from the log
 };
-Result<Statement> MakeStatement(const LogAccess& access, const StatementWish& wish);
+Result<PrintedStatement> MakeStatement(const LogAccess& access, const StatementOptions& options);
 
 }  // namespace kembar

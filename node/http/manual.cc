@@ -82,8 +82,8 @@ void ManualWriter::Begin(const std::string& title) {
   const HttpQuery query = {{"log", page_->Asked("log")}};
   page_->Head(title);
   page_->Html("<main class=runbook><nav>");
-  page_->Link("./", query, page_->Say(Words("Back to the state")));
-  page_->Link("guide", query, page_->Say(Words("Guide")));
+  page_->Link("./", query, page_->Say(MsgPattern("Back to the state")));
+  page_->Link("guide", query, page_->Say(MsgPattern("Guide")));
 }
 
 void ManualWriter::Title(const std::string& title) {
@@ -92,8 +92,8 @@ void ManualWriter::Title(const std::string& title) {
 
 void ManualWriter::WarnOfExamples() {
   page_->Html("<p class=example>{}</p>\n",
-              {page_->Say(Words("This guide is for the IT staff. Its names, times and numbers "
-                                "are examples: use those that your own commands print."))});
+              {page_->Say(MsgPattern("This guide is for the IT staff. Its names, times and numbers "
+                                     "are examples: use those that your own commands print."))});
 }
 
 void ManualWriter::Section(const ManualSection& section) {
@@ -120,7 +120,7 @@ void ManualWriter::Text(const ManualText& text) {
     const std::string_view target = CutOffAt("\"", &tag);
     if (picture) {
       CutOffAt("alt=\"", &tag);
-      page_->Html("{} ", {page_->Say(Words("Picture:"))});
+      page_->Html("{} ", {page_->Say(MsgPattern("Picture:"))});
     }
     Link(text.path, target, picture ? CutOffAt("\"", &tag) : CutOffAt("</a>", &rest));
   }
@@ -152,7 +152,7 @@ std::string ManualWriter::AddressOf(const ManualPage& target, Language language,
                                     std::string anchor) const {
   HttpQuery query = {{"log", page_->Asked("log")},
                      {"lang", language == Language::kEnglish ? "en" : "id"}};
-  if (book_ == Book::kRunbook && target.InRunbook()) {
+  if (edition_ == Edition::kRunbook && target.InRunbook()) {
     if (anchor.empty()) anchor = "#" + RunbookAnchor(target.Sections(language).front().title);
     return PageUrl("runbook", query) + anchor;
   }
@@ -175,8 +175,8 @@ void ManualWriter::LinkToMentioned(std::string_view message) {
 HttpAnswer ManualWriter::End() {
   if (footnotes_.empty()) return page_->End();
   page_->Html("<aside class=part>");
-  page_->Paragraph(page_->Say(
-      Words("These parts of the manual are not shown here. They are installed on the server:")));
+  page_->Paragraph(page_->Say(MsgPattern(
+      "These parts of the manual are not shown here. They are installed on the server:")));
   page_->Html("<ol>");
   for (size_t i = 0; i < footnotes_.size(); ++i) {
     std::string_view heading = footnotes_[i];

@@ -49,9 +49,9 @@ std::string WithWholeOptions(std::string_view code);
 class ManualWriter {
  public:
   // In the runbook, a link to another of its sections stays in the runbook.
-  enum class Book : uint8_t { kGuide, kRunbook };
+  enum class Edition : uint8_t { kGuide, kRunbook };
 
-  ManualWriter(Book book, HtmlPage* page) : book_(book), page_(page) {}
+  ManualWriter(Edition edition, HtmlPage* page) : edition_(edition), page_(page) {}
 
   // Begins the page, and leaves its <nav> open for more links.
   void Begin(const std::string& title);
@@ -68,7 +68,7 @@ class ManualWriter {
   void Link(std::string_view from, std::string_view target, std::string_view html);
   std::string AddressOf(const ManualPage& target, Language language, std::string anchor) const;
 
-  const Book book_;
+  const Edition edition_;
   HtmlPage* const page_;
   std::vector<std::string> footnotes_;
 };

@@ -96,7 +96,7 @@ void AddBlobs(const MetricGroup& m, const BlobStats& s, uint64_t disk_bytes) {
 
 void AddBucket(const MetricGroup& m, const BucketFacts& s) {
   m.Gauge("away", "Whether the bucket cannot be used.", !s.fault.empty());
-  m.Gauge("room_bytes", "How much the packs on the local disk may take.", s.room_bytes);
+  m.Gauge("room_bytes", "How much the packs on the local disk may take.", s.local_limit_bytes);
   m.Gauge("local_bytes", "Size of the packs on the local disk.", s.local_bytes);
   m.Gauge("old_bytes", "Size of the blob files, whose chunks are moved into packs.", s.old_bytes);
   m.Gauge("packs", "Packs in the bucket.", s.packs);

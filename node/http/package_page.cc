@@ -32,16 +32,16 @@ class PackagePage : HtmlPage {
   Result<HttpAnswer> Write() {
     ASSIGN_OR_RETURN(tender_, access_.Tender(Asked("package")));
     ASSIGN_OR_RETURN(documents_, access_.DocumentsOf(tender_));
-    ASSIGN_OR_RETURN(history_, HistoryOfPackage(*access_.sight.store, access_.log(),
-                                                access_.sight.scope.as_of, tender_.package));
+    ASSIGN_OR_RETURN(history_, HistoryOfPackage(*access_.context.store, access_.log(),
+                                                access_.context.scope.as_of, tender_.package));
     tender_.last_time_us = history_.last_change_us;
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
     takeover_ = TakeoverNews::Of(access_, tender_.package);
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
-    Begin(
-        SeverityOfPackage(tender_, access_.stale_us), TitleOfPackage(tender_),
-        Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(access_.sight.node)}),
-        kSearchPackages, access_.log());
+    Begin(SeverityOfPackage(tender_, access_.stale_us), TitleOfPackage(tender_),
+          Say(MsgPattern("As of {}, as {} sees it"),
+              {DatedTimestamp(now_us), SiteName(access_.context.node)}),
+          kSearchPackages, access_.log());
     Html("<nav>");
     Link("./", {{"log", access_.log()}}, "‹ " + access_.Office());
     Html("</nav>\n");
@@ -57,21 +57,21 @@ class PackagePage : HtmlPage {
   void PackageVerdict() {
     VerdictOfPackage(
         tender_, access_.stale_us,
-        PackageSentence(tender_, access_.stale_us, SitesOfPackage(access_.sight, tender_)));
+        PackageSentence(tender_, access_.stale_us, SitesOfPackage(access_.context, tender_)));
     if (tender_.regrouped) return EndSection();
     const UploadBacklog backlog = BacklogOf(Captures());
     const bool only_waits = IsBacklog(backlog.cause);
     if (tender_.arriving_documents > 0) Paragraph(TextIn(language, BacklogMsg(backlog)));
     if (tender_.deleted) {
-      Paragraph(Say(Words("Kembar keeps what it held. The IT staff can bring it back.")));
+      Paragraph(Say(MsgPattern("Kembar keeps what it held. The IT staff can bring it back.")));
     } else {
       Flaws();
       Paragraph(SiteName(TextIn(
           language, CaveatMsg(tender_.assignment, tender_.unchecked_documents,
-                              tender_.awaits_first_copy, tender_.unassigned_documents.size()))));
-      Paragraph(Say(
-          Words("Stored: {} and {}. The last change came at {}."),
-          {Documents(tender_.documents), Rows(tender_.items), DatedMoment(tender_.last_time_us)}));
+                              tender_.awaits_initial_sync, tender_.unassigned_documents.size()))));
+      Paragraph(Say(MsgPattern("Stored: {} and {}. The last change came at {}."),
+                    {Documents(tender_.documents), Rows(tender_.items),
+                     DatedTimestamp(tender_.last_time_us)}));
       Paragraph(ReplacedSentence(*this, former_));
     }
     Paragraph(takeover_.AboutPackage(*this, tender_));
@@ -80,13 +80,14 @@ class PackagePage : HtmlPage {
       const LogVerdict log = VerdictOf(*access_.node, access_.log(), NodeAlarms(*access_.node));
       Paragraph(
           log.safe_until_us == 0 && takeover_.found
-              ? Say(Words("SPSE may hold newer data than this page shows."))
+              ? Say(MsgPattern("SPSE may hold newer data than this page shows."))
           : log.safe_until_us == 0
-              ? Say(Words("The initial sync is not proven yet, so SPSE may hold more of it."))
-              : MomentSentence(log, now_us, language) + " " +
+              ? Say(MsgPattern("The initial sync is not proven yet, so SPSE may hold more of it."))
+              : SafeUntilSentence(log, now_us, language) + " " +
                     Say(only_waits
-                            ? Words("Files that SPSE accepted later may still be on their way.")
-                            : Words("What SPSE accepted later may be missing here.")));
+                            ? MsgPattern(
+                                  "Files that SPSE accepted later may still be on their way.")
+                            : MsgPattern("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
     const Severity severity =
@@ -106,18 +107,18 @@ class PackagePage : HtmlPage {
     Html("</ol>\n");
     const auto is_lost = [this](const NeededDocument& one) {
       return one.lacks() &&
-             (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.sight, one).empty());
+             (one.flaw != Flaw::kNotWhole || SitesOfDocument(access_.context, one).empty());
     };
     if (std::ranges::none_of(documents_, is_lost)) {
-      return Paragraph(
-          Say(Words("The other site has these files, and this site fetches them from there.")));
+      return Paragraph(Say(
+          MsgPattern("The other site has these files, and this site fetches them from there.")));
     }
     Paragraph(
         std::ranges::any_of(Captures(), &PartProof::stalled)
-            ? Say(Words("SPSE may still have these files, because not all of its uploads are "
-                        "copied. Ask the IT staff first."))
-            : Say(Words("If the IT staff cannot bring a file back, ask whoever uploaded it to "
-                        "upload it again in SPSE.")));
+            ? Say(MsgPattern("SPSE may still have these files, because not all of its uploads are "
+                             "copied. Ask the IT staff first."))
+            : Say(MsgPattern("If the IT staff cannot bring a file back, ask whoever uploaded it to "
+                             "upload it again in SPSE.")));
   }
 
   const std::vector<PartProof>& Captures() const {
@@ -125,48 +126,48 @@ class PackagePage : HtmlPage {
   }
 
   std::string Rows(uint64_t count) const {
-    return Count(count, Words("{row|rows} of the database"));
+    return Count(count, MsgPattern("{row|rows} of the database"));
   }
 
   void Facts() {
-    const std::pair<Words, std::string> facts[] = {
-        {Words("Tender code"), tender_.codes.empty() ? "" : tender_.Code()},
-        {Words("Package code"), tender_.package},
-        {Words("Work unit"), tender_.unit},
-        {Words("Value"), Rupiah(tender_.value)},
-        {Words("Stage"), StageText(tender_, now_us)}};
+    const std::pair<MsgPattern, std::string> facts[] = {
+        {MsgPattern("Tender code"), tender_.codes.empty() ? "" : tender_.Code()},
+        {MsgPattern("Package code"), tender_.package},
+        {MsgPattern("Work unit"), tender_.unit},
+        {MsgPattern("Value"), Rupiah(tender_.value)},
+        {MsgPattern("Stage"), StageText(tender_, now_us)}};
     Html("<div class=facts><dl>");
     for (const auto& [name, value] : facts) {
       if (!value.empty()) Html("<div><dt>{}<dd>{}</div>", {Say(name), value});
     }
     Html("</dl><a class=button href=\"{}\">{}</a></div>\n",
          {Url("report", {{"log", access_.log()}, {"package", tender_.package}}),
-          Say(Words("Print the statement"))});
+          Say(MsgPattern("Print the statement"))});
   }
 
   void DocumentsSection() {
     if (documents_.empty()) {
-      Section(Words("Documents"));
-      Paragraph(Say(Words("This package has no documents.")));
+      Section(MsgPattern("Documents"));
+      Paragraph(Say(MsgPattern("This package has no documents.")));
       return EndSection();
     }
-    Section(Words("Documents"),
-            access_.HidesNames() ? Say(Words("The office hides the names of files.")) : "");
+    Section(MsgPattern("Documents"),
+            access_.HidesNames() ? Say(MsgPattern("The office hides the names of files.")) : "");
     const auto shown = std::span(documents_).first(std::min(documents_.size(), kDocumentsShown));
     const auto first = shown.first(std::min(shown.size(), kDocumentsAtFirst));
     Table(first);
     if (shown.size() > first.size()) {
-      Fold(Count(shown.size() - first.size(), Words("more {document|documents}")));
+      BeginDetails(Count(shown.size() - first.size(), MsgPattern("more {document|documents}")));
       Table(shown.subspan(first.size()));
-      EndFold();
+      EndDetails();
     }
     if (documents_.size() > shown.size()) {
-      Paragraph(Say(Words("The statement lists all {}."), {Documents(documents_.size())}));
+      Paragraph(Say(MsgPattern("The statement lists all {}."), {Documents(documents_.size())}));
     }
     if (!shown.empty()) {
-      Paragraph(
-          Say(Words("\"Received\" is when Kembar first stored the file. SPSE accepted it earlier, "
-                    "so this time does not show that a bid was late.")));
+      Paragraph(Say(
+          MsgPattern("\"Received\" is when Kembar first stored the file. SPSE accepted it earlier, "
+                     "so this time does not show that a bid was late.")));
     }
     EndSection();
     Hashes(shown);
@@ -174,16 +175,17 @@ class PackagePage : HtmlPage {
 
   // A phone shows where a document is stored only if something is wrong with it.
   void Table(std::span<const ShownDocument> documents) {
-    BeginTable({Words("Document"), Words("Received"), Words("#Size"), Words("Stored in")});
+    BeginTable({MsgPattern("Document"), MsgPattern("Received"), MsgPattern("#Size"),
+                MsgPattern("Stored in")});
     for (const ShownDocument& document : documents) {
-      const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
+      const std::vector<std::string> sites = SitesOfDocument(access_.context, document);
       const bool known = document.received_us != 0;
       const bool fine = !IsLack(document.flaw) && (sites.size() > 1 || tender_.whole_here);
       Html(
           "<tr><td>{}<td data-name=\"{}\" class=\"w dim\">{}<td class=\"n dim\">{}<td "
           "class=\"w{}\">",
-          {DocumentName(document), Say(Words("Received")),
-           known ? DatedMoment(document.received_us) : "",
+          {DocumentName(document), Say(MsgPattern("Received")),
+           known ? DatedTimestamp(document.received_us) : "",
            known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
       if (document.arriving) {
         Arriving(WhereText(document, sites));
@@ -197,29 +199,30 @@ class PackagePage : HtmlPage {
   void Hashes(std::span<const ShownDocument> documents) {
     const auto known = [](const ShownDocument& one) { return one.received_us != 0; };
     if (std::ranges::none_of(documents, known)) return;
-    Fold(Say(Words("Fingerprints of the documents")));
-    Paragraph(
-        Say(Words("SHA-256 is the fingerprint of a file's content. This page shows no content.")));
+    BeginDetails(Say(MsgPattern("Fingerprints of the documents")));
+    Paragraph(Say(
+        MsgPattern("SHA-256 is the fingerprint of a file's content. This page shows no content.")));
     for (const ShownDocument& document : documents) {
       if (!known(document)) continue;
       Html("<p>{}<small><code>{}</code></small></p>\n",
            {DocumentName(document), ToHex(document.sha256)});
     }
-    EndFold();
+    EndDetails();
   }
 
   void FormerSection() {
     if (former_.empty()) return;
-    Fold(Count(former_.size(), Words("earlier {version|versions} of documents")));
+    BeginDetails(Count(former_.size(), MsgPattern("earlier {version|versions} of documents")));
     for (const auto& one : std::span(former_).first(std::min(former_.size(), kDocumentsShown))) {
       Html("<p>{}<small>{}</small><small>{}</small><small><code>{}</code></small></p>\n",
            {one.name,
-            one.received.empty() ? "" : Say(Words("Received at {}, {}"), {one.received, one.size}),
+            one.received.empty() ? ""
+                                 : Say(MsgPattern("Received at {}, {}"), {one.received, one.size}),
             one.end, one.sha256});
     }
     if (former_.size() > kDocumentsShown)
-      Paragraph(Say(Words("The statement lists all {}."), {Number(former_.size())}));
-    EndFold();
+      Paragraph(Say(MsgPattern("The statement lists all {}."), {Number(former_.size())}));
+    EndDetails();
   }
 
   // The values of rows are not shown: a bid's price is secret until the bids are opened.
@@ -238,7 +241,7 @@ class PackagePage : HtmlPage {
       ++changes;
     }
     const ItemQuery query{.package = tender_.package,
-                          .as_of = access_.sight.scope.as_of,
+                          .as_of = access_.context.scope.as_of,
                           .brief = true,
                           .living = true};
     const auto each = [&tables](const ItemVersion& version) {
@@ -246,24 +249,25 @@ class PackagePage : HtmlPage {
       if (name.kind == ItemKind::kRow) ++tables[name.table.Display()];
       return true;
     };
-    RETURN_IF_ERROR(ForEachVersion(*access_.sight.store, access_.log(), query, each));
+    RETURN_IF_ERROR(ForEachVersion(*access_.context.store, access_.log(), query, each));
     constexpr std::string_view kFolded = "<details><summary>{}</summary><table class=pairs>";
     // The number of rows in a table can tell how many have made a bid.
     if (!tables.empty() && !access_.HidesNames()) {
-      Html(kFolded, {Say(Words("{} in {}"),
-                         {Rows(tender_.items), Count(tables.size(), Words("{table|tables}"))})});
+      Html(kFolded,
+           {Say(MsgPattern("{} in {}"),
+                {Rows(tender_.items), Count(tables.size(), MsgPattern("{table|tables}"))})});
       for (const auto& [table, rows] : tables) {
         Html("<tr><td>{}<td class=n>{}", {table, Number(rows)});
       }
       Html("</table></details>\n");
     }
-    const auto counted = [this](uint64_t n) { return Count(n, Words("{change|changes}")); };
-    Html(kFolded, {Say(Words("History: {}"), {counted(changes)})});
+    const auto counted = [this](uint64_t n) { return Count(n, MsgPattern("{change|changes}")); };
+    Html(kFolded, {Say(MsgPattern("History: {}"), {counted(changes)})});
     size_t shown = 0;
     for (const auto& [date, day] : days) {
       if (++shown > kDaysOfChangesShown) break;
       Html("<tr><td>{}<td class=n>{}",
-           {Say(Words("Until {}"), {DatedMoment(day.last_us)}), counted(day.changes)});
+           {Say(MsgPattern("Until {}"), {DatedTimestamp(day.last_us)}), counted(day.changes)});
     }
     Html("</table></details>\n");
     return {};

@@ -18,15 +18,15 @@ constexpr size_t kPackagesAtFirst = 10;
 constexpr size_t kPackagesOfPage = 50;
 
 // The values of the parameter `state`.
-constexpr std::pair<std::string_view, Words> kStateTabs[] = {
-    {"", Words("All")},
-    {"incomplete", Words("Incomplete")},
-    {"at-risk", Words("Perhaps at one site only")},
-    {"unproven", Words("Unproven")},
-    {"arriving", Words("Arriving")},
-    {"open", Words("Open")},
-    {"complete", Words("Complete")},
-    {"deleted", Words("Deleted")}};
+constexpr std::pair<std::string_view, MsgPattern> kStateTabs[] = {
+    {"", MsgPattern("All")},
+    {"incomplete", MsgPattern("Incomplete")},
+    {"at-risk", MsgPattern("Perhaps at one site only")},
+    {"unproven", MsgPattern("Unproven")},
+    {"arriving", MsgPattern("Arriving")},
+    {"open", MsgPattern("Open")},
+    {"complete", MsgPattern("Complete")},
+    {"deleted", MsgPattern("Deleted")}};
 constexpr const char* kValueSteps[] = {"200000000", "1000000000", "10000000000", "50000000000"};
 
 std::string_view StateNameOf(const PackageInfo& package) {
@@ -54,7 +54,7 @@ class PackageList {
   Status Write() {
     ASSIGN_OR_RETURN(
         FoundTenders searched,
-        FindTenders(access_.sight, seen_.tenders, page_->Asked("q"), access_.WhileReaderWaits()));
+        FindTenders(access_.context, seen_.tenders, page_->Asked("q"), access_.WhileReaderWaits()));
     by_key_ = searched.by_key;
     std::vector<const TenderInfo*>& found = searched.tenders;
     std::erase_if(found, [this](const TenderInfo* one) { return !Fits(*one); });
@@ -114,16 +114,16 @@ class PackageList {
         !page_->Asked("min").empty() ||
         (seen_.tenders.size() > 1 && std::ranges::any_of(seen_.tenders, HasValue));
     if (!by_unit && !by_value) return;
-    const std::string any = page_->Say(Words("Any"));
+    const std::string any = page_->Say(MsgPattern("Any"));
     page_->Html(R"(<form action="./">)");
     if (by_unit) {
-      page_->Html("<label>{}<select name=unit>", {page_->Say(Words("Work unit"))});
+      page_->Html("<label>{}<select name=unit>", {page_->Say(MsgPattern("Work unit"))});
       Option("unit", "", any);
       for (const std::string& unit : units) Option("unit", unit, unit);
       page_->Html("</select></label>");
     }
     if (by_value) {
-      page_->Html("<label>{}<select name=min>", {page_->Say(Words("Value of at least"))});
+      page_->Html("<label>{}<select name=min>", {page_->Say(MsgPattern("Value of at least"))});
       Option("min", "", any);
       for (const char* value : kValueSteps) Option("min", value, page_->Rupiah(value));
       page_->Html("</select></label>");
@@ -132,7 +132,7 @@ class PackageList {
                 R"(<input type=hidden name=state value="{}"><input type=hidden name=skip value=0>)",
                 {page_->Asked("q"), page_->Asked("state")});
     page_->KeepInForm(access_.log());
-    page_->Html("<button>{}</button></form>\n", {page_->Say(Words("Show"))});
+    page_->Html("<button>{}</button></form>\n", {page_->Say(MsgPattern("Show"))});
   }
 
   void Tabs(const std::vector<const TenderInfo*>& found) {
@@ -150,9 +150,9 @@ class PackageList {
     for (const auto& tab : kStateTabs) {
       const std::string state(tab.first);
       const uint64_t count = count_of(state);
-      const bool alone = state == "at-risk" && access_.sight.others.empty();
-      const std::string text =
-          page_->Say(alone ? Words("At one site only") : tab.second) + " " + page_->Number(count);
+      const bool alone = state == "at-risk" && access_.context.others.empty();
+      const std::string text = page_->Say(alone ? MsgPattern("At one site only") : tab.second) +
+                               " " + page_->Number(count);
       if (page_->Asked("state") == state) {
         page_->Html("<span aria-current=page>{}</span>", {text});
       } else if (count > 0 || state.empty()) {
@@ -164,11 +164,11 @@ class PackageList {
 
   void Table(const std::vector<const TenderInfo*>& chosen) {
     if (chosen.empty()) {
-      return page_->Paragraph(page_->Say(Words("No package was found.")));
+      return page_->Paragraph(page_->Say(MsgPattern("No package was found.")));
     }
     if (by_key_) {
       page_->Paragraph(
-          page_->Say(Words("A row of these packages has the number that you have typed.")));
+          page_->Say(MsgPattern("A row of these packages has the number that you have typed.")));
     }
     size_t skip = 0;
     if (!ReadNumber(page_->Asked("skip"), &skip) || skip >= chosen.size()) skip = 0;
@@ -177,24 +177,25 @@ class PackageList {
         std::min(chosen.size(), at_first ? kPackagesAtFirst : skip + kPackagesOfPage);
     Rows(std::span(chosen).subspan(skip, end - skip));
     if (skip == 0 && end == chosen.size()) return;
-    page_->Html("<nav><span>{}</span>",
-                {page_->Say(Words("{} to {} of {}"), {page_->Number(skip + 1), page_->Number(end),
-                                                      page_->Number(chosen.size())})});
+    page_->Html(
+        "<nav><span>{}</span>",
+        {page_->Say(MsgPattern("{} to {} of {}"),
+                    {page_->Number(skip + 1), page_->Number(end), page_->Number(chosen.size())})});
     const std::string state = page_->Asked("state");
     if (skip > 0) {
       page_->Link("./", With(state, skip - std::min(skip, kPackagesOfPage)),
-                  page_->Say(Words("Previous")));
+                  page_->Say(MsgPattern("Previous")));
     }
     if (end < chosen.size()) {
       page_->Link("./", With(state, at_first ? 0 : end),
-                  at_first ? page_->Say(Words("Show more")) : page_->Say(Words("Next")));
+                  at_first ? page_->Say(MsgPattern("Show more")) : page_->Say(MsgPattern("Next")));
     }
     page_->Html("</nav>\n");
   }
 
   std::string DocumentCount(const TenderInfo& tender) const {
     if (tender.missing_documents == 0) return page_->Number(tender.documents);
-    return page_->Say(Words("lacks {}"), {page_->Number(tender.missing_documents)});
+    return page_->Say(MsgPattern("lacks {}"), {page_->Number(tender.missing_documents)});
   }
 
   // A column that no row fills is left out.
@@ -204,16 +205,16 @@ class PackageList {
     const bool documents = std::ranges::any_of(
         tenders, [](const TenderInfo* one) { return one->documents + one->missing_documents > 0; });
     const bool values = std::ranges::any_of(tenders, HasValue);
-    std::vector<Words> headings = {Words("Package")};
-    if (stages) headings.push_back(Words("Stage"));
-    if (documents) headings.push_back(Words("#Documents"));
-    if (values) headings.push_back(Words("#Value"));
-    headings.push_back(Words("State"));
+    std::vector<MsgPattern> headings = {MsgPattern("Package")};
+    if (stages) headings.push_back(MsgPattern("Stage"));
+    if (documents) headings.push_back(MsgPattern("#Documents"));
+    if (values) headings.push_back(MsgPattern("#Value"));
+    headings.push_back(MsgPattern("State"));
     page_->BeginTable(headings);
     for (const TenderInfo* tender : tenders) {
       page_->Html("<tr><td>");
       LinkToPackage(access_, *tender, page_);
-      page_->Html("<small>{}</small>", {page_->Say(Words("Code {}"), {tender->Code()}) +
+      page_->Html("<small>{}</small>", {page_->Say(MsgPattern("Code {}"), {tender->Code()}) +
                                         (tender->unit.empty() ? "" : " · " + tender->unit)});
       if (stages) page_->Html("<td class=wide>{}", {page_->StageText(*tender, page_->now_us)});
       if (documents) page_->Html("<td class=\"n wide\">{}", {DocumentCount(*tender)});
@@ -232,7 +233,7 @@ class PackageList {
 };
 
 std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen,
-                            const Wording& wording) {
+                            const PageWording& wording) {
   CountAndValue all;
   uint64_t complete = 0, unconfirmed = 0;
   for (const TenderInfo* tender : seen.tenders) {
@@ -243,28 +244,29 @@ std::string PackagesSummary(const LogAccess& access, const LogAccess::Seen& seen
       ++unconfirmed;
     }
   }
-  std::string count = wording.Say(
-      access.sight.others.empty() ? Words("{} complete at this site") : Words("{} complete"),
-      {wording.Packages(complete)});
+  std::string count =
+      wording.Say(access.context.others.empty() ? MsgPattern("{} complete at this site")
+                                                : MsgPattern("{} complete"),
+                  {wording.Packages(complete)});
   const std::string unheard = UnheardSite(*access.node, access.node->logs.at(access.log()));
   if (IsCountUnknown(!unheard.empty(), complete, unconfirmed)) {
-    count = wording.Say(Words("how many are complete is not known until {} responds"),
+    count = wording.Say(MsgPattern("how many are complete is not known until {} responds"),
                         {SiteName(unheard)});
   }
-  std::string text = wording.SayWorth(Words("{} worth {} in all;"), Words("{} in all;"),
+  std::string text = wording.SayWorth(MsgPattern("{} worth {} in all;"), MsgPattern("{} in all;"),
                                       wording.Packages(all.packages), all) +
                      " " + count + ".";
   if (access.stale_us) {
-    text += *access.stale_us == 0 ? wording.Say(Words(" That covers only what was recorded."))
-                                  : wording.Say(Words(" That covers only the data up to {}."),
-                                                {wording.Moment(*access.stale_us)});
+    text += *access.stale_us == 0 ? wording.Say(MsgPattern(" That covers only what was recorded."))
+                                  : wording.Say(MsgPattern(" That covers only the data up to {}."),
+                                                {wording.Timestamp(*access.stale_us)});
   }
   if (!access.reader.SeesAll()) {
     std::string units;
     for (const std::string& unit : access.reader.account->units) {
       units += (units.empty() ? "" : "; ") + unit;
     }
-    text = wording.Say(Words("Your work units: {}. "), {units}) + text;
+    text = wording.Say(MsgPattern("Your work units: {}. "), {units}) + text;
   }
   return text;
 }
@@ -277,10 +279,10 @@ bool AsksForPackages(const HtmlPage& page) {
 }
 
 void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& seen, HtmlPage* page) {
-  page->Section(Words("Packages"), seen.ok() ? PackagesSummary(access, *seen, *page) : "");
+  page->Section(MsgPattern("Packages"), seen.ok() ? PackagesSummary(access, *seen, *page) : "");
   const Status listed = seen.ok() ? PackageList(access, *seen, page).Write() : seen.status();
   if (listed.code() == Code::kTimeout) page->ReloadSoon();
-  if (!listed.ok()) page->Paragraph(page->Say(FailureWords(listed)));
+  if (!listed.ok()) page->Paragraph(page->Say(FailurePattern(listed)));
   page->EndSection();
 }
 

@@ -69,19 +69,22 @@ HttpAnswer MirrorPage(const NodeSnapshot& snapshot, const HttpQuery& query) {
 
 }  // namespace
 
-Words FailureWords(const Status& failure) {
+MsgPattern FailurePattern(const Status& failure) {
   switch (failure.code()) {
     case Code::kNotFound:
-      return Words("There is no such page, or it is not among the packages that you may see.");
+      return MsgPattern("There is no such page, or it is not among the packages that you may see.");
     case Code::kDenied:
-      return Words("Packages are shown only after a login, or at a local address of this server.");
+      return MsgPattern(
+          "Packages are shown only after a login, or at a local address of this server.");
     case Code::kInvalid:
-      return Words("Name one package, or a start that lies before the end and not in the future.");
+      return MsgPattern(
+          "Name one package, or a start that lies before the end and not in the future.");
     case Code::kTimeout:
-      return Words("The list of packages is being built. This page reloads until it is ready.");
+      return MsgPattern(
+          "The list of packages is being built. This page reloads until it is ready.");
     default:
       LogWarning("page_failed error=\"{}\"", PlainLine(failure.ToString()));
-      return Words("This cannot be read now. Tell the IT staff of the LPSE.");
+      return MsgPattern("This cannot be read now. Tell the IT staff of the LPSE.");
   }
 }
 
@@ -91,8 +94,8 @@ HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure) {
   HtmlPage page({{"lang", Parameter(query, "lang")}}, /*now=*/0);
   page.Head("Kembar");
   if (failure.code() == Code::kTimeout) page.ReloadSoon();
-  page.Html("<main class=login><h1>{}</h1>\n<p>", {page.Say(FailureWords(failure))});
-  page.Link("/", {{"log", Parameter(query, "log")}}, page.Say(Words("Back to the state")));
+  page.Html("<main class=login><h1>{}</h1>\n<p>", {page.Say(FailurePattern(failure))});
+  page.Link("/", {{"log", Parameter(query, "log")}}, page.Say(MsgPattern("Back to the state")));
   page.Html("</p>\n");
   HttpAnswer answer = page.End();
   answer.status = statuses.contains(failure.code()) ? statuses.at(failure.code()) : 503;

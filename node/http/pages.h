@@ -42,14 +42,14 @@ struct NodeSnapshot : NodeFacts {
   blob::ExchangeCounters exchange;
   std::map<std::string, DocumentsHere> documents;  // by log
   const DelayHistory* delays = nullptr;            // null: the page shows no delays
-  Recording* recording = nullptr;                  // may be null
+  RecordingHistory* recording = nullptr;           // may be null
 };
 
 // Where the pages read packages, and who reads them.
 struct PackageReader {
-  Catalog* catalog = nullptr;        // null: packages are not shown
-  int64_t wait_ms = 1'000;           // how long a page may wait for the list of packages
-  const Account* account = nullptr;  // who has logged in; null: an operator
+  PackageCatalog* catalog = nullptr;  // null: packages are not shown
+  int64_t wait_ms = 1'000;            // how long a page may wait for the list of packages
+  const Account* account = nullptr;   // who has logged in; null: an operator
   bool reads_log = false;  // the caller may read the log itself, so no name is hidden from him
 
   bool SeesAll() const { return account == nullptr || account->all; }
@@ -76,7 +76,7 @@ HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,
                         const PackageReader& packages);
 // Says why something cannot be shown. The error itself could tell of other packages, so it only
 // goes to the node's log.
-Words FailureWords(const Status& failure);
+MsgPattern FailurePattern(const Status& failure);
 HttpAnswer RenderFailure(const HttpQuery& query, const Status& failure);
 
 // One page of docs/guide/. `query`: lang; page, its number or "move" (default: the index).

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "node/service/log.h"
-#include "node/view/stored_past.h"
+#include "node/view/local_log_history.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/plan/find_account.h"
 
@@ -27,7 +27,7 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
   const ShortfallScope scope{outage.left_at, outage.left_at,
                              outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
   OutageSearch search;
-  StoredPast past(access.sight.store, access.sight.scope);
+  LocalLogHistory history(access.context.store, access.context.scope);
   std::map<std::string, bool> packages;
   if (only.empty()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
@@ -41,7 +41,7 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
     search.allowed = {only};
   }
   Result<Shortfall> found =
-      SearchPackages(&past, scope, packages, quick ? FindShortfallIfQuick : FindShortfall);
+      SearchPackages(&history, scope, packages, quick ? FindShortfallIfQuick : FindShortfall);
   search.shortfall = found.ok() ? *std::move(found) : Shortfall{.unknown = found.status().what()};
   return search;
 }
@@ -49,13 +49,13 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
 Result<RecoveryAccount> ReadAccountOfOutage(const LogAccess& access, const Outage& outage,
                                             bool quick) {
   ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}, quick));
-  StoredPast past(access.sight.store, access.sight.scope);
+  LocalLogHistory history(access.context.store, access.context.scope);
   const AccountScope scope{.as_of = outage.left_at,
                            .last = outage.left_at,
                            .safe_until_us = outage.safe_until_us,
                            .captures = access.node->logs.at(access.log()).proof.captures,
                            .has_unassigned = search.has_unassigned};
-  ASSIGN_OR_RETURN(RecoveryAccount account, FindRecoveryAccount(&past, scope, search.shortfall));
+  ASSIGN_OR_RETURN(RecoveryAccount account, FindRecoveryAccount(&history, scope, search.shortfall));
   return AccountForReader(access, std::move(account));
 }
 
@@ -71,7 +71,7 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   const auto is_hidden = [&search](const auto& one) {
     return !search.allowed.contains(one.package);
   };
-  std::erase_if(found.released, is_hidden);
+  std::erase_if(found.erased, is_hidden);
   std::erase_if(found.spoiled, is_hidden);
   std::erase_if(found.incomplete, is_hidden);
   return found;
@@ -98,13 +98,14 @@ Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccoun
   return account;
 }
 
-std::vector<std::string> AccountParagraphs(const LogAccess& access, const Wording& wording,
+std::vector<std::string> AccountParagraphs(const LogAccess& access, const PageWording& wording,
                                            const RecoveryAccount& account) {
   std::vector<std::string> paragraphs;
   for (const Msg& sentence : RecoverySentences(account, {}))
     paragraphs.push_back(TextIn(wording.language, sentence));
   if (!paragraphs.empty() && !access.reader.SeesAll())
-    paragraphs.push_back(wording.Say(Words("Only the work units of this account are counted.")));
+    paragraphs.push_back(
+        wording.Say(MsgPattern("Only the work units of this account are counted.")));
   return paragraphs;
 }
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/http/log_pages.h"
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 #include "replicator/health/recovery_account.h"
 #include "replicator/plan/shortfall.h"
 
@@ -26,7 +26,7 @@ RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage, b
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
                                          const std::string& only = {});
 // Takes the result of one of these two.
-std::vector<std::string> AccountParagraphs(const LogAccess& access, const Wording& wording,
+std::vector<std::string> AccountParagraphs(const LogAccess& access, const PageWording& wording,
                                            const RecoveryAccount& account);
 
 }  // namespace kembar

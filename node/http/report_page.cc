@@ -8,7 +8,7 @@
 #include "node/http/https_server.h"
 #include "node/http/log_pages.h"
 #include "node/http/takeover_news.h"
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/log/control.h"
@@ -39,26 +39,27 @@ void DropEmptyColumns(StatementPart* part) {
   }
 }
 
-class StatementWriter : Wording {
+class StatementWriter : PageWording {
  public:
-  StatementWriter(const LogAccess& access, const StatementWish& wish)
-      : Wording(wish.language, access.node->wall_us),
+  StatementWriter(const LogAccess& access, const StatementOptions& options)
+      : PageWording(options.language, access.node->wall_us),
         access_(access),
-        wish_(wish),
+        options_(options),
         log_(access.node->logs.at(access.log())),
         verdict_(VerdictOf(*access.node, access.log(), NodeAlarms(*access.node))) {}
 
-  Result<Statement> Write() {
-    facts_ = {{"log", access_.log()}, {"site", access_.sight.node}, {"time", JsonTime(now_us)}};
-    RETURN_IF_ERROR(wish_.package.empty() ? OfDisturbance() : OfPackage());
+  Result<PrintedStatement> Write() {
+    facts_ = {{"log", access_.log()}, {"site", access_.context.node}, {"time", JsonTime(now_us)}};
+    RETURN_IF_ERROR(options_.package.empty() ? OfOutage() : OfPackage());
     out_.language = language;
     out_.office = access_.Office();
-    out_.origin = Say(
-        Words("Made by Kembar {} at the site {} on {}, from the log {}."),
-        {access_.node->version, SiteName(access_.sight.node), DatedMoment(now_us), access_.log()});
+    out_.origin = Say(MsgPattern("Made by Kembar {} at the site {} on {}, from the log {}."),
+                      {access_.node->version, SiteName(access_.context.node),
+                       DatedTimestamp(now_us), access_.log()});
     // The number of records would tell how much the other work units do.
     if (access_.reader.SeesAll()) {
-      out_.origin += Say(Words(" It is as of record {}."), {Number(access_.sight.scope.as_of)});
+      out_.origin +=
+          Say(MsgPattern(" It is as of record {}."), {Number(access_.context.scope.as_of)});
     }
     out_.facts = facts_.dump(-1, ' ', false, StatedFacts::error_handler_t::replace);
     return std::move(out_);
@@ -68,42 +69,42 @@ class StatementWriter : Wording {
   // ---- About a package -------------------------------------------------------------------------
 
   Status OfPackage() {
-    ASSIGN_OR_RETURN(TenderInfo tender, access_.TenderOfCode(wish_.package));
+    ASSIGN_OR_RETURN(TenderInfo tender, access_.TenderOfCode(options_.package));
     ASSIGN_OR_RETURN(const std::vector<ShownDocument> documents, access_.DocumentsOf(tender));
     ASSIGN_OR_RETURN(const PackageHistory history,
-                     HistoryOfPackage(*access_.sight.store, access_.log(),
-                                      access_.sight.scope.as_of, tender.package));
+                     HistoryOfPackage(*access_.context.store, access_.log(),
+                                      access_.context.scope.as_of, tender.package));
     tender.last_time_us = history.last_change_us;
     const auto former = ShowFormerFiles(access_, *this, history, documents);
     const TakeoverNews takeover = TakeoverNews::Of(access_, tender.package);
     if (takeover.MayLack(tender)) tender.whole_here = false;
-    out_.title = Say(Words("Statement about a tender package"));
+    out_.title = Say(MsgPattern("Statement about a tender package"));
     facts_.update({{"package", tender.package},
                    {"code", tender.Code()},
                    {"last_change", StatedTime(history.last_change_us)},
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
     std::string codes;
     for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
-    StatementPart about{.facts = {{Say(Words("Package")), tender.title},
-                                  {Say(Words("Tender code")), codes},
-                                  {Say(Words("Package code")), tender.package},
-                                  {Say(Words("Work unit")), tender.unit},
-                                  {Say(Words("Value")), Rupiah(tender.value)},
-                                  {Say(Words("Stage")), StageText(tender, now_us)},
-                                  {Say(Words("State")), StateWord(tender, access_.stale_us)}}};
+    StatementPart about{.facts = {{Say(MsgPattern("Package")), tender.title},
+                                  {Say(MsgPattern("Tender code")), codes},
+                                  {Say(MsgPattern("Package code")), tender.package},
+                                  {Say(MsgPattern("Work unit")), tender.unit},
+                                  {Say(MsgPattern("Value")), Rupiah(tender.value)},
+                                  {Say(MsgPattern("Stage")), StageText(tender, now_us)},
+                                  {Say(MsgPattern("State")), StateWord(tender, access_.stale_us)}}};
     std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
     about.paragraphs = {
-        PackageSentence(tender, access_.stale_us, SitesOfPackage(access_.sight, tender))};
+        PackageSentence(tender, access_.stale_us, SitesOfPackage(access_.context, tender))};
     for (const ShownDocument& document : documents) {
       if (IsLack(document.flaw)) about.paragraphs.push_back(FlawSentence(document));
     }
     about.paragraphs.insert(
         about.paragraphs.end(),
-        {SiteName(TextIn(language,
-                         CaveatMsg(tender.assignment, tender.unchecked_documents,
-                                   tender.awaits_first_copy, tender.unassigned_documents.size()))),
-         Say(Words("Rows of the database that are stored: {}. The last change came at {}."),
-             {Number(tender.items), DatedMoment(tender.last_time_us)}),
+        {SiteName(TextIn(
+             language, CaveatMsg(tender.assignment, tender.unchecked_documents,
+                                 tender.awaits_initial_sync, tender.unassigned_documents.size()))),
+         Say(MsgPattern("Rows of the database that are stored: {}. The last change came at {}."),
+             {Number(tender.items), DatedTimestamp(tender.last_time_us)}),
          ReplacedSentence(*this, former), takeover.AboutPackage(*this, tender),
          SafeSentence(verdict_.safe_until_us, verdict_.mirrors), access_.SilentSitesText(*this)});
     out_.parts = {std::move(about), DocumentsPart(documents)};
@@ -113,9 +114,10 @@ class StatementWriter : Wording {
 
   void FormerPart(const std::vector<ShownFormerFile>& former) {
     constexpr const char* kEnds[] = {"replaced", "deleted", "left"};
-    StatementPart part{.heading = Say(Words("Earlier versions of documents")),
-                       .columns = {Say(Words("Document")), Say(Words("Received")),
-                                   Say(Words("#Size")), Say(Words("What happened")), "`SHA-256"}};
+    StatementPart part{
+        .heading = Say(MsgPattern("Earlier versions of documents")),
+        .columns = {Say(MsgPattern("Document")), Say(MsgPattern("Received")),
+                    Say(MsgPattern("#Size")), Say(MsgPattern("What happened")), "`SHA-256"}};
     StatedFacts list = StatedFacts::array();
     for (const ShownFormerFile& one : former) {
       part.rows.push_back({one.name, one.received, one.size, one.end, one.sha256});
@@ -131,23 +133,25 @@ class StatementWriter : Wording {
   }
 
   StatementPart DocumentsPart(const std::vector<ShownDocument>& documents) {
-    StatementPart part{.heading = Say(Words("Documents")),
-                       .columns = {Say(Words("Document")), Say(Words("Received")),
-                                   Say(Words("#Size")), Say(Words("Stored in")), "`SHA-256"}};
+    StatementPart part{
+        .heading = Say(MsgPattern("Documents")),
+        .columns = {Say(MsgPattern("Document")), Say(MsgPattern("Received")),
+                    Say(MsgPattern("#Size")), Say(MsgPattern("Stored in")), "`SHA-256"}};
     part.paragraphs = {
         documents.empty()
-            ? Say(Words("This package has no documents."))
-            : Say(Words("\"Received\" is when Kembar first stored the file. SPSE accepted it "
-                        "earlier, so this time does not show that a bid was late. SHA-256 is the "
-                        "fingerprint of the file's content."))};
+            ? Say(MsgPattern("This package has no documents."))
+            : Say(MsgPattern(
+                  "\"Received\" is when Kembar first stored the file. SPSE accepted it "
+                  "earlier, so this time does not show that a bid was late. SHA-256 is the "
+                  "fingerprint of the file's content."))};
     StatedFacts list = StatedFacts::array();
     for (const ShownDocument& document : documents) {
-      const std::vector<std::string> sites = SitesOfDocument(access_.sight, document);
+      const std::vector<std::string> sites = SitesOfDocument(access_.context, document);
       const bool known = document.received_us != 0;
       const std::string hash = known ? ToHex(document.sha256) : "";
-      part.rows.push_back({DocumentName(document), known ? DatedMoment(document.received_us) : "–",
-                           known ? BytesText(document.size, language) : "–",
-                           WhereText(document, sites), hash});
+      part.rows.push_back(
+          {DocumentName(document), known ? DatedTimestamp(document.received_us) : "–",
+           known ? BytesText(document.size, language) : "–", WhereText(document, sites), hash});
       ShownDocument on_disk = document;
       on_disk.name.clear();
       list.push_back({{"name", DocumentName(on_disk)},
@@ -159,7 +163,7 @@ class StatementWriter : Wording {
                       {"flaw", FlawName(document.flaw)}});
     }
     if (access_.HidesNames()) {
-      part.paragraphs.push_back(Say(Words("The office hides the names of files.")));
+      part.paragraphs.push_back(Say(MsgPattern("The office hides the names of files.")));
     }
     facts_["documents"] = std::move(list);
     return part;
@@ -167,38 +171,40 @@ class StatementWriter : Wording {
 
   std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites) const {
     if (until_us == 0 || sites.empty()) {
-      return Say(Words(
+      return Say(MsgPattern(
           "No recovery point is known: SPSE's data is not known to be safe at a second site."));
     }
-    return Say(Words("Everything that SPSE accepted before {} is stored in {}. What it accepted "
-                     "later may be missing there."),
-               {DatedMoment(until_us), TextIn(language, InSites(sites))});
+    return Say(
+        MsgPattern("Everything that SPSE accepted before {} is stored in {}. What it accepted "
+                   "later may be missing there."),
+        {DatedTimestamp(until_us), TextIn(language, InSites(sites))});
   }
 
   // ---- About an outage -------------------------------------------------------------------------
 
   Result<std::optional<Outage>> LatestOutage(int64_t since_us = 0) const {
-    return FindLatestOutage(*access_.sight.store, *access_.node, access_.log(), since_us,
+    return FindLatestOutage(*access_.context.store, *access_.node, access_.log(), since_us,
                             access_.node->recording);
   }
 
   Result<std::optional<Outage>> FindOutage() const {
-    const Store& store = *access_.sight.store;
-    if (wish_.from_us == 0) {
+    const Store& store = *access_.context.store;
+    if (options_.from_us == 0) {
       ASSIGN_OR_RETURN(auto latest, LatestOutage());
-      if (wish_.to_us == 0) return latest;
-      if (latest && latest->start_us < wish_.to_us && wish_.to_us <= now_us) {
-        latest->end_us = wish_.to_us;
+      if (options_.to_us == 0) return latest;
+      if (latest && latest->start_us < options_.to_us && options_.to_us <= now_us) {
+        latest->end_us = options_.to_us;
         return latest;
       }
     }
-    const int64_t end_us = wish_.to_us == 0 ? kOutageLasts : wish_.to_us;
-    if (wish_.from_us <= 0 || wish_.from_us >= std::min(end_us, now_us) || wish_.to_us > now_us) {
+    const int64_t end_us = options_.to_us == 0 ? kOutageLasts : options_.to_us;
+    if (options_.from_us <= 0 || options_.from_us >= std::min(end_us, now_us) ||
+        options_.to_us > now_us) {
       return Status(Code::kInvalid,
                     Msg("an outage must begin before it ends, and neither may be in the future"));
     }
-    ASSIGN_OR_RETURN(Outage outage,
-                     StatedOutage(store, access_.log(), log_.commit_index, wish_.from_us, end_us));
+    ASSIGN_OR_RETURN(Outage outage, StatedOutage(store, access_.log(), log_.commit_index,
+                                                 options_.from_us, end_us));
     // Records that only this site holds prove nothing about the other one.
     outage.safe_until_us = std::min(outage.safe_until_us, verdict_.safe_until_us);
     if (verdict_.safe_until_us == 0) {
@@ -211,8 +217,8 @@ class StatementWriter : Wording {
     return std::optional(std::move(outage));
   }
 
-  Status OfDisturbance() {
-    out_.title = Say(Words("Outage report"));
+  Status OfOutage() {
+    out_.title = Say(MsgPattern("Outage report"));
     ASSIGN_OR_RETURN(const std::optional<Outage> found, FindOutage());
     const Outage outage = found.value_or(Outage{.start_us = now_us,
                                                 .end_us = now_us,
@@ -230,18 +236,18 @@ class StatementWriter : Wording {
     const bool taken_over =
         found && takeover.found && outage.start_us <= takeover.found->time_us &&
         (outage.left_at != 0 || takeover.found->time_us - kTakeoverEndsUs <= outage.end_us);
-    const bool by_person = wish_.to_us == 0 && outage.cause != OutageCause::kStated &&
+    const bool by_person = options_.to_us == 0 && outage.cause != OutageCause::kStated &&
                            (taken_over || outage.cause == OutageCause::kFailover);
     facts_["end_left_to_person"] = by_person;
     if (found) what.facts = OutageFacts(outage, by_person);
-    what.facts.emplace_back(Say(Words("Data safe until")), outage.safe_until_us == 0
-                                                               ? Say(Words("not known"))
-                                                               : DatedMoment(outage.safe_until_us));
+    what.facts.emplace_back(Say(MsgPattern("Data safe until")),
+                            outage.safe_until_us == 0 ? Say(MsgPattern("not known"))
+                                                      : DatedTimestamp(outage.safe_until_us));
     what.paragraphs = {
-        found ? CauseSentence(outage) : Say(Words("Kembar has recorded no outage.")),
+        found ? CauseSentence(outage) : Say(MsgPattern("Kembar has recorded no outage.")),
         outage.cause == OutageCause::kIncident
-            ? Say(Words("SPSE can be restored as it was at {}."),
-                  {DatedMoment(outage.safe_until_us)})
+            ? Say(MsgPattern("SPSE can be restored as it was at {}."),
+                  {DatedTimestamp(outage.safe_until_us)})
             : SafeSentence(outage.safe_until_us, outage.successor.empty()
                                                      ? verdict_.mirrors
                                                      : std::vector{outage.successor})};
@@ -266,7 +272,7 @@ class StatementWriter : Wording {
     if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
       RETURN_IF_ERROR(ShortfallPart(*recorded));
     }
-    RETURN_IF_ERROR(takeover.AddParts(access_, *this, wish_, &out_, &facts_));
+    RETURN_IF_ERROR(takeover.AddParts(access_, *this, options_, &out_, &facts_));
     RETURN_IF_ERROR(TendersParts(outage));
     return PresentPart();
   }
@@ -280,9 +286,9 @@ class StatementWriter : Wording {
     };
     const bool details = access_.SeesDetails();
     if (details) facts_["shortfall"] = ShortfallJson<StatedFacts>(found, command_of);
-    StatementPart part{
-        .heading = Say(Words("What a takeover does not bring")),
-        .columns = {Say(Words("What is spoiled")), Say(Words("Command that brings it back"))}};
+    StatementPart part{.heading = Say(MsgPattern("What a takeover does not bring")),
+                       .columns = {Say(MsgPattern("What is spoiled")),
+                                   Say(MsgPattern("Command that brings it back"))}};
     for (const Msg& sentence : ShortfallSentences(found)) {
       part.paragraphs.push_back(TextIn(language, sentence));
     }
@@ -291,14 +297,14 @@ class StatementWriter : Wording {
     }
     if (part.rows.size() > kSpoiledListed) {
       part.rows.resize(kSpoiledListed);
-      part.paragraphs.push_back(Say(Words("The list has the first {} of {} entries."),
+      part.paragraphs.push_back(Say(MsgPattern("The list has the first {} of {} entries."),
                                     {Number(kSpoiledListed), Number(found.spoiled.size())}));
     }
     if (!part.rows.empty()) {
-      part.paragraphs.push_back(
-          Say(Words("Later changes have spoiled what was whole before. The IT staff can bring it "
-                    "back. That undoes all later changes of these packages or files. This list "
-                    "does not show whether it was done.")));
+      part.paragraphs.push_back(Say(
+          MsgPattern("Later changes have spoiled what was whole before. The IT staff can bring it "
+                     "back. That undoes all later changes of these packages or files. This list "
+                     "does not show whether it was done.")));
     }
     DropEmptyColumns(&part);
     if (!part.paragraphs.empty()) out_.parts.push_back(std::move(part));
@@ -311,22 +317,24 @@ class StatementWriter : Wording {
     const int64_t seconds =
         (lasts ? now_us : outage.end_us) / 1'000'000 - outage.start_us / 1'000'000;
     std::string duration;
-    const std::pair<int64_t, Words> parts[] = {{seconds / 86'400, Words("{} d")},
-                                               {seconds / 3'600 % 24, Words("{} h")},
-                                               {seconds / 60 % 60, Words("{} min")}};
-    for (const auto& [count, words] : parts) {
-      if (count > 0) duration += Say(words, {std::to_string(count)}) + " ";
+    const std::pair<int64_t, MsgPattern> parts[] = {{seconds / 86'400, MsgPattern("{} d")},
+                                                    {seconds / 3'600 % 24, MsgPattern("{} h")},
+                                                    {seconds / 60 % 60, MsgPattern("{} min")}};
+    for (const auto& [count, pattern] : parts) {
+      if (count > 0) duration += Say(pattern, {std::to_string(count)}) + " ";
     }
-    duration += Say(Words("{} s"), {std::to_string(std::max<int64_t>(seconds, 0) % 60)});
+    duration += Say(MsgPattern("{} s"), {std::to_string(std::max<int64_t>(seconds, 0) % 60)});
     std::vector<std::pair<std::string, std::string>> facts = {
-        {Say(Words("Start")), DatedMoment(outage.start_us)},
-        {Say(Words("End")), lasts ? Say(Words("not yet, as of {}"), {DatedMoment(now_us)})
-                                  : DatedMoment(outage.end_us)},
-        {Say(Words("Duration")), duration}};
+        {Say(MsgPattern("Start")), DatedTimestamp(outage.start_us)},
+        {Say(MsgPattern("End")),
+         lasts ? Say(MsgPattern("not yet, as of {}"), {DatedTimestamp(now_us)})
+               : DatedTimestamp(outage.end_us)},
+        {Say(MsgPattern("Duration")), duration}};
     if (by_person) facts[1].second = facts[2].second = "……………………";
     if (outage.taken_over_us != 0) {
-      facts.emplace_back(Say(Words("{} became the primary site"), {SiteName(outage.successor)}),
-                         DatedMoment(outage.taken_over_us));
+      facts.emplace_back(
+          Say(MsgPattern("{} became the primary site"), {SiteName(outage.successor)}),
+          DatedTimestamp(outage.taken_over_us));
     }
     return facts;
   }
@@ -334,16 +342,17 @@ class StatementWriter : Wording {
   // Deadlines are extended by the outage, so the statement says where its end comes from.
   std::string EndSentence(const Outage& outage, bool by_person) const {
     if (outage.cause == OutageCause::kStated) return {};
-    if (wish_.to_us != 0)
-      return Say(Words("The person who made this statement has given the end."));
+    if (options_.to_us != 0)
+      return Say(MsgPattern("The person who made this statement has given the end."));
     if (by_person) {
       return Say(
-          Words("Kembar cannot see when bidders could use SPSE again. The person who signs enters "
-                "that time as the end. The tenders below are those that were open until {}."),
-          {DatedMoment(std::min(outage.end_us, now_us))});
+          MsgPattern(
+              "Kembar cannot see when bidders could use SPSE again. The person who signs enters "
+              "that time as the end. The tenders below are those that were open until {}."),
+          {DatedTimestamp(std::min(outage.end_us, now_us))});
     }
     return outage.cause == OutageCause::kIncident
-               ? Say(Words("The end is when a person closed the incident."))
+               ? Say(MsgPattern("The end is when a person closed the incident."))
                : "";
   }
 
@@ -351,21 +360,22 @@ class StatementWriter : Wording {
     const std::string site = SiteName(outage.site);
     switch (outage.cause) {
       case OutageCause::kNotRecorded:
-        return Say(
-            Words("In this time Kembar could not confirm that it was recording all of SPSE's data. "
-                  "It cannot tell whether SPSE itself was working."));
+        return Say(MsgPattern(
+            "In this time Kembar could not confirm that it was recording all of SPSE's data. "
+            "It cannot tell whether SPSE itself was working."));
       case OutageCause::kMirrorSilent:
-        return Say(Words("The mirror site {} is not responding."), {site});
+        return Say(MsgPattern("The mirror site {} is not responding."), {site});
       case OutageCause::kPrimarySilent:
-        return Say(Words("The primary site {} is not responding."), {site});
+        return Say(MsgPattern("The primary site {} is not responding."), {site});
       case OutageCause::kFailover:
-        return Say(Words("The primary site {} was lost, and {} took over. The start is the time of "
-                         "the last record from {}."),
-                   {site, SiteName(outage.successor), site});
-      case OutageCause::kIncident: return Say(Words("SPSE lost much data at once."));
+        return Say(
+            MsgPattern("The primary site {} was lost, and {} took over. The start is the time of "
+                       "the last record from {}."),
+            {site, SiteName(outage.successor), site});
+      case OutageCause::kIncident: return Say(MsgPattern("SPSE lost much data at once."));
       case OutageCause::kStated: break;
     }
-    return Say(Words("The person who made this statement has given the start and the end."));
+    return Say(MsgPattern("The person who made this statement has given the start and the end."));
   }
 
   // The packages are read as they were before the outage, because schedules are moved after it.
@@ -379,20 +389,21 @@ class StatementWriter : Wording {
       if (tender->stages.empty() && recent && !tender->deleted) unscheduled.push_back(tender);
     }
     StatementPart part = TendersPart("open", open, outage.start_us);
-    part.heading = Say(Words("Tenders that were open"));
+    part.heading = Say(MsgPattern("Tenders that were open"));
     if (!access_.reader.SeesAll()) {
-      part.paragraphs.push_back(Say(Words("Only the work units of this account are counted.")));
+      part.paragraphs.push_back(
+          Say(MsgPattern("Only the work units of this account are counted.")));
     }
     out_.parts.push_back(std::move(part));
     part = TendersPart("unscheduled", unscheduled, outage.start_us);
     if (part.rows.empty()) return {};
-    part.heading = Say(Words("Packages whose schedule is not known"));
-    part.paragraphs.push_back(Say(
-        Words("Kembar recorded data of them in the 30 days before, so they may have been open.")));
+    part.heading = Say(MsgPattern("Packages whose schedule is not known"));
+    part.paragraphs.push_back(Say(MsgPattern(
+        "Kembar recorded data of them in the 30 days before, so they may have been open.")));
     if (part.rows.size() > kUnscheduledListed) {
       part.rows.resize(kUnscheduledListed);
-      part.paragraphs.push_back(
-          Say(Words("The {} with the greatest value are listed."), {Packages(kUnscheduledListed)}));
+      part.paragraphs.push_back(Say(MsgPattern("The {} with the greatest value are listed."),
+                                    {Packages(kUnscheduledListed)}));
     }
     out_.parts.push_back(std::move(part));
     return {};
@@ -402,10 +413,10 @@ class StatementWriter : Wording {
                             int64_t time_us) {
     SortByValue(&tenders);
     const bool staged = key == "open";
-    StatementPart part{.columns = {Say(Words("Code")), Say(Words("Package")),
-                                   Say(Words("Work unit")), Say(Words("#Value"))}};
+    StatementPart part{.columns = {Say(MsgPattern("Code")), Say(MsgPattern("Package")),
+                                   Say(MsgPattern("Work unit")), Say(MsgPattern("#Value"))}};
     if (staged) {
-      part.columns.insert(part.columns.end() - 1, Say(Words("Stage, and its end")));
+      part.columns.insert(part.columns.end() - 1, Say(MsgPattern("Stage, and its end")));
     }
     CountAndValue stake;
     StatedFacts list = StatedFacts::array();
@@ -421,7 +432,7 @@ class StatementWriter : Wording {
       if (!staged) continue;
       const TenderStage& stage = *tender->StageAt(time_us);
       row.insert(row.end() - 1,
-                 stage.name + (stage.name.empty() ? "" : ", ") + DatedMoment(stage.ends_us));
+                 stage.name + (stage.name.empty() ? "" : ", ") + DatedTimestamp(stage.ends_us));
       list.back().update({{"stage", stage.name}, {"stage_ends", JsonTime(stage.ends_us)}});
     }
     facts_[key] = {{"packages", stake.packages},
@@ -429,8 +440,8 @@ class StatementWriter : Wording {
                    {"without_value", stake.without_value},
                    {"list", std::move(list)}};
     part.paragraphs = {tenders.empty()
-                           ? Say(Words("No schedule shows an open tender."))
-                           : SayWorth(Words("In all {}, worth {}."), Words("In all {}."),
+                           ? Say(MsgPattern("No schedule shows an open tender."))
+                           : SayWorth(MsgPattern("In all {}, worth {}."), MsgPattern("In all {}."),
                                       Packages(stake.packages), stake)};
     DropEmptyColumns(&part);
     return part;
@@ -439,7 +450,7 @@ class StatementWriter : Wording {
   // The verdict, and who chose the present primary, when, and why.
   Status PresentPart() {
     const bool see_all = access_.SeesDetails();
-    StatementPart part{.heading = Say(Words("State when this was made"))};
+    StatementPart part{.heading = Say(MsgPattern("State when this was made"))};
     part.facts = {{SeverityWord(verdict_.severity, language), Headline(verdict_, see_all)}};
     uint64_t index = 0;
     for (const EpochEntry& epoch : log_.history.entries()) {
@@ -448,24 +459,26 @@ class StatementWriter : Wording {
         index = epoch.first_index;
     }
     if (index != 0) {
-      ASSIGN_OR_RETURN(const Record first, ReadRecord(*access_.sight.store, access_.log(), index));
+      ASSIGN_OR_RETURN(const Record first,
+                       ReadRecord(*access_.context.store, access_.log(), index));
       ASSIGN_OR_RETURN(const ControlState control, DecodeControl(first.payload));
       part.facts.emplace_back(
-          Say(Words("Primary site")),
-          Say(Words("{} is the primary site since {}"),
+          Say(MsgPattern("Primary site")),
+          Say(MsgPattern("{} is the primary site since {}"),
               {language == Language::kEnglish ? control.primary : SiteName(control.primary),
-               DatedMoment(first.time_us)}));
+               DatedTimestamp(first.time_us)}));
       // An operator's reason may name any package.
       if (see_all && index > 1) {
-        part.facts.emplace_back(Say(Words("Decided by")), WithPlainNames(control.actor));
-        part.facts.emplace_back(Say(Words("Reason given")), WithPlainNames(control.reason));
+        part.facts.emplace_back(Say(MsgPattern("Decided by")), WithPlainNames(control.actor));
+        part.facts.emplace_back(Say(MsgPattern("Reason given")), WithPlainNames(control.reason));
       }
       if (!control.assurance.empty()) {
         part.paragraphs = {
-            Say(Words("The operator has assured that the silent site did not go on alone."))};
+            Say(MsgPattern("The operator has assured that the silent site did not go on alone."))};
       }
       if (control.lossy) {
-        part.paragraphs.push_back(Say(Words("The operator has accepted that data may be lost.")));
+        part.paragraphs.push_back(
+            Say(MsgPattern("The operator has accepted that data may be lost.")));
       }
     }
     if (const Msg backlog = BacklogMsg(BacklogOf(log_.proof.captures)); !backlog.empty())
@@ -475,10 +488,10 @@ class StatementWriter : Wording {
   }
 
   const LogAccess& access_;
-  const StatementWish& wish_;
+  const StatementOptions& options_;
   const LogFacts& log_;
   const LogVerdict verdict_;
-  Statement out_;
+  PrintedStatement out_;
   StatedFacts facts_;
 };
 
@@ -508,13 +521,14 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
   std::string out =
       access.reader.account != nullptr
           ? html(R"(<aside><nav><button onclick="{}">{}</button>)",
-                 {kPrintScript, page.Say(Words("Print"))})
-          : html("<aside><nav>{}", {page.Say(Words("Print this with your browser."))});
+                 {kPrintScript, page.Say(MsgPattern("Print"))})
+          : html("<aside><nav>{}", {page.Say(MsgPattern("Print this with your browser."))});
   out += html(
       R"(<a href="{}">{}</a><a href="{}">{}</a><a href="{}">{}</a></nav>)",
       {page.Url(package.empty() ? "./" : "package", {{"log", access.log()}, {"package", package}}),
-       page.Say(Words("Back")), with("format", "markdown"), page.Say(Words("Download as Markdown")),
-       with("lang", english ? "id" : "en"), english ? "Bahasa Indonesia" : "English"});
+       page.Say(MsgPattern("Back")), with("format", "markdown"),
+       page.Say(MsgPattern("Download as Markdown")), with("lang", english ? "id" : "en"),
+       english ? "Bahasa Indonesia" : "English"});
   if (!package.empty()) return out + "</aside>\n";
   return out +
          html(R"(<details><summary>{}</summary><form>)"
@@ -522,20 +536,20 @@ std::string ReportControls(const LogAccess& access, const HttpQuery& query) {
               R"(</label><label>{}<input type=datetime-local name=to value="{}"></label>)"
               R"(<input type=hidden name=log value="{}"><input type=hidden name=lang value={}>)"
               "<button>{}</button></form></details></aside>\n",
-              {page.Say(Words("Give the times yourself")),
-               page.Say(Words("Start ({})"), {FormatTime(page.now_us, "%Z")}), page.Asked("from"),
-               page.Say(Words("End")), page.Asked("to"), access.log(), english ? "en" : "id",
-               page.Say(Words("Show"))});
+              {page.Say(MsgPattern("Give the times yourself")),
+               page.Say(MsgPattern("Start ({})"), {FormatTime(page.now_us, "%Z")}),
+               page.Asked("from"), page.Say(MsgPattern("End")), page.Asked("to"), access.log(),
+               english ? "en" : "id", page.Say(MsgPattern("Show"))});
 }
 
 Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& query,
                                const PackageReader& packages) {
   ASSIGN_OR_RETURN(const LogAccess access,
                    LogAccess::Open(snapshot, packages, Parameter(query, "log")));
-  StatementWish wish{Parameter(query, "package"), LanguageOfQuery(query)};
-  ASSIGN_OR_RETURN(wish.from_us, TimeOfField(Parameter(query, "from")));
-  ASSIGN_OR_RETURN(wish.to_us, TimeOfField(Parameter(query, "to")));
-  ASSIGN_OR_RETURN(const Statement statement, MakeStatement(access, wish));
+  StatementOptions options{Parameter(query, "package"), LanguageOfQuery(query)};
+  ASSIGN_OR_RETURN(options.from_us, TimeOfField(Parameter(query, "from")));
+  ASSIGN_OR_RETURN(options.to_us, TimeOfField(Parameter(query, "to")));
+  ASSIGN_OR_RETURN(const PrintedStatement statement, MakeStatement(access, options));
   if (Parameter(query, "format") == "markdown") {
     return HttpAnswer{.body = StatementMarkdown(statement), .type = "text/markdown; charset=utf-8"};
   }
@@ -545,8 +559,8 @@ Result<HttpAnswer> WriteReport(const NodeSnapshot& snapshot, const HttpQuery& qu
 
 }  // namespace
 
-Result<Statement> MakeStatement(const LogAccess& access, const StatementWish& wish) {
-  return StatementWriter(access, wish).Write();
+Result<PrintedStatement> MakeStatement(const LogAccess& access, const StatementOptions& options) {
+  return StatementWriter(access, options).Write();
 }
 
 HttpAnswer RenderReport(const NodeSnapshot& snapshot, const HttpQuery& query,

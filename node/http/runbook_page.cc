@@ -49,16 +49,16 @@ void WriteContents(const std::vector<NumberedSection>& sections, HtmlPage* page)
 
 HttpAnswer RenderGuide(const HttpQuery& query) {
   HtmlPage page(query, /*now=*/0);
-  ManualWriter writer(ManualWriter::Book::kGuide, &page);
+  ManualWriter writer(ManualWriter::Edition::kGuide, &page);
   const ManualPage* const asked = FindManualPage(page.Asked("page"));
   const std::vector<ManualSection> sections =
       (asked != nullptr ? *asked : ManualPages().front()).Sections(page.language);
   writer.Begin(sections.front().title);
-  page.Link("runbook", {{"log", page.Asked("log")}}, page.Say(Words("Runbook")));
+  page.Link("runbook", {{"log", page.Asked("log")}}, page.Say(MsgPattern("Runbook")));
   writer.Title(sections.front().title);
   if (asked == nullptr) {
     page.Html("<p class=example role=alert>{}</p>\n",
-              {page.Say(Words("The guide has no such page. Choose one below."))});
+              {page.Say(MsgPattern("The guide has no such page. Choose one below."))});
   } else if (!asked->name.empty()) {
     writer.WarnOfExamples();  // the index says that itself
   }
@@ -71,12 +71,12 @@ HttpAnswer RenderGuide(const HttpQuery& query) {
 
 HttpAnswer RenderRunbook(const HttpQuery& query) {
   HtmlPage page(query, /*now=*/0);
-  ManualWriter writer(ManualWriter::Book::kRunbook, &page);
-  const std::string asked = page.Asked("section"), title = page.Say(Words("Runbook"));
+  ManualWriter writer(ManualWriter::Edition::kRunbook, &page);
+  const std::string asked = page.Asked("section"), title = page.Say(MsgPattern("Runbook"));
   const std::vector<NumberedSection> sections = RunbookSections(page.language);
   writer.Begin(title);
   if (!asked.empty()) {
-    page.Link("runbook", {{"log", page.Asked("log")}}, page.Say(Words("All sections")));
+    page.Link("runbook", {{"log", page.Asked("log")}}, page.Say(MsgPattern("All sections")));
   }
   writer.Title(title);
   writer.WarnOfExamples();
@@ -92,7 +92,7 @@ void LinkToRunbook(Runbook section, HtmlPage* page) {
   if (entry == nullptr) return;
   page->Html(" ");
   page->Link("/runbook", {{"section", std::to_string(static_cast<int>(section))}},
-             page->Say(Words("Runbook")) + ": " + page->Say(entry->title));
+             page->Say(MsgPattern("Runbook")) + ": " + page->Say(entry->title));
 }
 
 }  // namespace kembar

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/http/manual.h"
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/situation_sites.h"
 #include "replicator/schema/items.h"
@@ -44,10 +44,10 @@ void StepsForStaff(const std::vector<NextStep>& steps, HtmlPage* page) {
 }
 
 // `line` has one place, for the time and the result.
-void LastCheckLine(const Words& line, int64_t time_us, bool passed, HtmlPage* page) {
-  if (time_us == 0) return page->Paragraph(page->Say(line, {page->Say(Words("never"))}));
-  const Words result = passed ? Words("passed") : Words("not passed");
-  const std::string text = page->Say(line, {page->Moment(time_us) + ", " + page->Say(result)});
+void LastCheckLine(const MsgPattern& line, int64_t time_us, bool passed, HtmlPage* page) {
+  if (time_us == 0) return page->Paragraph(page->Say(line, {page->Say(MsgPattern("never"))}));
+  const MsgPattern result = passed ? MsgPattern("passed") : MsgPattern("not passed");
+  const std::string text = page->Say(line, {page->Timestamp(time_us) + ", " + page->Say(result)});
   if (passed) return page->Paragraph(text);
   page->Html("<p>");
   page->State(Severity::kWarning, text);
@@ -57,15 +57,15 @@ void LastCheckLine(const Words& line, int64_t time_us, bool passed, HtmlPage* pa
 void LastDrillAndAudit(const LogFacts& facts, const LogAccess* access, HtmlPage* page) {
   const Drill& drill = facts.drills.last;
   LastCheckLine(drill.kind == DrillKind::kSample
-                    ? Words("Last restore drill: {}. It took only a sample of the files.")
-                    : Words("Last restore drill: {}."),
+                    ? MsgPattern("Last restore drill: {}. It took only a sample of the files.")
+                    : MsgPattern("Last restore drill: {}."),
                 drill.time_us, drill.result == DrillResult::kPassed, page);
   if (access == nullptr || facts.sources.empty()) return;
   // Without a time to look back to, these are the newest audits of all sources.
-  const auto audits = ReadPastChecks(*access->sight.store, access->log(), facts.commit_index,
+  const auto audits = ReadPastChecks(*access->context.store, access->log(), facts.commit_index,
                                      kAuditPrefix, /*since_us=*/INT64_MAX);
-  if (!audits.ok()) return page->Paragraph(page->Say(FailureWords(audits.status())));
-  LastCheckLine(Words("Last comparison with SPSE: {}."),
+  if (!audits.ok()) return page->Paragraph(page->Say(FailurePattern(audits.status())));
+  LastCheckLine(MsgPattern("Last comparison with SPSE: {}."),
                 audits->empty() ? 0 : audits->back().time_us,
                 std::ranges::all_of(*audits, &PastCheck::passed), page);
 }
@@ -78,28 +78,29 @@ void LastWrites(const LogFacts& facts, HtmlPage* page) {
     page->Paragraph(TextIn(page->language, write));
   }
   if (known || facts.proof.captures.empty()) return;
-  page->Paragraph(page->Say(Words("The time of SPSE's last write is not known.")));
+  page->Paragraph(page->Say(MsgPattern("The time of SPSE's last write is not known.")));
 }
 
 void DiskWithForecast(const NodeSnapshot& node, HtmlPage* page) {
   const uint64_t used = node.disk_fill.used_bytes, free_bytes = node.disk_free_bytes;
   if (used + free_bytes == 0) {
-    return page->Paragraph(page->Say(Words("The free disk space of this site is not known.")));
+    return page->Paragraph(page->Say(MsgPattern("The free disk space of this site is not known.")));
   }
-  page->Paragraph(page->Say(Words("Disk in {}: {} free. Kembar uses {}."),
+  page->Paragraph(page->Say(MsgPattern("Disk in {}: {} free. Kembar uses {}."),
                             {SiteName(node.node), BytesText(free_bytes, page->language),
                              BytesText(node.store_bytes + node.blob_disk_bytes, page->language)}));
   page->Html(R"(<span class=bar><i style="width:{}%"></i></span>)",
              {std::to_string(PercentUsed(used, free_bytes))});
   if (free_bytes <= node.disk_reserve_bytes) {
-    page->Paragraph(page->Say(Words("Only the reserve is left on this disk.")));
+    page->Paragraph(page->Say(MsgPattern("Only the reserve is left on this disk.")));
   } else if (node.disk_full_us != 0) {
-    page->Paragraph(page->Say(Words("At the recent rate, it will be full around {}."),
+    page->Paragraph(page->Say(MsgPattern("At the recent rate, it will be full around {}."),
                               {page->Day(node.disk_full_us)}));
   } else {
-    page->Html("<small>{}</small>\n",
-               {page->Say(Words("No forecast: too few days have been measured, or the space lasts "
-                                "for more than ten years."))});
+    page->Html(
+        "<small>{}</small>\n",
+        {page->Say(MsgPattern("No forecast: too few days have been measured, or the space lasts "
+                              "for more than ten years."))});
   }
 }
 
@@ -109,9 +110,9 @@ void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
   const std::vector<Situation> situations = SituationsOf(facts);
   if (situations.empty()) return;
   const std::vector<NextStep> next = NextSteps(situations);
-  page->Html("<section class=next><h2>{}</h2>\n", {page->Say(Words("Next steps"))});
+  page->Html("<section class=next><h2>{}</h2>\n", {page->Say(MsgPattern("Next steps"))});
   StepsForStaff(next, page);
-  page->Html("<h3>{}</h3>\n", {page->Say(Words("Open alarms"))});
+  page->Html("<h3>{}</h3>\n", {page->Say(MsgPattern("Open alarms"))});
   for (const Situation& situation : situations) {
     page->Html("<ul class=alarms>");
     for (const size_t place : situation.alarms) AlarmForStaff(facts.alarms[place].alarm, page);
@@ -123,9 +124,9 @@ void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
     if (const std::string away = AwaitedSite(facts, situations, situation); away.empty()) {
       StepsForStaff(steps, page);
     } else {
-      page->Html(
-          "<small>{}</small>\n",
-          {page->Say(Words("The steps for this must wait until {} responds."), {SiteName(away)})});
+      page->Html("<small>{}</small>\n",
+                 {page->Say(MsgPattern("The steps for this must wait until {} responds."),
+                            {SiteName(away)})});
     }
   }
   page->EndSection();
@@ -134,7 +135,8 @@ void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
 void ChecksSection(const NodeSnapshot& node, const std::string& log, const LogAccess* access,
                    bool with_disk, HtmlPage* page) {
   const LogFacts& facts = node.logs.at(log);
-  page->Section(with_disk ? Words("Latest checks and disk space") : Words("Latest checks"));
+  page->Section(with_disk ? MsgPattern("Latest checks and disk space")
+                          : MsgPattern("Latest checks"));
   if (facts.followed) LastDrillAndAudit(facts, access, page);
   LastWrites(facts, page);
   if (with_disk) DiskWithForecast(node, page);
@@ -145,13 +147,13 @@ void SourcesSection(const NodeSnapshot& node, const std::string& log, HtmlPage* 
   const std::vector<SourceSeen>& sources = node.logs.at(log).sources;
   if (sources.empty()) return;
   page->Html("<section class=part>");
-  page->BeginTable({Words("Source"), Words("Last heard"), Words("#Limit")});
+  page->BeginTable({MsgPattern("Source"), MsgPattern("Last heard"), MsgPattern("#Limit")});
   for (const SourceSeen& source : sources) {
     page->Html(
         "<tr><td>{}<td>{}<td class=\"n wide\">{}",
         {source.source,
-         source.retired ? page->Say(Words("retired"))
-                        : page->Say(Words("sent {} ago"), {page->Duration(source.silent_ms)}),
+         source.retired ? page->Say(MsgPattern("retired"))
+                        : page->Say(MsgPattern("sent {} ago"), {page->Duration(source.silent_ms)}),
          node.source_silence_ms > 0 ? page->Duration(node.source_silence_ms) : "–"});
   }
   page->Html("</table>");

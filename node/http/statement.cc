@@ -9,9 +9,9 @@
 namespace kembar {
 namespace {
 
-constexpr Words kStatementNumber = Words("Number:");
-constexpr Words kSignedAt = Words("Place and date:");
-constexpr Words kSignedBy = Words("Name, office and signature:");
+constexpr MsgPattern kStatementNumber = MsgPattern("Number:");
+constexpr MsgPattern kSignedAt = MsgPattern("Place and date:");
+constexpr MsgPattern kSignedBy = MsgPattern("Name, office and signature:");
 
 constexpr std::string_view kPaperStyle = R"(
 @page{size:A4;margin:18mm 18mm 20mm}
@@ -108,9 +108,9 @@ std::string PaperTable(const StatementPart& part) {
       const std::string& column = part.columns[i];
       const std::string name = EscapeHtml(ColumnName(column)), cell = EscapeHtml(row[i]);
       if (!column.starts_with('`')) {
-        const char* const look = row[i].size() <= kShortCellBytes ? "short" : "long";
+        const char* const css_class = row[i].size() <= kShortCellBytes ? "short" : "long";
         out += Fill(R"(<td class={} data-name="{}: ">{})",
-                    {column.starts_with('#') ? "n" : look, name, cell});
+                    {column.starts_with('#') ? "n" : css_class, name, cell});
       } else if (!cell.empty()) {
         hashes += Fill("<tr class=hash><td colspan={}>{} <code>{}</code>",
                        {std::to_string(row.size() - 1), name, cell});
@@ -123,9 +123,9 @@ std::string PaperTable(const StatementPart& part) {
 
 }  // namespace
 
-std::string StatementMarkdown(const Statement& statement) {
-  const auto blank = [&statement](const Words& words) {
-    return "\n" + std::string(PatternIn(statement.language, words)) + " ____________\n";
+std::string StatementMarkdown(const PrintedStatement& statement) {
+  const auto blank = [&statement](const MsgPattern& pattern) {
+    return "\n" + std::string(PatternIn(statement.language, pattern)) + " ____________\n";
   };
   // The office's name has a mark before it, so that it cannot begin a list or a block.
   std::string out = "# " + MarkdownText(statement.title) + "\n\n## " +
@@ -144,14 +144,14 @@ std::string StatementMarkdown(const Statement& statement) {
   return out + "\n" + MarkdownText(statement.origin) + "\n" + blank(kSignedAt) + blank(kSignedBy);
 }
 
-std::string StatementHtml(const Statement& statement, std::string_view controls) {
+std::string StatementHtml(const PrintedStatement& statement, std::string_view controls) {
   std::string out;
   const auto add = [&out](std::string_view html, std::vector<std::string> texts) {
     for (std::string& text : texts) text = EscapeHtml(text);
     out += Fill(html, texts);
   };
-  const auto say = [&statement](const Words& words) {
-    return std::string(PatternIn(statement.language, words));
+  const auto say = [&statement](const MsgPattern& pattern) {
+    return std::string(PatternIn(statement.language, pattern));
   };
   add("<!doctype html>\n<html lang={}><head><meta charset=utf-8><title>{}</title>"
       R"(<meta name=viewport content="width=device-width,initial-scale=1">)",

@@ -26,7 +26,7 @@ struct StatementPart {
   std::vector<std::vector<std::string>> rows = {};
 };
 
-struct Statement {
+struct PrintedStatement {
   Language language = Language::kEnglish;
   std::string title;
   std::string office;
@@ -35,8 +35,8 @@ struct Statement {
   std::string facts;   // what it says, as a JSON object
 };
 
-std::string StatementMarkdown(const Statement& statement);
+std::string StatementMarkdown(const PrintedStatement& statement);
 // One file without a script. `controls` is HTML that stands above the statement, but not on paper.
-std::string StatementHtml(const Statement& statement, std::string_view controls = {});
+std::string StatementHtml(const PrintedStatement& statement, std::string_view controls = {});
 
 }  // namespace kembar

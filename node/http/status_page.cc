@@ -10,7 +10,7 @@
 #include "node/http/log_pages.h"
 #include "node/http/staff_sections.h"
 #include "node/http/takeover_news.h"
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/health/site_contacts.h"
@@ -29,20 +29,20 @@ constexpr int64_t kUndisturbedUs = 30 * kDayUs;  // how far the page looks back
 // Another node of the log, or this one.
 struct Site {
   std::string name;
-  Words role;
+  MsgPattern role;
   bool silent = false;
 };
 
 // The primary comes first.
 std::vector<Site> SitesOf(const NodeFacts& node, const LogFacts& log) {
-  constexpr Words kPrimary = Words("primary site");
-  constexpr Words kMirror = Words("mirror site");
+  constexpr MsgPattern kPrimary = MsgPattern("primary site");
+  constexpr MsgPattern kMirror = MsgPattern("mirror site");
   std::vector<Site> sites = {{node.node, IsPrimarySite(node, log) ? kPrimary : kMirror}};
   for (const SiteContact& site : SiteContacts(node, log)) {
     if (site.primary) {
       sites.insert(sites.begin(), {site.name, kPrimary, !site.responds});
     } else {
-      sites.push_back({site.name, site.member ? kMirror : Words("left out"), !site.responds});
+      sites.push_back({site.name, site.member ? kMirror : MsgPattern("left out"), !site.responds});
     }
   }
   return sites;
@@ -70,9 +70,10 @@ class StatusPage : HtmlPage {
   }
 
   HttpAnswer Write() {
-    Begin(verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
-          Say(Words("As of {}, as {} sees it"), {DatedMoment(now_us), SiteName(node_.node)}),
-          access_.ok() ? kSearchPackages : Words(), log_);
+    Begin(
+        verdict_.severity, access_.ok() ? access_->Office() : SiteName(log_),
+        Say(MsgPattern("As of {}, as {} sees it"), {DatedTimestamp(now_us), SiteName(node_.node)}),
+        access_.ok() ? kSearchPackages : MsgPattern(), log_);
     if (access_.ok() && AsksForPackages(*this)) {
       ShortVerdict();
       PackagesSection(*access_, seen_, this);
@@ -94,18 +95,18 @@ class StatusPage : HtmlPage {
     } else {
       CountsSection();
     }
-    Fold(Say(Words("Evidence and history")));
+    BeginDetails(Say(MsgPattern("Evidence and history")));
     if (!ForStaff()) NotesSection();
     EvidenceSection();
     if (!ForStaff()) MonthAndChecks();
     DaySection(node_, log_, this);
     if (ForStaff()) SourcesSection(node_, log_, this);
-    EndFold();
+    EndDetails();
     Html("<nav>");
     if (access_.ok()) LinkToStatement();
-    Link("runbook", {{"log", log_}}, Say(Words("Runbook")));
-    Link("guide", {{"log", log_}}, Say(Words("Guide")));
-    if (node_.logs.size() > 1) Link("./", {}, Say(Words("All offices")));
+    Link("runbook", {{"log", log_}}, Say(MsgPattern("Runbook")));
+    Link("guide", {{"log", log_}}, Say(MsgPattern("Guide")));
+    if (node_.logs.size() > 1) Link("./", {}, Say(MsgPattern("All offices")));
     Html("</nav>\n");
     return End(NodeLine(node_, *this), reader_.account);
   }
@@ -143,8 +144,8 @@ class StatusPage : HtmlPage {
     return Chosen([](const auto& one) { return one.state == PackageState::kIncomplete; }, stake);
   }
   std::string IncompleteSentence(const CountAndValue& stake) const {
-    return SayWorth(Words("{} incomplete, worth {}."), Words("{} incomplete."),
-                    Count(stake.packages, Words("{package is|packages are}")), stake);
+    return SayWorth(MsgPattern("{} incomplete, worth {}."), MsgPattern("{} incomplete."),
+                    Count(stake.packages, MsgPattern("{package is|packages are}")), stake);
   }
 
   bool LeadsWithPackages() const {
@@ -157,7 +158,7 @@ class StatusPage : HtmlPage {
     return alarm.condition == kSolo || alarm.condition == kOneCopy || alarm.condition == kLeftOut;
   }
   bool LeadsWithTakeover() const {
-    return takeover_.found && access_->sight.others.empty() && !verdict_.reasons.empty() &&
+    return takeover_.found && access_->context.others.empty() && !verdict_.reasons.empty() &&
            FollowsFromTakeover(verdict_.reasons.front());
   }
   std::string FirstSentence() const {
@@ -172,7 +173,7 @@ class StatusPage : HtmlPage {
     Html("<p>");
     State(verdict_.severity, SeverityWord(verdict_.severity, language) + ": " + FirstSentence());
     Html(" ");
-    Link("./", {{"log", log_}}, Say(Words("See the state")));
+    Link("./", {{"log", log_}}, Say(MsgPattern("See the state")));
     Html("</p>\n");
   }
 
@@ -181,26 +182,28 @@ class StatusPage : HtmlPage {
     if (!LeadsWithTakeover()) Paragraph(TextIn(language, BacklogMsg(backlog_)));
     if (verdict_.safe) {
       // Nodes do not send each other the alarms about their own servers.
-      Paragraph(Undisturbed() + Say(Words("There is nothing to do in {}. This page does not show "
-                                          "the alarms of other sites."),
-                                    {SiteName(node_.node)}));
+      Paragraph(Undisturbed() +
+                Say(MsgPattern("There is nothing to do in {}. This page does not show "
+                               "the alarms of other sites."),
+                    {SiteName(node_.node)}));
       return EndSection();
     }
     if (LeadsWithTakeover()) {  // its own section follows the steps
-      Paragraph(Say(Words("New data has no copy at a second site now.")));
+      Paragraph(Say(MsgPattern("New data has no copy at a second site now.")));
       return EndSection();
     }
     if (LeadsWithPackages()) IncompletePackages();
     const std::string unheard = UnheardSite(node_, facts_);
     Paragraph(verdict_.safe_until_us == 0 && !unheard.empty() && IsPrimarySite(node_, facts_)
                   ? TextIn(language, UnknownRecoveryPointMsg(unheard))
-                  : MomentSentence(verdict_, now_us, language));
+                  : SafeUntilSentence(verdict_, now_us, language));
     AccountBeforeTakeover();
     if (!LeadsWithPackages()) OpenTenders();
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
     const bool only_waits = std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause) &&
                             verdict_.severity == Severity::kWarning;
-    if (only_waits && !ForStaff()) Paragraph(Say(Words("Nobody needs to upload anything again.")));
+    if (only_waits && !ForStaff())
+      Paragraph(Say(MsgPattern("Nobody needs to upload anything again.")));
     if (!only_waits && (!ForStaff() || !calls.empty())) Calls(calls);
     Html("<nav>");
     if (access_.ok() && verdict_.severity == Severity::kCritical) LinkToStatement();
@@ -236,8 +239,8 @@ class StatusPage : HtmlPage {
                                                     /*quick=*/true);
     for (const std::string& text : AccountParagraphs(*access_, *this, account)) Paragraph(text);
     if (account.safe_until_us == 0) return;
-    Paragraph(Say(Words("What SPSE accepted after {} may be missing in {}."),
-                  {DatedMoment(account.CompleteUntilUs()), SiteName(node_.node)}));
+    Paragraph(Say(MsgPattern("What SPSE accepted after {} may be missing in {}."),
+                  {DatedTimestamp(account.CompleteUntilUs()), SiteName(node_.node)}));
   }
 
   // `leads`: it takes the place of the verdict.
@@ -245,17 +248,18 @@ class StatusPage : HtmlPage {
     if (leads) {
       Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
     } else {
-      Section(Words("Takeover"), takeover_.Headline(*this));
+      Section(MsgPattern("Takeover"), takeover_.Headline(*this));
     }
-    Paragraph(Say(Words("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
-                        "it there. Ask them if it does not respond."),
-                  {DatedMoment(takeover_.found->time_us), SiteName(takeover_.found->site)}));
+    Paragraph(
+        Say(MsgPattern("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
+                       "it there. Ask them if it does not respond."),
+            {DatedTimestamp(takeover_.found->time_us), SiteName(takeover_.found->site)}));
     Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
     for (const std::string& text : AccountParagraphs(*access_, *this, takeover_.account))
       Paragraph(text);
     LackingAfterTakeover();
     if (!leads) return EndSection();
-    Paragraph(Say(Words("New data has no copy at a second site now.")));
+    Paragraph(Say(MsgPattern("New data has no copy at a second site now.")));
     Calls(access_->settings.calls);
     Html("<nav>");
     LinkToStatement();
@@ -281,12 +285,13 @@ class StatusPage : HtmlPage {
       Html("<p>");
       LinkToPackage(*access_, tender, this);
       Html(": {}</p>\n",
-           {Say(Words("A file may have been lost in the takeover. Ask the IT staff."))});
+           {Say(MsgPattern("A file may have been lost in the takeover. Ask the IT staff."))});
     }
     if (takeover_.unsure || !seen_.ok()) {
-      Paragraph(Say(Words("It is not known yet of every package whether it lacks something.")));
+      Paragraph(
+          Say(MsgPattern("It is not known yet of every package whether it lacks something.")));
     } else if (stake.packages == 0 && takeover_.account.missing.empty()) {
-      Paragraph(Say(Words("No package on this page is known to lack a document.")));
+      Paragraph(Say(MsgPattern("No package on this page is known to lack a document.")));
     }
   }
 
@@ -295,7 +300,7 @@ class StatusPage : HtmlPage {
     std::vector<Alarm> notes = NodeNotes(node_);
     std::erase_if(notes, [this](const Alarm& note) { return note.log != log_; });
     if (notes.empty() || !SeesDetails()) return;
-    Section(Words("Notes"), Say(Words("These ask nobody to act.")));
+    Section(MsgPattern("Notes"), Say(MsgPattern("These ask nobody to act.")));
     for (Alarm& note : notes) {
       if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
       Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note)))) + ".");
@@ -303,22 +308,22 @@ class StatusPage : HtmlPage {
     EndSection();
   }
 
-  void LinkToStatement() { Link("report", {{"log", log_}}, Say(Words("Outage report"))); }
+  void LinkToStatement() { Link("report", {{"log", log_}}, Say(MsgPattern("Outage report"))); }
 
   std::string Undisturbed() const {
     if (!access_.ok() || verdict_.captures_nothing) return {};
     const int64_t first_us = now_us - kUndisturbedUs;
     const auto outage =
-        FindLatestOutage(*access_->sight.store, node_, log_, first_us, node_.recording);
-    if (!outage.ok()) return Say(FailureWords(outage.status())) + " ";
+        FindLatestOutage(*access_->context.store, node_, log_, first_us, node_.recording);
+    if (!outage.ok()) return Say(FailurePattern(outage.status())) + " ";
     const int64_t since_us = outage->has_value() ? (*outage)->end_us : facts_.drills.log_begun_us;
     if (since_us == kOutageLasts || since_us == 0) return {};
     // The log does not show that a mirror was off.
     if (LinkHasTroubleOrGapAfter(node_, log_, since_us)) return {};
     if (since_us < first_us) {
-      return Say(Words("Undisturbed for more than 30 days. "));
+      return Say(MsgPattern("Undisturbed for more than 30 days. "));
     }
-    return Say(Words("Undisturbed since {}. "), {Moment(since_us)});
+    return Say(MsgPattern("Undisturbed since {}. "), {Timestamp(since_us)});
   }
 
   // Names the first of these packages, each with the text that `more` gives for it.
@@ -336,7 +341,7 @@ class StatusPage : HtmlPage {
     if (tenders.size() > kPackagesInVerdict) {
       Html("<li>");
       Link("./", {{"log", log_}, {"state", state}},
-           Say(Words("and {} more"), {Number(tenders.size() - kPackagesInVerdict)}));
+           Say(MsgPattern("and {} more"), {Number(tenders.size() - kPackagesInVerdict)}));
     }
     Html("</ul>\n");
   }
@@ -345,7 +350,7 @@ class StatusPage : HtmlPage {
     CountAndValue stake;
     NamePackages(Incomplete(&stake), "incomplete", [this](const TenderInfo& tender) {
       const auto documents = access_->DocumentsOf(tender);
-      if (!documents.ok()) return Say(FailureWords(documents.status()));
+      if (!documents.ok()) return Say(FailurePattern(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
       return one ? FlawSentence(documents->front())
                  : PackageSentence(tender, access_->stale_us, {});
@@ -358,13 +363,13 @@ class StatusPage : HtmlPage {
     const auto tenders =
         Chosen([this](const auto& one) { return one.IsOpen(now_us, now_us); }, &open);
     if (!tenders.empty()) {
-      Paragraph(SayWorth(Words("{} open, worth {}:"), Words("{} open:"),
-                         Count(open.packages, Words("{tender is|tenders are}")), open));
+      Paragraph(SayWorth(MsgPattern("{} open, worth {}:"), MsgPattern("{} open:"),
+                         Count(open.packages, MsgPattern("{tender is|tenders are}")), open));
       NamePackages(tenders, "open", [this](const TenderInfo& one) { return Rupiah(one.value); });
     } else if (!Chosen([](const auto&) { return true; }, &all).empty()) {
-      Paragraph(SayWorth(Words("It concerns {} worth {}. None is known to be open."),
-                         Words("It concerns {}. None is known to be open."), Packages(all.packages),
-                         all));
+      Paragraph(SayWorth(MsgPattern("It concerns {} worth {}. None is known to be open."),
+                         MsgPattern("It concerns {}. None is known to be open."),
+                         Packages(all.packages), all));
     }
   }
 
@@ -377,9 +382,9 @@ class StatusPage : HtmlPage {
       const bool here = site.name == node_.node, first = &site == &sites.front();
       Html("<div class=\"{}{}\">" + std::string(kServer) + "<b>{}</b><small>{}</small>",
            {site.silent ? "bad" : "ok", first ? "" : " far", SiteName(site.name),
-            Say(site.role) + (here ? Say(Words(", this site")) : "")});
+            Say(site.role) + (here ? Say(MsgPattern(", this site")) : "")});
       State(site.silent ? Severity::kCritical : Severity::kOk,
-            site.silent ? Say(Words("Not responding")) : Say(Words("Connected")));
+            site.silent ? Say(MsgPattern("Not responding")) : Say(MsgPattern("Connected")));
       Html("</div>");
       if (!first || sites.size() < 2) continue;
       Html("<div class=\"between {}\"></div>", {connected ? "ok" : "bad"});
@@ -389,25 +394,25 @@ class StatusPage : HtmlPage {
 
   // Where no package is shown, the page still has their numbers.
   void CountsSection() {
-    Section(Words("Packages"));
+    Section(MsgPattern("Packages"));
     if (facts_.packages && reader_.SeesAll()) {
       const PackageCounts& counts = *facts_.packages;
       std::string line = IsCountUnknown(!UnheardSite(node_, facts_).empty(), counts.complete,
                                         counts.at_risk + counts.unproven)
-                             ? Say(Words("not known"))
-                             : Say(Words("{} complete"), {Packages(counts.complete)});
-      const std::pair<uint64_t, Words> others[] = {
-          {counts.incomplete, Words("{} incomplete")},
-          {counts.at_risk, Words("{} perhaps at one site only")},
-          {counts.unproven, Words("{} unproven")},
-          {counts.arriving, Words("{} arriving")}};
-      for (const auto& [count, words] : others) {
-        if (count > 0) line += " · " + Say(words, {Number(count)});
+                             ? Say(MsgPattern("not known"))
+                             : Say(MsgPattern("{} complete"), {Packages(counts.complete)});
+      const std::pair<uint64_t, MsgPattern> others[] = {
+          {counts.incomplete, MsgPattern("{} incomplete")},
+          {counts.at_risk, MsgPattern("{} perhaps at one site only")},
+          {counts.unproven, MsgPattern("{} unproven")},
+          {counts.arriving, MsgPattern("{} arriving")}};
+      for (const auto& [count, pattern] : others) {
+        if (count > 0) line += " · " + Say(pattern, {Number(count)});
       }
-      if (counts.outdated) line += " · " + Say(Words("this count is out of date"));
+      if (counts.outdated) line += " · " + Say(MsgPattern("this count is out of date"));
       Paragraph(line);
     }
-    Paragraph(Say(FailureWords(access_.status())));
+    Paragraph(Say(FailurePattern(access_.status())));
     EndSection();
   }
 
@@ -428,29 +433,32 @@ class StatusPage : HtmlPage {
     const std::string rest = name.substr(name.find('/') + 1);
     if (name.starts_with("capture/")) {
       if (!holds && IsBacklog(backlog_.cause))
-        return Say(Words("{} has a backlog of new uploads"), {Part(rest)});
-      return Say(holds ? Words("{} is recorded") : Words("nothing shows that {} is recorded now"),
+        return Say(MsgPattern("{} has a backlog of new uploads"), {Part(rest)});
+      return Say(holds ? MsgPattern("{} is recorded")
+                       : MsgPattern("nothing shows that {} is recorded now"),
                  {Part(rest)});
     }
     if (name.starts_with(kStandbyPrefix)) {
-      return Say(holds ? Words("the warm standby {} works")
-                       : Words("nothing shows that the warm standby {} works"),
+      return Say(holds ? MsgPattern("the warm standby {} works")
+                       : MsgPattern("nothing shows that the warm standby {} works"),
                  {Part(name)});
     }
     if (name.starts_with("notify/")) {
-      return Say(holds ? Words("messages from {} arrive")
-                       : Words("messages from {} do not reach everybody"),
+      return Say(holds ? MsgPattern("messages from {} arrive")
+                       : MsgPattern("messages from {} do not reach everybody"),
                  {SiteName(rest)});
     }
     if (name == "source" && holds && !verdict_.captures_nothing) return {};
-    const std::tuple<std::string_view, Words, Words> findings[] = {
-        {"source", Words("data has been recorded"), Words("no data has been recorded yet")},
-        {"sites", Words("the other site holds it all"),
-         Words("the newest data is perhaps at one site only")},
-        {"packages", Words("the packages are counted"), Words("the packages are not counted yet")},
-        {"drill", Words("no restore drill has failed or is late"),
-         Words("a restore drill has failed or is late")},
-        {"alarms", Words("no alarm is open"), Words("an alarm is open")}};
+    const std::tuple<std::string_view, MsgPattern, MsgPattern> findings[] = {
+        {"source", MsgPattern("data has been recorded"),
+         MsgPattern("no data has been recorded yet")},
+        {"sites", MsgPattern("the other site holds it all"),
+         MsgPattern("the newest data is perhaps at one site only")},
+        {"packages", MsgPattern("the packages are counted"),
+         MsgPattern("the packages are not counted yet")},
+        {"drill", MsgPattern("no restore drill has failed or is late"),
+         MsgPattern("a restore drill has failed or is late")},
+        {"alarms", MsgPattern("no alarm is open"), MsgPattern("an alarm is open")}};
     for (const auto& [known, good, bad] : findings) {
       if (known == name) return Say(holds ? good : bad);
     }
@@ -458,9 +466,9 @@ class StatusPage : HtmlPage {
   }
 
   void EvidenceSection() {
-    Section(
-        Words("Evidence"),
-        Say(Words("The data is called safe only while all of this is proven, and recently so.")));
+    Section(MsgPattern("Evidence"),
+            Say(MsgPattern(
+                "The data is called safe only while all of this is proven, and recently so.")));
     Html("<table class=evidence>");
     for (const Evidence& evidence : verdict_.evidence) {
       const bool holds = StillHolds(evidence);
@@ -470,8 +478,8 @@ class StatusPage : HtmlPage {
       State(holds ? Severity::kOk : Severity::kWarning, SiteName(finding));
       const bool timed = evidence.time_us != 0;
       Html("<td class=wide>{}<td class=n>{}",
-           {timed ? Moment(evidence.time_us) : "",
-            timed ? Say(Words("{} ago"), {Age(evidence.time_us)}) : ""});
+           {timed ? Timestamp(evidence.time_us) : "",
+            timed ? Say(MsgPattern("{} ago"), {Age(evidence.time_us)}) : ""});
     }
     Html("</table>\n");
     EndSection();

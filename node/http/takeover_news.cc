@@ -16,17 +16,17 @@ namespace kembar {
 namespace {
 
 Status ReadTakeoverNews(const LogAccess& access, const std::string& only, TakeoverNews* news) {
-  const Store& store = *access.sight.store;
-  Result<TakeoverBook> book = ReadTakeovers(store, access.log(), access.sight.scope.as_of);
-  news->read = book.status();
-  ASSIGN_OR_RETURN(news->book, std::move(book));
+  const Store& store = *access.context.store;
+  Result<TakeoverHistory> history = ReadTakeovers(store, access.log(), access.context.scope.as_of);
+  news->read = history.status();
+  ASSIGN_OR_RETURN(news->history, std::move(history));
   ASSIGN_OR_RETURN(const auto found, FindTakeover(store, *access.node, access.log()));
   if (!found) return {};
-  if (found->time_us < access.node->wall_us - kTakeoverIsNewsUs && !access.sight.others.empty())
+  if (found->time_us < access.node->wall_us - kTakeoverIsNewsUs && !access.context.others.empty())
     return {};
   news->found = found;
   news->account.safe_until_us = found->until_us;
-  for (const auto& [stopped_at, takeover] : news->book.takeovers) {
+  for (const auto& [stopped_at, takeover] : news->history.takeovers) {
     if (takeover.time_us != found->time_us) continue;
     ASSIGN_OR_RETURN(news->account, AccountForReader(access, takeover.Account(), only));
   }
@@ -39,8 +39,8 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
   }
   for (const LackedFiles& one : shortfall.incomplete) {
     for (const std::string& path : one.files) {
-      const auto now =
-          FindItem(store, access.log(), access.sight.scope.as_of, one.package, DocumentItem(path));
+      const auto now = FindItem(store, access.log(), access.context.scope.as_of, one.package,
+                                DocumentItem(path));
       if (now.status().code() != Code::kNotFound) RETURN_IF_ERROR(now.status());
       if (now.ok() && now->kind == RecordKind::kDelete) news->lacking.insert(one.package);
     }
@@ -51,9 +51,9 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
 using NewsFacts = nlohmann::ordered_json;
 
 // The words and the counts of a loss may tell of any package and any file, so they are details.
-struct BookParts {
+struct TakeoverParts {
   const LogAccess& access;
-  const Wording& wording;
+  const PageWording& wording;
   std::set<std::string> allowed = {};
 
   bool Sees(const std::string& package) const {
@@ -86,17 +86,17 @@ struct BookParts {
   }
 
   Result<StatementPart> OfTakeover(const TakeoverRecord& takeover, NewsFacts* list) const {
-    StatementPart part{
-        .heading = wording.Say(Words("Takeover by {} at {}"),
-                               {SiteName(takeover.site), wording.DatedMoment(takeover.time_us)})};
+    StatementPart part{.heading = wording.Say(
+                           MsgPattern("Takeover by {} at {}"),
+                           {SiteName(takeover.site), wording.DatedTimestamp(takeover.time_us)})};
     const int64_t until_us = takeover.until_us.value_or(0);
     if (takeover.until_us) {
       part.facts.emplace_back(
-          wording.Say(Words("Data brought until")),
-          until_us == 0 ? wording.Say(Words("not known")) : wording.DatedMoment(until_us));
+          wording.Say(MsgPattern("Data brought until")),
+          until_us == 0 ? wording.Say(MsgPattern("not known")) : wording.DatedTimestamp(until_us));
     }
     if (access.SeesDetails())
-      part.facts.emplace_back(wording.Say(Words("Decided by")), WithPlainNames(takeover.by));
+      part.facts.emplace_back(wording.Say(MsgPattern("Decided by")), WithPlainNames(takeover.by));
     ASSIGN_OR_RETURN(const RecoveryAccount account, AccountForReader(access, takeover.Account()));
     part.paragraphs = AccountParagraphs(access, wording, account);
     NewsFacts losses = NewsFacts::array();
@@ -110,18 +110,19 @@ struct BookParts {
     return part;
   }
 
-  StatementPart OfLate(const TakeoverBook& whole, bool of_clones, NewsFacts* list) const {
-    const TakeoverBook book = whole.Part(of_clones);
+  StatementPart OfLate(const TakeoverHistory& whole, bool of_clones, NewsFacts* list) const {
+    const TakeoverHistory history = whole.Part(of_clones);
     StatementPart part{
-        .heading = wording.Say(of_clones ? Words("Data from a copy of SPSE's server")
-                                         : Words("Data that came too late")),
-        .columns = {wording.Say(Words("Package")),
-                    wording.Say(of_clones ? Words("What differs") : Words("What came too late"))}};
-    if (access.SeesDetails()) part.columns.push_back(wording.Say(Words("Stored in")));
-    for (const auto& [package, late] : book.Late()) {
+        .heading = wording.Say(of_clones ? MsgPattern("Data from a copy of SPSE's server")
+                                         : MsgPattern("Data that came too late")),
+        .columns = {wording.Say(MsgPattern("Package")),
+                    wording.Say(of_clones ? MsgPattern("What differs")
+                                          : MsgPattern("What came too late"))}};
+    if (access.SeesDetails()) part.columns.push_back(wording.Say(MsgPattern("Stored in")));
+    for (const auto& [package, late] : history.Late()) {
       if (!Sees(package)) continue;
       part.rows.push_back(
-          {package == kNoPackage ? wording.Say(Words("Outside the packages")) : package,
+          {package == kNoPackage ? wording.Say(MsgPattern("Outside the packages")) : package,
            Text(RowsAndFilesMsg(late.rows, late.files))});
       list->push_back({{"package", package}, {"rows", late.rows}, {"files", late.files}});
       if (!access.SeesDetails()) continue;
@@ -132,11 +133,11 @@ struct BookParts {
       part.paragraphs = {
           of_clones
               ? Text(CloneDataMsg())
-              : wording.Say(Words(
+              : wording.Say(MsgPattern(
                     "This data came too late for a takeover. Kembar has not entered it into SPSE. "
                     "The committee decides about it."))};
     }
-    for (const Msg& sentence : book.Unexamined())
+    for (const Msg& sentence : history.Unexamined())
       part.paragraphs.push_back(Text(
           access.SeesDetails() ? sentence : Msg("A part of the old server was not examined.")));
     return part;
@@ -156,76 +157,79 @@ TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) 
 }
 
 // A person starts SPSE after the takeover, and the log does not show when.
-std::string TakeoverNews::Headline(const Wording& wording) const {
-  return wording.Say(Words("SPSE has moved to {}."), {SiteName(found->site)});
+std::string TakeoverNews::Headline(const PageWording& wording) const {
+  return wording.Say(MsgPattern("SPSE has moved to {}."), {SiteName(found->site)});
 }
 
-std::string TakeoverNews::SendAgain(const Wording& wording) const {
+std::string TakeoverNews::SendAgain(const PageWording& wording) const {
   if (found->until_us == 0) {
-    return wording.Say(
-        Words("It is not known up to which time the data has arrived. Bidders must check their "
-              "bids, and send again what is missing."));
+    return wording.Say(MsgPattern(
+        "It is not known up to which time the data has arrived. Bidders must check their "
+        "bids, and send again what is missing."));
   }
   std::string text =
-      wording.Say(Words("Bids and other data that the old server got after {} may be missing. "
-                        "Bidders must check them, and resend only what is missing."),
-                  {wording.DatedMoment(account.CompleteUntilUs())});
+      wording.Say(MsgPattern("Bids and other data that the old server got after {} may be missing. "
+                             "Bidders must check them, and resend only what is missing."),
+                  {wording.DatedTimestamp(account.CompleteUntilUs())});
   if (!account.missing.empty())
-    text += " " + wording.Say(Words("The files that did not arrive must be sent again too."));
+    text += " " + wording.Say(MsgPattern("The files that did not arrive must be sent again too."));
   return text;
 }
 
-std::string TakeoverNews::AboutPackage(const Wording& wording, const PackageInfo& package) const {
-  std::vector<std::string> said;
-  if (found) said = {Headline(wording), SendAgain(wording)};
+std::string TakeoverNews::AboutPackage(const PageWording& wording,
+                                       const PackageInfo& package) const {
+  std::vector<std::string> sentences;
+  if (found) sentences = {Headline(wording), SendAgain(wording)};
   for (const Msg& sentence : RecoverySentences(account, {.one_package = true}))
-    said.push_back(TextIn(wording.language, sentence));
+    sentences.push_back(TextIn(wording.language, sentence));
   if (MayLack(package))
-    said.push_back(
-        wording.Say(Words("A file may have been lost in the takeover. Ask the IT staff.")));
+    sentences.push_back(
+        wording.Say(MsgPattern("A file may have been lost in the takeover. Ask the IT staff.")));
   const auto names_it = [&package](const RecordedLoss& one) {
     return one.packages.contains(package.package);
   };
-  for (const auto& [stopped_at, takeover] : book.takeovers) {
+  for (const auto& [stopped_at, takeover] : history.takeovers) {
     if (std::ranges::none_of(takeover.losses, names_it)) continue;
-    said.push_back(
-        wording.Say(Words("The takeover of {} has not brought all data of this package."),
-                    {wording.DatedMoment(takeover.time_us)}));
+    sentences.push_back(
+        wording.Say(MsgPattern("The takeover of {} has not brought all data of this package."),
+                    {wording.DatedTimestamp(takeover.time_us)}));
   }
-  if (const auto list = book.Part(/*of_clones=*/false).Late(); list.contains(package.package)) {
+  if (const auto list = history.Part(/*of_clones=*/false).Late(); list.contains(package.package)) {
     const LateEntry& late = list.at(package.package);
-    said.push_back(wording.Say(Words("{} of this package came too late for a takeover. Kembar has "
-                                     "not entered that into SPSE. The IT staff has it."),
-                               {TextIn(wording.language, RowsAndFilesMsg(late.rows, late.files))}));
+    sentences.push_back(
+        wording.Say(MsgPattern("{} of this package came too late for a takeover. Kembar has "
+                               "not entered that into SPSE. The IT staff has it."),
+                    {TextIn(wording.language, RowsAndFilesMsg(late.rows, late.files))}));
   }
-  if (book.Part(/*of_clones=*/true).Late().contains(package.package)) {
-    said.push_back(
-        wording.Say(Words("This package was also changed on a copy of SPSE's server, such "
-                          "as a training server. Those changes are not in SPSE.")));
+  if (history.Part(/*of_clones=*/true).Late().contains(package.package)) {
+    sentences.push_back(
+        wording.Say(MsgPattern("This package was also changed on a copy of SPSE's server, such "
+                               "as a training server. Those changes are not in SPSE.")));
   }
-  return Join(said, " ");
+  return Join(sentences, " ");
 }
 
-Status TakeoverNews::AddParts(const LogAccess& access, const Wording& wording,
-                              const StatementWish& wish, Statement* statement,
+Status TakeoverNews::AddParts(const LogAccess& access, const PageWording& wording,
+                              const StatementOptions& options, PrintedStatement* statement,
                               nlohmann::ordered_json* facts) const {
   RETURN_IF_ERROR(read);
-  BookParts parts{access, wording};
+  TakeoverParts parts{access, wording};
   if (!access.reader.SeesAll()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders());
     for (const TenderInfo* tender : seen.tenders) parts.allowed.insert(tender->package);
   }
   (*facts)["takeovers"] = NewsFacts::array();
   (*facts)["late"] = NewsFacts::array();
-  for (const auto& [stopped_at, takeover] : book.takeovers) {
+  for (const auto& [stopped_at, takeover] : history.takeovers) {
     const int64_t began_us = takeover.until_us.value_or(takeover.time_us);
-    if (takeover.time_us < wish.from_us || (wish.to_us != 0 && began_us > wish.to_us)) continue;
+    if (takeover.time_us < options.from_us || (options.to_us != 0 && began_us > options.to_us))
+      continue;
     if (!takeover.until_us && takeover.losses.empty()) continue;
     ASSIGN_OR_RETURN(statement->parts.emplace_back(),
                      parts.OfTakeover(takeover, &(*facts)["takeovers"]));
   }
   for (const bool of_clones : {false, true}) {
-    StatementPart late = parts.OfLate(book, of_clones, &(*facts)["late"]);
+    StatementPart late = parts.OfLate(history, of_clones, &(*facts)["late"]);
     if (!late.paragraphs.empty()) statement->parts.push_back(std::move(late));
   }
   return {};

@@ -12,7 +12,7 @@
 
 #include "node/http/log_pages.h"
 #include "node/http/recovery_view.h"
-#include "node/view/disturbance.h"
+#include "node/view/outage.h"
 
 namespace kembar {
 
@@ -22,17 +22,18 @@ struct TakeoverNews {
 
   bool MayLack(const PackageInfo& package) const { return lacking.contains(package.package); }
   // These two need `found`.
-  std::string Headline(const Wording& wording) const;
-  std::string SendAgain(const Wording& wording) const;
+  std::string Headline(const PageWording& wording) const;
+  std::string SendAgain(const PageWording& wording) const;
   // Empty: there is no news.
-  std::string AboutPackage(const Wording& wording, const PackageInfo& package) const;
+  std::string AboutPackage(const PageWording& wording, const PackageInfo& package) const;
 
   // The parts of the outage report about all recorded takeovers between these times, and about the
   // data that came too late. They never end. `facts` gets "takeovers" and "late".
-  Status AddParts(const LogAccess& access, const Wording& wording, const StatementWish& wish,
-                  Statement* statement, nlohmann::ordered_json* facts) const;
+  Status AddParts(const LogAccess& access, const PageWording& wording,
+                  const StatementOptions& options, PrintedStatement* statement,
+                  nlohmann::ordered_json* facts) const;
 
-  TakeoverBook book;
+  TakeoverHistory history;
   Status read;  // of `history`
   std::optional<PastTakeover> found;
   RecoveryAccount account;  // of `found`, as far as the reader may see it

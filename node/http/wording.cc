@@ -43,81 +43,82 @@ std::string WithoutLeftOut(std::string text) {
   return text;
 }
 
-bool TellsNothingOfPackages(const Alarm& alarm) {
+bool RevealsNoPackage(const Alarm& alarm) {
   const auto is_left_out = [](const std::string& value) { return value == kLeftOutValue; };
   return alarm.Has(trait::kPublic) || std::ranges::all_of(alarm.values, is_left_out);
 }
 
-std::string IncidentSentence(const Alarm& alarm, bool see_all, const Wording& wording) {
+std::string IncidentSentence(const Alarm& alarm, bool see_all, const PageWording& wording) {
   const bool vanished = alarm.condition == Condition::kRowsVanished;  // it has no such time
   std::string text = wording.Say(
-      vanished ? Words("SPSE's database is damaged. Kembar keeps the rows that it has lost.")
-               : Words("SPSE has lost much data at once."));
+      vanished ? MsgPattern("SPSE's database is damaged. Kembar keeps the rows that it has lost.")
+               : MsgPattern("SPSE has lost much data at once."));
   const std::string value = PlainNumber(alarm.Get(Field::kWorth));
   if (uint64_t packages = 0;
       see_all && ReadNumber(alarm.Get(Field::kPackages), &packages) && packages > 0) {
-    text += wording.SayWorth(Words(" It concerns {} worth {}."), Words(" It concerns {}."),
-                             wording.Packages(packages), {packages, value});
+    text +=
+        wording.SayWorth(MsgPattern(" It concerns {} worth {}."), MsgPattern(" It concerns {}."),
+                         wording.Packages(packages), {packages, value});
   }
   const Result<int64_t> good_us = ParseTime(alarm.Get(Field::kLastGood));
   if (vanished || !good_us.ok()) return text;
-  return text +
-         wording.Say(Words(" The last good recovery point is {}."), {wording.Moment(*good_us)});
+  return text + wording.Say(MsgPattern(" The last good recovery point is {}."),
+                            {wording.Timestamp(*good_us)});
 }
 
 }  // namespace
 
-std::string Wording::Count(uint64_t count, const Words& things) const {
+std::string PageWording::Count(uint64_t count, const MsgPattern& things) const {
   return Fill("{} " + std::string(PatternIn(language, things)), {Number(count)});
 }
 
-std::string Wording::Worth(const CountAndValue& stake) const {
+std::string PageWording::Worth(const CountAndValue& stake) const {
   const std::string sum = Rupiah(stake.value);
-  return sum.empty() || stake.without_value == 0 ? sum : Say(Words("at least {}"), {sum});
+  return sum.empty() || stake.without_value == 0 ? sum : Say(MsgPattern("at least {}"), {sum});
 }
 
-std::string Wording::SayWorth(const Words& with, const Words& without, const std::string& count,
-                              const CountAndValue& stake) const {
+std::string PageWording::SayWorth(const MsgPattern& with, const MsgPattern& without,
+                                  const std::string& count, const CountAndValue& stake) const {
   const std::string worth = Worth(stake);
   return worth.empty() ? Say(without, {count}) : Say(with, {count, worth});
 }
 
-std::string Wording::Day(int64_t time_us) const {
-  const std::string moment = DatedMoment(time_us);
-  return moment.substr(0, moment.find(FormatTime(time_us, " %Y ")) + sizeof "2026");
+std::string PageWording::Day(int64_t time_us) const {
+  const std::string timestamp = DatedTimestamp(time_us);
+  return timestamp.substr(0, timestamp.find(FormatTime(time_us, " %Y ")) + sizeof "2026");
 }
 
-std::string Wording::Sites(const std::vector<std::string>& nodes) const {
+std::string PageWording::Sites(const std::vector<std::string>& nodes) const {
   std::string text;
   for (size_t i = 0; i < nodes.size(); ++i) {
-    if (i > 0) text += i + 1 < nodes.size() ? ", " : Say(Words(" and "));
+    if (i > 0) text += i + 1 < nodes.size() ? ", " : Say(MsgPattern(" and "));
     text += SiteName(nodes[i]);
   }
   return text;
 }
 
-std::string Wording::Part(const std::string& name) const {
+std::string PageWording::Part(const std::string& name) const {
   if (name.find(' ') != std::string::npos) return name;
-  if (name.starts_with(kDatabaseSources)) return Say(Words("SPSE's database"));
+  if (name.starts_with(kDatabaseSources)) return Say(MsgPattern("SPSE's database"));
   if (name.starts_with(kDocumentsSources)) {
-    return Say(Words("SPSE's folder of documents"));
+    return Say(MsgPattern("SPSE's folder of documents"));
   }
   if (!name.starts_with(kStandbyPrefix)) return name;
-  return name.ends_with("/documents") ? Say(Words("of the documents"))
-                                      : Say(Words("of the database"));
+  return name.ends_with("/documents") ? Say(MsgPattern("of the documents"))
+                                      : Say(MsgPattern("of the database"));
 }
 
-std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
+std::string PageWording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (alarm.Has(trait::kIncident)) return IncidentSentence(alarm, see_all, *this);
   const int64_t since_us = std::exchange(alarm.since_us, 0);
   const std::string source = std::exchange(alarm.source, {});
   LeaveOutProgramMessages(&alarm);
   for (std::string& value : alarm.values) value = Part(value);
   std::string text = WithPlainNames(WithoutLeftOut(AlarmText(alarm, language)));
-  if (!see_all && !TellsNothingOfPackages(alarm)) {
-    text = Say(Words("the IT staff must look at a problem"));
+  if (!see_all && !RevealsNoPackage(alarm)) {
+    text = Say(MsgPattern("the IT staff must look at a problem"));
     if (alarm.condition == Condition::kNotProtectedYet) {
-      text = Say(Words("not protected yet: the initial sync is not finished"));
+      text = Say(MsgPattern("not protected yet: the initial sync is not finished"));
     }
     return SiteName(text) + ".";
   }
@@ -125,97 +126,99 @@ std::string Wording::AlarmSentence(Alarm alarm, bool see_all) const {
     text = Part(source) + ": " + text;
   }
   if (since_us != 0) {
-    text += " " + Say(Words("since {}"), {Moment(since_us)});
+    text += " " + Say(MsgPattern("since {}"), {Timestamp(since_us)});
   }
   return SiteName(text) + ".";
 }
 
-std::string Wording::Headline(const LogVerdict& verdict, bool see_all) const {
+std::string PageWording::Headline(const LogVerdict& verdict, bool see_all) const {
   if (!verdict.reasons.empty()) return AlarmSentence(verdict.reasons.front(), see_all);
   return SiteName(VerdictSentence(verdict, now_us, language)) + ".";
 }
 
-std::string Wording::StaffSentence(Alarm alarm, bool* cut) const {
+std::string PageWording::StaffSentence(Alarm alarm, bool* cut) const {
   *cut = language != Language::kEnglish && LeaveOutProgramMessages(&alarm);
   return WithoutLeftOut(AlarmText(alarm, language));
 }
 
-std::string Wording::StateWord(const PackageInfo& package, std::optional<int64_t> stale_us) const {
-  if (package.regrouped) return Say(Words("Regrouped"));
-  if (package.whole_here) return Say(Words("Complete at one site"));
+std::string PageWording::StateWord(const PackageInfo& package,
+                                   std::optional<int64_t> stale_us) const {
+  if (package.regrouped) return Say(MsgPattern("Regrouped"));
+  if (package.whole_here) return Say(MsgPattern("Complete at one site"));
   switch (package.state) {
     case PackageState::kComplete:
-      if (!stale_us) return Say(Words("Complete"));
-      if (*stale_us == 0) return Say(Words("Complete as far as recorded"));
-      return Say(Words("Complete up to {}"), {Moment(*stale_us)});
-    case PackageState::kIncomplete: return Say(Words("Incomplete"));
-    case PackageState::kUnproven: return Say(Words("Unproven"));
-    case PackageState::kArriving: return Say(Words("Arriving"));
-    case PackageState::kDeleted: return Say(Words("Deleted"));
+      if (!stale_us) return Say(MsgPattern("Complete"));
+      if (*stale_us == 0) return Say(MsgPattern("Complete as far as recorded"));
+      return Say(MsgPattern("Complete up to {}"), {Timestamp(*stale_us)});
+    case PackageState::kIncomplete: return Say(MsgPattern("Incomplete"));
+    case PackageState::kUnproven: return Say(MsgPattern("Unproven"));
+    case PackageState::kArriving: return Say(MsgPattern("Arriving"));
+    case PackageState::kDeleted: return Say(MsgPattern("Deleted"));
     case PackageState::kAtRisk: break;
   }
-  return Say(Words("Perhaps at one site only"));
+  return Say(MsgPattern("Perhaps at one site only"));
 }
 
-std::string Wording::PackageSentence(const PackageInfo& package, std::optional<int64_t> stale_us,
-                                     const std::vector<std::string>& sites) const {
+std::string PageWording::PackageSentence(const PackageInfo& package,
+                                         std::optional<int64_t> stale_us,
+                                         const std::vector<std::string>& sites) const {
   if (package.regrouped) {
-    return Say(
-        Words("This is no package any more, because Kembar now groups its rows in another way. "
-              "That is no deletion in SPSE."));
+    return Say(MsgPattern(
+        "This is no package any more, because Kembar now groups its rows in another way. "
+        "That is no deletion in SPSE."));
   }
   if (package.whole_here) {
-    return Say(Words("This package is complete in {}. No second site has a copy now."),
+    return Say(MsgPattern("This package is complete in {}. No second site has a copy now."),
                {Sites(sites)});
   }
   switch (package.state) {
     case PackageState::kDeleted:
-      return Say(Words("This package was deleted in SPSE at {}."),
-                 {DatedMoment(package.last_time_us)});
+      return Say(MsgPattern("This package was deleted in SPSE at {}."),
+                 {DatedTimestamp(package.last_time_us)});
     case PackageState::kComplete:
-      return Say(stale_us ? Words("What Kembar has recorded of this package is stored in {}.")
-                          : Words("This package is complete in {}."),
+      return Say(stale_us ? MsgPattern("What Kembar has recorded of this package is stored in {}.")
+                          : MsgPattern("This package is complete in {}."),
                  {TextIn(language, InSites(sites))});
     case PackageState::kIncomplete:
       if (package.missing_documents == 0) {
-        return Say(Words("A part of this package is damaged."));
+        return Say(MsgPattern("A part of this package is damaged."));
       }
-      return Say(Words("This package lacks {}."), {Documents(package.missing_documents)});
+      return Say(MsgPattern("This package lacks {}."), {Documents(package.missing_documents)});
     case PackageState::kUnproven:
-      return Say(Words("Nothing proves that the files of this package are all there."));
+      return Say(MsgPattern("Nothing proves that the files of this package are all there."));
     case PackageState::kArriving:
       return Say(
-          Words(
+          MsgPattern(
               "{} {file is|files are} on {its|their} way. Nobody needs to upload anything again."),
           {Number(package.arriving_documents)});
     case PackageState::kAtRisk: break;
   }
-  return Say(Words("This package is perhaps at one site only."));
+  return Say(MsgPattern("This package is perhaps at one site only."));
 }
 
-std::string Wording::StageText(const TenderInfo& tender, int64_t time_us) const {
+std::string PageWording::StageText(const TenderInfo& tender, int64_t time_us) const {
   if (tender.stages.empty()) return {};
   const TenderStage* const stage = tender.StageAt(time_us);
-  if (stage == nullptr) return Say(Words("The schedule is over"));
-  if (!tender.IsOpen(time_us, time_us)) return Say(Words("Not begun"));
-  const std::string name = stage->name.empty() ? Say(Words("Open")) : stage->name;
-  return stage->begins_us <= time_us ? name : Say(Words("Next: {}"), {name});
+  if (stage == nullptr) return Say(MsgPattern("The schedule is over"));
+  if (!tender.IsOpen(time_us, time_us)) return Say(MsgPattern("Not begun"));
+  const std::string name = stage->name.empty() ? Say(MsgPattern("Open")) : stage->name;
+  return stage->begins_us <= time_us ? name : Say(MsgPattern("Next: {}"), {name});
 }
 
-std::string Wording::DocumentName(const ShownDocument& document) const {
-  if (document.foreign) return Say(Words("A file of another work unit"));
-  if (document.unnamed != 0) return Say(Words("Document {}"), {Number(document.unnamed)});
+std::string PageWording::DocumentName(const ShownDocument& document) const {
+  if (document.foreign) return Say(MsgPattern("A file of another work unit"));
+  if (document.unnamed != 0) return Say(MsgPattern("Document {}"), {Number(document.unnamed)});
   if (!document.name.empty()) return document.name;
   if (!document.item.empty()) return PercentToBytes(ParseItem(document.item).key);
-  return Say(Words("Attachment {}"), {document.number});
+  return Say(MsgPattern("Attachment {}"), {document.number});
 }
 
-std::string Wording::FlawSentence(const ShownDocument& document) const {
+std::string PageWording::FlawSentence(const ShownDocument& document) const {
   if (document.foreign || document.unnamed != 0) {
     const bool differs = IsOtherContent(document.flaw);
-    return Say(document.arriving ? Words("{} is on its way.")
-               : differs         ? Words("{} differs from what SPSE states.")
-                                 : Words("{} is missing."),
+    return Say(document.arriving ? MsgPattern("{} is on its way.")
+               : differs         ? MsgPattern("{} differs from what SPSE states.")
+                                 : MsgPattern("{} is missing."),
                {DocumentName(document)});
   }
   NeededDocument named = static_cast<const NeededDocument&>(document);
@@ -223,15 +226,15 @@ std::string Wording::FlawSentence(const ShownDocument& document) const {
   return TextIn(language, FlawMsg(named));
 }
 
-std::string Wording::WhereText(const NeededDocument& document,
-                               const std::vector<std::string>& sites) const {
-  if (document.arriving) return Say(Words("Arriving"));
-  if (document.flaw == Flaw::kReleased) return Say(Words("Content erased"));
+std::string PageWording::WhereText(const NeededDocument& document,
+                                   const std::vector<std::string>& sites) const {
+  if (document.arriving) return Say(MsgPattern("Arriving"));
+  if (document.flaw == Flaw::kErased) return Say(MsgPattern("Content erased"));
   if (sites.empty()) {
-    return IsLack(document.flaw) ? Say(Words("Missing")) : Say(Words("Not checked yet"));
+    return IsLack(document.flaw) ? Say(MsgPattern("Missing")) : Say(MsgPattern("Not checked yet"));
   }
   const bool differs = IsOtherContent(document.flaw);
-  return Sites(sites) + (differs ? Say(Words(", but it differs")) : "");
+  return Sites(sites) + (differs ? Say(MsgPattern(", but it differs")) : "");
 }
 
 std::string WithPlainNames(std::string text) {

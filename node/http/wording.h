@@ -20,20 +20,22 @@ struct ShownDocument : NeededDocument {
   bool foreign = false;  // it is recorded in a package that the reader may not see
 };
 
-class Wording {
+class PageWording {
  public:
   // `now` is the time that the page or the statement shows.
-  Wording(Language chosen, int64_t now) : language(chosen), now_us(now) {}
+  PageWording(Language chosen, int64_t now) : language(chosen), now_us(now) {}
 
-  std::string Say(const Words& words, const std::vector<std::string>& values = {}) const {
-    return Fill(PatternIn(language, words), values);
+  std::string Say(const MsgPattern& pattern, const std::vector<std::string>& values = {}) const {
+    return Fill(PatternIn(language, pattern), values);
   }
   std::string Number(uint64_t value) const { return TextIn(language, CountMsg(value)); }
   // "1 package", "2 packages": `things` is "{package|packages}".
-  std::string Count(uint64_t count, const Words& things) const;
-  std::string Packages(uint64_t count) const { return Count(count, Words("{package|packages}")); }
+  std::string Count(uint64_t count, const MsgPattern& things) const;
+  std::string Packages(uint64_t count) const {
+    return Count(count, MsgPattern("{package|packages}"));
+  }
   std::string Documents(uint64_t count) const {
-    return Count(count, Words("{document|documents}"));
+    return Count(count, MsgPattern("{document|documents}"));
   }
   // Empty: the value is not known.
   std::string Rupiah(const std::string& value) const {
@@ -42,11 +44,11 @@ class Wording {
   // "Rp 5", or "at least Rp 5" if some values are not known. Empty: none is known.
   std::string Worth(const CountAndValue& stake) const;
   // Says `with` of `count` and its worth, or else `without` of `count` alone.
-  std::string SayWorth(const Words& with, const Words& without, const std::string& count,
+  std::string SayWorth(const MsgPattern& with, const MsgPattern& without, const std::string& count,
                        const CountAndValue& stake) const;
   // The date is left out if it is today.
-  std::string Moment(int64_t time_us) const { return MomentText(time_us, now_us, language); }
-  std::string DatedMoment(int64_t time_us) const { return MomentText(time_us, 0, language); }
+  std::string Timestamp(int64_t time_us) const { return TimestampText(time_us, now_us, language); }
+  std::string DatedTimestamp(int64_t time_us) const { return TimestampText(time_us, 0, language); }
   std::string Day(int64_t time_us) const;
   std::string Duration(int64_t ms) const { return DurationText(ms, language); }
   // How old something is; "–" for the time 0.
@@ -67,7 +69,7 @@ class Wording {
   // `cut` says so.
   std::string StaffSentence(Alarm alarm, bool* cut) const;
 
-  // "Complete", "Incomplete", "Deleted". `stale_us` is the answer of StaleMoment.
+  // "Complete", "Incomplete", "Deleted". `stale_us` is the answer of StaleRecoveryPoint.
   std::string StateWord(const PackageInfo& package, std::optional<int64_t> stale_us) const;
   // Whether the package is complete, and where. `sites` hold it whole.
   std::string PackageSentence(const PackageInfo& package, std::optional<int64_t> stale_us,

@@ -97,8 +97,8 @@ Status TakeBucket(const BucketJob& job, const std::string& folder) {
   RETURN_IF_ERROR(BucketClaim::Take(job.data, folder, hub.bucket.get()));
   // The folder may lack packs. Without this file, the scrub reads everything as if it were late.
   RETURN_IF_ERROR(DeleteDurably(job.data + kScrubFile));
-  job.say(Msg("The folder {} of {} belongs to this node now.", {folder, hub.bucket->where()}));
-  job.say(Msg(
+  job.print(Msg("The folder {} of {} belongs to this node now.", {folder, hub.bucket->where()}));
+  job.print(Msg(
       "Start the node. It finds out what the packs hold, and fetches the rest from other sites."));
   return {};
 }
@@ -107,7 +107,7 @@ Status LeaveBucket(const BucketJob& job) {
   ASSIGN_OR_RETURN(const StoppedHub hub, OpenStoppedHub(job));
   ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(job.data, job.node, hub.bucket.get()));
   if (!claim->made()) {
-    job.say(Msg("This node has no packs in a bucket."));
+    job.print(Msg("This node has no packs in a bucket."));
     return {};
   }
   RETURN_IF_ERROR(claim->Check());
@@ -126,15 +126,15 @@ Status LeaveBucket(const BucketJob& job) {
             {(bytes + job.reserve_bytes) >> 20, free >> 20, job.data}),
         Msg("enlarge the disk, or keep the bucket")};
   }
-  job.say(Msg("Fetching {} {pack|packs} with {} MiB.", {packs.size(), bytes >> 20}));
+  job.print(Msg("Fetching {} {pack|packs} with {} MiB.", {packs.size(), bytes >> 20}));
   for (const PackInfo& pack : packs) {
     RETURN_IF_ERROR(
         FetchPack(hub.bucket.get(), claim->prefix() + KeyOfPack(pack.id), dir + PackPath(pack.id)));
   }
   RETURN_IF_ERROR(DeleteDurably(job.data + kBucketFile));
-  job.say(Msg(
+  job.print(Msg(
       "All packs are on the local disk. Write store = \"disk\" into [blobs], and start the node."));
-  job.say(
+  job.print(
       Msg("When it is safe again, you may delete {}/{}", {hub.bucket->where(), claim->prefix()}));
   return {};
 }

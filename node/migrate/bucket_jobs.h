@@ -22,7 +22,7 @@ struct BucketJob {
   std::string node;  // its name
   BucketConfig bucket;
   uint64_t reserve_bytes = 0;  // what must stay free on its disk
-  std::function<void(const Msg& line)> say;
+  std::function<void(const Msg& line)> print;
 };
 
 // Makes a folder of the bucket that of this node (node/chunks/bucket_claim.h).

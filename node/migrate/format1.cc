@@ -28,7 +28,7 @@ class ConvertedLog {
       : old_(old), log_(log), surveyed_([old, log](uint64_t at) { return old->Read(log, at); }) {}
 
   const std::string& name() const { return log_; }
-  const Items& surveyed() const { return surveyed_; }
+  const ItemConverter& surveyed() const { return surveyed_; }
 
   Status Survey() {
     return old_->VisitLog(log_, [this](const Record& record) {
@@ -40,7 +40,7 @@ class ConvertedLog {
   // Returns the hard state.
   Result<HardState> Visit(const Visitor& each) {
     items_ = surveyed_;
-    Epochs epochs;
+    EpochConverter epochs;
     uint64_t last_index = 0;
     int64_t last_us = INT64_MIN;
     RETURN_IF_ERROR(old_->VisitLog(log_, [&](Record record) {
@@ -59,10 +59,10 @@ class ConvertedLog {
 
   // Call this after Visit.
   Status VisitQuarantine(const QuarantineInfo& info, const Visitor& each) const {
-    Items items = *items_;
+    ItemConverter items = *items_;
     return old_->VisitQuarantine(log_, info, [&](Record record) {
-      RETURN_IF_ERROR(Epochs::ConvertLeftBehind(&record).Prepend(PlaceOf(record)));
-      items.ConvertLeftBehind(&record);
+      RETURN_IF_ERROR(EpochConverter::ConvertQuarantined(&record).Prepend(PlaceOf(record)));
+      items.ConvertQuarantined(&record);
       return each(record);
     });
   }
@@ -74,8 +74,8 @@ class ConvertedLog {
 
   const OldStore* const old_;
   const std::string log_;
-  Items surveyed_;
-  std::optional<Items> items_;  // as it is after the last record
+  ItemConverter surveyed_;
+  std::optional<ItemConverter> items_;  // as it is after the last record
 };
 
 std::vector<Digest> ChunksOfOldRecord(const Record& record) {
@@ -170,10 +170,10 @@ class LogComparer {
     ASSIGN_OR_RETURN(const auto copied, store_->records->Quarantines(log));
     if (copied.size() != quarantines.size()) return Differs(Msg("its quarantine"));
     for (const QuarantineInfo& info : quarantines) {
-      const auto read_aside = [&](uint64_t from) {
+      const auto read_quarantined = [&](uint64_t from) {
         return store_->records->QuarantinedFrames(log, info.id, from, kCopyBytes);
       };
-      RETURN_IF_ERROR(log_->VisitQuarantine(info, ComparerWith(read_aside)));
+      RETURN_IF_ERROR(log_->VisitQuarantine(info, ComparerWith(read_quarantined)));
     }
     std::vector<Msg> lines = {
         Msg("log {}: {} {record|records}, {} in quarantine, {} {version|versions} of documents, "
@@ -244,7 +244,7 @@ Status CopyAll(const Conversion& conversion, const OldStore& old, std::vector<Co
     RETURN_IF_ERROR(store.records->SavePeer(peer, {UuidOf(peer), created_us, ""}));
   }
   for (ConvertedLog& log : *logs) {
-    conversion.say(Msg("converting log {}", {log.name()}));
+    conversion.print(Msg("converting log {}", {log.name()}));
     RETURN_IF_ERROR(log.Survey());
     RETURN_IF_ERROR(LogCopier(&old, &log, &store).Copy());
   }
@@ -253,15 +253,15 @@ Status CopyAll(const Conversion& conversion, const OldStore& old, std::vector<Co
 
 Status CompareAll(const Conversion& conversion, const OldStore& old,
                   std::vector<ConvertedLog>* logs) {
-  conversion.say(Msg("comparing the new directory with the old one"));
+  conversion.print(Msg("comparing the new directory with the old one"));
   ASSIGN_OR_RETURN(const NewStore store, OpenNewStore(conversion, old));
   RETURN_IF_ERROR(store.records->CheckFiles());
   RETURN_IF_ERROR(store.chunks->CheckAll([] { return true; }));
   for (ConvertedLog& log : *logs) {
     ASSIGN_OR_RETURN(const auto lines, LogComparer(&old, &log, &store).Compare());
-    for (const Msg& line : lines) conversion.say(line);
+    for (const Msg& line : lines) conversion.print(line);
     if (!log.surveyed().EndsWithinCopy()) continue;
-    conversion.say(Msg(
+    conversion.print(Msg(
         "warning: log {} ends within a copy of its database. If the primary holds the end of that "
         "copy, this node may report that its log differs. Then type: kembarctl repair --node {}",
         {log.name(), conversion.node}));

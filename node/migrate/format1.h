@@ -13,10 +13,10 @@
 namespace kembar::format1 {
 
 struct Conversion {
-  std::string from;                          // the old directory
-  std::string to;                            // the new one, which must not exist
-  std::string node;                          // the node that the old directory must belong to
-  std::function<void(const Msg& line)> say;  // tells the operator of each step and result
+  std::string from;                            // the old directory
+  std::string to;                              // the new one, which must not exist
+  std::string node;                            // the node that the old directory must belong to
+  std::function<void(const Msg& line)> print;  // tells the operator of each step and result
 };
 
 // When this returns OK, the new directory is durable and closed. It was opened a second time, and

@@ -68,7 +68,7 @@ std::string UuidOf(std::string_view node) {
   return uuid;
 }
 
-Status Epochs::Convert(Record* record) {
+Status EpochConverter::Convert(Record* record) {
   if (IsOldControl(*record)) {
     ASSIGN_OR_RETURN(const std::string primary, ConvertControl(record));
     const uint64_t number = NumberOfOld(record->epoch);
@@ -87,20 +87,20 @@ Status Epochs::Convert(Record* record) {
   return {};
 }
 
-Status Epochs::ConvertLeftBehind(Record* record) {
+Status EpochConverter::ConvertQuarantined(Record* record) {
   record->epoch = MakeEpoch(NumberOfOld(record->epoch), 0) + EpochCount(record->epoch);
   return IsOldControl(*record) ? ConvertControl(record).status() : Status();
 }
 
 // If the log lacks an epoch of its present primary, that epoch's count is not known. The next count
 // is the lowest that it can have.
-uint64_t Epochs::ConvertPromised(uint64_t epoch, const std::string& candidate) const {
+uint64_t EpochConverter::ConvertPromised(uint64_t epoch, const std::string& candidate) const {
   if (epoch <= old_) return current_;
   if (NumberOfOld(epoch) == NumberOfOld(old_)) return current_ + 1;
   return MakeEpoch(NumberOfOld(epoch), candidate.empty() ? 0 : DirectoryOfNode(candidate));
 }
 
-HardState Epochs::Convert(const Promises& promises, uint64_t last_index) const {
+HardState EpochConverter::Convert(const Promises& promises, uint64_t last_index) const {
   const HardState& old = promises.hard;
   HardState hard = old;
   hard.promised_epoch = ConvertPromised(old.promised_epoch, old.promised_to);

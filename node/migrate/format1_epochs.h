@@ -21,12 +21,12 @@ namespace kembar::format1 {
 // The node_uuid of this node's converted directory.
 std::string UuidOf(std::string_view node);
 
-class Epochs {
+class EpochConverter {
  public:
   // Converts the epoch of the next record of a log, and the whole of a control record.
   Status Convert(Record* record);
   // Converts a record in quarantine. It belongs to a history that the log has left.
-  static Status ConvertLeftBehind(Record* record);
+  static Status ConvertQuarantined(Record* record);
   // Converts what the node has promised. All records of its log must be converted before.
   HardState Convert(const Promises& promises, uint64_t last_index) const;
 

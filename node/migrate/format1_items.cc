@@ -92,7 +92,7 @@ bool IsOwnReference(const Record& record) {
 
 }  // namespace
 
-std::vector<Items::PathColumn> Items::ColumnsOf(const std::string& mapping) try {
+std::vector<ItemConverter::PathColumn> ItemConverter::ColumnsOf(const std::string& mapping) try {
   std::vector<PathColumn> columns;
   const toml::table file = toml::parse(mapping);
   const toml::array* const rules = file["document_column"].as_array();
@@ -107,7 +107,7 @@ std::vector<Items::PathColumn> Items::ColumnsOf(const std::string& mapping) try 
 }
 
 // A mapping and a table's shape hold from the beginning of the transaction that records them.
-void Items::Survey(const Record& record) {
+void ItemConverter::Survey(const Record& record) {
   if (record.kind != RecordKind::kPut) return;
   if (record.item.starts_with(kReferencePrefix)) {
     if (const std::string row = RowOfReference(record); !row.empty()) referring_[row];
@@ -131,7 +131,7 @@ void Items::Survey(const Record& record) {
   }
 }
 
-Status Items::Convert(Record* record) {
+Status ItemConverter::Convert(Record* record) {
   while (mapping_ < mappings_.size() && mappings_[mapping_].first <= record->index) ++mapping_;
   if (!IsChange(*record)) return {};
   if (IsOwnReference(*record)) return ConvertReference(record);
@@ -144,12 +144,12 @@ Status Items::Convert(Record* record) {
   return {};
 }
 
-void Items::ConvertLeftBehind(Record* record) {
+void ItemConverter::ConvertQuarantined(Record* record) {
   if (!IsChange(*record)) return;
   IsOwnReference(*record) ? MakeNote(record) : ConvertContent(record);
 }
 
-void Items::ConvertContent(Record* record) {
+void ItemConverter::ConvertContent(Record* record) {
   const std::string& item = record->item;
   if (item.starts_with(kRowPrefix)) {
     record->documents = DocumentsOf(*record);
@@ -180,7 +180,7 @@ void Items::ConvertContent(Record* record) {
 }
 
 // In format 1, `manual entered` wrote the whole contract again, with four more members.
-void Items::ConvertContract(Record* record) {
+void ItemConverter::ConvertContract(Record* record) {
   OldJson contract = ObjectOf(*record);
   const std::pair place(record->package, record->item);
   if (!contract.contains("entered")) {
@@ -213,7 +213,7 @@ void Items::ConvertContract(Record* record) {
 
 // When a mapping changed, format 1 did not write the rows again. Only these items then said which
 // documents a row needs. An item may come late, when its row names another file already.
-Status Items::ConvertReference(Record* record) {
+Status ItemConverter::ConvertReference(Record* record) {
   const bool adds = record->kind == RecordKind::kPut;
   std::string& place = rows_of_references_[record->package + '\0' + record->item];
   if (adds) place = RowOfReference(*record);
@@ -243,7 +243,7 @@ Status Items::ConvertReference(Record* record) {
   return {};
 }
 
-std::string Items::RootOf(const Record& row) const {
+std::string ItemConverter::RootOf(const Record& row) const {
   std::string table = ParseItem(row.item).table.Display();
   const auto shapes = roots_.find(table);
   if (shapes == roots_.end()) return table;
@@ -251,7 +251,7 @@ std::string Items::RootOf(const Record& row) const {
   return after == shapes->second.begin() ? table : std::prev(after)->second;
 }
 
-std::vector<std::string> Items::DocumentsOf(const Record& row) const {
+std::vector<std::string> ItemConverter::DocumentsOf(const Record& row) const {
   std::vector<std::string> documents;
   if (mapping_ == 0 || mappings_[mapping_ - 1].second.empty()) return documents;
   const std::string root = RootOf(row);

@@ -29,18 +29,18 @@
 
 namespace kembar::format1 {
 
-class Items {
+class ItemConverter {
  public:
   // Reads an earlier record of the same log, as format 1 has it.
   using Reader = std::function<Result<Record>(uint64_t index)>;
-  explicit Items(Reader read) : read_(std::move(read)) {}
+  explicit ItemConverter(Reader read) : read_(std::move(read)) {}
 
   // Call this for all records first. A copy of a database records its mapping after its rows.
   void Survey(const Record& record);
   // Then call this for all records, in order. To convert the log twice, use a copy of this object.
   Status Convert(Record* record);
   // After the log: converts a record in quarantine.
-  void ConvertLeftBehind(Record* record);
+  void ConvertQuarantined(Record* record);
 
   // Whether the log ends within a copy of its database.
   bool EndsWithinCopy() const { return within_copy_; }

@@ -9,15 +9,15 @@
 namespace kembar::format1 {
 namespace {
 
-constexpr Words kDamagedLogHint(
+constexpr MsgPattern kDamagedLogHint(
     "keep this directory, which is not changed. If the other site could be migrated and holds the "
     "whole log, move this directory away and start the node: it fetches everything from there");
-constexpr Words kDamagedChunksHint(
+constexpr MsgPattern kDamagedChunksHint(
     "if the other site holds the documents, move the folder blobs away and repeat the command; "
     "the documents are fetched from there. If not, restore that folder from a backup");
 
 Result<std::unique_ptr<RocksDatabase>> OpenToRead(const std::string& dir, Families families,
-                                                  Words hint) {
+                                                  MsgPattern hint) {
   return RocksDatabase::Open({.dir = dir,
                               .families = std::move(families),
                               .damage_hint = hint,

@@ -90,7 +90,7 @@ Result<CopiedLog> OpenCopiedLog(const std::string& dir, const std::string& name)
                       {copy.gaps().begin()->first}),
                   salvage);
   }
-  RETURN_IF_ERROR(copy.LeaveOutReleased());
+  RETURN_IF_ERROR(copy.LeaveOutErased());
   CopiedLog log{name, std::move(copy)};
   RETURN_IF_ERROR(SurveyCopy(&log));
   ASSIGN_OR_RETURN(log.checkpoints, ReadFileIfAny(dir + "/" + name + ".checkpoints"));
@@ -130,18 +130,18 @@ Result<merkle::Frontier> HeldPart(const RestoreJob& job, const RocksStore& store
 }
 
 // The node's newer records may erase contents that the copy still holds.
-Result<ReleasedPuts> LeaveOutReleasedSince(const RocksStore& store, CopiedLog* log) {
-  if (log->own_records.value_or(0) <= log->records) return ReleasedPuts();
-  ASSIGN_OR_RETURN(const ReleaseBook book,
-                   ReadReleaseBook(store, log->name, *log->own_records, {}));
-  ReleasedPuts released = book.Ordered();
-  RETURN_IF_ERROR(log->copy.LeaveOut(released));
-  return released;
+Result<ErasedPuts> LeaveOutErasedSince(const RocksStore& store, CopiedLog* log) {
+  if (log->own_records.value_or(0) <= log->records) return ErasedPuts();
+  ASSIGN_OR_RETURN(const ErasureOrders orders,
+                   ReadErasureOrders(store, log->name, *log->own_records, {}));
+  ErasedPuts erased = orders.Ordered();
+  RETURN_IF_ERROR(log->copy.LeaveOut(erased));
+  return erased;
 }
 
 Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held, CopiedLog* log) {
   const uint64_t held_records = log->own_records ? log->records : held.size();
-  ASSIGN_OR_RETURN(const ReleasedPuts released, LeaveOutReleasedSince(*store, log));
+  ASSIGN_OR_RETURN(const ErasedPuts erased, LeaveOutErasedSince(*store, log));
   const auto read = [log](const Digest& digest) -> Result<std::optional<std::string>> {
     Result<std::string> chunk = log->copy.ReadChunk(digest);
     if (chunk.status().code() == Code::kNotFound) return std::optional<std::string>();
@@ -151,7 +151,7 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
   LogFiller filler(log->name, store, chunks, read, std::move(held));
   const auto add = [&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
-    if (record.index > log->records || released.contains(record.index)) return {};
+    if (record.index > log->records || erased.contains(record.index)) return {};
     RETURN_IF_ERROR(filler.AddChunks(ChunksNamedBy(record.kind, record.item, record.payload)));
     return record.index <= held_records ? Status() : filler.AddFrame(std::string(frame));
   };
@@ -166,25 +166,25 @@ Status FillFromCopy(RocksStore* store, BlobStore* chunks, merkle::Frontier held,
                                        .commit_index = log->records});
 }
 
-void SayContentsAdded(const RestoreJob& job, const CopiedLog& log, uint64_t own_records) {
-  job.say(
+void PrintContentsAdded(const RestoreJob& job, const CopiedLog& log, uint64_t own_records) {
+  job.print(
       Msg("Log {} has got the contents of documents from the copy. The node keeps its own {} "
           "{record|records}.",
           {log.name, own_records}));
   if (own_records < log.records) {
-    job.say(
+    job.print(
         Msg("The copy has {} more {record|records}, which the node must fetch from the primary "
             "within a week. If all other sites are lost, restore into an empty data directory "
             "instead.",
             {log.records - own_records}));
   }
-  job.say(Msg("Start the node."));
+  job.print(Msg("Start the node."));
 }
 
-void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
-  job.say(Msg("Log {} is restored: {} {record|records}, the last of {}.",
-              {log.name, log.records, FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z")}));
-  job.say(Msg("Its Merkle root is {}.", {ToHex(root)}));
+void PrintRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root) {
+  job.print(Msg("Log {} is restored: {} {record|records}, the last of {}.",
+                {log.name, log.records, FormatTime(log.time_us, "%Y-%m-%d %H:%M:%S %Z")}));
+  job.print(Msg("Its Merkle root is {}.", {ToHex(root)}));
   std::vector<std::string> sites;
   std::string without;
   for (const Member& node : log.control.config.Nodes()) {
@@ -194,15 +194,15 @@ void SayRestored(const RestoreJob& job, const CopiedLog& log, const Digest& root
     }
   }
   if (log.control.config.Find(job.node) == nullptr) {
-    job.say(
+    job.print(
         Msg("warning: the sites of this log are {}. Node {} is none of them, so it cannot become "
             "the primary.",
             {AndMsg(sites), job.node}));
     return;
   }
-  job.say(Msg("Start the node. If all other sites are lost, make it the primary:"));
-  job.say(Msg::Plain("  kembarctl --log " + log.name + " failover --to " + job.node + without +
-                     " --accept-loss"));
+  job.print(Msg("Start the node. If all other sites are lost, make it the primary:"));
+  job.print(Msg::Plain("  kembarctl --log " + log.name + " failover --to " + job.node + without +
+                       " --accept-loss"));
 }
 
 // Adds to `lacks` what the copy could not give. Damaged signatures do not hold the data back.
@@ -259,11 +259,11 @@ Result<std::vector<Msg>> RestoreLogs(const RestoreJob& job, std::vector<CopiedLo
   if (marks) RETURN_IF_ERROR(DeleteDurably(marker));
   for (const CopiedLog& log : *logs) {
     if (log.own_records) {
-      SayContentsAdded(job, log, *log.own_records);
+      PrintContentsAdded(job, log, *log.own_records);
       continue;
     }
     ASSIGN_OR_RETURN(const Digest root, store->RootAt(log.name, log.records));
-    SayRestored(job, log, root);
+    PrintRestored(job, log, root);
   }
   return lacks;
 }

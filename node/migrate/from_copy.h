@@ -26,7 +26,7 @@ struct RestoreJob {
   std::string data;  // the node's data directory
   std::string node;  // its name
   std::function<Result<std::unique_ptr<BlobStore>>()> open_chunks;
-  std::function<void(const Msg& line)> say;
+  std::function<void(const Msg& line)> print;
 };
 
 // Checks all logs of the copy before it writes anything. If root calls it, the process becomes the

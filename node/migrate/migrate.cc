@@ -109,7 +109,7 @@ Status TakeAllSteps(const std::string& dir) {
   return {};
 }
 
-Status CheckRoom(const std::string& dir) {
+Status CheckSpace(const std::string& dir) {
   constexpr uint64_t kWorkBytes = uint64_t{64} << 20;  // for write-ahead logs and the index
   const uint64_t needed = DiskBytesAt(dir) + DiskBytesAt(dir + "/blobs") + kWorkBytes;
   ASSIGN_OR_RETURN(const uint64_t free, FreeBytesAt(dir));
@@ -124,11 +124,11 @@ Status CheckRoom(const std::string& dir) {
 Status ConvertAndVerify(const format1::Conversion& conversion) {
   const std::string& dir = conversion.from;
   RETURN_IF_ERROR(ClearForSwap(dir));
-  RETURN_IF_ERROR(CheckRoom(dir));
+  RETURN_IF_ERROR(CheckSpace(dir));
   const Status converted = format1::ConvertDirectory(conversion);
   if (converted.ok()) return BeginSwap(dir);
   if (const Status cleared = ClearForSwap(dir); !cleared.ok()) {
-    conversion.say(Msg("warning: {}", {cleared.Told()}));
+    conversion.print(Msg("warning: {}", {cleared.ToMsg()}));
   }
   return converted.Prepend(Msg("nothing was changed"));
 }
@@ -140,7 +140,7 @@ Status ReplaceFormat1(const format1::Conversion& conversion) {
   // Another run may have done it all before this one got the lock.
   if (MayHaveFormat1(dir)) RETURN_IF_ERROR(ConvertAndVerify(conversion));
   if (IsSwapping(dir)) RETURN_IF_ERROR(FinishSwap(dir));
-  conversion.say(Msg(
+  conversion.print(Msg(
       "The old files are in {}. Delete them when both sites run, and kembarctl verify has passed.",
       {OldStoreIn(dir)}));
   return {};
@@ -171,7 +171,7 @@ Status PrepareStart(const std::string& dir) {
   return TakeAllSteps(dir);
 }
 
-Check CheckFormatOf(const std::string& dir) {
+CheckResult CheckFormatOf(const std::string& dir) {
   const std::string what = "data format";
   const Part log = LogPart(dir);
   const Part chunks = ChunksPart(dir);
@@ -189,12 +189,13 @@ Check CheckFormatOf(const std::string& dir) {
 }
 
 Status Migrate(const std::string& dir, const std::string& node,
-               const std::function<void(const Msg& line)>& say) {
+               const std::function<void(const Msg& line)>& print) {
   RETURN_IF_ERROR(CheckDirectoryOwner(dir));
   ASSIGN_OR_RETURN(const std::string before, ReadFormat(LogPart(dir)));
   const bool converts = before == "1" || IsSwapping(dir);
   if (converts) {
-    RETURN_IF_ERROR(ReplaceFormat1({.from = dir, .to = NewStoreIn(dir), .node = node, .say = say}));
+    RETURN_IF_ERROR(
+        ReplaceFormat1({.from = dir, .to = NewStoreIn(dir), .node = node, .print = print}));
   }
   bool has_steps = false;
   for (const Part& part : {LogPart(dir), ChunksPart(dir)}) {
@@ -207,21 +208,21 @@ Status Migrate(const std::string& dir, const std::string& node,
     RETURN_IF_ERROR(TakeAllSteps(dir));
   }
   if (before.empty() && !converts) {
-    say(Msg("There is no store in {}. Nothing was changed.", {dir}));
+    print(Msg("There is no store in {}. Nothing was changed.", {dir}));
   } else {
-    say(Msg("Data directory {} has format {}{}",
-            {dir, kLogFormat,
-             converts || has_steps ? Msg(" now. Start the node.")
-                                   : Msg(" already. Nothing was changed.")}));
+    print(Msg("Data directory {} has format {}{}",
+              {dir, kLogFormat,
+               converts || has_steps ? Msg(" now. Start the node.")
+                                     : Msg(" already. Nothing was changed.")}));
   }
   return {};
 }
 
-Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& say) {
+Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& print) {
   RETURN_IF_ERROR(CheckDirectoryOwner(dir));
   const Part chunks = ChunksPart(dir);
   if (!HoldsDatabase(chunks)) {
-    say(Msg("There is no store of documents in {}. Nothing was changed.", {dir}));
+    print(Msg("There is no store of documents in {}. Nothing was changed.", {dir}));
     return {};
   }
   ASSIGN_OR_RETURN(const std::string format, ReadFormat(chunks));
@@ -229,7 +230,8 @@ Status MigrateBack(const std::string& dir, const std::function<void(const Msg& l
   RETURN_IF_ERROR(BecomeOwnerOf(dir));
   ASSIGN_OR_RETURN(const auto lock, LockDirectory(dir));
   RETURN_IF_ERROR(Unpack(chunks.dir));
-  say(Msg("The documents in {} have format {} now. Install the older programs, and start the node.",
+  print(
+      Msg("The documents in {} have format {} now. Install the older programs, and start the node.",
           {dir, kChunksFormatWithoutPacks}));
   return {};
 }

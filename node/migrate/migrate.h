@@ -29,15 +29,15 @@ Status CheckNodeOf(const std::string& dir, const std::string& node);
 Status PrepareStart(const std::string& dir);
 
 // For `kembard --check`: names the format. It changes nothing, and a node may be running.
-Check CheckFormatOf(const std::string& dir);
+CheckResult CheckFormatOf(const std::string& dir);
 
 // For `kembard --migrate`. It changes nothing if the directory is current, or does not exist. If
 // root calls it for a directory of another user, the process becomes that user. kUnavailable: a
 // node uses the directory. kFull: there is no space for the copy. kInvalid: an unknown format.
 Status Migrate(const std::string& dir, const std::string& node,
-               const std::function<void(const Msg& line)>& say);
+               const std::function<void(const Msg& line)>& print);
 
 // For `kembard --migrate-back`: makes the directory fit for programs that know no packs (unpack.h).
-Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& say);
+Status MigrateBack(const std::string& dir, const std::function<void(const Msg& line)>& print);
 
 }  // namespace kembar::migrate

@@ -187,13 +187,14 @@ Status NoObjectLock() {
 
 Status Refusal(const Answer& answer, bool sets_lock) {
   const std::string code = ErrorCode(answer.body);
-  const std::string words = code.empty() ? "" : TreeReader().Read(answer.body).Text("Message");
-  const std::string said =
-      "HTTP " + std::to_string(answer.status) +
-      PlainLine(((code.empty() ? "" : " ") + code + (words.empty() ? "" : ": ") + words)
-                    .substr(0, kQuoteBytesMax));
-  const auto means = [&said](Code kind, const Msg& what, const Msg& hint = {}) {
-    return Status(kind, what + " (" + Msg::Plain(said) + ")", hint);
+  const std::string server_message =
+      code.empty() ? "" : TreeReader().Read(answer.body).Text("Message");
+  const std::string detail = "HTTP " + std::to_string(answer.status) +
+                             PlainLine(((code.empty() ? "" : " ") + code +
+                                        (server_message.empty() ? "" : ": ") + server_message)
+                                           .substr(0, kQuoteBytesMax));
+  const auto means = [&detail](Code kind, const Msg& what, const Msg& hint = {}) {
+    return Status(kind, what + " (" + Msg::Plain(detail) + ")", hint);
   };
   const bool refused = answer.status == 400 || answer.status == 403;
   if (IsOneOf(code, {"NoSuchKey", "NoSuchVersion"}))
@@ -230,7 +231,7 @@ Status Refusal(const Answer& answer, bool sets_lock) {
     return means(Code::kFull, Msg("the bucket is full"),
                  Msg("raise its quota, or add disks to the server"));
   }
-  if (code == "AccessDenied" || (refused && words.find("WORM") != std::string::npos)) {
+  if (code == "AccessDenied" || (refused && server_message.find("WORM") != std::string::npos)) {
     return means(Code::kDenied, Msg("the server refuses it"),
                  Msg("if no lock forbids this, give the access key the right to it"));
   }

@@ -66,11 +66,11 @@ int KeepLittleUnsent(void*, curl_socket_t socket, curlsocktype) {
 }  // namespace
 
 // One request.
-class Transport::Exchange : public Transfer {
+class Transport::Exchange : public CurlTransfer {
  public:
   Exchange(const std::string& url, CURL* handle, const Request& request, int64_t stall_ms,
            const std::atomic<bool>* stopped)
-      : Transfer(url, "http,https", handle),
+      : CurlTransfer(url, "http,https", handle),
         request_(request),
         stall_ms_(stall_ms),
         stopped_(stopped) {}

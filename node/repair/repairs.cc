@@ -19,7 +19,7 @@ namespace {
 
 constexpr char kDamageFile[] = "/damage";
 constexpr std::chrono::milliseconds kRepairTurn{200};
-constexpr int64_t kTellAgainMs = 2'000;
+constexpr int64_t kReportAgainMs = 2'000;
 constexpr int64_t kDamagedDocumentsMs = 1'000;
 // Naming reads the whole index, so it gets only this share of the time.
 constexpr int64_t kNamingPauseFactor = 10;
@@ -57,7 +57,7 @@ void Repairs::Load() {
   in >> count;
   std::string name;
   for (uint64_t first = 0, last = 0; in >> std::quoted(name) >> first >> last;) {
-    LogOf(name).mender.Remember(first, last);
+    LogOf(name).repairer.Remember(first, last);
   }
   // The scrub writes its file after this one, so only a directory of version 0.1.0 lacks both.
   const bool was_written =
@@ -90,9 +90,9 @@ void Repairs::CheckOwnFile() {
 }
 
 Status Repairs::CheckFiles() {
-  const Pace unlimited = [this](size_t) { return !stopping_; };
+  const ReadThrottle unlimited = [this](size_t) { return !stopping_; };
   std::string found;
-  for (Rescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
+  for (DatabaseRescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
     std::string place;
     do {
       ASSIGN_OR_RETURN(place, one->CheckNext(place, unlimited));
@@ -109,7 +109,7 @@ Status Repairs::Save() {
   std::ostringstream text;
   text << count_ << '\n';
   for (const auto& [name, log] : logs_) {
-    for (const auto& [first, last] : log.mender.damaged().ranges()) {
+    for (const auto& [first, last] : log.repairer.damaged().ranges()) {
       text << std::quoted(name) << ' ' << first << ' ' << last << '\n';
     }
   }
@@ -137,17 +137,17 @@ void Repairs::Turn() {
   Note(FindDocuments());
   Publish();
   Note(Save());
-  for (auto& [name, log] : logs_) Note(Mend(name, &log));
+  for (auto& [name, log] : logs_) Note(RepairRecords(name, &log));
   for (auto& [name, log] : logs_) Note(Name(name, &log));
   Publish();
-  Tell();
+  SendReports();
   std::erase_if(logs_, [](const auto& entry) {
     const Log& log = entry.second;
-    return log.mender.damaged().empty() && log.documents.empty() && !log.reread;
+    return log.repairer.damaged().empty() && log.documents.empty() && !log.reread;
   });
   const bool whole = logs_.empty() && gaps_unknown_.empty() && files().empty();
   if (std::exchange(has_evidence_, !whole) && whole) {
-    for (Rescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
+    for (DatabaseRescue* one : {&store_->log_files(), &store_->index_files(), &blobs_->files()}) {
       one->DropEvidence();
     }
   }
@@ -170,7 +170,7 @@ Status Repairs::RescueFiles() {
     for (const std::string& log : engine_->Logs()) options_.reread(log);
   }
   Note(lost_ledgers.status());
-  if (found > 0) Tell();  // what follows may take long
+  if (found > 0) SendReports();  // what follows may take long
   if (!must_survey_) Note(Save());
   return store_->log_files().has_lost() || must_survey_ ? Survey() : Status();
 }
@@ -195,7 +195,7 @@ void Repairs::TakeGapsOfIndex() {
     Note(gaps.status());
     if (!gaps.ok() || gaps->empty()) return gaps.ok();
     LogOf(log).reread = true;
-    for (const auto& [first, last] : *gaps) LogOf(log).mender.Remember(first, last);
+    for (const auto& [first, last] : *gaps) LogOf(log).repairer.Remember(first, last);
     return true;
   });
 }
@@ -210,7 +210,7 @@ Status Repairs::Survey() {
     const uint64_t last = statuses->at(name).durable_index;
     for (CheckedRecords checked{.next = 1}; checked.next <= last && !checked.ended;) {
       if (stopping_) return {Code::kCancelled, Msg("the node is stopping")};
-      ASSIGN_OR_RETURN(checked, log.mender.Check(checked.next, last, kSurveyBytes));
+      ASSIGN_OR_RETURN(checked, log.repairer.Check(checked.next, last, kSurveyBytes));
     }
     log.reread = true;  // the damaged table may have hidden sound records from the folds
   }
@@ -224,10 +224,10 @@ void Repairs::Suspect(const std::string& log, const IndexRanges& records) {
   thread_.Run([this, log, records] {
     store_->log_files().Run();
     if (store_->log_files().has_lost()) return;  // the survey finds them
-    Mender& mender = LogOf(log).mender;
-    const IndexRanges before = mender.damaged();
-    for (const auto& [first, last] : records.ranges()) Note(mender.Check(first, last).status());
-    if (!HasAll(before, mender.damaged())) ++count_;
+    RecordRepairer& repairer = LogOf(log).repairer;
+    const IndexRanges before = repairer.damaged();
+    for (const auto& [first, last] : records.ranges()) Note(repairer.Check(first, last).status());
+    if (!HasAll(before, repairer.damaged())) ++count_;
   });
 }
 
@@ -240,12 +240,12 @@ Status Repairs::TakeSuspects() {
   for (const auto& [name, indices] : met) {
     if (!engine_->Holds(name)) continue;
     Log& log = LogOf(name);
-    IndexRanges known = log.mender.damaged();
-    for (const uint64_t index : indices) RETURN_IF_ERROR(log.mender.Suspect(index));
-    if (HasAll(known, log.mender.damaged()) || store_->IndexedTo(name)) continue;
+    IndexRanges known = log.repairer.damaged();
+    for (const uint64_t index : indices) RETURN_IF_ERROR(log.repairer.Suspect(index));
+    if (HasAll(known, log.repairer.damaged()) || store_->IndexedTo(name)) continue;
     ASSIGN_OR_RETURN(const auto gaps, store_->Unindexed(name));
     for (const auto& [first, last] : gaps) known.Add(first, last);
-    if (!HasAll(known, log.mender.damaged())) ++count_;
+    if (!HasAll(known, log.repairer.damaged())) ++count_;
   }
   return {};
 }
@@ -265,7 +265,7 @@ Status Repairs::FindDocuments() {
 }
 
 Status Repairs::Name(const std::string& name, Log* log) {
-  const IndexRanges& records = log->mender.damaged();
+  const IndexRanges& records = log->repairer.damaged();
   const bool same = records == log->named_records && log->documents == log->named_documents;
   if ((same && !log->rename) || MonoMs() < log->name_at_ms) return {};
   if (store_->IndexedTo(name)) return {};
@@ -288,9 +288,9 @@ Status Repairs::Name(const std::string& name, Log* log) {
   log->unnamed = !records.empty() && (!gaps.empty() || !needs.ok());
   log->rename = false;
   // Other records may concern the same packages. A new set tells the counter to read them again.
-  const auto told = ledgers_->Documents(name).damaged;
-  if (told != nullptr && records != log->named_records) {
-    ledgers_->SetDamaged(name, std::make_shared<const std::set<std::string>>(*told));
+  const auto reported = ledgers_->Documents(name).damaged;
+  if (reported != nullptr && records != log->named_records) {
+    ledgers_->SetDamaged(name, std::make_shared<const std::set<std::string>>(*reported));
   }
   log->named_records = records;
   log->named_documents = log->documents;
@@ -309,42 +309,44 @@ std::vector<std::string> Repairs::PeersOf(const ReplicaStatus& status) const {
   return peers;
 }
 
-Status Repairs::Mend(const std::string& name, Log* log) {
-  if (!log->mender.damaged().empty()) {
+Status Repairs::RepairRecords(const std::string& name, Log* log) {
+  if (!log->repairer.damaged().empty()) {
     ASSIGN_OR_RETURN(const auto statuses, engine_->ReadStatus(name));
     const ReplicaStatus& status = statuses.at(name);
-    const uint64_t before = log->mender.damaged().count();
-    ASSIGN_OR_RETURN(const auto ask, log->mender.Tick(MonoMs(), PeersOf(status)));
-    if (log->mender.damaged().count() < before) log->reread = true;
+    const uint64_t before = log->repairer.damaged().count();
+    ASSIGN_OR_RETURN(const auto ask, log->repairer.Tick(MonoMs(), PeersOf(status)));
+    if (log->repairer.damaged().count() < before) log->reread = true;
     if (ask) {
-      options_.send(ask->peer, name,
-                    MendRequest{status.control.log_uuid, ask->first_index, ask->last_index});
+      options_.send(
+          ask->peer, name,
+          RecordRepairRequest{status.control.log_uuid, ask->first_index, ask->last_index});
     }
   }
-  if (!log->reread || (log->mender.busy() && !log->mender.damaged().empty())) return {};
+  if (!log->reread || (log->repairer.busy() && !log->repairer.damaged().empty())) return {};
   if (store_->IndexedTo(name)) return {};
-  RETURN_IF_ERROR(store_->IndexMended(name));
+  RETURN_IF_ERROR(store_->IndexRepaired(name));
   options_.reread(name);
   log->reread = false;
   log->rename = true;
   return {};
 }
 
-void Repairs::OnAnswer(const std::string& peer, const std::string& name, const MendAnswer& answer) {
+void Repairs::OnAnswer(const std::string& peer, const std::string& name,
+                       const RecordRepairAnswer& answer) {
   const auto found = logs_.find(name);
   if (found == logs_.end()) return;
   Log& log = found->second;
-  if (const std::optional<LogWrite> write = log.mender.OnAnswer(peer, answer)) {
+  if (const std::optional<LogWrite> write = log.repairer.OnAnswer(peer, answer)) {
     const uint64_t first = write->batch->first_index, last = write->batch->last_index();
-    const Status mended = store_->Mend(*write);
-    if (mended.ok()) {
+    const Status repaired = store_->RepairRecords(*write);
+    if (repaired.ok()) {
       LogWarning("records_mended log={} first={} last={} peer={}", name, first, last, peer);
     }
-    Note(mended);
-    Note(log.mender.Check(first, last).status());
+    Note(repaired);
+    Note(log.repairer.Check(first, last).status());
     log.reread = true;
   }
-  Note(Mend(name, &log));
+  Note(RepairRecords(name, &log));
 }
 
 // ---- Other nodes -------------------------------------------------------------------------------
@@ -356,9 +358,9 @@ void Repairs::PeerConnected(const std::string& peer, bool able) {
     for (auto& [log, reports] : heard_) reports.erase(peer);  // it says again what still holds
   }
   thread_.Run([this] {
-    tell_at_ms_ = 0;
-    for (auto& [name, log] : logs_) log.mender.Hurry();
-    Tell();
+    report_at_ms_ = 0;
+    for (auto& [name, log] : logs_) log.repairer.Expedite();
+    SendReports();
   });
 }
 
@@ -369,7 +371,7 @@ void Repairs::PeerDisconnected(const std::string& peer) {
 
 void Repairs::Receive(const std::string& peer, const std::string& log, RepairMessage message) {
   if (!engine_->Holds(log)) return;
-  if (auto* answer = std::get_if<MendAnswer>(&message)) {
+  if (auto* answer = std::get_if<RecordRepairAnswer>(&message)) {
     const MutexLock lock(&mutex_);
     if (!shown_.contains(log)) return;
     return thread_.Run([this, peer, log, got = std::move(*answer)] { OnAnswer(peer, log, got); });
@@ -381,10 +383,10 @@ void Repairs::Receive(const std::string& peer, const std::string& log, RepairMes
     return;
   }
   if (!answering_.emplace(log, peer).second) return;  // the peer asks faster than we read
-  answers_.Run([this, peer, log, request = std::get<MendRequest>(std::move(message))] {
+  answers_.Run([this, peer, log, request = std::get<RecordRepairRequest>(std::move(message))] {
     const auto statuses = engine_->ReadStatus(log);
     const std::string uuid = statuses.ok() ? statuses->at(log).control.log_uuid : "";
-    MendAnswer answer = AnswerMend(*store_, log, uuid, request, kMendAnswerBytes);
+    RecordRepairAnswer answer = AnswerRecordRepair(*store_, log, uuid, request, kRepairAnswerBytes);
     MutexLock ending(&mutex_);
     answering_.erase({log, peer});
     ending.Unlock();
@@ -393,19 +395,19 @@ void Repairs::Receive(const std::string& peer, const std::string& log, RepairMes
 }
 
 // A report is repeated, because a new mirror takes none before it holds the log.
-void Repairs::Tell() {
-  const bool again = MonoMs() >= tell_at_ms_;
-  if (again) tell_at_ms_ = MonoMs() + kTellAgainMs;
-  if (logs_.empty() && told_.empty() && files().empty()) return;
+void Repairs::SendReports() {
+  const bool again = MonoMs() >= report_at_ms_;
+  if (again) report_at_ms_ = MonoMs() + kReportAgainMs;
+  if (logs_.empty() && reported_.empty() && files().empty()) return;
   for (const std::string& log : engine_->Logs()) {
     const DamageReport report = DamageOf(log).here;
-    const DamageReport before = told_.contains(log) ? told_.at(log) : DamageReport();
+    const DamageReport before = reported_.contains(log) ? reported_.at(log) : DamageReport();
     if (report == before && !(again && report.any())) continue;
     const auto statuses = engine_->ReadStatus(log);
     if (!statuses.ok()) continue;  // the log has just been removed
     for (const std::string& peer : PeersOf(statuses->at(log))) options_.send(peer, log, report);
-    told_.erase(log);
-    if (report.any()) told_[log] = report;
+    reported_.erase(log);
+    if (report.any()) reported_[log] = report;
   }
 }
 
@@ -413,7 +415,7 @@ void Repairs::Tell() {
 
 // A gap that came from another node has the packages that this node names.
 DamageReport Repairs::ReportOf(const std::string& name, const Log& log) {
-  const IndexRanges& records = log.mender.damaged();
+  const IndexRanges& records = log.repairer.damaged();
   DamageReport report{.records = records.count(), .documents = log.documents.count()};
   std::set<std::string> packages = log.packages;
   bool unnamed = log.unnamed;
@@ -445,7 +447,7 @@ void Repairs::Publish() {
   std::map<std::string, Shown> shown;
   for (const auto& [name, log] : logs_) {
     const DamageReport report = ReportOf(name, log);
-    if (report.any()) shown[name] = {report, log.mender.damaged()};
+    if (report.any()) shown[name] = {report, log.repairer.damaged()};
   }
   const MutexLock lock(&mutex_);
   for (const auto& [name, now] : shown) {
@@ -457,10 +459,10 @@ void Repairs::Publish() {
 }
 
 std::string Repairs::files() const {
-  const Rescue& of_log = store_->log_files();
-  const Rescue& of_index = store_->index_files();
-  const Rescue& of_chunks = blobs_->files();
-  for (const Rescue* one : {&of_log, &of_index, &of_chunks}) {
+  const DatabaseRescue& of_log = store_->log_files();
+  const DatabaseRescue& of_index = store_->index_files();
+  const DatabaseRescue& of_chunks = blobs_->files();
+  for (const DatabaseRescue* one : {&of_log, &of_index, &of_chunks}) {
     if (std::string trouble = one->trouble(); !trouble.empty()) return trouble;
   }
   if (of_log.has_lost() || must_survey_)

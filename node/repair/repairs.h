@@ -3,7 +3,8 @@
 //
 //   1. The stores note what a reader, a compaction or the scrub could not read.
 //   2. A damaged file is rescued (node/store/rescue.h). That turns its bad blocks into gaps.
-//   3. A RecordRepairer (replicator/core/mender.h) fills a gap with records of another node. A
+//   3. A RecordRepairer (replicator/core/record_repairer.h) fills a gap with records of another
+//   node. A
 //      damaged chunk counts as missing, and comes like any other. The index is made again.
 //
 // Meanwhile it knows what is damaged, and of which packages. It keeps that in the file DATA/damage,
@@ -29,17 +30,17 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "node/store/rocks_store.h"
-#include "replicator/core/mender.h"
+#include "replicator/core/record_repairer.h"
 #include "replicator/health/damage.h"
 
 namespace kembar {
 
-using RepairMessage = std::variant<DamageReport, MendRequest, MendAnswer>;
+using RepairMessage = std::variant<DamageReport, RecordRepairRequest, RecordRepairAnswer>;
 inline constexpr char kScrubFile[] = "/scrub";   // in the data directory
 inline constexpr uint32_t kRepairsProtocol = 2;  // the first one with these messages
 inline constexpr size_t kReportedPackagesMax = 200;
 // An answer ends with the frame that reaches this size. Records wait behind it on the link.
-inline constexpr size_t kMendAnswerBytes = size_t{64} << 10;
+inline constexpr size_t kRepairAnswerBytes = size_t{64} << 10;
 
 struct RepairsOptions {
   std::string dir;  // the data directory
@@ -53,7 +54,7 @@ class Repairs {
  public:
   // The stores, `engine` and `ledgers` must outlive this object.
   Repairs(RepairsOptions options, Engine* engine, RocksStore* store, BlobStore* blobs,
-          Ledgers* ledgers)
+          DocumentLedgers* ledgers)
       : options_(std::move(options)),
         engine_(engine),
         store_(store),
@@ -92,8 +93,8 @@ class Repairs {
  private:
   // A log that has damage, or had some recently.
   struct Log {
-    Log(const std::string& log, const LogStore* store) : mender(log, store) {}
-    Mender mender;
+    Log(const std::string& log, const LogStore* store) : repairer(log, store) {}
+    RecordRepairer repairer;
     IndexRanges documents;  // the records of documents that have a damaged chunk
     IndexRanges named_records, named_documents;  // what `packages` was found for
     std::set<std::string> packages;
@@ -117,12 +118,12 @@ class Repairs {
   Status Survey();
   Status TakeSuspects();
   Status FindDocuments();
-  Status Mend(const std::string& name, Log* log);
+  Status RepairRecords(const std::string& name, Log* log);
   Status Name(const std::string& name, Log* log);
-  void OnAnswer(const std::string& peer, const std::string& name, const MendAnswer& answer);
+  void OnAnswer(const std::string& peer, const std::string& name, const RecordRepairAnswer& answer);
   void Publish();
   DamageReport ReportOf(const std::string& name, const Log& log);
-  void Tell();
+  void SendReports();
   Status Save();
   void Note(const Status& status);
   // The linked nodes of a log that can help to repair it.
@@ -132,7 +133,7 @@ class Repairs {
   Engine* const engine_;
   RocksStore* const store_;
   BlobStore* const blobs_;
-  Ledgers* const ledgers_;
+  DocumentLedgers* const ledgers_;
   std::atomic<bool> stopping_ = false;
   std::atomic<bool> must_survey_ = false;
   std::atomic<uint64_t> count_ = 0;
@@ -141,9 +142,9 @@ class Repairs {
   std::map<std::string, Log> logs_;
   std::string saved_;   // the text of the file
   std::string failed_;  // the error that was logged last
-  std::map<std::string, DamageReport> told_;
+  std::map<std::string, DamageReport> reported_;
   std::set<std::string> gaps_unknown_;  // logs whose index has not told its gaps yet
-  int64_t tell_at_ms_ = 0;
+  int64_t report_at_ms_ = 0;
   int64_t documents_at_ms_ = 0;
   uint64_t failed_checks_ = 0;
   bool has_evidence_ = true;

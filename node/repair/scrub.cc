@@ -121,9 +121,9 @@ Status Scrub::Step() {
     Wait(bytes);
     return {};
   }
-  Rescue& files = part_ == kLogFiles     ? store_->log_files()
-                  : part_ == kIndexFiles ? store_->index_files()
-                                         : blobs_->files();
+  DatabaseRescue& files = part_ == kLogFiles     ? store_->log_files()
+                          : part_ == kIndexFiles ? store_->index_files()
+                                                 : blobs_->files();
   ASSIGN_OR_RETURN(place_, files.CheckNext(place_, [this](size_t bytes) { return Wait(bytes); }));
   return {};
 }

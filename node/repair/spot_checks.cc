@@ -74,7 +74,7 @@ void SpotChecks::AskMirror(const std::string& log, const std::string& mirror, ui
 bool SpotChecks::MustHold(const std::string& log, const Digest& chunk) const {
   const Result<std::vector<uint64_t>> documents = blobs_->DocumentsWith(log, chunk);
   return documents.ok() && !std::ranges::all_of(*documents, [&](uint64_t put) {
-           return ledgers_->MayBeReleased(log, put);
+           return ledgers_->MayBeErased(log, put);
          });
 }
 
@@ -83,9 +83,10 @@ SpotCheck SpotChecks::Choose(const std::string& log, const std::string& mirror,
   std::random_device device;
   SpotCheck question{.index = std::uniform_int_distribution<uint64_t>(1, held)(device)};
   const auto chunk = blobs_->NamedChunk(log, RandomBytes(std::tuple_size_v<Digest>));
-  const Told told = ledgers_->Others(log);
-  const auto said = told.find(mirror);
-  if (!chunk.ok() || said == told.end() || !said->second->Holds(chunk->index)) return question;
+  const PeerHoldings holdings = ledgers_->HoldingsOfPeers(log);
+  const auto holding = holdings.find(mirror);
+  if (!chunk.ok() || holding == holdings.end() || !holding->second->Holds(chunk->index))
+    return question;
   question.chunk = AsBytes(chunk->digest);
   return question;
 }

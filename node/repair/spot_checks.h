@@ -38,7 +38,7 @@ class SpotChecks {
   using SendFn =
       std::function<void(const std::string& peer, const std::string& log, const SpotCheck&)>;
   // `engine`, `blobs` and `ledgers` must outlive this object.
-  SpotChecks(SendFn send, Engine* engine, BlobStore* blobs, Ledgers* ledgers)
+  SpotChecks(SendFn send, Engine* engine, BlobStore* blobs, DocumentLedgers* ledgers)
       : send_(std::move(send)), engine_(engine), blobs_(blobs), ledgers_(ledgers) {}
 
   void Start();
@@ -72,7 +72,7 @@ class SpotChecks {
   const SendFn send_;
   Engine* const engine_;
   BlobStore* const blobs_;
-  Ledgers* const ledgers_;
+  DocumentLedgers* const ledgers_;
 
   mutable Mutex mutex_;
   std::map<Mirror, Asked> asked_ GUARDED_BY(mutex_);

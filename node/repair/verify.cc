@@ -55,7 +55,7 @@ class Verifier {
         root_(store->RootAt(range.log, range.last_index)) {}
 
   void Run() {
-    if (!root_.ok()) Error(0, Msg("root of the whole log: {}", {root_.status().Told()}).English());
+    if (!root_.ok()) Error(0, Msg("root of the whole log: {}", {root_.status().ToMsg()}).English());
     while (next_ <= range_.last_index && !cut_) {
       CheckSomeRecords();
       Report(/*done=*/false);
@@ -73,7 +73,7 @@ class Verifier {
       if (stopped_) return;
     }
     // What could not be checked completely counts as failed.
-    if (cut_) Tell(": records were moved to quarantine while it was verified; verify it again");
+    if (cut_) AddError(": records were moved to quarantine while it was verified; verify it again");
     Report(/*done=*/true);
   }
 
@@ -152,7 +152,7 @@ class Verifier {
     if (unreadable_)
       return Error(0, Msg("control records not checked, because records are unreadable").English());
     const Result<Recovered> kept = store_->Recover(range_.log);
-    if (!kept.ok()) return Error(0, Msg("control records: {}", {kept.status().Told()}).English());
+    if (!kept.ok()) return Error(0, Msg("control records: {}", {kept.status().ToMsg()}).English());
     std::vector<EpochEntry> epochs = kept->history.entries();
     std::erase_if(epochs, [this](const EpochEntry& epoch) {
       return epoch.first_index > range_.commit_index;
@@ -176,7 +176,7 @@ class Verifier {
       if (batch.index <= range_.commit_index) index.Add(source, batch);
     };
     Status status =
-        store_->VisitItems(range_.log, {.as_of = range_.last_index, .statements = true}, add_item);
+        store_->VisitItems(range_.log, {.as_of = range_.last_index, .attributes = true}, add_item);
     if (status.ok()) status = store_->VisitPositions(range_.log, add_position);
     if (!status.ok()) return Error(0, Msg("the index: {}", {status.ToString()}).English());
     if (index.by_name == sums_.by_name || NoticeCut()) return;
@@ -211,13 +211,13 @@ class Verifier {
   }
 
   void CheckDocument(uint64_t index) {
-    if (range_.is_released(index)) return;
+    if (range_.is_erased(index)) return;
     const Result<Record> record = ReadRecord(*store_, range_.log, index);
     if (!record.ok()) return;  // Check has reported it
     const std::string place = " (record " + std::to_string(index) + "): ";
     const std::string where = " package " + record->package + " document ";
     const Result<Document> document = DecodeDocument(record->payload);
-    if (!document.ok()) return Tell(where + record->item + place + document.status().message());
+    if (!document.ok()) return AddError(where + record->item + place + document.status().message());
     std::string first;
     size_t bad = 0;
     for (const Digest& digest : document->chunks) {
@@ -225,13 +225,13 @@ class Verifier {
       if (stopped_) return;
       if (!trouble.empty() && bad++ == 0) first = trouble;
     }
-    if (bad == 0 || range_.is_released(index)) return;
+    if (bad == 0 || range_.is_erased(index)) return;
     if (bad > 1) {
       first = Msg("{} (and {} more of its {} {chunk|chunks})",
                   {first, bad - 1, document->chunks.size()})
                   .English();
     }
-    Tell(where + EncodePath(document->path) + place + first);
+    AddError(where + EncodePath(document->path) + place + first);
   }
 
   // What is wrong with a chunk; empty: nothing. Each is read once, even if many documents have it.
@@ -260,11 +260,11 @@ class Verifier {
   // Index 0: the error concerns no single record.
   void Error(uint64_t index, const std::string& text) {
     if (cut_ || (index > range_.commit_index && NoticeCut())) return;
-    Tell((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
+    AddError((index == 0 ? "" : " index " + std::to_string(index)) + ": " + text);
   }
 
   // Reports the error `what` for the log.
-  void Tell(const std::string& what) {
+  void AddError(const std::string& what) {
     if (++error_count_ <= kErrorsMax) errors_.push_back("log " + range_.log + what);
   }
 

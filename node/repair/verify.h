@@ -33,7 +33,7 @@ struct VerifyRange {
   size_t read_bytes = size_t{1} << 20;
   BlobStore* blobs = nullptr;  // null: documents are not checked
   // Whether this node has let the content of a put go. That may happen during the verification.
-  std::function<bool(uint64_t put)> is_released = [](uint64_t) { return false; };
+  std::function<bool(uint64_t put)> is_erased = [](uint64_t) { return false; };
 };
 
 // Calls `report` now and then, and once with done. `report` returns false to stop.

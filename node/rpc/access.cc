@@ -15,7 +15,7 @@
 namespace kembar {
 namespace {
 
-constexpr int64_t kLookEveryUs = 1'000'000;
+constexpr int64_t kPollEveryUs = 1'000'000;
 constexpr size_t kVerdictsMax = 10'000;
 
 // The right that each method needs. A new method must be named here before anybody can call it.
@@ -62,9 +62,9 @@ Result<Right> RightFor(std::string_view method) {
   return Status(Code::kNotFound, Msg("nobody may call {}", {method}));
 }
 
-void Access::LookAgain() {
-  if (MonoUs() < look_at_us_ && known_.size() < kVerdictsMax) return;
-  look_at_us_ = MonoUs() + kLookEveryUs;
+void AccessControl::ReloadIfChanged() {
+  if (MonoUs() < poll_at_us_ && known_.size() < kVerdictsMax) return;
+  poll_at_us_ = MonoUs() + kPollEveryUs;
   known_.clear();
   if (file_.empty()) return;
   std::error_code error;
@@ -84,42 +84,42 @@ void Access::LookAgain() {
   }
 }
 
-Status Access::trouble() {
+Status AccessControl::trouble() {
   const MutexLock lock(&mutex_);
-  LookAgain();
+  ReloadIfChanged();
   return trouble_;
 }
 
-Status Access::mistake() {
+Status AccessControl::mistake() {
   const MutexLock lock(&mutex_);
-  LookAgain();
+  ReloadIfChanged();
   return rules_.mistake();
 }
 
-Verdict Access::Judge(const Identity& caller, const Wish& wish) {
-  const std::string key = caller.ToString() + " " + wish.ToString();
+AccessDecision AccessControl::Judge(const Identity& caller, const AccessRequest& request) {
+  const std::string key = caller.ToString() + " " + request.ToString();
   const MutexLock lock(&mutex_);
-  LookAgain();
+  ReloadIfChanged();
   const auto known = known_.find(key);
   if (known != known_.end()) return known->second;
-  return known_.emplace(key, rules_.Judge(caller, wish, institution_, WallUs())).first->second;
+  return known_.emplace(key, rules_.Judge(caller, request, institution_, WallUs())).first->second;
 }
 
-grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* connection,
-                             OutputMetadata* /*consumed*/, OutputMetadata* /*response*/) {
+grpc::Status AccessControl::Process(const InputMetadata& metadata, grpc::AuthContext* connection,
+                                    OutputMetadata* /*consumed*/, OutputMetadata* /*response*/) {
   const auto path = metadata.find(":path");
   const std::string method =
       path == metadata.end() ? "" : std::string(path->second.data(), path->second.size());
   const Result<Identity> caller = CertifiedPeer(*connection);
   if (!caller.ok()) {
     const auto was = connection->FindPropertyValues(GRPC_PEER_SPIFFE_ID_PROPERTY_NAME);
-    ReportRefusal(Refused::kCall,
+    ReportRefusal(RefusalKind::kCall,
                   was.empty() ? "unknown" : std::string(was.front().data(), was.front().size()),
                   caller.status().message());
     return {grpc::StatusCode::UNAUTHENTICATED, caller.status().message()};
   }
   const Result<Right> right = RightFor(method);
-  Verdict verdict = right.ok() ? Judge(*caller, {.right = *right}) : Verdict();
+  AccessDecision verdict = right.ok() ? Judge(*caller, {.right = *right}) : AccessDecision();
   if (!verdict.allowed && method.starts_with("/kembar.v1.Log/Append") && right.ok()) {
     verdict = Judge(*caller, {.right = Right::kReport});
   }
@@ -128,7 +128,7 @@ grpc::Status Access::Process(const InputMetadata& metadata, grpc::AuthContext* c
   }
   if (verdict.allowed) return grpc::Status::OK;
   const std::string needed(right.ok() ? RightName(*right) : "none");
-  ReportRefusal(Refused::kCall, caller->ToString(), method + " needs the right " + needed);
+  ReportRefusal(RefusalKind::kCall, caller->ToString(), method + " needs the right " + needed);
   return {grpc::StatusCode::PERMISSION_DENIED,
           Msg("{} may not call {} here: it needs the right \"{}\" in the access.toml of this node",
               {caller->ToString(), method, needed})

@@ -27,12 +27,12 @@ Result<Right> RightFor(std::string_view method);
 
 // Applies the rules of `file` (empty: the defaults), and reads it again when it changes. If it has
 // an error, the old rules stay and the node raises an alarm, because a revocation may be lost.
-class Access final : public grpc::AuthMetadataProcessor {
+class AccessControl final : public grpc::AuthMetadataProcessor {
  public:
-  Access(std::string institution, std::string file)
+  AccessControl(std::string institution, std::string file)
       : institution_(std::move(institution)), file_(std::move(file)) {}
 
-  Verdict Judge(const Identity& caller, const Wish& wish);
+  AccessDecision Judge(const Identity& caller, const AccessRequest& request);
   // Returns why the file cannot be used, or OK. Call this before the first use.
   Status trouble();
   // Returns the mistakes of the rules that apply now, or OK.
@@ -43,7 +43,7 @@ class Access final : public grpc::AuthMetadataProcessor {
                        OutputMetadata* consumed, OutputMetadata* response) override;
 
  private:
-  void LookAgain() REQUIRES(mutex_);
+  void ReloadIfChanged() REQUIRES(mutex_);
 
   const std::string institution_;
   const std::string file_;
@@ -51,9 +51,9 @@ class Access final : public grpc::AuthMetadataProcessor {
   AccessRules rules_ GUARDED_BY(mutex_);
   Status trouble_ GUARDED_BY(mutex_);
   std::filesystem::file_time_type written_ GUARDED_BY(mutex_);
-  int64_t look_at_us_ GUARDED_BY(mutex_) = 0;  // when to look at the file again
+  int64_t poll_at_us_ GUARDED_BY(mutex_) = 0;  // when to look at the file again
   // Recent verdicts are cached: a hub has hundreds of entries, and each link message needs one.
-  std::map<std::string, Verdict> known_ GUARDED_BY(mutex_);
+  std::map<std::string, AccessDecision> known_ GUARDED_BY(mutex_);
 };
 
 }  // namespace kembar

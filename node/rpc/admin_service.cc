@@ -59,7 +59,7 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
     to->set_silent_ms(source.silent_ms);
     for (const Alarm& alarm : source.alarms) to->add_troubles(ReadableText(AlarmText(alarm)));
   }
-  out->set_home_site(ReadableText(in.office.home));
+  out->set_home_site(ReadableText(in.office.original_site));
   out->set_application_site(ReadableText(in.office.application));
   out->set_takeover_after_incident(in.office.after_incident);
   out->set_uncounted(in.uncounted);
@@ -123,7 +123,7 @@ void DescribeHub(const NodeFacts& facts, v1::HubStatus* out) {
 }
 
 // What only people of this node's institution may do to it; see CheckOwnPerson.
-constexpr Words kRemovesData("remove a log or records from");
+constexpr MsgPattern kRemovesData("remove a log or records from");
 
 // Gives an order, and waits for its reply. It may still be carried out after the wait has ended.
 Result<Reply> AwaitReply(const ServerContext& call,
@@ -192,7 +192,7 @@ class AdminService final : public v1::Admin::Service {
         if (!now->second.address.empty()) peer.set_address(now->second.address);
       }
     }
-    DescribeRoom(parts_, facts, response);
+    DescribeSpace(parts_, facts, response);
     return grpc::Status::OK;
   }
 
@@ -417,7 +417,7 @@ class AdminService final : public v1::Admin::Service {
         ASSIGN_OR_RETURN(const auto frames, engine_->store()->QuarantinedFrames(
                                                 log, found->id, next, kQuarantineReadBytes));
         if (frames.empty()) break;
-        Gate::NoteReading(*call, log);
+        AccessGate::NoteReading(*call, log);
         v1::ReadQuarantineResponse response;
         for (const std::string& frame : frames) {
           RETURN_IF_ERROR(FrameToProto(frame, /*with_frame=*/true, response.add_records())
@@ -492,7 +492,8 @@ class AdminService final : public v1::Admin::Service {
     RETURN_IF_ERROR(logs.status());
     const std::set<std::string> theirs = NodesOf(institution, peers);
     std::erase_if(*logs, [&](const auto& log) {
-      const Verdict verdict = gate_.Judge(*call.auth_context(), {.right = right, .log = log.first});
+      const AccessDecision verdict =
+          gate_.Judge(*call.auth_context(), {.right = right, .log = log.first});
       const auto shares = [&log](const std::string& node) { return IsSiteOfLog(node, log.second); };
       return !verdict.allowed || (verdict.if_shared && std::ranges::none_of(theirs, shares));
     });
@@ -541,9 +542,9 @@ class AdminService final : public v1::Admin::Service {
     if (here.missing == nullptr) return;
     out->set_missing(here.missing->size());
     std::set<std::string> packages;
-    size_t looked_at = 0;
+    size_t scanned = 0;
     for (const uint64_t index : *here.missing) {
-      if (++looked_at > kPackagesNamedMax) break;
+      if (++scanned > kPackagesNamedMax) break;
       // A record that cannot be read counts as missing, but its package is not known.
       const Result<Record> record = ReadRecord(*engine_->store(), log, index);
       if (record.ok()) packages.insert(ReadableText(record->package));
@@ -564,7 +565,7 @@ class AdminService final : public v1::Admin::Service {
   }
 
   const ServiceParts parts_;
-  Gate& gate_ = *parts_.gate;
+  AccessGate& gate_ = *parts_.gate;
   Engine* const engine_ = parts_.engine;
   Mutex mutex_;
   std::map<std::string, Approvals> approvals_ GUARDED_BY(mutex_);  // by log

@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "kembar/v1/blob.grpc.pb.h"
-#include "node/content/ordered_chunks.h"
+#include "node/content/chunks_to_erase.h"
 #include "node/rpc/services.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
@@ -114,7 +114,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
       for (const Digest& digest : digests) {
         v1::GetResponse response;
         ASSIGN_OR_RETURN(*response.mutable_chunk(), parts.blobs->Get(log, digest));
-        Gate::NoteReading(*call, log);
+        AccessGate::NoteReading(*call, log);
         if (!writer->Write(response, batching.OptionsFor(response.chunk().size())))
           return CallerGone();
       }
@@ -182,7 +182,7 @@ struct BlobService final : v1::Blob::WithAsyncMethod_Ensure<v1::Blob::Service> {
   }
 
   const ServiceParts parts;
-  OrderedChunks ordered_chunks;
+  ChunksToErase ordered_chunks;
 };
 
 }  // namespace

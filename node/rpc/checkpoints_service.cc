@@ -96,8 +96,8 @@ class CheckpointsService final : public v1::Checkpoints::Service {
   }
 
   const ServiceParts parts_;
-  Gate& gate_ = *parts_.gate;
-  Notary* const notary_ = parts_.notary;
+  AccessGate& gate_ = *parts_.gate;
+  CheckpointNotary* const notary_ = parts_.notary;
 };
 
 }  // namespace

@@ -14,7 +14,7 @@
 #include "proto/wire/limits.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/utf8.h"
-#include "replicator/schema/release_order.h"
+#include "replicator/schema/erasure_order.h"
 
 namespace kembar {
 namespace {
@@ -183,7 +183,7 @@ void Write(const Position& in, v1::Position* out) {
   out->set_probe_index(in.probe_index);
   out->set_probe_match(in.probe_match);
   out->set_busy(in.busy);
-  out->set_no_room(in.no_room);
+  out->set_no_room(in.no_space);
   out->set_no_contents(in.no_contents);
 }
 
@@ -199,7 +199,7 @@ Status Read(v1::Position* in, Position* out) {
   out->probe_match = in->probe_match();
   out->busy = in->busy();
   out->no_contents = ReadableText(in->no_contents().substr(0, kNameBytesMax));
-  out->no_room = ReadableText(in->no_room().substr(0, kNameBytesMax));
+  out->no_space = ReadableText(in->no_room().substr(0, kNameBytesMax));
   RETURN_IF_ERROR(CheckNames({&out->log_uuid}));
   RETURN_IF_ERROR(FromProto(in->history(), &out->history));
   return ReadDigest(in->durable_root(), "durable_root", &out->durable_root);
@@ -312,7 +312,7 @@ Status Read(v1::BlobHolding* in, Holding* out) {
   if (out->missing.size() > kHoldingMissingMax) return {Code::kInvalid, Msg("missing: too many")};
   out->cancelled.assign(in->cancelled().begin(), in->cancelled().end());
   if (out->cancelled.size() > kHoldingCancelledMax ||
-      !std::ranges::all_of(out->cancelled, IsReleaseId)) {
+      !std::ranges::all_of(out->cancelled, IsErasureId)) {
     return {Code::kInvalid, Msg("cancelled: too many, or not ids of releases")};
   }
   const bool grows = std::adjacent_find(out->missing.begin(), out->missing.end(),
@@ -363,13 +363,13 @@ void WriteRepair(RepairMessage* in, v1::LinkMessage* out) {
     to->mutable_packages()->Assign(report->packages.begin(), report->packages.end());
     to->set_unnamed(report->unnamed);
     to->set_files(report->files);
-  } else if (const auto* request = std::get_if<MendRequest>(in)) {
+  } else if (const auto* request = std::get_if<RecordRepairRequest>(in)) {
     v1::MendRequest* to = out->mutable_mend_request();
     to->set_log_uuid(request->log_uuid);
     to->set_first_index(request->first_index);
     to->set_last_index(request->last_index);
   } else {
-    auto& answer = std::get<MendAnswer>(*in);
+    auto& answer = std::get<RecordRepairAnswer>(*in);
     v1::MendAnswer* to = out->mutable_mend_answer();
     to->set_first_index(answer.first_index);
     for (std::string& frame : answer.frames) to->add_frames(std::move(frame));
@@ -390,7 +390,7 @@ Status Read(v1::DamageReport* in, DamageReport* out) {
   return {};
 }
 
-Status Read(v1::MendRequest* in, MendRequest* out) {
+Status Read(v1::MendRequest* in, RecordRepairRequest* out) {
   *out = {in->log_uuid(), in->first_index(), in->last_index()};
   if (out->first_index == 0 || out->first_index > out->last_index || out->last_index > INT64_MAX) {
     return {Code::kInvalid, Msg("first_index and last_index: not a range of records")};
@@ -398,9 +398,9 @@ Status Read(v1::MendRequest* in, MendRequest* out) {
   return CheckNames({&out->log_uuid});
 }
 
-Status Read(v1::MendAnswer* in, MendAnswer* out) {
+Status Read(v1::MendAnswer* in, RecordRepairAnswer* out) {
   out->first_index = in->first_index();
-  if (static_cast<uint64_t>(in->frames_size()) > kMendAnswerBytes / kFrameBytesMin + 1) {
+  if (static_cast<uint64_t>(in->frames_size()) > kRepairAnswerBytes / kFrameBytesMin + 1) {
     return {Code::kInvalid, Msg("frames: too many")};
   }
   for (std::string& frame : *in->mutable_frames()) out->frames.push_back(std::move(frame));
@@ -535,8 +535,8 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kSpotCheck: return ReadAs<SpotCheck>(in->mutable_spot_check());
     case Body::kCheckpoint: return ReadAs<CheckpointMessage>(in->mutable_checkpoint());
     case Body::kDamageReport: return ReadAs<DamageReport>(in->mutable_damage_report());
-    case Body::kMendRequest: return ReadAs<MendRequest>(in->mutable_mend_request());
-    case Body::kMendAnswer: return ReadAs<MendAnswer>(in->mutable_mend_answer());
+    case Body::kMendRequest: return ReadAs<RecordRepairRequest>(in->mutable_mend_request());
+    case Body::kMendAnswer: return ReadAs<RecordRepairAnswer>(in->mutable_mend_answer());
     default: return Status(Code::kUnimplemented, Msg("body: this node does not know its kind"));
   }
 }

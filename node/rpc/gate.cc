@@ -74,7 +74,7 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   if (too_many || foreign_ + foreign > kForeignShares * each_caller_) {
     const Msg why = too_many ? Msg("{} has too many unread answers", {caller})
                              : Msg("other institutions have too many unread answers");
-    ReportRefusal(Refused::kStream, CallerOf(call), why.English());
+    ReportRefusal(RefusalKind::kStream, CallerOf(call), why.English());
     return Status(Code::kFull, why, Msg("read them to their end, or cancel them"));
   }
   ++of_[caller];
@@ -86,29 +86,30 @@ Result<std::shared_ptr<void>> StreamLimit::Enter(const grpc::ServerContextBase& 
   });
 }
 
-Verdict Gate::Judge(const grpc::AuthContext& connection, const Wish& wish) const {
+AccessDecision AccessGate::Judge(const grpc::AuthContext& connection,
+                                 const AccessRequest& request) const {
   if (access_ == nullptr) return {.allowed = true};
   const Result<Identity> caller = CertifiedPeer(connection);
-  return caller.ok() ? access_->Judge(*caller, wish) : Verdict();
+  return caller.ok() ? access_->Judge(*caller, request) : AccessDecision();
 }
 
-bool Gate::Allows(const grpc::ServerContextBase& call, const Wish& wish) const {
-  return access_ == nullptr || Judge(*call.auth_context(), wish).allowed;
+bool AccessGate::Allows(const grpc::ServerContextBase& call, const AccessRequest& request) const {
+  return access_ == nullptr || Judge(*call.auth_context(), request).allowed;
 }
 
-Status Gate::Check(const grpc::ServerContextBase& call, const Wish& wish) const {
-  if (Allows(call, wish)) return {};
+Status AccessGate::Check(const grpc::ServerContextBase& call, const AccessRequest& request) const {
+  if (Allows(call, request)) return {};
   const Result<Identity> known = CertifiedPeer(*call.auth_context());
   // A new connection may show a renewed certificate.
   if (!known.ok()) return {Code::kUnavailable, known.status().what()};
   const std::string caller = known->ToString();
-  ReportRefusal(Refused::kCall, caller, "no right to " + wish.ToString());
-  return {Code::kDenied, Msg("{} has no right here to {}", {caller, wish.ToString()}),
+  ReportRefusal(RefusalKind::kCall, caller, "no right to " + request.ToString());
+  return {Code::kDenied, Msg("{} has no right here to {}", {caller, request.ToString()}),
           Msg("ask whoever keeps this node's access.toml")};
 }
 
-Result<std::string> Gate::Log(const grpc::ServerContextBase& call, Right right,
-                              const std::string& asked) const {
+Result<std::string> AccessGate::Log(const grpc::ServerContextBase& call, Right right,
+                                    const std::string& asked) const {
   if (!asked.empty()) RETURN_IF_ERROR(Check(call, {.right = right, .log = asked}));
   if (engine_->Holds(asked)) return asked;
   std::vector<std::string> logs = engine_->Logs();
@@ -125,8 +126,9 @@ Result<std::string> Gate::Log(const grpc::ServerContextBase& call, Right right,
                 Msg("log: must be named, this node holds several: {}", {Join(logs, ", ")}));
 }
 
-Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const std::string& asked,
-                                      const std::string& source) const {
+Result<std::string> AccessGate::LogToAppend(const grpc::ServerContextBase& call,
+                                            const std::string& asked,
+                                            const std::string& source) const {
   std::string log = asked;
   if (log.empty()) {
     const bool appends = Allows(call, {.right = Right::kAppend});
@@ -137,12 +139,12 @@ Result<std::string> Gate::LogToAppend(const grpc::ServerContextBase& call, const
   }
   if (access_ == nullptr || !source.starts_with(kPersonSource)) return log;
   if (source.substr(std::string_view(kPersonSource).size()) == CallerOf(call)) return log;
-  ReportRefusal(Refused::kCall, CallerOf(call), "no right to append as " + source);
+  ReportRefusal(RefusalKind::kCall, CallerOf(call), "no right to append as " + source);
   return Status(Code::kDenied, Msg("{} may not append as {}", {CallerOf(call), source}));
 }
 
-Status Gate::CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
-                          const std::string& source, std::span<const Draft> drafts) const {
+Status AccessGate::CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
+                                const std::string& source, std::span<const Draft> drafts) const {
   std::optional<KnownCaller> caller;
   const auto may = [&](Right right, const std::string& as) {
     return access_->Judge(caller->who, {.right = right, .log = log, .source = as}).allowed;
@@ -161,22 +163,23 @@ Status Gate::CheckAuthors(const grpc::ServerContextBase& call, const std::string
         draft.package.empty() ? kNoPackage : std::string_view(draft.package);
     Status status = CheckAuthor(caller ? &*caller : nullptr, source, package, draft.item);
     if (status.ok()) continue;
-    ReportRefusal(Refused::kCall, CallerOf(call), status.message());
+    ReportRefusal(RefusalKind::kCall, CallerOf(call), status.message());
     return status;
   }
   return {};
 }
 
-std::string Gate::Actor(const grpc::ServerContextBase& call, const std::string& said) const {
-  return access_ == nullptr ? said : CallerOf(call);
+std::string AccessGate::Actor(const grpc::ServerContextBase& call,
+                              const std::string& claimed) const {
+  return access_ == nullptr ? claimed : CallerOf(call);
 }
 
-void Gate::NoteReading(const grpc::ServerContextBase& call, const std::string& log) {
+void AccessGate::NoteReading(const grpc::ServerContextBase& call, const std::string& log) {
   TraceReading(CallerOf(call), log);
 }
 
-grpc::Status Gate::Answer(const std::string& log, const Status& status,
-                          grpc::ServerContextBase* call) const {
+grpc::Status AccessGate::Answer(const std::string& log, const Status& status,
+                                grpc::ServerContextBase* call) const {
   if (status.code() == Code::kCancelled) {
     return ToGrpc(Status(Code::kUnavailable, status.what(), status.advice()), call);
   }

@@ -42,10 +42,10 @@ class StreamLimit {
 // before the program starts its first server.
 void LimitThreadsOfCallers();
 
-class Gate {
+class AccessGate {
  public:
   // Without `access` everybody may do everything.
-  Gate(Engine* engine, Access* access) : engine_(engine), access_(access) {}
+  AccessGate(Engine* engine, AccessControl* access) : engine_(engine), access_(access) {}
 
   // Returns the log `asked`. If that is empty, returns the only log on which the caller has
   // `right`. kDenied: the caller lacks the right. kNotFound: there is no such log. kInvalid:
@@ -60,12 +60,12 @@ class Gate {
   Status CheckAuthors(const grpc::ServerContextBase& call, const std::string& log,
                       const std::string& source, std::span<const Draft> drafts) const;
   // These check only the right, so the log need not exist. Check also logs a refusal.
-  Status Check(const grpc::ServerContextBase& call, const Wish& wish) const;
-  Verdict Judge(const grpc::AuthContext& connection, const Wish& wish) const;
+  Status Check(const grpc::ServerContextBase& call, const AccessRequest& request) const;
+  AccessDecision Judge(const grpc::AuthContext& connection, const AccessRequest& request) const;
   // Whether callers are known by their certificates.
   bool knows_callers() const { return access_ != nullptr; }
   // Returns who gives an order: the identity in the certificate, or without TLS the name `claimed`.
-  std::string Actor(const grpc::ServerContextBase& call, const std::string& said) const;
+  std::string Actor(const grpc::ServerContextBase& call, const std::string& claimed) const;
   // Call this before contents or rows are sent (node/rpc/read_trace.h).
   static void NoteReading(const grpc::ServerContextBase& call, const std::string& log);
 
@@ -89,10 +89,10 @@ class Gate {
                       grpc::ServerContextBase* call) const;
 
  private:
-  bool Allows(const grpc::ServerContextBase& call, const Wish& wish) const;
+  bool Allows(const grpc::ServerContextBase& call, const AccessRequest& request) const;
 
   Engine* const engine_;
-  Access* const access_;
+  AccessControl* const access_;
   StreamLimit streams_{64};
 };
 

@@ -46,7 +46,7 @@ typename SendQueue<T>::Item ItemFor(const std::string& log, const LinkPayload& p
     const bool offer = std::holds_alternative<blob::Offer>(*chunks);
     item.kind = offer ? SendKind::kLargeAnswer : SendKind::kChunkAnswer;
     item.bytes = AnswerBytes(*chunks);
-  } else if (std::get_if<MendAnswer>(std::get_if<RepairMessage>(&payload)) != nullptr) {
+  } else if (std::get_if<RecordRepairAnswer>(std::get_if<RepairMessage>(&payload)) != nullptr) {
     // Only a few may wait, because one frame may be very large. The peer asks again.
     item.kind = SendKind::kLargeAnswer;
     item.bytes = SendLimits().answer_bytes / 8;
@@ -59,7 +59,7 @@ typename SendQueue<T>::Item ItemFor(const std::string& log, const LinkPayload& p
 void LinkStream::Dial(const std::string& peer, const std::shared_ptr<grpc::Channel>& channel) {
   peer_ = peer;
   writing_ = true;
-  void* const tag = Then([this](bool ok) { ok && !closed_ ? SayHello() : WriteDone(false); });
+  void* const tag = Then([this](bool ok) { ok && !closed_ ? SendHello() : WriteDone(false); });
   dialled_ = v1::Replication::Stub(channel).AsyncLink(&dial_context_, queue(), tag);
   Open();
 }
@@ -90,19 +90,19 @@ void LinkStream::Open() {
 }
 
 // An older peer's pings wait behind a large message, so the bytes of that message count instead.
-void LinkStream::ListenToLine() {
-  lateness_.NoteRoundTrip(line_->RoundTripUs());
+void LinkStream::WatchConnection() {
+  lateness_.NoteRoundTrip(connection_->RoundTripUs());
   const int64_t ping_ms = links_->options_.ping_ms;
-  if (SilenceMs() >= ping_ms && line_->HasReceived()) heard_ms_ = arrived_ms_ = MonoMs();
-  if (SilenceMs() < ping_ms) line_->Mark();
-  if (pings_.IsIdle(MonoMs())) line_->ExpectAnswers();
+  if (SilenceMs() >= ping_ms && connection_->HasReceived()) heard_ms_ = arrived_ms_ = MonoMs();
+  if (SilenceMs() < ping_ms) connection_->Mark();
+  if (pings_.IsIdle(MonoMs())) connection_->ExpectAnswers();
 }
 
 void LinkStream::OnTimer() {
-  if (was_link()) ListenToLine();
+  if (was_link()) WatchConnection();
   if (reading_ && SilenceMs() > links_->options_.silence_ms + lateness_.ms()) {
     Close({Code::kTimeout, Msg("nothing heard for {} ms", {SilenceMs()})});
-    if (line_) line_->Break();
+    if (connection_) connection_->Break();
     return;
   }
   const int64_t wall_us = WallUs();
@@ -112,7 +112,7 @@ void LinkStream::OnTimer() {
   }
   const int64_t ping_ms = links_->options_.ping_ms;
   int64_t pause_ms = was_link() ? pings_.PauseMs(MonoMs()) : ping_ms;
-  if (TellOfBusyLine()) pause_ms = std::min(pause_ms, ping_ms / 4 + 1);
+  if (ReportBusyLink()) pause_ms = std::min(pause_ms, ping_ms / 4 + 1);
   SetTimer(EventLoop::Clock::now() + std::chrono::milliseconds(pause_ms), [this] { OnTimer(); });
 }
 
@@ -137,12 +137,12 @@ void LinkStream::FinishWhenIdle() {
     // The peer's reason replaces ours, unless this node has cancelled the call.
     if (!received_.ok() && received_.error_code() != grpc::StatusCode::CANCELLED &&
         why_.code() != Code::kTimeout) {
-      const Status told = FromGrpc(received_, dial_context_);
-      Code code = told.code();
+      const Status peer_status = FromGrpc(received_, dial_context_);
+      Code code = peer_status.code();
       if (received_.error_code() == grpc::StatusCode::UNAUTHENTICATED) code = Code::kDenied;
       // An older node sends only gRPC's code, which is the same for these two.
       if (code == Code::kNotPrimary) code = Code::kPrecondition;
-      why_ = Status(code, Msg::Plain(received_.error_message())).Because(told.cause());
+      why_ = Status(code, Msg::Plain(received_.error_message())).Because(peer_status.cause());
     }
     links_->OnEnd({shared_from_this(), this}, why_);
   });
@@ -151,7 +151,7 @@ void LinkStream::FinishWhenIdle() {
 
 // ---- Out ---------------------------------------------------------------------------------------
 
-void LinkStream::SayHello() {
+void LinkStream::SendHello() {
   const LinkOptions& options = links_->options_;
   v1::LinkMessage message;
   v1::LinkHello* hello = message.mutable_hello();
@@ -169,16 +169,16 @@ void LinkStream::BecomeLink(const v1::LinkHello& hello, std::shared_ptr<link::En
   peer_ = hello.node();
   hello_ = hello;
   endpoint_ = std::move(endpoint);
-  line_.emplace(dialled() ? dial_context_.peer() : context.peer());
-  lateness_.NoteRoundTrip(line_->RoundTripUs());
-  dialled() ? WriteSoon() : SayHello();
+  connection_.emplace(dialled() ? dial_context_.peer() : context.peer());
+  lateness_.NoteRoundTrip(connection_->RoundTripUs());
+  dialled() ? WriteSoon() : SendHello();
 }
 
 void LinkStream::Send(const std::string& log, LinkPayload payload) {
   if (closed_ || !was_link()) return;
   const size_t waiting_bytes =
       endpoint_ ? endpoint_->sender().queue().entries_bytes() : queue_.entries_bytes();
-  if (waiting_bytes == 0) told_full_ = false;
+  if (waiting_bytes == 0) logged_full_ = false;
   const bool entries = std::get_if<Entries>(std::get_if<Message>(&payload)) != nullptr;
   bool added = false;
   if (endpoint_) {
@@ -193,7 +193,7 @@ void LinkStream::Send(const std::string& log, LinkPayload payload) {
     added = queue_.Add(std::move(item));
   }
   if (added) return WriteSoon();
-  if (entries && !std::exchange(told_full_, true)) {
+  if (entries && !std::exchange(logged_full_, true)) {
     LogWarning("link_queue_full peer={} waiting_bytes={} entries=dropped", peer_, waiting_bytes);
   }
 }
@@ -274,7 +274,7 @@ void LinkStream::WriteDone(bool ok) {
 
 void LinkStream::ReadMore() {
   if (closed_) return FinishWhenIdle();
-  if (reading_ || !HasRoomInInbox()) return;
+  if (reading_ || !HasSpaceInInbox()) return;
   reading_ = true;
   heard_ms_ = MonoMs();
   if (endpoint_ && endpoint_->receiver().has_message()) return TakeMessages();
@@ -340,7 +340,7 @@ bool LinkStream::MaySpeak(const std::string& log) {
     return false;
   }
   if (log.empty() || links_->MayReplicate(*peer, log)) return true;
-  ReportRefusal(Refused::kMessage, peer->ToString(), "no right to replicate log " + log);
+  ReportRefusal(RefusalKind::kMessage, peer->ToString(), "no right to replicate log " + log);
   return false;
 }
 
@@ -357,7 +357,7 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
   if (!MaySpeak(log)) return;
   if (!read.ok()) {
     const Status bad = read.status().Prepend(Msg("message of log {}", {log}));
-    ReportRefusal(Refused::kMessage, peer_, bad.ToString());
+    ReportRefusal(RefusalKind::kMessage, peer_, bad.ToString());
     // A newer node may send what this one does not understand.
     if (bad.code() != Code::kUnimplemented) Close(bad.Prepend(Msg("malformed")));
   } else if (const auto* ping = std::get_if<Ping>(&*read)) {

@@ -17,7 +17,7 @@
 
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
-#include "proto/wire/tcp_line.h"
+#include "proto/wire/tcp_connection.h"
 #include "replicator/core/send_queue.h"
 #include "replicator/link/endpoint.h"
 #include "replicator/link/lateness.h"
@@ -25,9 +25,9 @@
 
 namespace kembar {
 
-class LinkStream final : public Call {
+class LinkStream final : public AsyncCall {
  public:
-  LinkStream(RpcServer* server, Links* links) : Call(server), links_(links) {}
+  LinkStream(RpcServer* server, Links* links) : AsyncCall(server), links_(links) {}
 
   // A stream begins either with Dial, or as a call that the server accepts.
   void Dial(const std::string& peer, const std::shared_ptr<grpc::Channel>& channel);
@@ -59,10 +59,10 @@ class LinkStream final : public Call {
 
   void Open();
   void OnTimer();
-  void ListenToLine();
+  void WatchConnection();
   void FinishWhenIdle();
 
-  void SayHello();
+  void SendHello();
   static RateLimit::Time RateTime();
   bool RateAllows();
   void WriteAt(int64_t mono_us);
@@ -74,10 +74,10 @@ class LinkStream final : public Call {
   void Write(const v1::LinkMessage& message);
   void WriteDone(bool ok);
 
-  bool HasRoomInInbox() const { return inbox_bytes_ <= links_->options_.inbox_bytes_max; }
+  bool HasSpaceInInbox() const { return inbox_bytes_ <= links_->options_.inbox_bytes_max; }
   void ReadMore();
   void OnRead(bool ok);
-  bool TellOfBusyLine();
+  bool ReportBusyLink();
   void TakePacket();
   void GatherAnswer();
   void SendGathered();
@@ -95,9 +95,9 @@ class LinkStream final : public Call {
   std::string peer_;
   std::optional<v1::LinkHello> hello_;
   int64_t opened_ms_ = 0, heard_ms_ = 0;
-  int64_t arrived_ms_ = 0;       // when bytes last came; heard_ms_ also moves with each new read
-  std::optional<TcpLine> line_;  // set when the stream becomes a link
-  bool gathers_ = false;         // see TcpLine::Gather
+  int64_t arrived_ms_ = 0;  // when bytes last came; heard_ms_ also moves with each new read
+  std::optional<TcpConnection> connection_;  // set when the stream becomes a link
+  bool gathers_ = false;                     // see TcpConnection::Gather
   // How far each clock is at least ahead of the other, according to the last ping.
   int64_t peer_ahead_us_ = 0, own_ahead_us_ = 0;
   link::Lateness lateness_;
@@ -112,7 +112,7 @@ class LinkStream final : public Call {
   uint64_t pieces_left_to_ = 0;  // blob::Piece::sent of the last piece that the next packet begins
   Queue queue_{{}};              // only for an older peer
   bool writing_ = false;         // a message is being encoded or written
-  bool told_full_ = false;       // a full queue was logged; reset when the queue is empty
+  bool logged_full_ = false;     // a full queue was logged; reset when the queue is empty
   int64_t write_at_us_ = INT64_MAX;  // a timer will call WriteMore then
   uint64_t write_timer_ = 0;
 

@@ -58,27 +58,28 @@ void LinkStream::WritePacket() {
 void LinkStream::GatherAnswer() {
   constexpr size_t kHeartbeatBytesMax = 256;
   constexpr std::chrono::milliseconds kAnswerWait{2};
-  if (!line_ || gathers_ || in_.packet().size() > kHeartbeatBytesMax || !pings_.IsIdle(MonoMs())) {
+  if (!connection_ || gathers_ || in_.packet().size() > kHeartbeatBytesMax ||
+      !pings_.IsIdle(MonoMs())) {
     return;
   }
   gathers_ = true;
-  line_->Gather(true);
+  connection_->Gather(true);
   loop()->At(EventLoop::Clock::now() + kAnswerWait, IfAlive([this] { SendGathered(); }));
 }
 
 void LinkStream::SendGathered() {
-  if (std::exchange(gathers_, false)) line_->Gather(false);
+  if (std::exchange(gathers_, false)) connection_->Gather(false);
 }
 
 // A heartbeat cannot pass what has left before it. Returns whether one may be held up like that.
-bool LinkStream::TellOfBusyLine() {
+bool LinkStream::ReportBusyLink() {
   if (!endpoint_) return false;
   // What arrives has left the peer before it got the oldest packet that it has not acknowledged.
   const int64_t queued_ms = std::min(endpoint_->sender().waits_since_us() / 1'000, MonoMs());
   const int64_t clear_ms = std::min(queued_ms, endpoint_->whole_us() / 1'000);
   if (arrived_ms_ <= clear_ms) return false;
   if (MonoMs() - clear_ms >= links_->options_.ping_ms / 2)
-    links_->engine_->NoteLineBusy({peer_, queued_ms, arrived_ms_});
+    links_->engine_->NoteLinkBusy({peer_, queued_ms, arrived_ms_});
   return true;
 }
 
@@ -87,7 +88,7 @@ void LinkStream::TakePacket() {
   const int64_t now_us = MonoUs();
   arrived_ms_ = now_us / 1'000;
   Status taken = endpoint_->Receive(in_.packet(), now_us);
-  if (taken.ok()) taken = links_->MakeRoomFor(*endpoint_);
+  if (taken.ok()) taken = links_->MakeSpaceFor(*endpoint_);
   v1::LinkMessage().Swap(&in_);  // an idle link holds no buffer
   if (!taken.ok()) RefusePackets(taken);
   TakeMessages();
@@ -96,7 +97,7 @@ void LinkStream::TakePacket() {
 // Hands the messages on that have arrived, as far as the inbox has space. Then it reads more.
 void LinkStream::TakeMessages() {
   size_t bytes = 0;
-  while (!closed_ && endpoint_->receiver().has_message() && HasRoomInInbox()) {
+  while (!closed_ && endpoint_->receiver().has_message() && HasSpaceInInbox()) {
     if (bytes >= kTakenAtOnceBytes) return Later([this] { TakeMessages(); });
     v1::LinkMessage message;
     Status parsed;
@@ -116,7 +117,7 @@ void LinkStream::TakeMessages() {
 
 // Nothing of this link goes on in the next one.
 void LinkStream::RefusePackets(const Status& why) {
-  ReportRefusal(Refused::kMessage, peer_, why.ToString());
+  ReportRefusal(RefusalKind::kMessage, peer_, why.ToString());
   Close(why);
   links_->ForgetEndpoint(peer_);
 }

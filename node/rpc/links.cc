@@ -111,12 +111,12 @@ Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
   Status status = Admit(stream, hello);
   if (!status.ok() && NoteFailure(stream->dialled() ? stream->peer() : hello.node(), status)) {
     // This lasts until somebody upgrades a node, and the alarm lasts as long. One line is enough.
-    const bool told =
+    const bool logged =
         status.cause() == Cause::kVersionsDiffer && peers_.contains(hello.node()) &&
-        std::exchange(peers_.at(hello.node()).told, status.message()) == status.message();
-    if (told) return status;
+        std::exchange(peers_.at(hello.node()).logged, status.message()) == status.message();
+    if (logged) return status;
     const Result<Identity> who = stream->Certified();
-    ReportRefusal(Refused::kLink, who.ok() ? who->ToString() : hello.node(), status.message());
+    ReportRefusal(RefusalKind::kLink, who.ok() ? who->ToString() : hello.node(), status.message());
   }
   return status;
 }
@@ -126,7 +126,7 @@ void Links::OnMessage(const std::string& from, const std::string& log, LinkPaylo
   // A Holding is about the sender alone. It is accepted from a stranger too, because the sender
   // does not repeat it after it has become a member.
   const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
-  if (stranger) ReportRefusal(Refused::kMessage, from, "it is not a node of log " + log);
+  if (stranger) ReportRefusal(RefusalKind::kMessage, from, "it is not a node of log " + log);
   // The replica tells a stranger why it does not listen.
   if (auto* message = std::get_if<Message>(&payload)) {
     return engine_->PeerMessage(from, log, std::move(*message), late_ms);
@@ -147,8 +147,8 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
     if (stream->AgeMs() >= kSettledMs) peer.backoff_ms = kBackoffMinMs;
     if (!stopping_) LogWarning("link_down peer={} why=\"{}\"", name, why.message());
   } else if (!stream->was_link() && !peer.link && NoteFailure(name, why) &&
-             std::exchange(peer.told, why.message()) != why.message()) {
-    LogWarning("link_failed peer=\"{}\" why=\"{}\"", name, peer.told);
+             std::exchange(peer.logged, why.message()) != why.message()) {
+    LogWarning("link_failed peer=\"{}\" why=\"{}\"", name, peer.logged);
   }
   if (peer.link || peer.dialling) return;
   ScheduleDial(&peer, std::uniform_int_distribution(peer.backoff_ms / 2, peer.backoff_ms)(random_));
@@ -160,7 +160,7 @@ bool Links::MayReplicate(const Identity& peer, const std::string& log) const {
          options_.access->Judge(peer, {.right = Right::kReplicate, .log = log}).allowed;
 }
 
-Status Links::MakeRoomFor(const link::Endpoint& endpoint) {
+Status Links::MakeSpaceFor(const link::Endpoint& endpoint) {
   if (endpoint.receiver().parts_bytes() <= kAllPartsBytesMax / peers_.size()) return {};
   const auto all_fit = [this] {
     size_t bytes = 0;
@@ -217,7 +217,7 @@ bool Links::SavesIdentity(const Stream& stream, const v1::LinkHello& hello,
         LogWarning("link_identity_changed peer={} was={} now={} made={}", name, before, now.uuid,
                    FormatTime(now.created_us));
       }
-      finish(saved.ok() ? Status() : Status(Code::kUnavailable, saved.Told()));
+      finish(saved.ok() ? Status() : Status(Code::kUnavailable, saved.ToMsg()));
     });
   });
   return true;
@@ -234,7 +234,7 @@ Status Links::Admit(const Stream& stream, const v1::LinkHello& hello) {
   }
   peer.release = ReleaseOf(hello);
   peer.refused.clear();
-  peer.told.clear();
+  peer.logged.clear();
   if (peer.dialling == stream) peer.dialling.reset();
   // Both ends would ping on the connection of an earlier dial for ever. A call under way keeps it.
   if (!stream->dialled()) peer.channel.reset();
@@ -280,11 +280,11 @@ Status Links::CheckName(const LinkStream& stream, const v1::LinkHello& hello) co
     return {Code::kDenied, Msg("{} may not replicate at node {}", {shown->ToString(), self})};
   }
   // Each CA that is trusted here could make a certificate for a node of this name.
-  const std::string& home = peer->second.institution();
-  if (home.empty() || shown->institution == home) return {};
+  const std::string& bound_to = peer->second.institution();
+  if (bound_to.empty() || shown->institution == bound_to) return {};
   return {Code::kDenied, Msg("node {} belongs to {}, but the certificate is of {} (if it has "
                              "moved: set peer.institution)",
-                             {name, home, shown->ToString()})};
+                             {name, bound_to, shown->ToString()})};
 }
 
 // Is the peer's data directory its own, and not older than the one that is known here?

@@ -46,10 +46,10 @@
 namespace kembar {
 
 struct LinkOptions {
-  std::string node;          // this node's name
-  PeerIdentity identity;     // the identity of this node's data directory
-  std::string address;       // where tools and clients reach this node; sent to peers
-  Access* access = nullptr;  // null: every peer may replicate every log
+  std::string node;                 // this node's name
+  PeerIdentity identity;            // the identity of this node's data directory
+  std::string address;              // where tools and clients reach this node; sent to peers
+  AccessControl* access = nullptr;  // null: every peer may replicate every log
   // The identities that peers had when they were last linked. `remember` saves a new one durably
   // before the link is used; if that fails, the link is refused.
   std::map<std::string, PeerIdentity> known;
@@ -116,7 +116,7 @@ class Links final : public v1::Replication::AsyncService {
     bool dial_scheduled = false;
     int64_t backoff_ms = 0;
     std::string refused;  // why this node or the peer refuses the link; empty: neither does
-    std::string told;     // what was logged last, so that each problem is logged once
+    std::string logged;   // what was logged last, so that each problem is logged once
     Cause refused_cause = {};
 
     const std::string& institution() const {
@@ -137,7 +137,7 @@ class Links final : public v1::Replication::AsyncService {
   // Whether the node with this certificate may speak about a log; empty: about any log.
   bool MayReplicate(const Identity& peer, const std::string& log) const;
   // kFull: all links together hold too many parts of messages, and this one more than its share.
-  Status MakeRoomFor(const link::Endpoint& endpoint);
+  Status MakeSpaceFor(const link::Endpoint& endpoint);
   void ForgetEndpoint(const std::string& name) { peers_.at(name).endpoint.reset(); }
 
   Status CheckName(const LinkStream& stream, const v1::LinkHello& hello) const;

@@ -95,9 +95,9 @@ struct LogService final : v1::Log::AsyncService {
 
 // Reads a bounded number of requests ahead, appends them as they come, and answers in order. The
 // first failure ends the stream.
-class AppendStream final : public Call {
+class AppendStream final : public AsyncCall {
  public:
-  AppendStream(RpcServer* server, LogService* service) : Call(server), service_(service) {}
+  AppendStream(RpcServer* server, LogService* service) : AsyncCall(server), service_(service) {}
 
   void Request(void* tag) override {
     service_->RequestAppendStream(&context, &stream_, queue(), queue(), tag);
@@ -246,10 +246,10 @@ class AppendStream final : public Call {
 
 // Read and Watch send committed records in batches. A call waits for one
 // thing at a time: for a commit, for a worker, for a write, or for the end of a pause.
-class ReadCall final : public Call {
+class ReadCall final : public AsyncCall {
  public:
   ReadCall(RpcServer* server, LogService* service, bool follow)
-      : Call(server), service_(service), follow_(follow) {}
+      : AsyncCall(server), service_(service), follow_(follow) {}
 
   void Request(void* tag) override {
     follow_ ? service_->RequestWatch(&context, &request_, &writer_, queue(), queue(), tag)
@@ -274,7 +274,7 @@ class ReadCall final : public Call {
     const uint64_t to = request_.to() == 0 ? UINT64_MAX : request_.to();
     const uint64_t commit = engine_->CommitIndex(log_);
     if (const uint64_t limit = std::min(to, commit); next_ <= limit) {
-      Gate::NoteReading(context, log_);
+      AccessGate::NoteReading(context, log_);
       if (const auto few = Recent(limit, kLoopBytesMax); !few.empty()) {
         return Send(few, limit, commit);
       }

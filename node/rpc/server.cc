@@ -32,7 +32,7 @@ Status RpcServer::Start() {
 }
 
 void RpcServer::Accept(const MakeCall* make) {
-  const std::shared_ptr<Call> call = (*make)();
+  const std::shared_ptr<AsyncCall> call = (*make)();
   Completions::Handler* const ended = Completions::Then([call](bool) {
     if (call->context.IsCancelled()) call->OnCancel();
   });
@@ -54,23 +54,23 @@ void RpcServer::Stop(std::chrono::milliseconds patience) {
   server_.reset();
 }
 
-Call::Call(RpcServer* server) : server_(server) {
+AsyncCall::AsyncCall(RpcServer* server) : server_(server) {
   const MutexLock lock(&server_->mutex_);
   ++server_->calls_;
 }
 
-Call::~Call() {
+AsyncCall::~AsyncCall() {
   loop()->Cancel(timer_);
   const MutexLock lock(&server_->mutex_);
   if (--server_->calls_ == 0) server_->no_calls_.NotifyAll();
 }
 
-void Call::SetTimer(EventLoop::Clock::time_point when, EventLoop::Job fire) {
+void AsyncCall::SetTimer(EventLoop::Clock::time_point when, EventLoop::Job fire) {
   loop()->Cancel(timer_);
   timer_ = loop()->At(when, IfAlive(std::move(fire)));
 }
 
-EventLoop::Clock::time_point Call::GiveUpTime(int64_t wait_ms) const {
+EventLoop::Clock::time_point AsyncCall::GiveUpTime(int64_t wait_ms) const {
   using std::chrono::milliseconds;
   std::chrono::nanoseconds wait = milliseconds(wait_ms);
   const std::chrono::nanoseconds left = context.deadline() - std::chrono::system_clock::now();

@@ -23,7 +23,7 @@
 
 namespace kembar {
 
-class Call;
+class AsyncCall;
 
 class RpcServer {
  public:
@@ -46,9 +46,9 @@ class RpcServer {
   void Stop(std::chrono::milliseconds patience);
 
  private:
-  friend class Call;
+  friend class AsyncCall;
 
-  using MakeCall = std::function<std::shared_ptr<Call>()>;
+  using MakeCall = std::function<std::shared_ptr<AsyncCall>()>;
   void Accept(const MakeCall* make);
   void Poll(EventLoop::Clock::time_point until);
 
@@ -64,10 +64,10 @@ class RpcServer {
 
 // A call that waits without a thread. It lives until its last operation or job has ended. Only the
 // loop's thread uses it, except for Later.
-class Call : public std::enable_shared_from_this<Call> {
+class AsyncCall : public std::enable_shared_from_this<AsyncCall> {
  public:
-  explicit Call(RpcServer* server);
-  virtual ~Call();
+  explicit AsyncCall(RpcServer* server);
+  virtual ~AsyncCall();
 
   virtual void Request(void* tag) = 0;  // asks the service for the next call of the method
   virtual void Begin() = 0;             // runs when the requested call has arrived

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // services.h — the gRPC services that a node offers to clients.
 //
-// The node owns them and registers them with its server. To shut down, stop the BlobRunner and the
-// engine, which answer everyone who waits. Then stop the server, and destroy these.
+// The node owns them and registers them with its server. To shut down, stop the ExchangeRunner and
+// the engine, which answer everyone who waits. Then stop the server, and destroy these.
 //
 // The calls of Log, and Blob.Ensure, run on the server's loop, so that one that waits (for another
 // node, or for the next record) holds no thread. All other calls use the synchronous API: there are
@@ -16,7 +16,7 @@
 #include <optional>
 #include <string>
 
-#include "node/content/runner.h"
+#include "node/content/exchange_runner.h"
 #include "node/rpc/gate.h"
 #include "node/rpc/links.h"
 #include "node/rpc/server.h"
@@ -31,20 +31,20 @@ class StatementRequest;
 class StatementResponse;
 }  // namespace v1
 
-class Notary;
-class Releaser;
+class CheckpointNotary;
+class ErasureRunner;
 
 // The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
   RpcServer* server = nullptr;
   Engine* engine = nullptr;
-  Gate* gate = nullptr;
+  AccessGate* gate = nullptr;
   BlobStore* blobs = nullptr;  // null: Verify does not check documents
-  BlobRunner* runner = nullptr;
-  const Ledgers* ledgers = nullptr;  // null: nothing is known about documents
-  const Repairs* repairs = nullptr;  // null: nothing is known about damage
-  Notary* notary = nullptr;          // null: nothing is signed
-  Releaser* releaser = nullptr;      // null: nothing is erased
+  ExchangeRunner* runner = nullptr;
+  const DocumentLedgers* ledgers = nullptr;  // null: nothing is known about documents
+  const Repairs* repairs = nullptr;          // null: nothing is known about damage
+  CheckpointNotary* notary = nullptr;        // null: nothing is signed
+  ErasureRunner* erasure_runner = nullptr;   // null: nothing is erased
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
@@ -71,7 +71,7 @@ std::unique_ptr<grpc::Service> NewBlobService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewTenderService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewAdminService(const ServiceParts& parts);
 std::unique_ptr<grpc::Service> NewCheckpointsService(const ServiceParts& parts);
-std::unique_ptr<grpc::Service> NewReleaseService(const ServiceParts& parts);
+std::unique_ptr<grpc::Service> NewErasureService(const ServiceParts& parts);
 // grpc.health.v1. gRPC's own version starts threads that take the sockets away from the loop.
 std::unique_ptr<grpc::Service> NewHealthService(const ServiceParts& parts);
 
@@ -83,7 +83,7 @@ inline Status CallerGone() { return {Code::kCancelled, Msg("the caller went away
 // A unary call that waits without a thread. `ask` is the service's generated method that asks for
 // the next call. `handle` begins the work: it returns an error, or makes sure that End is called.
 template <class Service, class In, class Out>
-class WaitingCall final : public Call {
+class WaitingCall final : public AsyncCall {
  public:
   using Responder = grpc::ServerAsyncResponseWriter<Out>;
   using Ask = void (Service::*)(grpc::ServerContext*, In*, Responder*, grpc::CompletionQueue*,
@@ -91,7 +91,7 @@ class WaitingCall final : public Call {
   using Handle = Status (Service::*)(const std::shared_ptr<WaitingCall>&);
 
   WaitingCall(RpcServer* server, Service* service, Ask ask, Handle handle)
-      : Call(server), service_(service), ask_(ask), handle_(handle) {}
+      : AsyncCall(server), service_(service), ask_(ask), handle_(handle) {}
 
   void Request(void* tag) override {
     (service_->*ask_)(&context, &request, &responder_, queue(), queue(), tag);

@@ -20,9 +20,9 @@ Result<uint64_t> RecordBytesOnDisk(const ServiceParts& parts, const std::string&
   return all - std::min(all, parts.blobs == nullptr ? 0 : parts.blobs->Stats().logs[log].bytes);
 }
 
-void AddSpaceEntries(const std::vector<SpaceTaker>& takers,
+void AddSpaceEntries(const std::vector<SpaceConsumer>& takers,
                      google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>* out) {
-  for (const SpaceTaker& taker : takers) {
+  for (const SpaceConsumer& taker : takers) {
     v1::SpaceResponse::Entry* const entry = out->Add();
     entry->set_kind(taker.kind);
     entry->set_name(ReadableText(taker.name));
@@ -32,10 +32,11 @@ void AddSpaceEntries(const std::vector<SpaceTaker>& takers,
 
 }  // namespace
 
-void DescribeRoom(const ServiceParts& parts, const NodeFacts& facts, v1::StatusResponse* response) {
+void DescribeSpace(const ServiceParts& parts, const NodeFacts& facts,
+                   v1::StatusResponse* response) {
   response->set_disk_full_us(facts.disk_full_us);
   response->set_blob_limit(facts.blob_limit);
-  response->set_room_needed_bytes(facts.room_needed_bytes);
+  response->set_room_needed_bytes(facts.space_needed_bytes);
   v1::DiskStatus* const disk = response->mutable_disk();
   disk->set_id(facts.disk_fill.id);
   disk->set_used_bytes(facts.disk_fill.used_bytes);

@@ -45,7 +45,7 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
   out->set_state(ToProtoEnum<v1::PackageState>(in.state));
   out->set_assignment(ToProtoEnum<v1::Assignment>(in.assignment));
   out->set_unchecked_documents(in.unchecked_documents);
-  out->set_awaits_first_copy(in.awaits_first_copy);
+  out->set_awaits_first_copy(in.awaits_initial_sync);
   out->set_arriving_documents(in.arriving_documents);
   for (const std::string& item : in.unassigned_documents)
     out->add_unassigned_documents(ReadableText(item));
@@ -66,7 +66,7 @@ void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   out->set_algorithm(in.algorithm);
   out->set_arriving(in.arriving);
   out->set_name(in.name);
-  out->set_release(in.release);
+  out->set_release(in.erasure_id);
 }
 
 void ToProto(const ItemVersion& in, v1::ItemVersion* out) {
@@ -174,7 +174,7 @@ class TenderService final : public v1::Tender::Service {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       RETURN_IF_ERROR(AddArrivals(*request, &scope));
       ASSIGN_OR_RETURN(const PackageInfo package, FindPackage(store_, scope, request->package()));
-      if (request->with_payload()) Gate::NoteReading(*call, scope.log);
+      if (request->with_payload()) AccessGate::NoteReading(*call, scope.log);
       ToProto(package, answers.current()->mutable_package());
       ASSIGN_OR_RETURN(const std::vector<NeededDocument> documents,
                        DocumentsOfPackage(store_, scope, package.package));
@@ -199,7 +199,7 @@ class TenderService final : public v1::Tender::Service {
                               grpc::ServerWriter<v1::PackageHistoryResponse>* writer) override {
     return Stream(call, *request, writer, [&](const InventoryScope& scope, auto& answers) {
       RETURN_IF_ERROR(FindPackage(store_, scope, request->package()).status());
-      Gate::NoteReading(*call, scope.log);
+      AccessGate::NoteReading(*call, scope.log);
       if (request->whole()) return ListHistory(scope, *request, &answers);
       const ItemQuery every_version{
           .package = request->package(), .as_of = scope.as_of, .versions_max = UINT64_MAX};
@@ -232,7 +232,7 @@ class TenderService final : public v1::Tender::Service {
       if (request->ignored()) return ListIgnored(scope, &answers);
       if ((request->with_payload() || request->as_records()) &&
           !IsOnlyBookkeeping(request->package(), request->item_prefix())) {
-        Gate::NoteReading(*call, scope.log);
+        AccessGate::NoteReading(*call, scope.log);
       }
       const ItemQuery query{.package = request->package(),
                             .package_prefix = request->package_prefix(),
@@ -267,7 +267,8 @@ class TenderService final : public v1::Tender::Service {
       MarkAsJudged(response);
       ASSIGN_OR_RETURN(const ItemVersion version,
                        FindItem(store_, log, scope.as_of, request->package(), request->item()));
-      if (!IsOnlyBookkeeping(request->package(), request->item())) Gate::NoteReading(*call, log);
+      if (!IsOnlyBookkeeping(request->package(), request->item()))
+        AccessGate::NoteReading(*call, log);
       Result<Record> record = ReadRecord(store_, log, version.index);
       const bool lost = record.status().code() == Code::kCorrupt && request->past_damage();
       if (lost) record = ReadStandIn(store_, log, version, response->add_lost_items());
@@ -284,7 +285,7 @@ class TenderService final : public v1::Tender::Service {
     return parts_.gate->Serve(call, Right::kRead, request->log(), [&](const std::string& log) {
       ASSIGN_OR_RETURN(const auto slot, parts_.gate->EnterStream(*call));
       ASSIGN_OR_RETURN(const std::string file, ProvePackage(parts_, log, *request));
-      Gate::NoteReading(*call, log);
+      AccessGate::NoteReading(*call, log);
       v1::ProveResponse answer;
       for (size_t at = 0; at < file.size(); at += kAnswerBytes) {
         answer.set_part(file.substr(at, kAnswerBytes));
@@ -314,18 +315,18 @@ class TenderService final : public v1::Tender::Service {
   // Visits the packages that the request chooses.
   Status VisitChosen(const grpc::ServerContext& call, const v1::ListPackagesRequest& request,
                      const InventoryScope& scope, const PackageVisitor& each) const {
-    const LogReadContext sight{&store_,         scope, {}, {}, parts_.gate->knows_callers(),
-                               parts_.summaries};
+    const LogReadContext context{&store_,         scope, {}, {}, parts_.gate->knows_callers(),
+                                 parts_.summaries};
     const auto go_on = [&call] { return !call.IsCancelled(); };
     const PackageSearch search{.text = request.text(),
                                .code = request.code(),
                                .names = {request.names().begin(), request.names().end()}};
     const bool few = !request.find() && !search.names.empty() && search.names.size() <= kFewNames;
-    ASSIGN_OR_RETURN(const PageSettings settings, SettingsOfSummaries(sight));
+    ASSIGN_OR_RETURN(const PageSettings settings, SettingsOfSummaries(context));
     std::optional<std::vector<TenderInfo>> all;
     // Only reading the records shows which documents an unreadable one hides.
     if (!few && scope.documents.damaged == nullptr) {
-      ASSIGN_OR_RETURN(all, StoredTenders(sight, settings, go_on));
+      ASSIGN_OR_RETURN(all, StoredTenders(context, settings, go_on));
     }
     if (!all && !request.find()) {
       if (search.IsForAll()) return ForEachPackage(store_, scope, each);
@@ -333,14 +334,14 @@ class TenderService final : public v1::Tender::Service {
       return ForPackages(store_, scope, names, each);
     }
     if (!all) {
-      ASSIGN_OR_RETURN(all, ReadTenders(sight, settings, go_on));
+      ASSIGN_OR_RETURN(all, ReadTenders(context, settings, go_on));
     }
     FoundTenders found;
     for (const TenderInfo& one : *all) {
       if (request.find() || search.Selects(one)) found.tenders.push_back(&one);
     }
     if (request.find()) {
-      ASSIGN_OR_RETURN(found, FindTenders(sight, found.tenders, request.text(), go_on));
+      ASSIGN_OR_RETURN(found, FindTenders(context, found.tenders, request.text(), go_on));
     }
     for (const TenderInfo* one : found.tenders) {
       if (!each(*one)) break;
@@ -375,7 +376,7 @@ class TenderService final : public v1::Tender::Service {
     const ItemRange range{.package = kNoPackage,
                           .item_prefix = std::string(kIgnoredItem),
                           .as_of = scope.as_of,
-                          .statements = true};
+                          .attributes = true};
     std::vector<uint64_t> indices;
     RETURN_IF_ERROR(store_.VisitItems(scope.log, range, [&indices](const ItemVersion& version) {
       indices.push_back(version.index);
@@ -436,11 +437,12 @@ class TenderService final : public v1::Tender::Service {
   Result<InventoryScope> Scope(const std::string& log, const v1::AsOf& as_of) const {
     ASSIGN_OR_RETURN(const auto statuses, parts_.engine->ReadStatus(log));
     const ReplicaStatus& status = statuses.at(log);
-    const Ledgers* const ledgers = parts_.ledgers;
-    InventoryScope scope{.log = log,
-                         .as_of = as_of.has_index() ? as_of.index() : status.commit_index,
-                         .others = OtherSitesOf(status, ledgers ? ledgers->Others(log) : Told()),
-                         .documents = ledgers ? ledgers->Documents(log) : DocumentsHere()};
+    const DocumentLedgers* const ledgers = parts_.ledgers;
+    InventoryScope scope{
+        .log = log,
+        .as_of = as_of.has_index() ? as_of.index() : status.commit_index,
+        .others = OtherSitesOf(status, ledgers ? ledgers->HoldingsOfPeers(log) : PeerHoldings()),
+        .documents = ledgers ? ledgers->Documents(log) : DocumentsHere()};
     if (scope.as_of > status.commit_index) {
       return Status(Code::kGap,
                     Msg("as_of: index {} of log {} is not committed here, only up to {}",

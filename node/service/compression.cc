@@ -23,10 +23,10 @@ bool Compress(std::string_view plain, std::string* packed) {
   thread_local const std::unique_ptr<ZSTD_CCtx, Deleter> context(ZSTD_createCCtx());
   CHECK_MSG(context != nullptr, "there is memory to compress");
   // A string would fill all this space with zeros first, and would keep it afterwards.
-  const size_t room = plain.size() - plain.size() / 10;
-  const auto bytes = std::make_unique_for_overwrite<char[]>(room);
+  const size_t capacity = plain.size() - plain.size() / 10;
+  const auto bytes = std::make_unique_for_overwrite<char[]>(capacity);
   const size_t size =
-      ZSTD_compressCCtx(context.get(), bytes.get(), room, plain.data(), plain.size(), kLevel);
+      ZSTD_compressCCtx(context.get(), bytes.get(), capacity, plain.data(), plain.size(), kLevel);
   const bool fits = ZSTD_isError(size) == 0;
   packed->assign(bytes.get(), fits ? size : 0);
   return fits;

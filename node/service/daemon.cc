@@ -30,10 +30,10 @@
 #include <sstream>
 
 #include "node/service/clock.h"
-#include "node/service/fold_text.h"
 #include "node/service/language.h"
 #include "node/service/refusals.h"
 #include "node/service/users.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
@@ -73,7 +73,7 @@ std::string ReadersLine(const Msg& text) { return PlainLine(TextIn(ReaderLanguag
 
 int Fail(const Status& why, int exit_status) {
   std::fprintf(stderr, "%s%s\n", LogsToJournal() ? SD_ERR : "",
-               ReadersLine(Msg("error: {}", {why.Told()})).c_str());
+               ReadersLine(Msg("error: {}", {why.ToMsg()})).c_str());
   return exit_status;
 }
 
@@ -120,7 +120,7 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
   } catch (const CLI::Success& done) {
     std::ostringstream help;
     const int code = app.exit(done, help);
-    std::fputs(FoldHelp(help.str()).c_str(), stdout);
+    std::fputs(WrapHelp(help.str()).c_str(), stdout);
     return code;
   } catch (const CLI::ParseError& error) {
     // An unknown argument is named first: it may be the reason why something else is missing.
@@ -140,10 +140,10 @@ void GrpcLog(gpr_log_func_args* args) {
   if (text.starts_with("certificates_unchanged")) return spdlog::warn("{}", text);
   if (constexpr std::string_view kOf = "certificate_of "; text.starts_with(kOf)) {
     const size_t end = text.find(' ', kOf.size());
-    return ReportRefusal(Refused::kConnection, text.substr(kOf.size(), end - kOf.size()),
+    return ReportRefusal(RefusalKind::kConnection, text.substr(kOf.size(), end - kOf.size()),
                          text.substr(end + 1));
   }
-  ReportRefusal(Refused::kGrpc, "unknown", text);
+  ReportRefusal(RefusalKind::kGrpc, "unknown", text);
 }
 
 // Writes the end of a line of logfmt: level=info msg="link_up peer=jambi". For the journal a
@@ -216,9 +216,9 @@ Status BecomeServiceUser(bool reads_all_files) {
   return {Code::kIo, Msg("cannot become user {}: {}", {kServiceUserName, ErrnoMsg(errno)})};
 }
 
-std::string ChecksText(const std::vector<Check>& checks) {
+std::string ChecksText(const std::vector<CheckResult>& checks) {
   std::string text;
-  for (const Check& check : checks) {
+  for (const CheckResult& check : checks) {
     if (check.result.ok()) {
       text += "ok   " + ReadersLine(Msg::Finished(check.what)) + "\n";
       if (!check.warning.ok()) {
@@ -233,7 +233,7 @@ std::string ChecksText(const std::vector<Check>& checks) {
   return text;
 }
 
-nlohmann::ordered_json JsonOfCheck(const Check& check) {
+nlohmann::ordered_json JsonOfCheck(const CheckResult& check) {
   nlohmann::ordered_json one = {{"what", check.what}, {"ok", check.result.ok()}};
   if (!check.result.ok()) {
     one["fault"] = check.result.message();
@@ -251,9 +251,9 @@ std::string LineOfJson(const nlohmann::ordered_json& json) {
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace) + "\n";
 }
 
-std::string ChecksJson(const std::vector<Check>& checks) {
+std::string ChecksJson(const std::vector<CheckResult>& checks) {
   nlohmann::ordered_json list = nlohmann::ordered_json::array();
-  for (const Check& check : checks) list.push_back(JsonOfCheck(check));
+  for (const CheckResult& check : checks) list.push_back(JsonOfCheck(check));
   return LineOfJson(list);
 }
 
@@ -265,13 +265,14 @@ int FailToStart(const Status& why) {
 
 int RunChecks(const CommandLine& line, const DaemonInfo& info, Daemon* daemon) {
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);  // the checks say what is wrong
-  std::vector<Check> checks = {{"rights", BecomeServiceUser(info.reads_all_files)}};
+  std::vector<CheckResult> checks = {{"rights", BecomeServiceUser(info.reads_all_files)}};
   if (checks.front().result.ok()) checks = {{"configuration", daemon->Load(line.config)}};
   if (checks.front().result.ok()) {
-    for (Check& check : daemon->Checks()) checks.push_back(std::move(check));
+    for (CheckResult& check : daemon->Checks()) checks.push_back(std::move(check));
   }
   std::fputs((line.json ? ChecksJson(checks) : ChecksText(checks)).c_str(), stdout);
-  return std::all_of(checks.begin(), checks.end(), [](const Check& one) { return one.result.ok(); })
+  return std::all_of(checks.begin(), checks.end(),
+                     [](const CheckResult& one) { return one.result.ok(); })
              ? 0
              : kExitFailed;
 }
@@ -279,18 +280,18 @@ int RunChecks(const CommandLine& line, const DaemonInfo& info, Daemon* daemon) {
 void Reload(const std::string& file, Daemon* daemon) {
   sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%lld", static_cast<long long>(MonoUs()));
   const Result<std::vector<std::string>> fixed = daemon->Reload(file);
-  std::string told = "the configuration was read again";
+  std::string outcome = "the configuration was read again";
   if (!fixed.ok()) {
-    told = "the configuration stays as it was: " + fixed.status().ToString();
-    spdlog::error("{}", told);
+    outcome = "the configuration stays as it was: " + fixed.status().ToString();
+    spdlog::error("{}", outcome);
   } else {
     spdlog::default_logger()->set_level(spdlog::level::from_str(daemon->LogLevel()));
     for (const std::string& key : *fixed) {
-      told += (key == fixed->front() ? "; a restart is needed for " : ", ") + key;
+      outcome += (key == fixed->front() ? "; a restart is needed for " : ", ") + key;
     }
-    spdlog::log(fixed->empty() ? spdlog::level::info : spdlog::level::warn, "{}", told);
+    spdlog::log(fixed->empty() ? spdlog::level::info : spdlog::level::warn, "{}", outcome);
   }
-  sd_notify(0, ("READY=1\nSTATUS=" + PlainLine(told)).c_str());
+  sd_notify(0, ("READY=1\nSTATUS=" + PlainLine(outcome)).c_str());
 }
 
 // Waits for a signal to stop. Meanwhile it notifies systemd's watchdog, if there is one.

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/check_result.h"
 #include "node/service/config_file.h"
-#include "node/service/finding.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
@@ -28,7 +28,7 @@ class Daemon {
   // Returns the configuration that was read, for --print-config and for the log.
   virtual std::vector<ConfigTable> Tables() = 0;
   // Tests everything that the program will need. Nothing is changed.
-  virtual std::vector<Check> Checks() = 0;
+  virtual std::vector<CheckResult> Checks() = 0;
   virtual std::string LogLevel() const = 0;
 
   // Begins all work. `options` are those of DaemonInfo that were given. The result is printed when

@@ -11,22 +11,22 @@
 
 namespace kembar {
 
-Result<DiskRoom> MeasureDisk(const std::string& path) {
+Result<FileSystemSpace> MeasureDisk(const std::string& path) {
   static const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
   struct statvfs disk {};
   struct stat file {};
   if (::statvfs(path.c_str(), &disk) != 0 || ::stat(path.c_str(), &file) != 0) {
     return SystemError(Msg::Plain(path));
   }
-  DiskRoom room;
+  FileSystemSpace space;
   // Other institutions see the id, so it is a hash.
-  if (!boot.empty()) room.id = ToHex(Sha256({boot, std::to_string(file.st_dev)})).substr(0, 16);
-  room.used_bytes = (disk.f_blocks - std::min(disk.f_bfree, disk.f_blocks)) * disk.f_frsize;
-  room.free_bytes = disk.f_bavail * disk.f_frsize;
-  if (disk.f_files == 0) return room;
-  room.used_inodes = disk.f_files - std::min(disk.f_ffree, disk.f_files);
-  room.free_inodes = disk.f_favail;
-  return room;
+  if (!boot.empty()) space.id = ToHex(Sha256({boot, std::to_string(file.st_dev)})).substr(0, 16);
+  space.used_bytes = (disk.f_blocks - std::min(disk.f_bfree, disk.f_blocks)) * disk.f_frsize;
+  space.free_bytes = disk.f_bavail * disk.f_frsize;
+  if (disk.f_files == 0) return space;
+  space.used_inodes = disk.f_files - std::min(disk.f_ffree, disk.f_files);
+  space.free_inodes = disk.f_favail;
+  return space;
 }
 
 }  // namespace kembar

@@ -12,7 +12,7 @@
 namespace kembar {
 
 // The part of a disk that is kept for root counts neither as used nor as free, as in `df`.
-struct DiskRoom {
+struct FileSystemSpace {
   // The same for all folders of one file system, until the machine starts again. Empty: not known.
   std::string id;
   uint64_t used_bytes = 0, free_bytes = 0;
@@ -20,6 +20,6 @@ struct DiskRoom {
 };
 
 // Measures the disk that holds `path`.
-Result<DiskRoom> MeasureDisk(const std::string& path);
+Result<FileSystemSpace> MeasureDisk(const std::string& path);
 
 }  // namespace kembar

@@ -101,7 +101,7 @@ std::string HostSystem::PostgresProgram(const std::string& program) const {
   return folder.empty() ? program : folder + inside;
 }
 
-std::string HostSystem::PublicAuthorities() const {
+std::string HostSystem::SystemCaFile() const {
   for (const char* file : {"/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
                            "/etc/ssl/ca-bundle.pem"}) {
     if (Has(file)) return file;

@@ -41,7 +41,7 @@ class HostSystem {
   std::string PostgresProgram(const std::string& program) const;
 
   // The file with the public CAs that the system trusts. Empty: it has none.
-  std::string PublicAuthorities() const;
+  std::string SystemCaFile() const;
 
  private:
   bool Has(const std::string& path) const;

@@ -96,7 +96,7 @@ void HttpServer::Run() {
       const bool ready = events[next++].revents != 0;
       if (ready && !Serve(&client)) return true;
       const bool late = MonoMs() > client.until_ms;
-      if (late) ReportRefusal(Refused::kHttp, client.address, "it is too slow");
+      if (late) ReportRefusal(RefusalKind::kHttp, client.address, "it is too slow");
       return late;
     });
     if (events.back().revents != 0) Accept();
@@ -112,7 +112,7 @@ void HttpServer::Accept() {
   const int fd = socket_.Accept(&address);
   if (fd < 0) return;
   if (clients_.size() >= kClientsMax) {
-    ReportRefusal(Refused::kHttp, clients_.front().address, "there are too many clients");
+    ReportRefusal(RefusalKind::kHttp, clients_.front().address, "there are too many clients");
     clients_.pop_front();
   }
   clients_.push_back({.fd = Fd(fd), .address = address, .until_ms = MonoMs() + kRequestMs});

@@ -16,29 +16,30 @@ Language ReaderLanguage() {
   return Language::kEnglish;
 }
 
-Msg MomentMsg(int64_t time_us) { return MomentMsg(time_us, ReaderNowUs()); }
+Msg TimestampMsg(int64_t time_us) { return TimestampMsg(time_us, ReaderNowUs()); }
 
 Msg ParserMsg(std::string_view english) {
-  static constexpr Words kOfParser[] = {Words("A subcommand is required"),
-                                        Words("{} is required"),
-                                        Words("{} requires {}"),
-                                        Words("{} excludes {}"),
-                                        Words("{}: {} required {} missing"),
-                                        Words("{}: At Most {} required but received {}"),
-                                        Words("{}: At least {} required but received {}"),
-                                        Words("{}: Value {} not in range {}"),
-                                        Words("{}: Value {} could not be converted"),
-                                        Words("{}: {} not in {}"),
-                                        Words("{}: {} is not a number"),
-                                        Words("Could not convert: {} = {}"),
-                                        Words("The following argument was not expected: {}"),
-                                        Words("The following arguments were not expected: {}")};
-  for (const Words& words : kOfParser) {
-    const auto found = MatchText(words.english, english);
+  static constexpr MsgPattern kOfParser[] = {
+      MsgPattern("A subcommand is required"),
+      MsgPattern("{} is required"),
+      MsgPattern("{} requires {}"),
+      MsgPattern("{} excludes {}"),
+      MsgPattern("{}: {} required {} missing"),
+      MsgPattern("{}: At Most {} required but received {}"),
+      MsgPattern("{}: At least {} required but received {}"),
+      MsgPattern("{}: Value {} not in range {}"),
+      MsgPattern("{}: Value {} could not be converted"),
+      MsgPattern("{}: {} not in {}"),
+      MsgPattern("{}: {} is not a number"),
+      MsgPattern("Could not convert: {} = {}"),
+      MsgPattern("The following argument was not expected: {}"),
+      MsgPattern("The following arguments were not expected: {}")};
+  for (const MsgPattern& pattern : kOfParser) {
+    const auto found = MatchText(pattern.english, english);
     if (!found) continue;
     std::vector<Msg> values;
     for (const std::string& value : *found) values.push_back(Msg::Plain(value));
-    return {Msg::Kind::kPattern, std::string(words.english), std::move(values)};
+    return {Msg::Kind::kPattern, std::string(pattern.english), std::move(values)};
   }
   return Msg::Plain(english);
 }

@@ -14,7 +14,7 @@ namespace kembar {
 Language ReaderLanguage();
 
 // "17 Dec 2026 13:56:04 WIB", or only "13:56:04 WIB" for a time of today.
-Msg MomentMsg(int64_t time_us);
+Msg TimestampMsg(int64_t time_us);
 
 // The error of CLI11, which reads the command line. It has only English sentences.
 Msg ParserMsg(std::string_view english);

@@ -26,19 +26,19 @@ namespace {
 
 constexpr int64_t kSecondUs = 1'000'000;
 constexpr size_t kFewConnections = 16;
-constexpr int64_t kLookEveryMs = 50;
+constexpr int64_t kPollEveryMs = 50;
 constexpr int kBacklog = 4'096;  // the kernel allows less where net.core.somaxconn is lower
 // The kernel holds a new connection back until the client sends data, for at most this time.
 constexpr int kSilentSeconds = 5;
 
-constexpr Words kListenReasons[] = {Words("address already in use"), Words("permission denied"),
-                                    Words("cannot assign requested address"),
-                                    Words("name or service not known")};
+constexpr MsgPattern kListenReasons[] = {
+    MsgPattern("address already in use"), MsgPattern("permission denied"),
+    MsgPattern("cannot assign requested address"), MsgPattern("name or service not known")};
 
 Status CannotListen(const std::string& listen, const char* reason) {
   std::string lower = reason;
   lower.front() = static_cast<char>(std::tolower(static_cast<unsigned char>(lower.front())));
-  const Words* const known = std::ranges::find(kListenReasons, lower, &Words::english);
+  const MsgPattern* const known = std::ranges::find(kListenReasons, lower, &MsgPattern::english);
   const Msg why = known == std::end(kListenReasons) ? Msg::Plain(lower) : Msg(*known);
   return {Code::kIo, Msg("cannot listen on {}: {}", {listen, why})};
 }
@@ -144,7 +144,7 @@ void Listener::Run() {
     if (open_.size() >= limits_.connections) ForgetClosed();
     full_ = open_.size() >= limits_.connections;
     // Nobody says when a connection is closed, so a full listener must look again.
-    if (full_ && wait_ms < 0) wait_ms = kLookEveryMs;
+    if (full_ && wait_ms < 0) wait_ms = kPollEveryMs;
     ::poll(events.data(), events.size(), wait_ms);
     if (events[1].revents != 0) return;
     Accept();
@@ -155,8 +155,8 @@ void Listener::Accept() {
   std::string address;
   Fd fd(socket_.Accept(&address));
   if (fd.get() < 0) return;
-  if (!HasRoom(address)) {
-    return ReportRefusal(Refused::kConnection, address, "too many connections are open");
+  if (!HasCapacity(address)) {
+    return ReportRefusal(RefusalKind::kConnection, address, "too many connections are open");
   }
   open_.push_back({fd.get(), SocketNumberOf(fd.get()), address});
   ++by_address_[address];
@@ -181,7 +181,7 @@ int Listener::HandOver() {
   return -1;
 }
 
-bool Listener::HasRoom(const std::string& address) {
+bool Listener::HasCapacity(const std::string& address) {
   const auto fits = [&] {
     const size_t own = by_address_[address];
     const size_t reserve = own < kFewConnections ? 0 : limits_.connections / 4;
@@ -193,8 +193,8 @@ bool Listener::HasRoom(const std::string& address) {
 }
 
 void Listener::ForgetClosed() {
-  if (MonoMs() - looked_ms_ < kLookEveryMs) return;
-  looked_ms_ = MonoMs();
+  if (MonoMs() - polled_ms_ < kPollEveryMs) return;
+  polled_ms_ = MonoMs();
   std::erase_if(open_, [](const Connection& one) { return SocketNumberOf(one.fd) != one.socket; });
   by_address_.clear();
   for (const Connection& one : open_) ++by_address_[one.address];

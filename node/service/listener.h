@@ -77,7 +77,7 @@ class Listener {
   void Accept();
   // Returns the milliseconds until the next waiting connection is due, or -1 if none waits.
   int HandOver();
-  bool HasRoom(const std::string& address);
+  bool HasCapacity(const std::string& address);
   void ForgetClosed();  // does nothing if it has checked just before
 
   ListeningSocket socket_;
@@ -89,7 +89,7 @@ class Listener {
   std::map<std::string, std::vector<Fd>> waiting_;  // by address; no list is empty
   std::string served_;                              // the address whose turn was last
   int64_t due_us_ = 0;                              // when `new_per_s` allows the next connection
-  int64_t looked_ms_ = 0;                           // when closed connections were last looked for
+  int64_t polled_ms_ = 0;                           // when closed connections were last looked for
   std::atomic<bool> full_{false};
   std::thread thread_;
 };

@@ -8,7 +8,7 @@
 
 namespace kembar {
 
-void WriteLogLine(Loudness level, fmt::string_view pattern, fmt::format_args values) {
+void WriteLogLine(LogSeverity level, fmt::string_view pattern, fmt::format_args values) {
   constexpr std::array kLevels = {spdlog::level::debug, spdlog::level::info, spdlog::level::warn,
                                   spdlog::level::err, spdlog::level::critical};
   const spdlog::level::level_enum theirs = kLevels.at(static_cast<size_t>(level));
@@ -16,7 +16,7 @@ void WriteLogLine(Loudness level, fmt::string_view pattern, fmt::format_args val
   if (!logger->should_log(theirs)) return;
   const std::string line = fmt::vformat(pattern, values);
   logger->log(spdlog::source_loc(), theirs, spdlog::string_view_t(line));
-  if (level == Loudness::kCritical) logger->flush();
+  if (level == LogSeverity::kCritical) logger->flush();
 }
 
 void LogAlways(fmt::string_view line) {

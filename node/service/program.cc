@@ -61,9 +61,9 @@ std::string UserName() {
 }
 
 Result<pid_t> StartProgram(Program program) {
-  std::vector<char*> words, variables;
-  for (std::string& word : program.words) words.push_back(word.data());
-  words.push_back(nullptr);
+  std::vector<char*> argv, variables;
+  for (std::string& word : program.argv) argv.push_back(word.data());
+  argv.push_back(nullptr);
   for (std::string& variable : program.environment) variables.push_back(variable.data());
   for (char** inherited = environ; *inherited != nullptr; ++inherited) {
     const std::string_view name(*inherited, std::strcspn(*inherited, "=") + 1);
@@ -93,12 +93,12 @@ Result<pid_t> StartProgram(Program program) {
   posix_spawnattr_setflags(&attributes, static_cast<short>(flags));
   pid_t child = 0;
   const int error =
-      posix_spawnp(&child, words[0], &files, &attributes, words.data(), variables.data());
+      posix_spawnp(&child, argv[0], &files, &attributes, argv.data(), variables.data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
   if (error == 0) return child;
   return Status(error == ENOENT ? Code::kNotFound : Code::kIo,
-                Msg("cannot start {}: {}", {program.words[0], ErrnoMsg(error)}));
+                Msg("cannot start {}: {}", {program.argv[0], ErrnoMsg(error)}));
 }
 
 std::string WaitForProgram(pid_t child) {
@@ -126,8 +126,8 @@ Result<ProgramEnd> RunProgram(Program program, const std::stop_token& stop) {
   }
   ProgramEnd end;
   end.failure = WaitForProgram(child);
-  ASSIGN_OR_RETURN(end.output, ReadProgramOutput(output, program.words[0]));
-  ASSIGN_OR_RETURN(end.errors, ReadProgramOutput(errors, program.words[0]));
+  ASSIGN_OR_RETURN(end.output, ReadProgramOutput(output, program.argv[0]));
+  ASSIGN_OR_RETURN(end.errors, ReadProgramOutput(errors, program.argv[0]));
   return end;
 }
 

@@ -27,7 +27,7 @@ ProcessUse ReadProcessUse();
 std::string UserName();
 
 struct Program {
-  std::vector<std::string> words;             // the program's name or path, and its arguments
+  std::vector<std::string> argv;              // the program's name or path, and its arguments
   std::vector<std::string> environment = {};  // "NAME=value"; it inherits the other variables
   int input = -1;  // the descriptor of its standard input; -1: it reads nothing
   int output = STDERR_FILENO;

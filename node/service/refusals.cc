@@ -28,7 +28,7 @@ std::array<Kind, kNames.size()> kinds;
 
 }  // namespace
 
-void ReportRefusal(Refused what, std::string_view caller, std::string_view why) {
+void ReportRefusal(RefusalKind what, std::string_view caller, std::string_view why) {
   const std::string who(caller.substr(0, kTextBytesMax));
   why = why.substr(0, kTextBytesMax);
   Kind& kind = kinds[static_cast<size_t>(what)];

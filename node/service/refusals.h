@@ -14,10 +14,19 @@
 
 namespace kembar {
 
-enum class Refused : uint8_t { kConnection, kCall, kStream, kLink, kLog, kMessage, kHttp, kGrpc };
+enum class RefusalKind : uint8_t {
+  kConnection,
+  kCall,
+  kStream,
+  kLink,
+  kLog,
+  kMessage,
+  kHttp,
+  kGrpc
+};
 
 // Logs "call_refused caller=CALLER why=WHY". `caller` is an identity, a peer's name or an address.
-void ReportRefusal(Refused what, std::string_view caller, std::string_view why);
+void ReportRefusal(RefusalKind what, std::string_view caller, std::string_view why);
 
 // Returns the number of refusals since the start, for each kind: "connection", "call" and so on.
 std::map<std::string, uint64_t> CountRefusals();

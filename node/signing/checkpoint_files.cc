@@ -39,7 +39,7 @@ std::vector<NoteKey> StoredKeys(const std::string& lines) {
 
 std::string NoteLinesOf(const std::vector<CheckpointNote>& notes) {
   std::string lines;
-  for (const CheckpointNote& one : notes) lines += SealedLine("note", FormatNote(one.note));
+  for (const CheckpointNote& one : notes) lines += ChecksummedLine("note", FormatNote(one.note));
   return lines;
 }
 
@@ -54,7 +54,7 @@ Result<std::vector<CheckpointNote>> ReadStoredNotes(const std::string& path) {
   const auto add = [&notes](std::string_view, const std::string& text) {
     AddStoredNote(text, &notes);
   };
-  RETURN_IF_ERROR(ReadSealedLines(path, add).status());
+  RETURN_IF_ERROR(ReadChecksummedLines(path, add).status());
   return notes;
 }
 
@@ -107,8 +107,8 @@ Status CheckpointFiles::Inherit(const std::string& old_data_dir) {
 
 std::optional<SiteKeys> CheckpointFiles::LoadKeys(const std::string& name) {
   std::map<std::string, std::string> lines;
-  const Result<size_t> damaged =
-      ReadSealedLines(dir_ + kPrivateKeysFile, [&lines](std::string_view what, std::string value) {
+  const Result<size_t> damaged = ReadChecksummedLines(
+      dir_ + kPrivateKeysFile, [&lines](std::string_view what, std::string value) {
         lines[std::string(what)] = std::move(value);
       });
   if (damaged.ok() && *damaged == 0 && lines.empty()) return std::nullopt;
@@ -130,9 +130,9 @@ Result<SiteKeys> CheckpointFiles::MakeKeys(const std::string& name) {
   const std::string cosigning = RandomBytes(kEd25519KeyBytes);
   SiteKeys keys = KeysOfSeeds(name, signing, cosigning, OwnPublicKeys());
   RETURN_IF_ERROR(Sync());  // the old public keys
-  RETURN_IF_ERROR(ReplaceSealedLines(dir_ + kPrivateKeysFile,
-                                     SealedLine("name", name) + SealedLine("signing", signing) +
-                                         SealedLine("cosigning", cosigning)));
+  RETURN_IF_ERROR(ReplaceChecksummedLines(
+      dir_ + kPrivateKeysFile, ChecksummedLine("name", name) + ChecksummedLine("signing", signing) +
+                                   ChecksummedLine("cosigning", cosigning)));
   state_.Set(kOwnKeysName, KeyLinesOf(keys.all));
   LogInfo("signing_keys_made signing={} cosigning={}", FormatNoteKey(keys.signing.key()),
           FormatNoteKey(keys.cosigning.key()));
@@ -225,7 +225,8 @@ Status CheckpointFiles::AgeNotes(const std::string& log, const std::string& site
     notes.insert(notes.begin(), older.begin(), older.end());
   }
   ThinNotes(site, now_s, &notes);
-  RETURN_IF_ERROR((whole ? ReplaceSealedLines : AppendSealedLines)(path, NoteLinesOf(notes)));
+  RETURN_IF_ERROR(
+      (whole ? ReplaceChecksummedLines : AppendChecksummedLines)(path, NoteLinesOf(notes)));
   for (const std::string& name : NamesWith(kNoteNames + log + "/")) state_.Set(name, {});
   return {};
 }
@@ -235,7 +236,7 @@ Status CheckpointFiles::AddOlderNotes(const std::string& log, std::vector<Checkp
   ASSIGN_OR_RETURN(const std::vector<CheckpointNote> older, OlderNotes(log));
   notes.insert(notes.begin(), older.begin(), older.end());
   SortNotes(&notes);
-  return ReplaceSealedLines(NotesPath(log), NoteLinesOf(notes));
+  return ReplaceChecksummedLines(NotesPath(log), NoteLinesOf(notes));
 }
 
 std::string CheckpointFiles::HandedPath(const std::string& log) const {
@@ -269,7 +270,7 @@ Result<std::vector<CheckpointNote>> CheckpointFiles::HandedNotes(const std::stri
 
 Status CheckpointFiles::AddHandedNotes(const std::string& log,
                                        const std::vector<CheckpointNote>& notes) {
-  return notes.empty() ? Status() : AppendSealedLines(HandedPath(log), NoteLinesOf(notes));
+  return notes.empty() ? Status() : AppendChecksummedLines(HandedPath(log), NoteLinesOf(notes));
 }
 
 Status RestoreCheckpoints(const std::string& data_dir, const std::string& log,

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "node/signing/sealed_lines.h"
+#include "node/signing/checksummed_lines.h"
 #include "replicator/checkpoints/handover.h"
 #include "replicator/checkpoints/signer.h"
 
@@ -67,7 +67,7 @@ class CheckpointFiles {
   std::vector<std::string> NamesWith(const std::string& prefix) const;
 
   const std::string dir_;
-  SealedMap state_;
+  ChecksummedMap state_;
 };
 
 // Gives a stopped node the keys and notes of a file LOG.checkpoints. It may be repeated. kInvalid

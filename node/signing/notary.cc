@@ -33,7 +33,7 @@ Result<CheckpointNote> NoteIfItFits(const std::optional<CheckpointNote>& note,
 
 }  // namespace
 
-void Notary::Fault::Set(const std::string& what, const Status& status) {
+void CheckpointNotary::Fault::Set(const std::string& what, const Status& status) {
   if (why.empty() && !status.ok()) {
     since_ms = MonoMs();
     LogError("signing_fails of={} error=\"{}\"", what, status.ToString());
@@ -41,7 +41,7 @@ void Notary::Fault::Set(const std::string& what, const Status& status) {
   why = status.message();
 }
 
-void Notary::Start() {
+void CheckpointNotary::Start() {
   const MutexLock lock(&mutex_);
   const Status loaded = files_.Load();
   if (loaded.ok()) {
@@ -63,22 +63,23 @@ void Notary::Start() {
 
 // ---- News --------------------------------------------------------------------------------------
 
-void Notary::PeerConnected(const std::string& peer, const std::string& institution,
-                           uint32_t protocol) {
+void CheckpointNotary::PeerConnected(const std::string& peer, const std::string& institution,
+                                     uint32_t protocol) {
   const MutexLock lock(&news_mutex_);
   institutions_[peer] = options_.institution.empty() ? "" : institution;
   if (protocol >= kHandoverProtocol) handing_.insert(peer);
   news_.links.insert(peer);
 }
 
-void Notary::PeerDisconnected(const std::string& peer) {
+void CheckpointNotary::PeerDisconnected(const std::string& peer) {
   const MutexLock lock(&news_mutex_);
   handing_.erase(peer);
   if (institutions_.erase(peer) > 0) news_.links.insert(peer);
 }
 
 // A peer that sends too much loses its newest message. Its first one has its old keys.
-void Notary::Receive(const std::string& peer, const std::string& log, CheckpointMessage message) {
+void CheckpointNotary::Receive(const std::string& peer, const std::string& log,
+                               CheckpointMessage message) {
   if (!engine_->Holds(log)) return;
   const MutexLock lock(&news_mutex_);
   const auto institution = institutions_.find(peer);
@@ -88,23 +89,24 @@ void Notary::Receive(const std::string& peer, const std::string& log, Checkpoint
       return one.first == LogAndPeer(log, peer) &&
              one.second.handed.empty() == message.handed.empty();
     };
-    if (std::ranges::any_of(handover_letters_, is_alike)) return;
-    handover_letters_.emplace_back(LogAndPeer(log, peer), std::move(message));
+    if (std::ranges::any_of(handover_inbox_, is_alike)) return;
+    handover_inbox_.emplace_back(LogAndPeer(log, peer), std::move(message));
     return;
   }
-  std::vector<Letter>& letters = news_.letters[log];
-  if (static_cast<size_t>(std::ranges::count(letters, peer, &Letter::peer)) < kLettersOfPeerMax) {
-    letters.push_back({peer, institution->second, std::move(message)});
+  std::vector<InboundMessage>& inbox = news_.inbox[log];
+  if (static_cast<size_t>(std::ranges::count(inbox, peer, &InboundMessage::peer)) <
+      kLettersOfPeerMax) {
+    inbox.push_back({peer, institution->second, std::move(message)});
   }
 }
 
-void Notary::NoteOrder(const std::string& log, PrimaryOrder order) {
+void CheckpointNotary::NoteOrder(const std::string& log, PrimaryOrder order) {
   const MutexLock lock(&news_mutex_);
   orders_[log].push_back(std::move(order));
   news_.logs.insert(log);
 }
 
-SigningFacts Notary::FactsOf(const std::string& log, const ReplicaStatus& status) {
+SigningFacts CheckpointNotary::FactsOf(const std::string& log, const ReplicaStatus& status) {
   const MutexLock lock(&news_mutex_);
   const auto found = published_.find(log);
   Published known = found == published_.end() ? Published() : found->second;
@@ -119,7 +121,7 @@ SigningFacts Notary::FactsOf(const std::string& log, const ReplicaStatus& status
 
 // ---- Rounds ------------------------------------------------------------------------------------
 
-void Notary::Round() {
+void CheckpointNotary::Round() {
   const MutexLock lock(&mutex_);
   const Now now{MonoMs(), WallUs()};
   const int64_t every_ms = options_.every_ms();
@@ -130,7 +132,7 @@ void Notary::Round() {
   const SignerWorld world{options_.node, &*keys_, &linked_, now, every_ms};
   Outbox outbox;
   const std::set<std::string> due = TakeNews(now.mono_ms);
-  for (const std::string& log : due) Look(log, world, &outbox);
+  for (const std::string& log : due) Advance(log, world, &outbox);
   AgeNotes(now.mono_ms);
   if (!MakeDurable().ok()) return unsent_.insert(due.begin(), due.end());
   for (auto& [log, sends] : outbox) {
@@ -143,7 +145,7 @@ void Notary::Round() {
 }
 
 // Returns the logs that need a check.
-std::set<std::string> Notary::TakeNews(int64_t now_ms) {
+std::set<std::string> CheckpointNotary::TakeNews(int64_t now_ms) {
   MutexLock lock(&news_mutex_);
   News news = std::exchange(news_, {});
   for (const std::string& peer : news.links) {
@@ -157,8 +159,8 @@ std::set<std::string> Notary::TakeNews(int64_t now_ms) {
       if (signer.LinkChanged(peer)) due.insert(log);
     }
   }
-  for (auto& [log, letters] : news.letters) {
-    for (Letter& one : letters) {
+  for (auto& [log, inbox] : news.inbox) {
+    for (InboundMessage& one : inbox) {
       SignerOf(log).Receive(one.peer, one.institution, std::move(one.message));
     }
     due.insert(log);
@@ -170,7 +172,7 @@ std::set<std::string> Notary::TakeNews(int64_t now_ms) {
   return due;
 }
 
-void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outbox) {
+void CheckpointNotary::Advance(const std::string& log, const SignerWorld& world, Outbox* outbox) {
   wake_ms_.erase(log);
   const Result<HeldLog> held = Held(log);
   // An order comes before its epoch. So all orders for the epochs in `held` are here by now.
@@ -180,7 +182,7 @@ void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outb
   if (!held.ok()) return;  // the log was removed, or the node is stopping
   LogSigner& signer = SignerOf(log);
   const size_t evidence = signer.state().evidence.size();
-  SignerEffects effects = signer.Look(*held, world);
+  SignerEffects effects = signer.Poll(*held, world);
   if (signer.state().evidence.size() > evidence) {
     const Contradiction& found = signer.state().evidence.back();
     LogCritical("two_histories log={} primary={} first={} second={}", log, found.primary,
@@ -209,7 +211,7 @@ void Notary::Look(const std::string& log, const SignerWorld& world, Outbox* outb
   Put(log, effects.fault.ok() ? judged : effects.fault);
 }
 
-void Notary::AgeNotes(int64_t now_ms) {
+void CheckpointNotary::AgeNotes(int64_t now_ms) {
   int aged = 0;
   for (auto next = age_ms_.begin(); next != age_ms_.end() && aged < kLogsAgedInRoundMax;) {
     const auto one = next++;
@@ -226,7 +228,7 @@ void Notary::AgeNotes(int64_t now_ms) {
 }
 
 // Nothing that is signed leaves the node before this has succeeded.
-Status Notary::MakeDurable() {
+Status CheckpointNotary::MakeDurable() {
   Status status;
   if (!keys_) {
     Result<SiteKeys> made = files_.MakeKeys(SiteKeyName(options_.institution, options_.node));
@@ -240,7 +242,7 @@ Status Notary::MakeDurable() {
 }
 
 // Hands the state of a log to the files, and to those who ask for its facts.
-void Notary::Put(const std::string& log, const Status& fault) {
+void CheckpointNotary::Put(const std::string& log, const Status& fault) {
   const LogSigner& signer = SignerOf(log);
   files_.Put(log, signer);
   SigningFacts facts = signer.Facts();
@@ -254,20 +256,20 @@ void Notary::Put(const std::string& log, const Status& fault) {
   known.fault.Set(log, fault);
 }
 
-LogSigner& Notary::SignerOf(const std::string& log) {
+LogSigner& CheckpointNotary::SignerOf(const std::string& log) {
   const auto found = signers_.find(log);
   if (found != signers_.end()) return found->second;
   return signers_.emplace(log, files_.SignerOf(log)).first->second;
 }
 
-Result<HeldLog> Notary::Held(const std::string& log) const {
+Result<HeldLog> CheckpointNotary::Held(const std::string& log) const {
   ASSIGN_OR_RETURN(Engine::Statuses statuses, engine_->ReadStatus(log));
   return HeldLog{log, std::move(statuses.at(log)), [store = engine_->store(), log](uint64_t size) {
                    return store->RootAt(log, size);
                  }};
 }
 
-PrimaryFacts Notary::PrimaryFactsOf(const std::string& log) const {
+PrimaryFacts CheckpointNotary::PrimaryFactsOf(const std::string& log) const {
   PrimaryFacts facts;
   facts.institution = options_.institution;
   facts.control_at = [this, log](uint64_t index) -> Result<ControlState> {
@@ -289,13 +291,13 @@ PrimaryFacts Notary::PrimaryFactsOf(const std::string& log) const {
 
 // ---- Questions ---------------------------------------------------------------------------------
 
-Result<CheckpointNote> Notary::Newest(const std::string& log) {
+Result<CheckpointNote> CheckpointNotary::Newest(const std::string& log) {
   const MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   return NoteIfItFits(unsent_.contains(log) ? std::nullopt : SignerOf(log).state().last, held);
 }
 
-Result<CheckpointNote> Notary::Cosigned(const std::string& log) {
+Result<CheckpointNote> CheckpointNotary::Cosigned(const std::string& log) {
   MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   Result<CheckpointNote> note =
@@ -307,7 +309,8 @@ Result<CheckpointNote> Notary::Cosigned(const std::string& log) {
   return kept.empty() ? note : NoteIfItFits(kept.back(), held);
 }
 
-Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held, bool with_handed) {
+Result<std::vector<CheckpointNote>> CheckpointNotary::KeptNotes(const HeldLog& held,
+                                                                bool with_handed) {
   MutexLock lock(&mutex_);
   std::vector<CheckpointNote> newer;
   if (!unsent_.contains(held.log)) newer = files_.NewNotes(held.log);
@@ -326,7 +329,8 @@ Result<std::vector<CheckpointNote>> Notary::KeptNotes(const HeldLog& held, bool 
   return notes;
 }
 
-Result<CheckpointNote> Notary::Covering(const std::string& log, uint64_t index, bool with_handed) {
+Result<CheckpointNote> CheckpointNotary::Covering(const std::string& log, uint64_t index,
+                                                  bool with_handed) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   ASSIGN_OR_RETURN(const std::vector<CheckpointNote> kept, KeptNotes(held, with_handed));
   for (const CheckpointNote& one : kept) {
@@ -337,13 +341,13 @@ Result<CheckpointNote> Notary::Covering(const std::string& log, uint64_t index, 
   return NoSuchNote(log);
 }
 
-Result<KeptCheckpoints> Notary::Kept(const std::string& log) {
+Result<KeptCheckpoints> CheckpointNotary::Kept(const std::string& log) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   ASSIGN_OR_RETURN(std::vector<CheckpointNote> notes, KeptNotes(held));
   return KeptCheckpoints{Keys(log), std::move(notes)};
 }
 
-std::vector<NoteKey> Notary::Keys(const std::string& log) {
+std::vector<NoteKey> CheckpointNotary::Keys(const std::string& log) {
   const MutexLock lock(&mutex_);
   if (!keys_) MakeDurable().IgnoreError();  // it raises an alarm, and the old keys are still right
   std::vector<NoteKey> keys = files_.OwnPublicKeys();
@@ -353,12 +357,12 @@ std::vector<NoteKey> Notary::Keys(const std::string& log) {
   return keys;
 }
 
-std::vector<Contradiction> Notary::Evidence(const std::string& log) {
+std::vector<Contradiction> CheckpointNotary::Evidence(const std::string& log) {
   const MutexLock lock(&mutex_);
   return SignerOf(log).state().evidence;
 }
 
-Result<std::string> Notary::Seal(std::string_view text) {
+Result<std::string> CheckpointNotary::Seal(std::string_view text) {
   if (ParseOrigin(text.substr(0, text.find('\n')))) {
     return Status(Code::kInvalid, Msg("a sealed text must not begin like a checkpoint"));
   }
@@ -372,7 +376,7 @@ Result<std::string> Notary::Seal(std::string_view text) {
 
 // ---- Orders ------------------------------------------------------------------------------------
 
-Result<std::vector<NoteKey>> Notary::RotateKeys() {
+Result<std::vector<NoteKey>> CheckpointNotary::RotateKeys() {
   const MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const SiteKeys keys,
                    files_.MakeKeys(SiteKeyName(options_.institution, options_.node)));
@@ -385,7 +389,7 @@ Result<std::vector<NoteKey>> Notary::RotateKeys() {
   return std::vector<NoteKey>{keys.signing.key(), keys.cosigning.key()};
 }
 
-Status Notary::Acknowledge(const std::string& log, const std::string& key) {
+Status CheckpointNotary::Acknowledge(const std::string& log, const std::string& key) {
   const MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   LogSigner& signer = SignerOf(log);
@@ -397,7 +401,7 @@ Status Notary::Acknowledge(const std::string& log, const std::string& key) {
   return MakeDurable();
 }
 
-Status Notary::Settle(const std::string& log) {
+Status CheckpointNotary::Settle(const std::string& log) {
   const MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   SignerOf(log).Settle(held);
@@ -406,7 +410,7 @@ Status Notary::Settle(const std::string& log) {
   return MakeDurable();
 }
 
-Status Notary::Forget(const std::string& log) {
+Status CheckpointNotary::Forget(const std::string& log) {
   const MutexLock lock(&mutex_);
   signers_.erase(log);
   wake_ms_.erase(log);
@@ -415,7 +419,7 @@ Status Notary::Forget(const std::string& log) {
   {
     const MutexLock news(&news_mutex_);
     published_.erase(log);
-    news_.letters.erase(log);
+    news_.inbox.erase(log);
   }
   return files_.Remove(log);
 }

@@ -43,10 +43,10 @@ struct NotaryOptions {
       ordered_by = {};
 };
 
-class Notary {
+class CheckpointNotary {
  public:
   // `engine` must outlive this object.
-  Notary(NotaryOptions options, Engine* engine)
+  CheckpointNotary(NotaryOptions options, Engine* engine)
       : options_(std::move(options)), engine_(engine), files_(options_.data) {}
 
   // Call it after the engine has started. No fault of the disk keeps the node from starting.
@@ -84,14 +84,14 @@ class Notary {
   Status Forget(const std::string& log);                               // the log was removed
 
  private:
-  struct Letter {
+  struct InboundMessage {
     std::string peer, institution;
     CheckpointMessage message;
   };
   // What has happened since the last round.
   struct News {
     std::set<std::string> links;  // the peers whose link has begun or ended
-    std::map<std::string, std::vector<Letter>> letters;
+    std::map<std::string, std::vector<InboundMessage>> inbox;
     std::set<std::string> logs;  // other logs that need a check
   };
   // Something that fails, and since when.
@@ -109,7 +109,7 @@ class Notary {
 
   void Round();
   std::set<std::string> TakeNews(int64_t now_ms) REQUIRES(mutex_);
-  void Look(const std::string& log, const SignerWorld& world, Outbox* outbox) REQUIRES(mutex_);
+  void Advance(const std::string& log, const SignerWorld& world, Outbox* outbox) REQUIRES(mutex_);
   void AgeNotes(int64_t now_ms) REQUIRES(mutex_);
   Status MakeDurable() REQUIRES(mutex_);
   void Put(const std::string& log, const Status& fault) REQUIRES(mutex_);
@@ -122,7 +122,7 @@ class Notary {
   using LogAndPeer = std::pair<std::string, std::string>;
   void HandOver();
   void AskForOldNotes();
-  Status TakeHandoverLetter(const LogAndPeer& from, const CheckpointMessage& message);
+  Status TakeHandoverMessage(const LogAndPeer& from, const CheckpointMessage& message);
 
   const NotaryOptions options_;
   Engine* const engine_;
@@ -148,7 +148,7 @@ class Notary {
   std::map<std::string, Published> published_ GUARDED_BY(news_mutex_);
   std::set<std::string> handing_ GUARDED_BY(news_mutex_);  // the peers with kHandoverProtocol
   // The questions and pages that wait, the oldest first.
-  std::deque<std::pair<LogAndPeer, CheckpointMessage>> handover_letters_ GUARDED_BY(news_mutex_);
+  std::deque<std::pair<LogAndPeer, CheckpointMessage>> handover_inbox_ GUARDED_BY(news_mutex_);
   Fault disk_fault_ GUARDED_BY(news_mutex_);
 
   EventLoop thread_{"kembar-sign"};  // the last member, so that it stops first

@@ -16,14 +16,14 @@ constexpr int64_t kRestsPerPage = 4;  // a page reads all notes of its log, whil
 
 }  // namespace
 
-void Notary::HandOver() {
+void CheckpointNotary::HandOver() {
   for (int64_t began_ms = MonoMs(); began_ms >= hand_ms_; began_ms = MonoMs()) {
     MutexLock lock(&news_mutex_);
-    if (handover_letters_.empty()) break;
-    const auto [from, message] = std::move(handover_letters_.front());
-    handover_letters_.pop_front();
+    if (handover_inbox_.empty()) break;
+    const auto [from, message] = std::move(handover_inbox_.front());
+    handover_inbox_.pop_front();
     lock.Unlock();
-    if (const Status taken = TakeHandoverLetter(from, message); !taken.ok()) {
+    if (const Status taken = TakeHandoverMessage(from, message); !taken.ok()) {
       LogWarning("checkpoints_not_handed log={} peer={} error=\"{}\"", from.first, from.second,
                  taken.ToString());
     }
@@ -32,7 +32,7 @@ void Notary::HandOver() {
   AskForOldNotes();
 }
 
-void Notary::AskForOldNotes() {
+void CheckpointNotary::AskForOldNotes() {
   const MutexLock lock(&mutex_);
   if (!keys_ || ask_ms_.empty()) return;
   MutexLock news(&news_mutex_);
@@ -54,7 +54,8 @@ void Notary::AskForOldNotes() {
   }
 }
 
-Status Notary::TakeHandoverLetter(const LogAndPeer& from, const CheckpointMessage& message) {
+Status CheckpointNotary::TakeHandoverMessage(const LogAndPeer& from,
+                                             const CheckpointMessage& message) {
   const auto& [log, peer] = from;
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   if (std::ranges::count(held.status.control.config.Nodes(), peer, &Member::name) == 0) return {};
@@ -82,7 +83,7 @@ Status Notary::TakeHandoverLetter(const LogAndPeer& from, const CheckpointMessag
   return MakeDurable();
 }
 
-std::vector<std::pair<NoteKey, std::string>> Notary::HandedKeys(const std::string& log) {
+std::vector<std::pair<NoteKey, std::string>> CheckpointNotary::HandedKeys(const std::string& log) {
   std::vector<NoteKey> known = Keys(log);
   std::vector<std::pair<NoteKey, std::string>> handed;
   const MutexLock lock(&mutex_);
@@ -96,7 +97,7 @@ std::vector<std::pair<NoteKey, std::string>> Notary::HandedKeys(const std::strin
   return handed;
 }
 
-Result<KeptCheckpoints> Notary::KeptForProofs(const std::string& log) {
+Result<KeptCheckpoints> CheckpointNotary::KeptForProofs(const std::string& log) {
   ASSIGN_OR_RETURN(const HeldLog held, Held(log));
   ASSIGN_OR_RETURN(std::vector<CheckpointNote> notes, KeptNotes(held, /*with_handed=*/true));
   KeptCheckpoints kept{Keys(log), std::move(notes)};

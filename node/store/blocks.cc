@@ -37,7 +37,7 @@ void PutBlocks(const RocksDatabase& db, const std::string& log, const FrameBatch
   CHECK_MSG(node == nodes.end(), "a batch comes with no other tree nodes");
 }
 
-Status EndBlockAt(const View& view, const std::string& log, uint64_t index,
+Status EndBlockAt(const DatabaseView& view, const std::string& log, uint64_t index,
                   rocksdb::WriteBatch* changes, IndexEntries* entries) {
   LogScan scan(view, log);
   scan.Seek(index);

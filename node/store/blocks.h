@@ -18,7 +18,7 @@ void PutBlocks(const RocksDatabase& db, const std::string& log, const FrameBatch
 
 // Writes the block of record `index` again, without the records after it. Does nothing if the disk
 // has lost that block.
-Status EndBlockAt(const View& view, const std::string& log, uint64_t index,
+Status EndBlockAt(const DatabaseView& view, const std::string& log, uint64_t index,
                   rocksdb::WriteBatch* changes, IndexEntries* entries);
 
 }  // namespace kembar

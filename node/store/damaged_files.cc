@@ -74,34 +74,35 @@ std::string BlobFooter(uint64_t blobs) {
 
 class PacedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
  public:
-  PacedFile(std::unique_ptr<FSRandomAccessFile> file, const Pace& pace)
-      : FSRandomAccessFileOwnerWrapper(std::move(file)), pace_(pace) {}
+  PacedFile(std::unique_ptr<FSRandomAccessFile> file, const ReadThrottle& throttle)
+      : FSRandomAccessFileOwnerWrapper(std::move(file)), throttle_(throttle) {}
   rocksdb::IOStatus Read(uint64_t offset, size_t size, const rocksdb::IOOptions& options,
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
-    if (!pace_(size)) return rocksdb::IOStatus::Aborted("the node is stopping");
+    if (!throttle_(size)) return rocksdb::IOStatus::Aborted("the node is stopping");
     return target()->Read(offset, size, options, result, scratch, debug);
   }
 
  private:
-  const Pace& pace_;
+  const ReadThrottle& throttle_;
 };
 
 class PacedFiles final : public rocksdb::FileSystemWrapper {
  public:
-  explicit PacedFiles(const Pace& pace) : FileSystemWrapper(Default()), pace_(pace) {}
+  explicit PacedFiles(const ReadThrottle& throttle)
+      : FileSystemWrapper(Default()), throttle_(throttle) {}
   const char* Name() const override { return "kembar.Paced"; }
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = target()->NewRandomAccessFile(path, options, file, debug);
-    if (status.ok()) *file = std::make_unique<PacedFile>(std::move(*file), pace_);
+    if (status.ok()) *file = std::make_unique<PacedFile>(std::move(*file), throttle_);
     return status;
   }
 
  private:
-  const Pace& pace_;
+  const ReadThrottle& throttle_;
 };
 
 // Linux keeps a deleted file as long as it is open, and shows it in /proc.
@@ -153,7 +154,7 @@ std::map<std::string, DatabaseFile> FilesOf(const RocksDatabase& db) {
   return files;
 }
 
-rocksdb::Status CheckOnDisk(const DatabaseFile& file, const Pace& pace) {
+rocksdb::Status CheckOnDisk(const DatabaseFile& file, const ReadThrottle& throttle) {
   std::error_code error;
   const uintmax_t bytes = fs::file_size(file.path, error);
   if (error == std::errc::no_such_file_or_directory) {
@@ -165,13 +166,13 @@ rocksdb::Status CheckOnDisk(const DatabaseFile& file, const Pace& pace) {
   if (!file.is_table()) {
     const Fd fd(::open(file.path.c_str(), O_RDONLY | O_CLOEXEC));
     if (!fd.ok()) return rocksdb::Status::IOError("cannot open " + file.path);
-    if (!pace(2 * kDiskPageBytes)) return rocksdb::Status::Aborted("the node is stopping");
+    if (!throttle(2 * kDiskPageBytes)) return rocksdb::Status::Aborted("the node is stopping");
     const bool whole = BytesAt(fd, 0, file.header.size()) == file.header &&
                        BytesAt(fd, bytes - file.footer.size(), file.footer.size()) == file.footer;
     return whole ? rocksdb::Status() : rocksdb::Status::Corruption(file.path + " has a wrong end");
   }
   const auto env =
-      rocksdb::NewCompositeEnv(WithZerosForCutEnds(std::make_shared<PacedFiles>(pace)));
+      rocksdb::NewCompositeEnv(WithZerosForCutEnds(std::make_shared<PacedFiles>(throttle)));
   rocksdb::Options options;
   options.env = env.get();
   rocksdb::ReadOptions reading;
@@ -234,7 +235,7 @@ Status ReplaceByEmptyTable(const DatabaseFile& table) {
   empty.bytes = written.file_size;
   const Fd fd(::open(empty.path.c_str(), O_RDWR | O_CLOEXEC));
   if (!fd.ok() || !PutBytesAt(fd, 0, "\xff")) return FailedOn(empty.path);
-  const Pace unlimited = [](size_t) { return true; };
+  const ReadThrottle unlimited = [](size_t) { return true; };
   for (int call = 0; call < 2; ++call) {
     const std::optional<BadBlock> block = BadBlockIn(CheckOnDisk(empty, unlimited));
     if (block) RETURN_IF_ERROR(Blank(empty, *block));

@@ -40,7 +40,8 @@ std::string StatementKeyOf(std::string_view item_key) {
   constexpr std::string_view kEndOfText("\0\1", 2);
   const size_t kind_at = KindOfKeyAt(item_key);
   const size_t package_end = item_key.find(kEndOfText, kind_at);
-  if (package_end == item_key.npos || !item_key.substr(package_end + 2).starts_with(kStatement)) {
+  if (package_end == item_key.npos ||
+      !item_key.substr(package_end + 2).starts_with(kAttributeMark)) {
     return {};
   }
   std::string key(item_key);
@@ -189,8 +190,8 @@ Status RemoveEntries(const RocksDatabase& db, const std::string& log, const Reco
 }
 
 // Removes the entries of all records after `after` without these records. It reads the whole index.
-Status RemoveAllAfter(const View& view, const std::string& log, uint64_t after, ItemScan* versions,
-                      rocksdb::WriteBatch* changes) {
+Status RemoveAllAfter(const DatabaseView& view, const std::string& log, uint64_t after,
+                      ItemScan* versions, rocksdb::WriteBatch* changes) {
   ItemScan all(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
   for (; all.Valid() && versions->status().ok(); all.Next()) {
     const uint64_t index = VersionIndex(all.key());
@@ -251,7 +252,7 @@ void IndexEntries::Add(const std::string& log, std::span<const RecordView> recor
         key.resize(names_at);
         key = keys::WithText(std::move(key), package);
         key = keys::WithText(std::move(key), name);
-        if (record.kind == RecordKind::kDelete && !name.starts_with(kStatement)) {
+        if (record.kind == RecordKind::kDelete && !name.starts_with(kAttributeMark)) {
           bytes += AddEntry(keys::WithNumber(keys::DeletionsPrefix(log), record.index),
                             std::string_view(key).substr(names_at), &positions);
         }
@@ -412,7 +413,7 @@ Status IndexWriter::Insert(const std::string& log, std::span<const RecordView> r
   rocksdb::ColumnFamilyHandle* const positions = db_->family(Family::kPositions);
   IndexEntries entries;
   entries.Add(log, records, {});
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ItemScan versions(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
   for (const auto& [size, list] : entries.versions) {
     for (const auto& [key, value] : EntriesOf(list)) {  // the oldest first
@@ -460,10 +461,10 @@ Status IndexWriter::Remove(const std::string& log) {
   return {};
 }
 
-Status IndexWriter::Truncate(const View& records, const std::string& log, const LogEnd& end,
+Status IndexWriter::Truncate(const DatabaseView& records, const std::string& log, const LogEnd& end,
                              uint64_t last_index) {
   RETURN_IF_ERROR(Store());
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ItemScan versions(view, Family::kItems, Family::kManyItems, keys::ItemsPrefix(log));
   rocksdb::WriteBatch changes;
   LogScan scan(records, log);
@@ -509,7 +510,7 @@ Result<RocksStore::Positions> RocksStore::LastPositions(const std::string& log) 
   Positions positions;
   PrefixScan scan(index_->db(), Family::kPositions, keys::PositionsPrefix(log));
   // The end is read after the scan was opened, because the log may grow.
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(DatabaseView(*db_), Family::kMeta, keys::EndKey(log)));
   scan.SeekToFirst();
   while (scan.Valid()) {
     keys::Parser first(scan.rest());

@@ -97,7 +97,7 @@ class IndexWriter {
   // These two are durable when they return. They must be called before the log loses its records,
   // so that the index is never ahead of it. Truncate reads these records, up to `last_index`, from
   // `records`, and leaves the index at `end`, unless it lags behind that.
-  Status Truncate(const View& records, const std::string& log, const LogEnd& end,
+  Status Truncate(const DatabaseView& records, const std::string& log, const LogEnd& end,
                   uint64_t last_index);
   Status Remove(const std::string& log);
   // Makes these changes durable, after the waiting entries.

@@ -32,8 +32,8 @@ struct Stretch {
 };
 
 // Adds the spare tree nodes of the records to `entries`.
-Result<Stretch> ReadStretch(const View& view, const std::string& log, uint64_t from, uint64_t to,
-                            IndexEntries* entries) {
+Result<Stretch> ReadStretch(const DatabaseView& view, const std::string& log, uint64_t from,
+                            uint64_t to, IndexEntries* entries) {
   Stretch stretch{.last = from - 1};
   LogScan scan(view, log);
   size_t bytes = 0;
@@ -62,10 +62,11 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options, uint64_t records_max)
   ASSIGN_OR_RETURN(std::unique_ptr<RocksDatabase> db, RocksDatabase::Open(std::move(options)));
   RETURN_IF_ERROR(db->CheckFormat(Family::kPositions, keys::NodeKey("format"), kIndexFormat));
   index_ = std::make_unique<IndexWriter>(std::move(db));
-  index_files_ = std::make_unique<Rescue>(&index_->db(), [this](RocksDatabase*, Family, bool) {
-    index_->Lose();
-    return Status();
-  });
+  index_files_ =
+      std::make_unique<DatabaseRescue>(&index_->db(), [this](RocksDatabase*, Family, bool) {
+        index_->Lose();
+        return Status();
+      });
   if (index_files_->has_lost()) index_->Lose();
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
   for (const std::string& log : logs) {
@@ -83,9 +84,9 @@ Status RocksStore::OpenIndex(RocksDatabaseOptions options, uint64_t records_max)
 // Continues from the record that the index has reached, if that record is still a part of this log.
 // Otherwise it starts from the beginning.
 Status RocksStore::FindEndOfIndex(const std::string& log) {
-  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+  ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(DatabaseView(*db_), Family::kMeta, keys::EndKey(log)));
   ASSIGN_OR_RETURN(LogEnd applied,
-                   ReadEnd(View(index_->db()), Family::kPositions, keys::AppliedKey(log)));
+                   ReadEnd(DatabaseView(index_->db()), Family::kPositions, keys::AppliedKey(log)));
   // Damage among these would stop the start. Now the index can still be replaced.
   RETURN_IF_ERROR(LastPositions(log).status());
   if (applied == end) return {};
@@ -119,7 +120,8 @@ Status RocksStore::EmptyIndex() {
     }
     const LogEnd none{.last_index = 0, .root = merkle::EmptyRoot()};
     changes.Put(db.family(Family::kPositions), keys::AppliedKey(log), EncodeLogEnd(none));
-    ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+    ASSIGN_OR_RETURN(const LogEnd end,
+                     ReadEnd(DatabaseView(*db_), Family::kMeta, keys::EndKey(log)));
     index_->SetLag(log, IndexLag{none, end.last_index});
   }
   changes.Put(db.family(Family::kPositions), keys::NodeKey("format"), kIndexFormat);
@@ -135,7 +137,7 @@ Result<bool> RocksStore::IndexMore(const std::string& log) {
   const std::optional<IndexLag> lag = index_->LagOf(log);
   if (!lag) return false;
   const uint64_t cuts = cuts_;
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
   const uint64_t from = lag->applied.last_index + 1;
   if (from > end.last_index) {
@@ -229,7 +231,7 @@ Result<std::map<uint64_t, uint64_t>> RocksStore::Unindexed(const std::string& lo
   return gaps;
 }
 
-Status RocksStore::IndexMended(const std::string& log) {
+Status RocksStore::IndexRepaired(const std::string& log) {
   for (uint64_t from = 1;;) {
     const MutexLock lock(&writing_);
     ASSIGN_OR_RETURN(auto gaps, Unindexed(log));
@@ -239,7 +241,8 @@ Status RocksStore::IndexMended(const std::string& log) {
     from = std::max(from, gap->first);
     const uint64_t last = gap->second;
     IndexEntries spares;
-    ASSIGN_OR_RETURN(const Stretch stretch, ReadStretch(View(*db_), log, from, last, &spares));
+    ASSIGN_OR_RETURN(const Stretch stretch,
+                     ReadStretch(DatabaseView(*db_), log, from, last, &spares));
     if (!stretch.records.empty()) {
       gap->second = from - 1;
       if (from == gap->first) gaps.erase(gap);

@@ -28,7 +28,7 @@ inline Status MalformedIndex(const std::string& log, const Msg& what) {
 class ItemScan {
  public:
   // Scans the entries whose keys begin with `prefix`, starting at the first.
-  ItemScan(const View& view, Family some, Family many, const std::string& prefix)
+  ItemScan(const DatabaseView& view, Family some, Family many, const std::string& prefix)
       : some_(view, some, prefix), many_(view, many, prefix) {
     Seek(prefix);
   }

@@ -18,15 +18,15 @@ constexpr int kSweepRestFactor = 4;
 void IndexSweeper::NoteDeleted(uint64_t items) {
   const uint64_t before = unseen_.fetch_add(items);
   if (before >= kTombstonesMin || before + items < kTombstonesMin) return;
-  thread_.Run([this] { thread_.At(rests_until_, [this] { Look(); }); });
+  thread_.Run([this] { thread_.At(rests_until_, [this] { SweepIfDue(); }); });
 }
 
-void IndexSweeper::Look() {
+void IndexSweeper::SweepIfDue() {
   unseen_ = 0;
   const auto oldest_reader = [this] {
-    uint64_t moment = 0;  // there is none
+    uint64_t sequence = 0;  // there is none
     const std::string& property = rocksdb::DB::Properties::kOldestSnapshotSequence;
-    return db_->rocks()->GetIntProperty(property, &moment) ? moment : 0;
+    return db_->rocks()->GetIntProperty(property, &sequence) ? sequence : 0;
   };
   const uint64_t reader = oldest_reader();
   const Workers::Clock::time_point begin = Workers::Clock::now();

@@ -29,7 +29,7 @@ class IndexSweeper {
   void NoteDeleted(uint64_t items);
 
  private:
-  void Look();
+  void SweepIfDue();
   Status Sweep(Family family);
 
   RocksDatabase* const db_;

@@ -67,14 +67,14 @@ class ItemCursor {
 // One visit of a range.
 class ItemWalk {
  public:
-  ItemWalk(const View& view, const std::string& log, const ItemRange& range,
+  ItemWalk(const DatabaseView& view, const std::string& log, const ItemRange& range,
            const ItemIndex::ItemVisitor& each)
       : view_(view), log_(log), range_(range), each_(each), prefix_(RangeIn(all_)) {}
 
   // Returns false if the visitor has stopped the walk.
   Result<bool> Run() {
     if (!range_.package.empty() && !range_.package.starts_with(range_.package_prefix)) return true;
-    if (range_.living && range_.statements) {
+    if (range_.living && range_.attributes) {
       statements_.emplace(view_, Family::kNewest, Family::kManyNewest, RangeIn(all_statements_));
     }
     std::set<std::string> deleted;
@@ -135,7 +135,8 @@ class ItemWalk {
                          : after(version.package));
         continue;
       }
-      bool taken = !version.item.starts_with(kStatement) || (range_.statements && !range_.living);
+      bool taken =
+          !version.item.starts_with(kAttributeMark) || (range_.attributes && !range_.living);
       if (taken) {
         ASSIGN_OR_RETURN(taken, FindVersion(item, items.newest(), &versions_, &version));
       }
@@ -153,7 +154,7 @@ class ItemWalk {
       next == Visit::kNextPackage ? items.SkipTo(after(version.package)) : items.Pass(item);
     }
     RETURN_IF_ERROR(items.status());
-    if (!statements_ || !range_.all_statements) return true;
+    if (!statements_ || !range_.all_attributes) return true;
     ASSIGN_OR_RETURN(const Visit last, VisitStatements(nullptr));
     return last != Visit::kStop;
   }
@@ -161,7 +162,7 @@ class ItemWalk {
   // Visits the statements of a package, and with `all_statements` those before it. Null stands for
   // the end of the range. kNextItem: the package's items follow.
   Result<Visit> VisitStatements(const std::string* package) {
-    if (!range_.all_statements) statements_->SkipTo(keys::WithText(all_statements_, *package));
+    if (!range_.all_attributes) statements_->SkipTo(keys::WithText(all_statements_, *package));
     while (statements_->Valid()) {
       const std::string item = all_ + std::string(statements_->key().substr(all_.size()));
       ASSIGN_OR_RETURN(ItemVersion version, NamesIn(item));
@@ -237,7 +238,7 @@ class ItemWalk {
     return CorruptAt(log_, index, Msg("stored item version is malformed"));
   }
 
-  const View& view_;
+  const DatabaseView& view_;
   const std::string& log_;
   const ItemRange& range_;
   const ItemIndex::ItemVisitor& each_;
@@ -249,7 +250,7 @@ class ItemWalk {
 };
 
 // The only packages that may have items of this range. Nothing: they are not known.
-Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const View& view,
+Result<std::optional<std::set<std::string>>> PackagesOfDocuments(const DatabaseView& view,
                                                                  const std::string& log,
                                                                  const ItemRange& range) {
   std::optional<std::set<std::string>> unknown;
@@ -295,7 +296,7 @@ Result<uint64_t> RocksStore::NewestIndexOf(const std::string& log, const std::st
 
 Status RocksStore::VisitStoredItems(const std::string& log, const ItemRange& range,
                                     const ItemVisitor& each) const {
-  const View view(index_->db());
+  const DatabaseView view(index_->db());
   ASSIGN_OR_RETURN(const auto packages, PackagesOfDocuments(view, log, range));
   if (!packages) return ItemWalk(view, log, range, each).Run().status();
   ItemRange one = range;

@@ -33,7 +33,7 @@ Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::strin
   return CorruptAt(log, index, Msg("the record stored there says index {}", {record->index}));
 }
 
-Result<LogEnd> ReadEnd(const View& view, Family family, const std::string& key) {
+Result<LogEnd> ReadEnd(const DatabaseView& view, Family family, const std::string& key) {
   ASSIGN_OR_RETURN(const auto value, view.Get(family, key));
   if (!value) return LogEnd{.last_index = 0, .root = merkle::EmptyRoot()};
   return DecodeLogEnd(*value).Prepend(Msg("log {}", {keys::Parser(key).Log()}));
@@ -62,7 +62,7 @@ std::string BlockWriter::Take() {
 
 size_t HashesOf(uint64_t index) { return 1 + static_cast<size_t>(std::countr_zero(index)); }
 
-LogScan::LogScan(const View& view, const std::string& log, bool with_frames)
+LogScan::LogScan(const DatabaseView& view, const std::string& log, bool with_frames)
     : log_(log),
       scan_(view, Family::kLog, keys::LogPrefix(log), /*cache=*/!with_frames),
       with_frames_(with_frames) {}
@@ -147,7 +147,7 @@ bool LogScan::HasItsLeaf() {
   return hashes().starts_with(AsBytes(leaf));
 }
 
-merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index,
+merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, uint64_t last_index,
                               SpareReader spare) {
   const auto scan = std::make_shared<LogScan>(view, log, /*with_frames=*/false);
   return [scan, &log, last_index, spare = std::move(spare)](uint8_t level,

@@ -31,7 +31,7 @@ Status CorruptAt(const std::string& log, uint64_t index, const Msg& what);
 // The record in `frame`. kCorrupt, naming log and index, unless it is the one with that index.
 Result<RecordView> CheckFrame(const std::string& log, uint64_t index, std::string_view frame);
 // The end that is stored under `key`; that of an empty log if there is none.
-Result<LogEnd> ReadEnd(const View& view, Family family, const std::string& key);
+Result<LogEnd> ReadEnd(const DatabaseView& view, Family family, const std::string& key);
 
 // Builds a block of consecutive records.
 class BlockWriter {
@@ -57,7 +57,7 @@ class LogScan {
  public:
   // Without frames, it reads only the hashes, and keeps them in the cache: the same nodes of the
   // tree are read again and again.
-  LogScan(const View& view, const std::string& log, bool with_frames = true);
+  LogScan(const DatabaseView& view, const std::string& log, bool with_frames = true);
 
   // Moves to this record or, if it is missing, to the next one. Short steps forward are cheap.
   void Seek(uint64_t index);
@@ -103,7 +103,7 @@ class LogScan {
 // beyond that end, and kCorrupt for a missing or damaged node. `view` and `log` must outlive it.
 // `spare` is asked for the highest node of a record that cannot be read.
 using SpareReader = std::function<std::optional<Digest>(uint64_t index)>;
-merkle::NodeReader TreeReader(const View& view, const std::string& log, uint64_t last_index,
+merkle::NodeReader TreeReader(const DatabaseView& view, const std::string& log, uint64_t last_index,
                               SpareReader spare);
 // Whether the highest node of record `index` is on the tree's right edge after record `last`.
 inline bool IsOnEdge(uint64_t index, uint64_t last) {

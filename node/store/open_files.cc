@@ -49,7 +49,7 @@ class OpenFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   File(std::unique_ptr<FSWritableFile> file, std::string path, OpenFiles* owner)
       : FSWritableFileOwnerWrapper(std::move(file)), path_(std::move(path)), owner_(owner) {
-    Tell();
+    UpdateOwner();
   }
   ~File() override {
     const MutexLock lock(&owner_->mutex_);
@@ -62,12 +62,12 @@ class OpenFiles::File final : public rocksdb::FSWritableFileOwnerWrapper {
     rocksdb::IOStatus status = target()->Append(data, options, debug);
     if (!status.ok()) return status;
     appended_.Add(data.ToStringView());
-    Tell();
+    UpdateOwner();
     return status;
   }
 
  private:
-  void Tell() {
+  void UpdateOwner() {
     const MutexLock lock(&owner_->mutex_);
     owner_->files_[path_] = appended_;
   }
@@ -94,7 +94,7 @@ std::map<std::string, OpenFiles::Appended> OpenFiles::Now() const {
   return files_;
 }
 
-Status OpenFiles::Check(const Pace& pace) const {
+Status OpenFiles::Check(const ReadThrottle& throttle) const {
   std::string piece(kOpenFileReadBytes, '\0');
   for (const auto& [path, written] : Now()) {
     DropFromCache(path);
@@ -106,7 +106,8 @@ Status OpenFiles::Check(const Pace& pace) const {
       const ssize_t got = ::read(fd.get(), piece.data(), wanted);
       if (got <= 0) break;
       found.Add(std::string_view(piece).substr(0, static_cast<size_t>(got)));
-      if (!pace(static_cast<size_t>(got))) return {Code::kCancelled, Msg("the node is stopping")};
+      if (!throttle(static_cast<size_t>(got)))
+        return {Code::kCancelled, Msg("the node is stopping")};
     }
     if (fd.ok() && found.bytes == written.bytes && found.sum == written.sum) continue;
     if (!Now().contains(path)) continue;  // RocksDB does not need it any more

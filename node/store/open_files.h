@@ -21,7 +21,7 @@
 namespace kembar {
 
 // Is told how many bytes were read, and may wait. False: the reader must stop, with kCancelled.
-using Pace = std::function<bool(size_t bytes)>;
+using ReadThrottle = std::function<bool(size_t bytes)>;
 
 // Makes the kernel forget what it has cached of this file, so that the next read asks the disk.
 void DropFromCache(const std::string& path);
@@ -35,7 +35,7 @@ class OpenFiles final : public rocksdb::FileSystemWrapper {
                                     rocksdb::IODebugContext* debug) override;
 
   // Reads these files and the file CURRENT from the disk. kCorrupt names a damaged one.
-  Status Check(const Pace& pace) const;
+  Status Check(const ReadThrottle& throttle) const;
 
  private:
   class File;

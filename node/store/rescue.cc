@@ -59,8 +59,8 @@ Status KeepEvidence(const DatabaseFile& table) {
 
 }  // namespace
 
-Result<std::unique_ptr<RocksDatabase>> Rescue::Open(const RocksDatabaseOptions& options,
-                                                    const MayLose& may_lose) {
+Result<std::unique_ptr<RocksDatabase>> DatabaseRescue::Open(const RocksDatabaseOptions& options,
+                                                            const MayLose& may_lose) {
   Result<std::unique_ptr<RocksDatabase>> db = RocksDatabase::Open(options);
   if (db.status().code() != Code::kCorrupt) return db;
   {
@@ -69,7 +69,7 @@ Result<std::unique_ptr<RocksDatabase>> Rescue::Open(const RocksDatabaseOptions& 
     lenient.use = DatabaseUse::kRescue;
     const auto closed = RocksDatabase::Open(std::move(lenient));
     if (!lock.ok() || !closed.ok()) return db;  // the damage is not in a table
-    Rescue rescue(closed->get(), may_lose);
+    DatabaseRescue rescue(closed->get(), may_lose);
     for (const auto& [name, file] : FilesOf(**closed)) {
       const Status saved = file.is_table() ? rescue.RescueClosed(file) : Status();
       if (saved.ok()) continue;
@@ -80,7 +80,7 @@ Result<std::unique_ptr<RocksDatabase>> Rescue::Open(const RocksDatabaseOptions& 
   return RocksDatabase::Open(options);
 }
 
-Rescue::Rescue(RocksDatabase* db, MayLose may_lose)
+DatabaseRescue::DatabaseRescue(RocksDatabase* db, MayLose may_lose)
     : db_(db),
       may_lose_(std::move(may_lose)),
       has_lost_(LoadSmallFile(db->dir() + kLossMark).status().code() != Code::kNotFound) {
@@ -96,7 +96,7 @@ Rescue::Rescue(RocksDatabase* db, MayLose may_lose)
 
 // ---- Finding -----------------------------------------------------------------------------------
 
-void Rescue::Suspect(const std::string& name, const rocksdb::Status& why) {
+void DatabaseRescue::Suspect(const std::string& name, const rocksdb::Status& why) {
   // A compaction may have replaced the file meanwhile.
   if (name != kOpenFilesName && !FilesOf(*db_).contains(name)) return;
   const MutexLock lock(&mutex_);
@@ -107,13 +107,14 @@ void Rescue::Suspect(const std::string& name, const rocksdb::Status& why) {
   ++found_;
 }
 
-Result<std::string> Rescue::CheckNext(const std::string& after, const Pace& pace) {
+Result<std::string> DatabaseRescue::CheckNext(const std::string& after,
+                                              const ReadThrottle& throttle) {
   const std::map<std::string, DatabaseFile> files = FilesOf(*db_);
   const auto next = files.upper_bound(after);
   if (next == files.end()) {
     // The index has no write-ahead log, and is made again if it cannot be opened.
     const Status open =
-        db_->families().contains(Family::kItems) ? Status() : db_->CheckOpenFiles(pace);
+        db_->families().contains(Family::kItems) ? Status() : db_->CheckOpenFiles(throttle);
     if (open.code() == Code::kCorrupt) {
       Suspect(kOpenFilesName, rocksdb::Status::Corruption(open.message()));
     } else if (!open.ok()) {
@@ -121,14 +122,14 @@ Result<std::string> Rescue::CheckNext(const std::string& after, const Pace& pace
     }
     return std::string();
   }
-  const rocksdb::Status checked = CheckOnDisk(next->second, pace);
-  if (!pace(0)) return Status(Code::kCancelled, Msg("the node is stopping"));
+  const rocksdb::Status checked = CheckOnDisk(next->second, throttle);
+  if (!throttle(0)) return Status(Code::kCancelled, Msg("the node is stopping"));
   if (checked.IsIOError() && !IsDamage(checked)) return db_->Map(checked, Msg("check"));
   if (!checked.ok()) Suspect(next->first, checked);
   return next->first;
 }
 
-void Rescue::CheckBlobFiles() {
+void DatabaseRescue::CheckBlobFiles() {
   for (const auto& [name, file] : FilesOf(*db_)) {
     if (file.is_table()) continue;
     const rocksdb::Status checked = CheckOnDisk(file, AtFullSpeed);
@@ -137,7 +138,7 @@ void Rescue::CheckBlobFiles() {
 }
 
 // Damage without a name makes all tables suspect. That may be much to read, so it is done rarely.
-void Rescue::CheckSuspects() {
+void DatabaseRescue::CheckSuspects() {
   suspects_.merge(db_->TakeSuspects());
   const bool all = suspects_.contains("") && MonoMs() >= search_at_ms_;
   if (!all && suspects_.size() == suspects_.count("")) return;
@@ -153,12 +154,12 @@ void Rescue::CheckSuspects() {
   if (all) search_at_ms_ = MonoMs() + kSearchAgainMs;
 }
 
-std::string Rescue::TakeFinding() {
+std::string DatabaseRescue::TakeFinding() {
   const MutexLock lock(&mutex_);
   return std::exchange(finding_, {});
 }
 
-std::string Rescue::trouble() const {
+std::string DatabaseRescue::trouble() const {
   const MutexLock lock(&mutex_);
   if (damaged_.empty()) return {};
   const size_t more = damaged_.size() - 1;
@@ -167,7 +168,7 @@ std::string Rescue::trouble() const {
 
 // ---- Rescuing ----------------------------------------------------------------------------------
 
-bool Rescue::Run() {
+bool DatabaseRescue::Run() {
   const MutexLock running(&running_);
   CheckSuspects();
   MutexLock lock(&mutex_);
@@ -186,10 +187,10 @@ bool Rescue::Run() {
       continue;
     }
     const bool lasts = rescued.code() == Code::kCorrupt;
-    const std::string now =
-        Msg(lasts ? Words("{} cannot be repaired: {}") : Words("{} is not repaired yet: {}"),
-            {db_->dir() + "/" + name, rescued.what()})
-            .English();
+    const std::string now = Msg(lasts ? MsgPattern("{} cannot be repaired: {}")
+                                      : MsgPattern("{} is not repaired yet: {}"),
+                                {db_->dir() + "/" + name, rescued.what()})
+                                .English();
     if (now != why) LogError("file_not_rescued why=\"{}\"", now);
     damaged_[name] = now;
   }
@@ -199,7 +200,7 @@ bool Rescue::Run() {
 }
 
 // The alarm must survive a restart.
-void Rescue::SaveDamaged() {
+void DatabaseRescue::SaveDamaged() {
   std::string names;
   MutexLock lock(&mutex_);
   for (const auto& [name, why] : damaged_) names += name + "\n";
@@ -210,7 +211,7 @@ void Rescue::SaveDamaged() {
   if (!saved.ok()) LogError("damage_not_saved error=\"{}\"", saved.ToString());
 }
 
-Status Rescue::RescueFile(const std::string& name) {
+Status DatabaseRescue::RescueFile(const std::string& name) {
   if (name == kOpenFilesName) return db_->RenewOpenFiles();
   const std::map<std::string, DatabaseFile> files = FilesOf(*db_);
   const auto found = files.find(name);
@@ -223,7 +224,7 @@ Status Rescue::RescueFile(const std::string& name) {
 }
 
 // RocksDB may still have the damaged part in its memory. Then the compaction loses nothing.
-Status Rescue::RescueTable(const DatabaseFile& table) {
+Status DatabaseRescue::RescueTable(const DatabaseFile& table) {
   RETURN_IF_ERROR(RestoreShape(table));
   RETURN_IF_ERROR(BlankWhatReadersMeet(table));
   const std::string name = TableNamedIn(table.path);
@@ -251,7 +252,7 @@ Status Rescue::RescueTable(const DatabaseFile& table) {
 }
 
 // An iterator goes on where it has failed. A compaction would begin again for each bad block.
-Status Rescue::BlankWhatReadersMeet(const DatabaseFile& table) {
+Status DatabaseRescue::BlankWhatReadersMeet(const DatabaseFile& table) {
   // An iterator of these families would read all contents of documents.
   if (table.family == Family::kChunks || table.family == Family::kAside) return {};
   rocksdb::ReadOptions options;
@@ -272,7 +273,7 @@ Status Rescue::BlankWhatReadersMeet(const DatabaseFile& table) {
   return {};
 }
 
-Status Rescue::RescueClosed(const DatabaseFile& table) {
+Status DatabaseRescue::RescueClosed(const DatabaseFile& table) {
   for (int round = 0; round < kRescueRoundsMax; ++round) {
     const rocksdb::Status checked = CheckOnDisk(table, AtFullSpeed);
     if (!IsDamage(checked) && !checked.IsNotSupported()) return db_->Map(checked, Msg("check"));
@@ -282,7 +283,7 @@ Status Rescue::RescueClosed(const DatabaseFile& table) {
   return {Code::kCorrupt, Msg("its damage does not end")};
 }
 
-Status Rescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
+Status DatabaseRescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
   const std::optional<BadBlock> block = BadBlockIn(error);
   const bool whole_table = !block || block->offset >= EndOfEntries(*db_, table);
   if (whole_table && table.family == Family::kChunks) {
@@ -300,14 +301,14 @@ Status Rescue::GiveUp(const DatabaseFile& table, const rocksdb::Status& error) {
   return whole_table ? ReplaceByEmptyTable(table) : Blank(table, *block);
 }
 
-Status Rescue::NoteLoss() {
+Status DatabaseRescue::NoteLoss() {
   if (has_lost_) return {};
   RETURN_IF_ERROR(SaveSmallFile(db_->dir() + kLossMark, ""));
   has_lost_ = true;
   return {};
 }
 
-Status Rescue::Surveyed() {
+Status DatabaseRescue::Surveyed() {
   std::error_code error;
   fs::remove(db_->dir() + kLossMark, error);
   if (error) return FileError(Msg("delete {}{}", {db_->dir(), kLossMark}), error);
@@ -316,7 +317,7 @@ Status Rescue::Surveyed() {
 }
 
 // A copy that stays only takes space.
-void Rescue::DropEvidence() const {
+void DatabaseRescue::DropEvidence() const {
   std::error_code error;
   for (const auto& entry : fs::directory_iterator(db_->dir(), error)) {
     if (entry.path().extension() == kEvidenceEnding) fs::remove(entry.path(), error);

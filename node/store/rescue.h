@@ -24,7 +24,7 @@
 
 namespace kembar {
 
-class Rescue {
+class DatabaseRescue {
  public:
   // Is asked before entries of a family are given up, and may refuse. `whole_table`: its deletions
   // of ranges are given up too, so that older entries may come back.
@@ -34,12 +34,12 @@ class Rescue {
   static Result<std::unique_ptr<RocksDatabase>> Open(const RocksDatabaseOptions& options,
                                                      const MayLose& may_lose);
   // `db` must outlive this object.
-  Rescue(RocksDatabase* db, MayLose may_lose);
+  DatabaseRescue(RocksDatabase* db, MayLose may_lose);
 
   // Reads the first file after the one named `after` from the disk, and returns its name. At the
   // end it reads the files that are still written, and returns the empty name. Damage is no error
   // here: it shows in trouble(). kCancelled: `throttle` said so.
-  Result<std::string> CheckNext(const std::string& after, const Pace& pace);
+  Result<std::string> CheckNext(const std::string& after, const ReadThrottle& throttle);
   // Checks the ends of all blob files. Drops their contents from the kernel's cache.
   void CheckBlobFiles();
   // Rescues the files in which a check, a reader or a compaction has met damage. True: it has

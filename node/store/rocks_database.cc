@@ -302,7 +302,7 @@ bool IsDamage(const rocksdb::Status& status) {
   if (status.IsCorruption() || status.IsPathNotFound()) return true;
   if (!status.IsIOError()) return false;
   const std::string text = status.ToString();
-  const auto has = [&text](const char* words) { return text.find(words) != text.npos; };
+  const auto has = [&text](const char* phrase) { return text.find(phrase) != text.npos; };
   return has("No such file") || (has("While pread") && has("Input/output error"));
 }
 
@@ -475,10 +475,10 @@ Status RocksDatabase::ExpectBlankBlocks() {
   return {};
 }
 
-Result<std::optional<std::string>> RocksDatabase::Get(Family in, const std::string& key,
-                                                      const rocksdb::Snapshot* moment) const {
+Result<std::optional<std::string>> RocksDatabase::Get(
+    Family in, const std::string& key, const rocksdb::Snapshot* rocks_snapshot) const {
   rocksdb::ReadOptions options;
-  options.snapshot = moment;
+  options.snapshot = rocks_snapshot;
   if (has_blank_blocks_) {
     // In a block without entries, Get of RocksDB 7.8 follows a pointer that it has never set.
     const std::string after = key + '\0';
@@ -566,12 +566,12 @@ Status RocksDatabase::CheckFiles() const {
 // ---- PrefixScan --------------------------------------------------------------------------------
 
 PrefixScan::PrefixScan(const RocksDatabase& db, Family family, std::string prefix,
-                       const rocksdb::Snapshot* moment, bool cache)
+                       const rocksdb::Snapshot* rocks_snapshot, bool cache)
     : db_(db),
       prefix_(std::move(prefix)),
       end_(prefix_.empty() ? std::string() : keys::PrefixEnd(prefix_)) {
   rocksdb::ReadOptions options;
-  options.snapshot = moment;
+  options.snapshot = rocks_snapshot;
   // Most scans read each block once. In the cache, such blocks would push out those in daily use.
   options.fill_cache = cache;
   options.iterate_lower_bound = &lower_;

@@ -122,7 +122,7 @@ class RocksDatabase {
 
   // Reads a key at `rocks_snapshot`, or else now. The result has no value if there is no such key.
   Result<std::optional<std::string>> Get(Family in, const std::string& key,
-                                         const rocksdb::Snapshot* moment = nullptr) const;
+                                         const rocksdb::Snapshot* rocks_snapshot = nullptr) const;
   // Writes the batch atomically. With a write-ahead log, it is durable when this returns.
   Status Write(rocksdb::WriteBatch* batch);
   Status Flush();
@@ -142,7 +142,7 @@ class RocksDatabase {
   // Call this before a block of a table is made blank. It holds for all later openings too.
   Status ExpectBlankBlocks();
   // Checks the write-ahead log and the manifest: see open_files.h.
-  Status CheckOpenFiles(const Pace& pace) const { return open_files_->Check(pace); }
+  Status CheckOpenFiles(const ReadThrottle& throttle) const { return open_files_->Check(throttle); }
   // Makes RocksDB replace these files by new ones.
   Status RenewOpenFiles();
   // No other site can replace family kMeta, so a copy of it is kept in memory. This writes all of
@@ -172,18 +172,18 @@ class RocksDatabase {
 };
 
 // A snapshot of a database. All reads through a DatabaseView see the same state.
-class View {
+class DatabaseView {
  public:
-  explicit View(const RocksDatabase& db) : db_(db), moment_(db.rocks()) {}
-  View(const View&) = delete;
+  explicit DatabaseView(const RocksDatabase& db) : db_(db), snapshot_(db.rocks()) {}
+  DatabaseView(const DatabaseView&) = delete;
 
   const RocksDatabase& db() const { return db_; }
-  const rocksdb::Snapshot* moment() const { return moment_.snapshot(); }
-  auto Get(Family in, const std::string& key) const { return db_.Get(in, key, moment()); }
+  const rocksdb::Snapshot* rocks_snapshot() const { return snapshot_.snapshot(); }
+  auto Get(Family in, const std::string& key) const { return db_.Get(in, key, rocks_snapshot()); }
 
  private:
   const RocksDatabase& db_;
-  mutable rocksdb::ManagedSnapshot moment_;
+  mutable rocksdb::ManagedSnapshot snapshot_;
 };
 
 // Walks the keys of one family that begin with a prefix, in order.
@@ -195,9 +195,9 @@ class PrefixScan {
   // It sees the database at `rocks_snapshot`, or else as it is now. `cache`: put the blocks into
   // the cache, because they will be read again.
   PrefixScan(const RocksDatabase& db, Family family, std::string prefix,
-             const rocksdb::Snapshot* moment = nullptr, bool cache = false);
-  PrefixScan(const View& view, Family family, std::string prefix, bool cache = false)
-      : PrefixScan(view.db(), family, std::move(prefix), view.moment(), cache) {}
+             const rocksdb::Snapshot* rocks_snapshot = nullptr, bool cache = false);
+  PrefixScan(const DatabaseView& view, Family family, std::string prefix, bool cache = false)
+      : PrefixScan(view.db(), family, std::move(prefix), view.rocks_snapshot(), cache) {}
 
   void SeekToFirst() { Seek(prefix_); }
   void SeekToLast() { iterator_->SeekToLast(); }

@@ -23,7 +23,7 @@ const std::string kPeerPrefix = "peer:";
 const Families kRecordFamilies = {Family::kLog, Family::kQuarantine};
 
 // The index of the log's last record. kNotFound if that is below `needed`.
-Result<uint64_t> LastIndexFrom(const View& view, const std::string& log, uint64_t needed) {
+Result<uint64_t> LastIndexFrom(const DatabaseView& view, const std::string& log, uint64_t needed) {
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
   if (needed <= end.last_index) return end.last_index;
   return Status(Code::kNotFound, Msg("log {} has no index {}", {log, needed}));
@@ -37,7 +37,7 @@ Status SeekChecked(const std::string& log, uint64_t index, LogScan* scan) {
   return CorruptAt(log, index, Msg("frame differs from its leaf hash"));
 }
 
-Status RecoverControl(const View& view, const std::string& log, Recovered* out) {
+Status RecoverControl(const DatabaseView& view, const std::string& log, Recovered* out) {
   std::vector<EpochEntry> epochs;
   PrefixScan scan(view, Family::kMeta, keys::ControlPrefix(log));
   for (scan.SeekToFirst(); scan.Valid(); scan.Next()) {
@@ -106,7 +106,7 @@ Result<std::unique_ptr<RocksStore>> RocksStore::Open(const RocksOptions& options
 
 Status RocksStore::NoteLostEnds(int64_t now_us) {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, Logs());
-  const View view(*db_);
+  const DatabaseView view(*db_);
   std::map<std::string, uint64_t> last_indices;
   for (const std::string& log : logs) {
     ASSIGN_OR_RETURN(last_indices[log], LastIndexFrom(view, log, 0));
@@ -230,7 +230,8 @@ Status RocksStore::FillQuarantine(const std::string& log, const QuarantineInfo& 
 // ---- Logs --------------------------------------------------------------------------------------
 
 // Finds the end of a log. The stored end and the Merkle tree must agree, and no record may follow.
-Status RocksStore::RecoverEnd(const View& view, const std::string& log, Recovered* out) const {
+Status RocksStore::RecoverEnd(const DatabaseView& view, const std::string& log,
+                              Recovered* out) const {
   ASSIGN_OR_RETURN(const LogEnd end, ReadEnd(view, Family::kMeta, keys::EndKey(log)));
   LogScan scan(view, log);
   scan.SeekToLast();
@@ -273,7 +274,7 @@ Result<Recovered> RocksStore::Recover(const std::string& log) const {
   if (read.code() != Code::kUnavailable) RETURN_IF_ERROR(read);
   out.knows_positions = read.ok();
   if (!read.ok()) out.positions.clear();
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ASSIGN_OR_RETURN(const auto hard, view.Get(Family::kMeta, keys::HardStateKey(log)));
   if (hard) {
     ASSIGN_OR_RETURN(out.hard, DecodeHardState(*hard).Prepend(Msg("log {}", {log})));
@@ -300,7 +301,7 @@ Result<std::vector<std::string>> RocksStore::Logs() const {
 Result<FrameBatch> RocksStore::Read(const std::string& log, uint64_t from, uint64_t to,
                                     size_t bytes_max) const {
   if (from == 0 || to < from) return Status(Code::kInvalid, Msg("read of an empty range"));
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, from));
   ASSIGN_OR_RETURN(auto frontier, merkle::LoadFrontier(from - 1, Tree(view, log, last)));
   FrameBatch batch{.first_index = from, .prev_root = frontier.Root()};
@@ -321,7 +322,7 @@ Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indice
                         const FrameVisitor& each) const {
   if (indices.empty()) return {};
   if (indices.front() == 0) return {Code::kInvalid, Msg("there is no record 0")};
-  const View view(*db_);
+  const DatabaseView view(*db_);
   RETURN_IF_ERROR(LastIndexFrom(view, log, indices.back()).status());
   LogScan scan(view, log);
   for (const uint64_t index : indices) {
@@ -332,20 +333,20 @@ Status RocksStore::Pick(const std::string& log, std::span<const uint64_t> indice
 }
 
 Result<Digest> RocksStore::RootAt(const std::string& log, uint64_t size) const {
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, size));
   return merkle::RootAt(size, Tree(view, log, last));
 }
 
 Result<Digest> RocksStore::TreeNode(const std::string& log, uint8_t level, uint64_t offset) const {
-  const View view(*db_);
+  const DatabaseView view(*db_);
   ASSIGN_OR_RETURN(const uint64_t last, LastIndexFrom(view, log, 0));
   return Tree(view, log, last)(level, offset);
 }
 
 Status RocksStore::VisitStored(const std::string& log, uint64_t from, uint64_t to,
                                const StoredVisitor& each) const {
-  const View view(*db_);
+  const DatabaseView view(*db_);
   LogScan scan(view, log);
   for (uint64_t index = from; index <= to; ++index) {
     scan.Seek(index);
@@ -375,7 +376,7 @@ Result<std::vector<std::string>> RocksStore::QuarantinedFrames(const std::string
                                                                uint64_t from,
                                                                size_t bytes_max) const {
   const Msg name = Msg("quarantine {} of log {}", {id, log});
-  const View view(*db_);
+  const DatabaseView view(*db_);
   const std::string key = keys::WithNumber(keys::QuarantineInfoPrefix(log), id);
   ASSIGN_OR_RETURN(const auto value, view.Get(Family::kMeta, key));
   if (!value) return Status(Code::kNotFound, Msg("no {}", {name}));

@@ -35,7 +35,7 @@
 namespace kembar {
 
 // The hint of every kCorrupt from here. A store does not know whether another site has a copy.
-inline constexpr Words kDamageHint(
+inline constexpr MsgPattern kDamageHint(
     "keep this directory, because it may be the last copy; see \"A disk with errors\" in the "
     "runbook");
 inline Status DamagedLog(Msg what) {
@@ -60,8 +60,8 @@ struct RocksOptions {
 class RocksDatabase;
 struct RocksDatabaseOptions;
 class IndexWriter;
-class Rescue;
-class View;
+class DatabaseRescue;
+class DatabaseView;
 
 class RocksStore final : public Store, public SummaryStore {
  public:
@@ -132,16 +132,16 @@ class RocksStore final : public Store, public SummaryStore {
   // These deal with damage (record_repair.cc). Any thread may call them, also during a Write.
 
   // They look after the files of the log and of its index.
-  Rescue& log_files() const { return *log_files_; }
-  Rescue& index_files() const { return *index_files_; }
+  DatabaseRescue& log_files() const { return *log_files_; }
+  DatabaseRescue& index_files() const { return *index_files_; }
   // Some of the records that readers could not read since the last call, by log.
   std::map<std::string, std::set<uint64_t>> TakeUnreadable();
   // Writes these records again, durably. kPrecondition: the log has another root after them.
-  Status Mend(const LogWrite& write) EXCLUDES(writing_);
+  Status RepairRecords(const LogWrite& write) EXCLUDES(writing_);
   // The records that could not be read when they were indexed: the first and last of each range.
   Result<std::map<uint64_t, uint64_t>> Unindexed(const std::string& log) const;
   // Indexes those of them that can be read now.
-  Status IndexMended(const std::string& log) EXCLUDES(writing_);
+  Status IndexRepaired(const std::string& log) EXCLUDES(writing_);
   // Indexes the logs that Open has left, or all if the index has lost entries. Those that lack the
   // fewest records come first. kCancelled: `go_on` returned false, and the next call goes on from
   // there. One thread at a time may call this.
@@ -177,8 +177,9 @@ class RocksStore final : public Store, public SummaryStore {
   Status VisitStoredItems(const std::string& log, const ItemRange& range,
                           const ItemVisitor& each) const;
   Status OpenLog(const RocksDatabaseOptions& options);
-  Status RecoverEnd(const View& view, const std::string& log, Recovered* out) const;
-  merkle::NodeReader Tree(const View& view, const std::string& log, uint64_t last_index) const;
+  Status RecoverEnd(const DatabaseView& view, const std::string& log, Recovered* out) const;
+  merkle::NodeReader Tree(const DatabaseView& view, const std::string& log,
+                          uint64_t last_index) const;
   // Returns `status`, and remembers the record if it is damaged.
   Status Met(const std::string& log, uint64_t index, Status status) const;
   Result<Positions> LastPositions(const std::string& log) const;
@@ -187,7 +188,7 @@ class RocksStore final : public Store, public SummaryStore {
   size_t quarantine_chunk_bytes_ = 0;
   std::unique_ptr<RocksDatabase> db_;
   std::unique_ptr<IndexWriter> index_;
-  std::unique_ptr<Rescue> log_files_, index_files_;
+  std::unique_ptr<DatabaseRescue> log_files_, index_files_;
   std::unique_ptr<LostEnds> lost_ends_;
   std::string node_uuid_;
   int64_t created_us_ = 0;

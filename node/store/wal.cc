@@ -87,7 +87,7 @@ class Scanner {
   void Block(std::string_view block) {
     size_t at = 0;
     while (!damaged_ && at < block.size()) at = Step(block, at);
-    if (damaged_) LookBehind(block, at);
+    if (damaged_) ScanBehind(block, at);
     offset_ += block.size();
   }
 
@@ -137,7 +137,7 @@ class Scanner {
   }
 
   // Searches the data after the damage for the beginning of another write.
-  void LookBehind(std::string_view block, size_t from) {
+  void ScanBehind(std::string_view block, size_t from) {
     zeros_ = zeros_ && AllZero(block.substr(from));
     for (size_t at = from; at < block.size() && !follows_ && !zeros_; ++at) {
       Piece piece = ParsePiece(block.substr(at));

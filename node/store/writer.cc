@@ -41,7 +41,8 @@ class RocksStore::WriteGroup {
     }
     if (write.truncate || write.batch != nullptr) {
       if (!store_->ends_.contains(log)) {
-        ASSIGN_OR_RETURN(store_->ends_[log], ReadEnd(View(*db_), Family::kMeta, keys::EndKey(log)));
+        ASSIGN_OR_RETURN(store_->ends_[log],
+                         ReadEnd(DatabaseView(*db_), Family::kMeta, keys::EndKey(log)));
       }
       LogEnd* const end = &store_->ends_[log];
       const bool is_first = changed_.insert(log).second;
@@ -114,7 +115,7 @@ class RocksStore::WriteGroup {
     CHECK_MSG(after <= last, "a truncation keeps records that are there");
     if (after == last) return {};
     ++store_->cuts_;
-    const View view(*db_);
+    const DatabaseView view(*db_);
     // Before anything is removed, this checks that the remaining history is whole.
     ASSIGN_OR_RETURN(const Digest root, merkle::RootAt(after, store_->Tree(view, log, last)));
     ASSIGN_OR_RETURN(const std::vector<QuarantineInfo> earlier, store_->Quarantines(log));
@@ -140,7 +141,7 @@ class RocksStore::WriteGroup {
   // The records are copied first, in pieces, under an id that nothing refers to yet. The batch that
   // removes them also makes the id known. If the node crashes in between, nobody sees the copies,
   // and the next truncation overwrites them.
-  Status Quarantine(const View& view, const std::string& log, const QuarantineInfo& info) {
+  Status Quarantine(const DatabaseView& view, const std::string& log, const QuarantineInfo& info) {
     rocksdb::WriteBatch copies;
     LogScan scan(view, log);
     for (uint64_t index = info.first_index; index <= info.last_index; ++index) {

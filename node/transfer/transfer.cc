@@ -14,22 +14,22 @@ CurlHandle NewCurlHandle() {
   return {kStarted == CURLE_OK ? curl_easy_init() : nullptr, curl_easy_cleanup};
 }
 
-Transfer::Transfer(const std::string& url, const char* protocols, CURL* kept)
+CurlTransfer::CurlTransfer(const std::string& url, const char* protocols, CURL* kept)
     : own_(kept == nullptr ? NewCurlHandle() : CurlHandle(nullptr, curl_easy_cleanup)),
       handle_(kept == nullptr ? own_.get() : kept) {
   Set(CURLOPT_URL, url.c_str());
   Set(CURLOPT_PROTOCOLS_STR, protocols);
   Set(CURLOPT_NOSIGNAL, 1L);
   Set(CURLOPT_ERRORBUFFER, error_.data());
-  Set(CURLOPT_WRITEFUNCTION, &Transfer::Receive);
+  Set(CURLOPT_WRITEFUNCTION, &CurlTransfer::Receive);
   Set(CURLOPT_WRITEDATA, this);
 }
 
-Transfer::~Transfer() {
+CurlTransfer::~CurlTransfer() {
   if (!own_ && handle_ != nullptr) curl_easy_reset(handle_);
 }
 
-void Transfer::SetList(CURLoption option, const std::vector<std::string>& texts) {
+void CurlTransfer::SetList(CURLoption option, const std::vector<std::string>& texts) {
   for (const std::string& text : texts) {
     curl_slist* const head = curl_slist_append(list_.get(), text.c_str());
     if (head == nullptr) code_ = CURLE_OUT_OF_MEMORY;
@@ -39,20 +39,20 @@ void Transfer::SetList(CURLoption option, const std::vector<std::string>& texts)
 }
 
 // The paths that are built into the portable package's libcurl are Debian's.
-void Transfer::Trust(std::string file) {
+void CurlTransfer::Trust(std::string file) {
   if (!file.empty()) Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   const char* const chosen = std::getenv("SSL_CERT_FILE");
-  if (file.empty()) file = chosen != nullptr ? chosen : HostSystem().PublicAuthorities();
+  if (file.empty()) file = chosen != nullptr ? chosen : HostSystem().SystemCaFile();
   if (!file.empty()) Set(CURLOPT_CAINFO, file.c_str());
 }
 
-void Transfer::KeepAnswer(std::string* body, size_t bytes_max) {
+void CurlTransfer::KeepAnswer(std::string* body, size_t bytes_max) {
   body_ = body;
   body_bytes_max_ = bytes_max;
 }
 
-size_t Transfer::Receive(char* data, size_t size, size_t count, void* transfer) {
-  Transfer& self = *static_cast<Transfer*>(transfer);
+size_t CurlTransfer::Receive(char* data, size_t size, size_t count, void* transfer) {
+  CurlTransfer& self = *static_cast<CurlTransfer*>(transfer);
   if (self.body_ == nullptr) return size * count;
   std::string& body = *self.body_;
   curl_off_t announced = 0;
@@ -66,19 +66,21 @@ size_t Transfer::Receive(char* data, size_t size, size_t count, void* transfer) 
   return size * count;
 }
 
-CURLcode Transfer::Run() { return code_ == CURLE_OK ? code_ = curl_easy_perform(handle_) : code_; }
+CURLcode CurlTransfer::Run() {
+  return code_ == CURLE_OK ? code_ = curl_easy_perform(handle_) : code_;
+}
 
-std::string Transfer::Failure() const {
+std::string CurlTransfer::Failure() const {
   return PlainLine(error_.front() != '\0' ? error_.data() : curl_easy_strerror(code_));
 }
 
-long Transfer::StatusCode() const {
+long CurlTransfer::StatusCode() const {
   long answer = 0;
   curl_easy_getinfo(handle_, CURLINFO_RESPONSE_CODE, &answer);
   return answer;
 }
 
-std::string Transfer::Header(const char* name) const {
+std::string CurlTransfer::Header(const char* name) const {
   curl_header* header = nullptr;
   const bool found = curl_easy_header(handle_, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK;
   return found ? header->value : "";

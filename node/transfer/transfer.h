@@ -20,15 +20,15 @@ namespace kembar {
 using CurlHandle = std::unique_ptr<CURL, void (*)(CURL*)>;
 CurlHandle NewCurlHandle();
 
-class Transfer {
+class CurlTransfer {
  public:
   // `protocols` are those that the address may have, such as "http,https". `kept` must outlive the
   // transfer; null: it gets a handle of its own. The answer is thrown away, unless somebody asks
   // for it.
-  Transfer(const std::string& url, const char* protocols, CURL* kept = nullptr);
-  ~Transfer();
-  Transfer(const Transfer&) = delete;
-  Transfer& operator=(const Transfer&) = delete;
+  CurlTransfer(const std::string& url, const char* protocols, CURL* kept = nullptr);
+  ~CurlTransfer();
+  CurlTransfer(const CurlTransfer&) = delete;
+  CurlTransfer& operator=(const CurlTransfer&) = delete;
 
   template <class Value>
   void Set(CURLoption option, Value value) {

@@ -63,21 +63,22 @@ bool NamesOneOfFiles(const Record& record, const std::set<std::string>& files) {
 // An application may commit a row just before it stores the file. Then the recovery point passes
 // that row, and waits for the file. Returns the record before the transaction that names one of the
 // `awaited` files, or else `at_point`.
-Result<uint64_t> BeforeRowsOfAwaited(const Store& store, const std::string& log, uint64_t at_moment,
-                                     int64_t moment_us, const std::set<std::string>& awaited) {
+Result<uint64_t> BeforeRowsOfAwaited(const Store& store, const std::string& log, uint64_t at_point,
+                                     int64_t recovery_point_us,
+                                     const std::set<std::string>& awaited) {
   constexpr uint64_t kAwaitedReadsMax = 2'000;
-  if (awaited.empty()) return at_moment;
+  if (awaited.empty()) return at_point;
   bool named = false;
-  uint64_t index = at_moment;
-  for (; index > 0 && at_moment - index < kAwaitedReadsMax; --index) {
+  uint64_t index = at_point;
+  for (; index > 0 && at_point - index < kAwaitedReadsMax; --index) {
     const Result<Record> record = ReadRecord(store, log, index);
     if (record.status().code() == Code::kCorrupt) break;  // that is an alarm of its own
     RETURN_IF_ERROR(record.status());
-    if (RecordTime(*record) < moment_us - kOtherHalfWithinUs) break;
+    if (RecordTime(*record) < recovery_point_us - kOtherHalfWithinUs) break;
     if (named && record->item.starts_with(kTransactionPrefix)) break;
     named = named || NamesOneOfFiles(*record, awaited);
   }
-  return named ? index : at_moment;
+  return named ? index : at_point;
 }
 
 }  // namespace
@@ -97,7 +98,8 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
     RETURN_IF_ERROR(last.status());
     now_us = RecordTime(*last);
   }
-  int64_t moment_us = INT64_MAX;  // by the primary's clock, which also gives rows their times
+  int64_t recovery_point_us =
+      INT64_MAX;  // by the primary's clock, which also gives rows their times
   std::set<std::string> awaited;
   for (const auto& [source, index] : reports) {
     const Result<Record> record = ReadRecord(store, log, index);
@@ -106,17 +108,18 @@ Result<uint64_t> ArrivingAfter(const Store& store, const std::string& log, uint6
     const std::optional<CaptureReport> report = ReportOfLivingCapture(*record, now_us);
     if (!report) return kNothingArrives;
     const bool is_synced = report->until_us != 0;
-    moment_us = std::min(moment_us, is_synced ? RecoveryPointIn(*report, RecordTime(*record)) : 0);
+    recovery_point_us =
+        std::min(recovery_point_us, is_synced ? RecoveryPointIn(*report, RecordTime(*record)) : 0);
     if (!report->waits_for.empty()) awaited.insert(DocumentItem(report->waits_for));
   }
-  ASSIGN_OR_RETURN(uint64_t at_moment, IndexAtTime(store, log, as_of, moment_us));
-  ASSIGN_OR_RETURN(at_moment, BeforeRowsOfAwaited(store, log, at_moment, moment_us, awaited));
+  ASSIGN_OR_RETURN(uint64_t at_point, IndexAtTime(store, log, as_of, recovery_point_us));
+  ASSIGN_OR_RETURN(at_point, BeforeRowsOfAwaited(store, log, at_point, recovery_point_us, awaited));
   for (const EpochEntry& entry : status.history.entries()) {
     if (SamePrimary(entry.epoch, status.history.LastEpoch())) {
-      return std::max(at_moment, entry.first_index - 1);  // that record is no row
+      return std::max(at_point, entry.first_index - 1);  // that record is no row
     }
   }
-  return at_moment;
+  return at_point;
 }
 
 Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& log,
@@ -128,7 +131,7 @@ Result<PackageNames> PackagesWithoutRows(const Store& store, const std::string& 
     const Result<Record> record = ReadRecord(store, log, index);
     if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
     RETURN_IF_ERROR(record.status());
-    const Doubt doubt = DecodeCaptureReport(record->payload).value_or(CaptureReport{}).doubt;
+    const SourceDoubt doubt = DecodeCaptureReport(record->payload).value_or(CaptureReport{}).doubt;
     names.insert(doubt.packages.begin(), doubt.packages.end());
   }
   return names;

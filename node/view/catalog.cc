@@ -31,59 +31,61 @@ Status PackagesAreBeingRead(const std::string& log) {
 
 }  // namespace
 
-Result<LogReadContext> Catalog::Sight(const std::string& log) const {
+Result<LogReadContext> PackageCatalog::ReadContext(const std::string& log) const {
   ASSIGN_OR_RETURN(auto statuses, engine_->ReadStatus(log));
-  return Sight(log, statuses[log]);
+  return ReadContext(log, statuses[log]);
 }
 
-LogReadContext Catalog::Sight(const std::string& log, const ReplicaStatus& status) const {
-  LogReadContext sight{.store = engine_->store(),
-                       .scope = {.log = log,
-                                 .as_of = status.commit_index,
-                                 .others = OtherSitesOf(status, ledgers_->Others(log)),
-                                 .documents = ledgers_->Documents(log)},
-                       .node = node_,
-                       .certified = certified_,
-                       .summaries = summaries_};
+LogReadContext PackageCatalog::ReadContext(const std::string& log,
+                                           const ReplicaStatus& status) const {
+  LogReadContext context{.store = engine_->store(),
+                         .scope = {.log = log,
+                                   .as_of = status.commit_index,
+                                   .others = OtherSitesOf(status, ledgers_->HoldingsOfPeers(log)),
+                                   .documents = ledgers_->Documents(log)},
+                         .node = node_,
+                         .certified = certified_,
+                         .summaries = summaries_};
   const Result<uint64_t> after =
-      ArrivingAfter(*sight.store, log, status.commit_index, status, WallUs());
+      ArrivingAfter(*context.store, log, status.commit_index, status, WallUs());
   if (after.ok()) {
-    sight.scope.arriving_after = *after;
+    context.scope.arriving_after = *after;
   } else {
     LogWarning("arrivals_unknown log={} error=\"{}\"", log, after.status().ToString());
   }
-  Result<PackageNames> doubted = PackagesWithoutRows(*sight.store, log, status.commit_index);
+  Result<PackageNames> doubted = PackagesWithoutRows(*context.store, log, status.commit_index);
   if (doubted.ok()) {
-    sight.scope.without_rows = *std::move(doubted);
+    context.scope.without_rows = *std::move(doubted);
   } else {
     LogWarning("doubts_unknown log={} error=\"{}\"", log, doubted.status().ToString());
   }
-  sight.scope.waiting = WaitingPackages(*sight.store, log, status, WallUs());
-  if (status.role == Role::kMirror) sight.others = {status.primary};
+  context.scope.waiting = WaitingPackages(*context.store, log, status, WallUs());
+  if (status.role == Role::kMirror) context.others = {status.primary};
   for (const PeerStatus& peer : status.peers) {
-    if (peer.member && status.role != Role::kMirror) sight.others.push_back(peer.name);
+    if (peer.member && status.role != Role::kMirror) context.others.push_back(peer.name);
   }
-  return sight;
+  return context;
 }
 
-Result<SharedTenders> Catalog::Current(const LogReadContext& sight, const PageSettings& settings,
-                                       int64_t wait_ms) const {
-  const bool may_pass = sight.scope.as_of <= kSmallLogRecords || wait_ms >= kPatientWaitMs;
+Result<SharedTenders> PackageCatalog::Current(const LogReadContext& context,
+                                              const PageSettings& settings, int64_t wait_ms) const {
+  const bool may_pass = context.scope.as_of <= kSmallLogRecords || wait_ms >= kPatientWaitMs;
   const auto go_on = [&, until_ms = MonoMs() + wait_ms] {
     return !stopping_ && (may_pass || MonoMs() < until_ms);
   };
-  Result<std::optional<std::vector<TenderInfo>>> stored = StoredTenders(sight, settings, go_on);
+  Result<std::optional<std::vector<TenderInfo>>> stored = StoredTenders(context, settings, go_on);
   if (stored.status().code() == Code::kCancelled && !stopping_) {
-    return PackagesAreBeingRead(sight.scope.log);
+    return PackagesAreBeingRead(context.scope.log);
   }
   RETURN_IF_ERROR(stored.status());
   if (*stored) return WithoutRegrouped(**std::move(stored));
-  if (!may_pass) return PackagesAreBeingRead(sight.scope.log);
-  ASSIGN_OR_RETURN(std::vector<TenderInfo> tenders, ReadTenders(sight, settings, go_on));
+  if (!may_pass) return PackagesAreBeingRead(context.scope.log);
+  ASSIGN_OR_RETURN(std::vector<TenderInfo> tenders, ReadTenders(context, settings, go_on));
   return WithoutRegrouped(std::move(tenders));
 }
 
-Result<SharedTenders> Catalog::Earlier(const std::string& log, uint64_t as_of, int64_t wait_ms) {
+Result<SharedTenders> PackageCatalog::Earlier(const std::string& log, uint64_t as_of,
+                                              int64_t wait_ms) {
   const auto until = std::chrono::steady_clock::now() + std::chrono::milliseconds(wait_ms);
   const Key key(log, as_of);
   MutexLock lock(&mutex_);
@@ -107,7 +109,7 @@ Result<SharedTenders> Catalog::Earlier(const std::string& log, uint64_t as_of, i
   return PackagesAreBeingRead(log);
 }
 
-void Catalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
+void PackageCatalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
   MutexLock lock(&mutex_);
   ++entry->begun;
   lock.Unlock();
@@ -119,21 +121,21 @@ void Catalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
   entry->ended_ms = MonoMs();
   entry->took_ms = entry->ended_ms - begin_ms;
   ++entry->ended;
-  MakeRoom();
+  EvictLists();
   ended_.NotifyAll();
 }
 
-Result<SharedTenders> Catalog::ReadList(const Key& key) const {
-  ASSIGN_OR_RETURN(LogReadContext sight, Sight(key.first));
+Result<SharedTenders> PackageCatalog::ReadList(const Key& key) const {
+  ASSIGN_OR_RETURN(LogReadContext context, ReadContext(key.first));
   // The settings of today also say how the records of an earlier state are read.
-  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
-  sight.scope.as_of = std::min(sight.scope.as_of, key.second);
-  sight.scope.arriving_after = UINT64_MAX;
-  sight.scope.waiting.clear();
-  return Current(sight, settings, kPatientWaitMs);
+  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context));
+  context.scope.as_of = std::min(context.scope.as_of, key.second);
+  context.scope.arriving_after = UINT64_MAX;
+  context.scope.waiting.clear();
+  return Current(context, settings, kPatientWaitMs);
 }
 
-void Catalog::MakeRoom() {
+void PackageCatalog::EvictLists() {
   std::multimap<int64_t, Key, std::greater<>> by_use;
   for (const auto& [key, entry] : entries_) {
     if (entry->asked == entry->ended) by_use.emplace(entry->used_ms, key);
@@ -145,7 +147,7 @@ void Catalog::MakeRoom() {
   }
 }
 
-void Catalog::Stop() {
+void PackageCatalog::Stop() {
   {
     const MutexLock lock(&mutex_);
     stopping_ = true;

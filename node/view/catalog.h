@@ -28,27 +28,27 @@ namespace kembar {
 
 using SharedTenders = std::shared_ptr<const std::vector<TenderInfo>>;
 
-class Catalog {
+class PackageCatalog {
  public:
   // The engine, the ledgers and the summaries must outlive this object. For the last two arguments,
   // see LogReadContext.
-  Catalog(std::string node, Engine* engine, const Ledgers* ledgers, bool certified,
-          SummaryStore* summaries)
+  PackageCatalog(std::string node, Engine* engine, const DocumentLedgers* ledgers, bool certified,
+                 SummaryStore* summaries)
       : node_(std::move(node)),
         engine_(engine),
         ledgers_(ledgers),
         certified_(certified),
         summaries_(summaries) {}
-  ~Catalog() { Stop(); }
+  ~PackageCatalog() { Stop(); }
 
   // The log with all records that are committed here.
-  Result<LogReadContext> Sight(const std::string& log) const;
-  LogReadContext Sight(const std::string& log, const ReplicaStatus& status) const;
+  Result<LogReadContext> ReadContext(const std::string& log) const;
+  LogReadContext ReadContext(const std::string& log, const ReplicaStatus& status) const;
   std::vector<std::string> Logs() const { return engine_->Logs(); }
 
   // Both leave out the packages that the mapping has regrouped.
   // The list of exactly this context. kTimeout: the summaries are being built.
-  Result<SharedTenders> Current(const LogReadContext& sight, const PageSettings& settings,
+  Result<SharedTenders> Current(const LogReadContext& context, const PageSettings& settings,
                                 int64_t wait_ms) const;
   // The list up to this record. kTimeout: there is none yet, but it is being read.
   Result<SharedTenders> Earlier(const std::string& log, uint64_t as_of, int64_t wait_ms);
@@ -66,11 +66,11 @@ class Catalog {
   };
   void Read(const Key& key, const std::shared_ptr<Entry>& entry);
   Result<SharedTenders> ReadList(const Key& key) const;
-  void MakeRoom() REQUIRES(mutex_);
+  void EvictLists() REQUIRES(mutex_);
 
   const std::string node_;
   Engine* const engine_;
-  const Ledgers* const ledgers_;
+  const DocumentLedgers* const ledgers_;
   const bool certified_;
   SummaryStore* const summaries_;
   std::atomic<bool> stopping_{false};

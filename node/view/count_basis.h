@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "replicator/content/first_copies.h"
+#include "replicator/content/initial_syncs.h"
 #include "replicator/content/inventory.h"
 #include "replicator/log/record.h"
 

@@ -18,27 +18,27 @@ constexpr uint64_t kFollowedAtOnce = 2'000;  // records
 
 }  // namespace
 
-void Follower::Start() {
+void CommitFollower::Start() {
   thread_.After(std::chrono::milliseconds(0), [this] { Run(); });
 }
 
-void Follower::Stop() {
+void CommitFollower::Stop() {
   thread_.Stop();
   if (removing_.valid()) removing_.wait();
 }
 
-Status Follower::status(const std::string& log) const {
+Status CommitFollower::status(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto failed = failed_.find(log);
   return failed == failed_.end() ? Status() : failed->second;
 }
 
-void Follower::Reread(const std::string& log) {
+void CommitFollower::Reread(const std::string& log) {
   const MutexLock lock(&mutex_);
   reread_.insert(log);
 }
 
-void Follower::Run() {
+void CommitFollower::Run() {
   bool more = false;
   std::map<std::string, Status> failed;
   const auto fail = [&](const std::string& log, const Status& why) {
@@ -76,7 +76,7 @@ void Follower::Run() {
 
 // This thread gives no more records of removed logs to the folds: the engine does not list these
 // logs, and they cannot be created again yet. Returns the error of the last attempt.
-Status Follower::BeginRemovals() {
+Status CommitFollower::BeginRemovals() {
   // This must come before the list is read. A list that is older than the end of the last attempt
   // could name a log that has been created again since.
   if (removing_.valid() &&
@@ -90,12 +90,12 @@ Status Follower::BeginRemovals() {
     catch_up_priorities_.erase(log);
   }
   if (!removing_.valid()) {
-    removing_ = std::async(std::launch::async, &Follower::FinishRemovals, this, removed);
+    removing_ = std::async(std::launch::async, &CommitFollower::FinishRemovals, this, removed);
   }
   return removal_;
 }
 
-Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
+Status CommitFollower::FinishRemovals(const std::vector<std::string>& logs) {
   for (const std::string& log : logs) {
     for (Fold* fold : folds_) RETURN_IF_ERROR(fold->Forget(log));
     RETURN_IF_ERROR(engine_->store()->FinishRemoval(log));
@@ -105,7 +105,7 @@ Status Follower::FinishRemovals(const std::vector<std::string>& logs) {
 }
 
 // Whether the folds of this log wait, because a catch-up needs the CPUs.
-bool Follower::GivesWay(const std::string& log, uint64_t commit) {
+bool CommitFollower::GivesWay(const std::string& log, uint64_t commit) {
   return catch_up_priorities_[log].IsOn(commit, MonoMs(), [&]() -> uint64_t {
     const Result<Engine::Statuses> statuses = engine_->ReadStatus(log);
     if (!statuses.ok()) return 0;  // the node stops, or the log is gone
@@ -116,7 +116,7 @@ bool Follower::GivesWay(const std::string& log, uint64_t commit) {
 }
 
 // Gives the next records of a log to the folds. Returns true if more can be read at once.
-Result<bool> Follower::Turn(const std::string& log, bool compare) {
+Result<bool> CommitFollower::Turn(const std::string& log, bool compare) {
   const uint64_t commit = engine_->CommitIndex(log);
   if (GivesWay(log, commit)) {
     due_.try_emplace(log, compare);
@@ -170,15 +170,15 @@ Result<bool> Follower::Turn(const std::string& log, bool compare) {
 }
 
 // Returns the index of the last record that the fold has applied. Rewinds it first if necessary.
-Result<uint64_t> Follower::PlaceOf(Fold* fold, const std::string& log, uint64_t commit,
-                                   bool compare) {
+Result<uint64_t> CommitFollower::PlaceOf(Fold* fold, const std::string& log, uint64_t commit,
+                                         bool compare) {
   const Applied applied = fold->applied(log);
   // After a start the commit index may be too low for a while, although the fold is right.
-  const bool mended = to_rewind_.contains({log, fold});
-  if (!mended && !compare && applied.index <= commit) return applied.index;
+  const bool repaired = to_rewind_.contains({log, fold});
+  if (!repaired && !compare && applied.index <= commit) return applied.index;
   const LogStore& store = *engine_->store();
   const Result<Digest> root = store.RootAt(log, applied.index);
-  if (!mended && root.ok() && *root == applied.root) return applied.index;
+  if (!repaired && root.ok() && *root == applied.root) return applied.index;
   // If the disk has lost that root, the fold goes back to a place where the log can be read.
   const Code code = root.status().code();
   if (!root.ok() && code != Code::kNotFound && code != Code::kCorrupt) return root.status();
@@ -188,8 +188,8 @@ Result<uint64_t> Follower::PlaceOf(Fold* fold, const std::string& log, uint64_t 
   return fold->applied(log).index;
 }
 
-Result<std::vector<SharedBatch>> Follower::Read(const std::string& log, uint64_t from,
-                                                uint64_t commit) const {
+Result<std::vector<SharedBatch>> CommitFollower::Read(const std::string& log, uint64_t from,
+                                                      uint64_t commit) const {
   const RecentBatches& recent = engine_->recent();
   std::vector<SharedBatch> batches = recent.Read(log, from, commit, options_.read_bytes);
   // Each fold walks all these records, so they should fit into the CPU's cache.

@@ -29,7 +29,7 @@
 
 namespace kembar {
 
-struct FollowerOptions {
+struct CommitFollowerOptions {
   int64_t turn_ms = 50;  // pause between two checks for committed records
   // If a log was truncated and has grown to the same length again, it looks unchanged. So its root
   // is compared this often in any case.
@@ -38,10 +38,10 @@ struct FollowerOptions {
   const Fold* needs_no_index = nullptr;  // this fold goes on while an index is being made
 };
 
-class Follower {
+class CommitFollower {
  public:
   // The engine and the folds must outlive this object.
-  Follower(Engine* engine, std::vector<Fold*> folds, FollowerOptions options = {})
+  CommitFollower(Engine* engine, std::vector<Fold*> folds, CommitFollowerOptions options = {})
       : engine_(engine), folds_(std::move(folds)), options_(options) {}
 
   void Start();
@@ -65,7 +65,7 @@ class Follower {
 
   Engine* const engine_;
   const std::vector<Fold*> folds_;
-  const FollowerOptions options_;
+  const CommitFollowerOptions options_;
   // Used by the follower's thread only.
   std::map<std::string, bool> due_;  // logs for the next turn; true: their roots are compared, too
   uint64_t seen_ = 0;                // the cursor for LogsSince

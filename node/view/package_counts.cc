@@ -185,14 +185,16 @@ std::set<std::string> PackageCounter::Uncounted() const {
 
 CountInputs PackageCounter::InputsOf(const std::string& name, const ReplicaStatus& status,
                                      uint64_t as_of, const CountMarks& marks) const {
-  return {.scope = {.log = name,
-                    .as_of = as_of,
-                    .others = OtherSitesOf(status, options_.told ? options_.told(name) : Told()),
-                    .documents = options_.documents ? options_.documents(name) : DocumentsHere(),
-                    .mark_lacks = true},
-          .marks = marks,
-          .commit_index = status.commit_index,
-          .catches_up = status.role == Role::kMirror && status.state == LogState::kCatchingUp};
+  return {
+      .scope = {.log = name,
+                .as_of = as_of,
+                .others = OtherSitesOf(
+                    status, options_.peer_holdings ? options_.peer_holdings(name) : PeerHoldings()),
+                .documents = options_.documents ? options_.documents(name) : DocumentsHere(),
+                .mark_lacks = true},
+      .marks = marks,
+      .commit_index = status.commit_index,
+      .catches_up = status.role == Role::kMirror && status.state == LogState::kCatchingUp};
 }
 
 std::optional<PackageCounter::Reviewed> PackageCounter::Review(const std::string& name,

@@ -33,7 +33,7 @@ namespace kembar {
 struct PackageCounterOptions {
   // What the ledgers here and those of other nodes say about a log's documents; may be empty.
   std::function<DocumentsHere(const std::string& log)> documents;
-  std::function<Told(const std::string& log)> told;
+  std::function<PeerHoldings(const std::string& log)> peer_holdings;
   bool certified = false;         // see LogReadContext
   int64_t pause_ms = 1'000;       // how often each log is checked for changes
   int64_t pause_factor = 50;      // see CountSchedulerOptions

@@ -18,8 +18,8 @@ constexpr int64_t kUsualDelayMaxUs = kCaptureStoppedMs * 1'000;
 // shorter than the threshold. It skips none of the newest ones.
 constexpr size_t kReportsNeverSkipped = 3'000;
 
-bool IsDoubted(const Doubt& doubt) {
-  return doubt.level == Doubt::Level::kAlarm || doubt.ended_us != 0;
+bool IsDoubted(const SourceDoubt& doubt) {
+  return doubt.level == SourceDoubt::Level::kAlarm || doubt.ended_us != 0;
 }
 
 }  // namespace
@@ -33,8 +33,10 @@ RecordingState RecordingStateOf(const PartProof& capture) {
 }
 
 // The newest report up to `as_of`. A damaged one proves nothing, and has an alarm of its own.
-Result<Recording::Progress> Recording::ReadProgress(const Store& store, const std::string& log,
-                                                    const std::string& source, uint64_t as_of) {
+Result<RecordingHistory::Progress> RecordingHistory::ReadProgress(const Store& store,
+                                                                  const std::string& log,
+                                                                  const std::string& source,
+                                                                  uint64_t as_of) {
   for (;;) {
     ASSIGN_OR_RETURN(const uint64_t index, NewestReportOf(store, log, source, as_of));
     if (index == 0) return Progress{};
@@ -60,8 +62,8 @@ Result<Recording::Progress> Recording::ReadProgress(const Store& store, const st
   }
 }
 
-Result<RecordingDelay> Recording::DelayNow(const Store& store, const std::string& log,
-                                           const SourceSeen& source) {
+Result<RecordingDelay> RecordingHistory::DelayNow(const Store& store, const std::string& log,
+                                                  const SourceSeen& source) {
   const MutexLock lock(&mutex_);
   auto& [newest, backlog_us] = watched_[{log, source.source}];
   if (newest.index != source.index || newest.time_us != source.time_us) {
@@ -75,7 +77,7 @@ Result<RecordingDelay> Recording::DelayNow(const Store& store, const std::string
 
 // Walks back through the reports of one capture. It skips those between two reports that prove
 // that nothing has happened in between.
-class Recording::Search {
+class RecordingHistory::Search {
  public:
   Search(const Store& store, const std::string& log, const GapQuery& query)
       : store_(store), log_(log), query_(query) {}
@@ -162,9 +164,10 @@ class Recording::Search {
   Progress next_;  // the earliest report that the walk has passed
 };
 
-Result<std::optional<RecordingGap>> Recording::LatestGap(const Store& store, const std::string& log,
-                                                         const LogFacts& facts,
-                                                         const GapQuery& query) {
+Result<std::optional<RecordingGap>> RecordingHistory::LatestGap(const Store& store,
+                                                                const std::string& log,
+                                                                const LogFacts& facts,
+                                                                const GapQuery& query) {
   ASSIGN_OR_RETURN(Progress end, ReadProgress(store, log, query.source, facts.commit_index));
   if (end.index == 0) return std::optional<RecordingGap>();
   const auto capture = std::ranges::find(facts.proof.captures, query.source, &PartProof::name);

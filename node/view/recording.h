@@ -47,7 +47,7 @@ struct GapQuery {
 };
 
 // Remembers what it has read, so that a repeated question costs only the new reports.
-class Recording {
+class RecordingHistory {
  public:
   Result<RecordingDelay> DelayNow(const Store& store, const std::string& log,
                                   const SourceSeen& source);

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kRefusedAgentsMax = 16;
 constexpr size_t kRefusalBytesMax = size_t{8} << 10;
 
-bool TellsOfRefusals(std::string_view item) {
+bool ReportsRefusals(std::string_view item) {
   return item.starts_with(kRefusedPrefix) || !SourceOfWriterItem(item, WriterItem::kClaim).empty();
 }
 
@@ -67,7 +67,7 @@ Status RefusedWriters::Apply(const std::string& log, std::span<const RecordView>
   const MutexLock lock(&mutex_);
   Log& state = logs_[log];
   for (const RecordView& view : records) {
-    if (view.index != 0 && view.package == kNoPackage && TellsOfRefusals(view.item) &&
+    if (view.index != 0 && view.package == kNoPackage && ReportsRefusals(view.item) &&
         IsItem(view.kind) && !IsIgnored(view)) {
       Take(ToRecord(view), &state);
     }
@@ -85,7 +85,7 @@ Status RefusedWriters::Rewind(const std::string& log, const Applied& committed) 
   // A damaged record is left out. An agent that still runs writes the next one soon.
   std::vector<uint64_t> newest;
   RETURN_IF_ERROR(ForEachVersion(*store_, log, query, [&newest](const ItemVersion& version) {
-    if (version.kind == RecordKind::kPut && TellsOfRefusals(version.item))
+    if (version.kind == RecordKind::kPut && ReportsRefusals(version.item))
       newest.push_back(version.index);
     return true;
   }));

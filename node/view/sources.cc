@@ -75,7 +75,7 @@ Drill DrillOf(const Record& record) {
 
 // Takes the size of the alarms from `bytes_left`. If they do not fit, only the worst one stays, and
 // that without its details.
-void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
+void FitAlarms(std::vector<Alarm>* alarms, size_t* bytes_left) {
   constexpr size_t kEntryBytes = 16, kAlarmBytes = 256, kShortValueBytes = 100;
   size_t bytes = 0;
   for (const Alarm& alarm : *alarms) {
@@ -83,8 +83,8 @@ void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
     for (const std::string& value : alarm.values) bytes += kEntryBytes + value.size();
     for (const std::string& subject : alarm.subjects) bytes += kEntryBytes + subject.size();
   }
-  if (bytes <= *room) {
-    *room -= bytes;
+  if (bytes <= *bytes_left) {
+    *bytes_left -= bytes;
     return;
   }
   Alarm worst = WorstFirst(std::move(*alarms)).front();
@@ -94,15 +94,15 @@ void FitAlarms(std::vector<Alarm>* alarms, size_t* room) {
 }
 
 void FitSources(std::vector<SourceSeen>* sources) {
-  size_t room = kAlarmBytesOfLogMax;
-  for (SourceSeen& source : *sources) FitAlarms(&source.alarms, &room);
-  for (SourceSeen& source : *sources) FitAlarms(&source.notes, &room);
+  size_t bytes_left = kAlarmBytesOfLogMax;
+  for (SourceSeen& source : *sources) FitAlarms(&source.alarms, &bytes_left);
+  for (SourceSeen& source : *sources) FitAlarms(&source.notes, &bytes_left);
 }
 
 // The drill that counts at record `as_of`. `book` has those up to record `known`.
-Result<Drill> CountingDrillAt(const Store& store, const std::string& log, DrillBook book,
-                              uint64_t known, uint64_t as_of) {
-  if (as_of <= known) return book.counting();
+Result<Drill> CountingDrillAt(const Store& store, const std::string& log,
+                              DrillSelector takeover_history, uint64_t known, uint64_t as_of) {
+  if (as_of <= known) return takeover_history.counting();
   std::set<uint64_t> records;
   const ItemRange range{
       .package = kNoPackage, .item_prefix = kDrillPrefix, .as_of = as_of, .brief = true};
@@ -115,9 +115,9 @@ Result<Drill> CountingDrillAt(const Store& store, const std::string& log, DrillB
     const Result<Record> record = ReadRecord(store, log, index);
     if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
     RETURN_IF_ERROR(record.status());
-    book.Take(DrillOf(*record));
+    takeover_history.Take(DrillOf(*record));
   }
-  return book.counting();
+  return takeover_history.counting();
 }
 
 // Without the readiness of sites that were removed.
@@ -143,7 +143,7 @@ void TakeExclusions(const Record& record, std::map<std::string, Alarm>* notes) {
   if (auto note = ExclusionNote(record.payload, source)) (*notes)[source] = *std::move(note);
 }
 
-std::string HomeOf(std::string_view first_payload) {
+std::string OriginalSiteOf(std::string_view first_payload) {
   const Result<ControlState> control = DecodeControl(first_payload);
   return control.ok() ? control->primary : "";
 }
@@ -184,15 +184,15 @@ std::vector<Alarm> WorstFew(std::vector<Alarm> alarms) {
 }  // namespace
 
 // A quarantine has a warning of its own.
-void Sources::TakeTakeover(const Record& record, Log* state) {
-  TakeoverBook book;
-  book.Take(record.item, record.payload, RecordTime(record), record.source);
-  for (const auto& [item, find] : book.finds) {
+void SourceTracker::TakeTakeover(const Record& record, Log* state) {
+  TakeoverHistory takeover_history;
+  takeover_history.Take(record.item, record.payload, RecordTime(record), record.source);
+  for (const auto& [item, find] : takeover_history.finds) {
     state->late.erase(item);
     if (find.source != kQuarantineFind && find.Amount() > 0 && state->late.size() < kCapturesMax)
       state->late[item] = {Shortened(find.site), find.Amount(), find.of_clone};
   }
-  for (const auto& [number, takeover] : book.takeovers) {
+  for (const auto& [number, takeover] : takeover_history.takeovers) {
     if (number >= state->last_takeover.stopped_at) {
       state->last_takeover = {number, Shortened(takeover.site), "", takeover.as_of};
       state->last_takeover.good_files = takeover.good_files;
@@ -200,7 +200,7 @@ void Sources::TakeTakeover(const Record& record, Log* state) {
   }
 }
 
-void Sources::TakeCarried(const Record& record, Log* state) {
+void SourceTracker::TakeCarried(const Record& record, Log* state) {
   for (const auto& [name, report] : DecodeCarriedReports(record.item, record.payload)) {
     const auto known = state->sources.find(name);
     if (known == state->sources.end()) continue;
@@ -213,7 +213,7 @@ void Sources::TakeCarried(const Record& record, Log* state) {
   }
 }
 
-void Sources::TakeStandby(const Record& record, Log* state) {
+void SourceTracker::TakeStandby(const Record& record, Log* state) {
   if (record.item.starts_with(kRetiredPrefix)) {
     state->standbys.erase(record.item.substr(sizeof kRetiredPrefix - 1));
     return;
@@ -224,31 +224,31 @@ void Sources::TakeStandby(const Record& record, Log* state) {
     const auto last_heard = [](const auto& one) { return one.second.index; };
     state->standbys.erase(std::ranges::min_element(state->standbys, {}, last_heard));
   }
-  StandbyHeartbeat said =
+  StandbyHeartbeat heartbeat =
       DecodeStandbyHeartbeat(record.payload.substr(0, kTroubleBytesMax), record.item);
   const PartProof seen{.name = record.item,
                        .time_us = RecordTime(record),
-                       .alarms = WorstFew(std::move(said.alarms))};
-  state->standbys[record.item] = {seen, record.index, said.every_s, MonoMs()};
+                       .alarms = WorstFew(std::move(heartbeat.alarms))};
+  state->standbys[record.item] = {seen, record.index, heartbeat.every_s, MonoMs()};
 }
 
 // A standby may miss two reports.
-std::vector<PartProof> Sources::StandbysOf(const Log& state) {
+std::vector<PartProof> SourceTracker::StandbysOf(const Log& state) {
   constexpr int64_t kGraceS = 15;
   std::vector<PartProof> standbys;
-  size_t room = kAlarmBytesOfLogMax;
+  size_t bytes_left = kAlarmBytesOfLogMax;
   for (const auto& [name, standby] : state.standbys) {
     const int64_t silent_ms =
         std::max((WallUs() - standby.seen.time_us) / 1'000, MonoMs() - standby.read_ms);
     standbys.emplace_back(standby.seen).fresh =
         silent_ms <= (2 * standby.every_s + kGraceS) * 1'000;
-    FitAlarms(&standbys.back().alarms, &room);
+    FitAlarms(&standbys.back().alarms, &bytes_left);
   }
   return standbys;
 }
 
-void Sources::RaiseFor(const std::string& log, const std::string& source, std::string_view trouble,
-                       int64_t for_ms) {
+void SourceTracker::RaiseFor(const std::string& log, const std::string& source,
+                             std::string_view trouble, int64_t for_ms) {
   Raised now{.until_ms = MonoMs() + std::clamp<int64_t>(for_ms, 0, kRaisedForMaxMs)};
   if (!trouble.empty()) {
     now.alarms = WorstFew(DecodeTrouble(trouble.substr(0, kTroubleBytesMax), source));
@@ -262,7 +262,7 @@ void Sources::RaiseFor(const std::string& log, const std::string& source, std::s
   raised_[log][source] = std::move(now);
 }
 
-void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
+void SourceTracker::TakeAcknowledgement(const Record& record, Log* state) const {
   const std::string key = record.item.substr(record.item.find('/', sizeof kAcknowledgedPrefix) + 1);
   const std::string institution = InstitutionOfPerson(record.source);
   if (!institution.empty()) KeepNewest(&state->people, {key, record.source}, record.index);
@@ -281,7 +281,7 @@ void Sources::TakeAcknowledgement(const Record& record, Log* state) const {
   state->accepted = std::make_shared<const AcceptedGaps>(std::move(gaps));
 }
 
-void Sources::Take(const Record& record, Log* state) const {
+void SourceTracker::Take(const Record& record, Log* state) const {
   if (record.item.starts_with(kIncidentItems)) {
     if (record.kind != RecordKind::kPut) return;
     return state->incidents.Take(record.item, record.payload, record.index, RecordTime(record),
@@ -306,8 +306,8 @@ void Sources::Take(const Record& record, Log* state) const {
     if (name.key.empty() || record.kind != RecordKind::kPut) return;
   }
   if (name.kind == ItemKind::kDrill) {
-    state->drill_book.Take(DrillOf(record));
-    state->drills.last = state->drill_book.counting();
+    state->drill_history.Take(DrillOf(record));
+    state->drills.last = state->drill_history.counting();
     return;
   }
   if (state->sources.size() >= kCapturesMax && !state->sources.contains(name.key)) {
@@ -339,7 +339,7 @@ void Sources::Take(const Record& record, Log* state) const {
   if (is_progress) TakeCarried(record, state);
 }
 
-std::vector<SourceSeen> Sources::Of(const std::string& log, StatusTime now) const {
+std::vector<SourceSeen> SourceTracker::Of(const std::string& log, StatusTime now) const {
   std::vector<SourceSeen> sources;
   MutexLock lock(&mutex_);
   const auto known = logs_.find(log);
@@ -365,7 +365,7 @@ std::vector<SourceSeen> Sources::Of(const std::string& log, StatusTime now) cons
   return sources;
 }
 
-Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now) const {
+Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTime now) const {
   facts->sources = Of(log, now);
   {
     const MutexLock lock(&mutex_);
@@ -373,7 +373,7 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
       facts->drills = DrillsOfMembers(known->second.drills, *facts);
       // The page's history reads up to the commit index, which the follower may not have reached.
       ASSIGN_OR_RETURN(facts->drills.last,
-                       CountingDrillAt(*store_, log, known->second.drill_book,
+                       CountingDrillAt(*store_, log, known->second.drill_history,
                                        known->second.applied.index, facts->commit_index));
       facts->proof.standbys = StandbysOf(known->second);
       facts->archives = ListArchives(known->second.archives);
@@ -397,11 +397,12 @@ Status Sources::Describe(const std::string& log, LogFacts* facts, StatusTime now
 }
 
 // An acknowledgement of a loss counts only if it was appended after that loss.
-Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFacts* facts) const {
+Status SourceTracker::AddAcknowledged(const std::string& log, const Log& state,
+                                      LogFacts* facts) const {
   facts->incidents = IncidentAlarms(state.incidents);
   facts->accepted = state.accepted;
   const std::string& taken_to = state.last_takeover.site;
-  facts->office = {state.home, taken_to.empty() ? state.home : taken_to,
+  facts->office = {state.original_site, taken_to.empty() ? state.original_site : taken_to,
                    MayFollowBreakIn(state.last_takeover, state.incidents.All())};
   for (const auto& [item, find] : state.late) {
     const bool is_site = facts->control.config.Find(find.site) != nullptr;
@@ -429,21 +430,21 @@ Status Sources::AddAcknowledged(const std::string& log, const Log& state, LogFac
   return {};
 }
 
-Applied Sources::applied(const std::string& log) const {
+Applied SourceTracker::applied(const std::string& log) const {
   MutexLock lock(&mutex_);
   const auto known = logs_.find(log);
   return known == logs_.end() ? Applied() : known->second.applied;
 }
 
-Status Sources::Apply(const std::string& log, std::span<const RecordView> records,
-                      const Applied& end) {
+Status SourceTracker::Apply(const std::string& log, std::span<const RecordView> records,
+                            const Applied& end) {
   MutexLock lock(&mutex_);
   Log& state = logs_[log];
   for (const RecordView& view : records) {
     if (view.index == 0) continue;  // damaged; the next sign of life comes soon
     if (view.index == 1) {
       state.drills.log_begun_us = RecordTime(view);
-      state.home = HomeOf(view.payload);
+      state.original_site = OriginalSiteOf(view.payload);
     }
     if (view.item.starts_with(kRowPrefix)) continue;  // most records are rows
     const auto begins = [&view](const char* prefix) { return view.item.starts_with(prefix); };
@@ -456,14 +457,14 @@ Status Sources::Apply(const std::string& log, std::span<const RecordView> record
   return {};
 }
 
-Status Sources::Forget(const std::string& log) {
+Status SourceTracker::Forget(const std::string& log) {
   const MutexLock lock(&mutex_);
   logs_.erase(log);
   raised_.erase(log);
   return {};
 }
 
-Status Sources::Rewind(const std::string& log, const Applied& committed) {
+Status SourceTracker::Rewind(const std::string& log, const Applied& committed) {
   ASSIGN_OR_RETURN(Log state, Read(log, committed.index));
   state.applied = committed;
   MutexLock lock(&mutex_);
@@ -474,7 +475,7 @@ Status Sources::Rewind(const std::string& log, const Applied& committed) {
 // The newest version of a report says as much as all its versions. But every version of an
 // acknowledgement is read, because the newest one may be forged. So is every drill, because the
 // newest one may not count.
-Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const {
+Result<SourceTracker::Log> SourceTracker::Read(const std::string& log, uint64_t as_of) const {
   std::set<uint64_t> records;
   std::vector<std::string> captures;
   for (const std::string_view prefix : kPrefixes) {
@@ -503,7 +504,7 @@ Result<Sources::Log> Sources::Read(const std::string& log, uint64_t as_of) const
   const Result<Record> first = ReadRecord(*store_, log, 1);
   if (as_of > 0 && first.ok()) {
     state.drills.log_begun_us = RecordTime(*first);
-    state.home = HomeOf(first->payload);
+    state.original_site = OriginalSiteOf(first->payload);
   }
   return state;
 }

@@ -39,12 +39,12 @@ struct StatusTime {
   int64_t mono_ms = MonoMs();
 };
 
-class Sources final : public Fold {
+class SourceTracker final : public Fold {
  public:
   // The store must outlive this object. Only people of `institution` can end the alarms of `node`.
   // Without certificates (`institution` is empty) nobody knows who a person is: every
   // acknowledgement counts, and nobody asks for a second person.
-  Sources(const Store* store, std::string node, std::string institution)
+  SourceTracker(const Store* store, std::string node, std::string institution)
       : store_(store), node_(std::move(node)), institution_(std::move(institution)) {}
 
   // Returns the captures of a log, ordered by name. Their silence is measured up to `now`.
@@ -91,12 +91,12 @@ class Sources final : public Fold {
       bool of_clone = false;
     };
     std::map<std::string, LateData> late;  // by item
-    std::string home;
+    std::string original_site;
     TakeoverRecord last_takeover;  // only its site and its records
     DrillsSeen drills;
-    DrillBook drill_book;
+    DrillSelector drill_history;
     std::map<std::string, ArchiveReport> archives;
-    IncidentBook incidents;
+    IncidentRegistry incidents;
     // By Alarm::key: the newest record in which one of our people has acknowledged it at this node.
     std::map<std::string, uint64_t> acknowledged;
     // By Alarm::key and person: the newest record that acknowledges it, at any node.

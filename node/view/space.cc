@@ -28,8 +28,8 @@ typename Map::mapped_type& EntryNamed(Map* map, std::string_view key) {
   return found != map->end() ? found->second : (*map)[std::string(key)];
 }
 
-void KeepLargest(size_t most, std::vector<SpaceTaker>* takers) {
-  std::erase_if(*takers, [](const SpaceTaker& taker) { return taker.bytes == 0; });
+void KeepLargest(size_t most, std::vector<SpaceConsumer>* takers) {
+  std::erase_if(*takers, [](const SpaceConsumer& taker) { return taker.bytes == 0; });
   const auto end = takers->begin() + static_cast<ptrdiff_t>(std::min(most, takers->size()));
   std::partial_sort(takers->begin(), end, takers->end(), [](const auto& a, const auto& b) {
     return std::tie(b.bytes, a.kind, a.name) < std::tie(a.bytes, b.kind, b.name);
@@ -77,9 +77,9 @@ Status SpaceTally::Add(const RecordView& record, size_t frame_bytes) {
   // An initial sync of rows is one transaction. That of files ends with the first recovery point.
   if (origin.has_rows && item.starts_with(kTransactionPrefix)) origin.copied = true;
   if (!item.starts_with(kProgressPrefix)) return {};
-  Origin& told = EntryNamed(&sources_, item.substr(std::strlen(kProgressPrefix)));
-  if (!told.copied) {
-    told.copied = DecodeCaptureReport(record.payload).value_or(CaptureReport{}).until_us != 0;
+  Origin& reporter = EntryNamed(&sources_, item.substr(std::strlen(kProgressPrefix)));
+  if (!reporter.copied) {
+    reporter.copied = DecodeCaptureReport(record.payload).value_or(CaptureReport{}).until_us != 0;
   }
   return {};
 }
@@ -152,7 +152,7 @@ void SpaceTally::AddLists(const char* kind, const ByName& taken, size_t most, do
     return amount.chunks +
            static_cast<uint64_t>(static_cast<double>(amount.records) * record_share);
   };
-  std::vector<SpaceTaker> largest, growing;
+  std::vector<SpaceConsumer> largest, growing;
   for (const auto& [name, one] : taken) {
     largest.push_back({kind, name, stored(one.all)});
     if (one.recent.records == 0) continue;

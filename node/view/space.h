@@ -24,16 +24,16 @@
 
 namespace kembar {
 
-struct SpaceTaker {
+struct SpaceConsumer {
   std::string kind;  // "table", "folder", "file" or "other"
   std::string name;
   uint64_t bytes = 0;
-  bool operator==(const SpaceTaker&) const = default;
+  bool operator==(const SpaceConsumer&) const = default;
 };
 
 struct SpaceLists {
-  std::vector<SpaceTaker> largest;
-  std::vector<SpaceTaker> growing;  // with the bytes a day, by the last week
+  std::vector<SpaceConsumer> largest;
+  std::vector<SpaceConsumer> growing;  // with the bytes a day, by the last week
 };
 
 class SpaceTally {

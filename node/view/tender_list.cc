@@ -25,12 +25,12 @@ constexpr size_t kBytesBetweenMax = size_t{16} << 20;
 constexpr size_t kRowKeyBytesMin = 4;
 
 // What the records between two indices touch. Too many records, or damaged ones, touch everything.
-Result<PackageChanges> ChangesBetween(const LogReadContext& sight, uint64_t one, uint64_t other) {
+Result<PackageChanges> ChangesBetween(const LogReadContext& context, uint64_t one, uint64_t other) {
   const auto [after, last] = std::minmax(one, other);
   PackageChanges changes(after);
   if (after == last) return changes;
   if (last - after <= kRecordsBetweenMax) {
-    const auto batch = sight.store->Read(sight.scope.log, after + 1, last, kBytesBetweenMax);
+    const auto batch = context.store->Read(context.scope.log, after + 1, last, kBytesBetweenMax);
     if (batch.status().code() != Code::kCorrupt) RETURN_IF_ERROR(batch.status());
     if (batch.ok() && batch->last_index() == last) {
       ASSIGN_OR_RETURN(const std::vector<RecordView> records, ViewRecords(*batch));
@@ -45,11 +45,12 @@ Result<PackageChanges> ChangesBetween(const LogReadContext& sight, uint64_t one,
 // Makes a list of summaries.
 class TenderLister {
  public:
-  TenderLister(const LogReadContext& sight, const PageSettings& settings, const PackageRules& rules)
-      : sight_(sight),
+  TenderLister(const LogReadContext& context, const PageSettings& settings,
+               const PackageRules& rules)
+      : context_(context),
         settings_(settings),
         rules_(rules),
-        judge_(*sight.store, sight.scope, rules) {}
+        judge_(*context.store, context.scope, rules) {}
 
   Status Add(TenderSummary summary) {
     ASSIGN_OR_RETURN(PackageInfo package, judge_.Of(summary));
@@ -61,10 +62,10 @@ class TenderLister {
 
   // Nothing in `names`: all packages.
   Status Summarize(const std::optional<PackageNames>& names, const std::function<bool()>& go_on) {
-    const InventoryScope& scope = sight_.scope;
+    const InventoryScope& scope = context_.scope;
     const SummarizerOptions options{scope.log, scope.as_of, rules_.unfinished, scope.mark_lacks};
     ASSIGN_OR_RETURN(std::vector<TenderSummary> summaries,
-                     SummarizeTenders(*sight_.store, options, settings_, names, go_on));
+                     SummarizeTenders(*context_.store, options, settings_, names, go_on));
     for (TenderSummary& summary : summaries) RETURN_IF_ERROR(Add(std::move(summary)));
     return {};
   }
@@ -90,10 +91,10 @@ class TenderLister {
       const std::string prefix = RowPrefix(table), column = settings_.stages.substr(colon + 1);
       const ItemQuery rows{.package = kNoPackage,
                            .item_prefix = prefix,
-                           .as_of = sight_.scope.as_of,
+                           .as_of = context_.scope.as_of,
                            .living = true};
       const Status read =
-          ForEachRecord(*sight_.store, sight_.scope.log, rows, [&](const Record& row) {
+          ForEachRecord(*context_.store, context_.scope.log, rows, [&](const Record& row) {
             names[PercentToBytes(row.item.substr(prefix.size()))] =
                 ColumnOfRow(row.payload, column);
             return true;
@@ -113,22 +114,22 @@ class TenderLister {
     return {};
   }
 
-  const LogReadContext& sight_;
+  const LogReadContext& context_;
   const PageSettings& settings_;
   const PackageRules rules_;
   PackageJudge judge_;
   std::vector<TenderInfo> tenders_;
 };
 
-Result<PackageRules> RulesInSight(const LogReadContext& sight) {
-  return ReadPackageRules(*sight.store, sight.scope.log, sight.scope.as_of);
+Result<PackageRules> RulesInContext(const LogReadContext& context) {
+  return ReadPackageRules(*context.store, context.scope.log, context.scope.as_of);
 }
 
 // Whether the table was made from this log, and in the way in which it would be made now.
-Result<bool> IsUsable(const SummaryHeader& header, const LogReadContext& sight, NameId basis) {
-  const bool damaged = sight.scope.documents.damaged != nullptr;
+Result<bool> IsUsable(const SummaryHeader& header, const LogReadContext& context, NameId basis) {
+  const bool damaged = context.scope.documents.damaged != nullptr;
   if (header.basis != basis || header.damaged != damaged) return false;
-  return header.Matches(*sight.store, sight.scope.log);
+  return header.Matches(*context.store, context.scope.log);
 }
 
 // The first package whose stored summary is not that of a full pass; empty: there is none.
@@ -154,20 +155,21 @@ bool HasTextOf(const PackageSearch& search, const std::string& text) {
 
 }  // namespace
 
-Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& sight,
+Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& context,
                                                              const PageSettings& settings,
                                                              const std::function<bool()>& go_on) {
   const std::optional<std::vector<TenderInfo>> none;
-  if (sight.summaries == nullptr) return none;
-  ASSIGN_OR_RETURN(const PackageRules rules, RulesInSight(sight));
-  TenderLister lister(sight, settings, rules);
+  if (context.summaries == nullptr) return none;
+  ASSIGN_OR_RETURN(const PackageRules rules, RulesInContext(context));
+  TenderLister lister(context, settings, rules);
   PackageChanges changes;
   PackageNames touched;
   uint64_t all = 0;
   const auto accept = [&](const SummaryHeader& header) -> Result<bool> {
-    ASSIGN_OR_RETURN(const bool usable, IsUsable(header, sight, BasisOfSummaries(settings, rules)));
+    ASSIGN_OR_RETURN(const bool usable,
+                     IsUsable(header, context, BasisOfSummaries(settings, rules)));
     if (!usable) return false;
-    ASSIGN_OR_RETURN(changes, ChangesBetween(sight, header.applied.index, sight.scope.as_of));
+    ASSIGN_OR_RETURN(changes, ChangesBetween(context, header.applied.index, context.scope.as_of));
     touched = changes.packages();
     all = header.packages;
     return !changes.touches_all() && !IsWorthOnePass(touched.size(), all);
@@ -178,38 +180,38 @@ Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContex
     return Status();
   };
   ASSIGN_OR_RETURN(const bool read,
-                   SummaryTable(sight.summaries, sight.scope.log).Read(accept, take));
+                   SummaryTable(context.summaries, context.scope.log).Read(accept, take));
   if (!read || IsWorthOnePass(touched.size(), all)) return none;
   RETURN_IF_ERROR(lister.Summarize(touched, go_on));
   ASSIGN_OR_RETURN(std::vector<TenderInfo> tenders, lister.Finish());
   return std::optional(std::move(tenders));
 }
 
-Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& sight,
+Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& context,
                                             const PageSettings& settings,
                                             const std::function<bool()>& go_on) {
-  ASSIGN_OR_RETURN(const PackageRules rules, RulesInSight(sight));
-  TenderLister lister(sight, settings, rules);
+  ASSIGN_OR_RETURN(const PackageRules rules, RulesInContext(context));
+  TenderLister lister(context, settings, rules);
   RETURN_IF_ERROR(lister.Summarize(std::nullopt, go_on));
   return lister.Finish();
 }
 
-Result<TenderInfo> ReadTender(const LogReadContext& sight, const std::string& package) {
-  ASSIGN_OR_RETURN(const PackageRules rules, RulesInSight(sight));
-  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(sight));
-  TenderLister lister(sight, settings, rules);
+Result<TenderInfo> ReadTender(const LogReadContext& context, const std::string& package) {
+  ASSIGN_OR_RETURN(const PackageRules rules, RulesInContext(context));
+  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context));
+  TenderLister lister(context, settings, rules);
   lister.keeps_needed = true;
   RETURN_IF_ERROR(lister.Summarize(PackageNames{package}, [] { return true; }));
   ASSIGN_OR_RETURN(std::vector<TenderInfo> found, lister.Finish());
-  if (found.empty()) return NoSuchPackageIn(sight.scope, package);
+  if (found.empty()) return NoSuchPackageIn(context.scope, package);
   return std::move(found.front());
 }
 
-Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>& go_on) {
-  if (sight.summaries == nullptr) return {};
-  const std::string& log = sight.scope.log;
-  SummaryTable table(sight.summaries, log);
-  LogReadContext then = sight;
+Status VerifySummaries(const LogReadContext& context, const std::function<bool()>& go_on) {
+  if (context.summaries == nullptr) return {};
+  const std::string& log = context.scope.log;
+  SummaryTable table(context.summaries, log);
+  LogReadContext then = context;
   SummaryHeader stored;
   PackageRules rules;
   PageSettings settings;
@@ -218,7 +220,7 @@ Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>&
   const auto accept = [&](const SummaryHeader& header) -> Result<bool> {
     stored = header;
     then.scope.as_of = header.applied.index;
-    ASSIGN_OR_RETURN(rules, RulesInSight(then));
+    ASSIGN_OR_RETURN(rules, RulesInContext(then));
     ASSIGN_OR_RETURN(settings, SettingsOfSummaries(then));
     return IsUsable(header, then, BasisOfSummaries(settings, rules));
   };
@@ -231,11 +233,11 @@ Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>&
   if (!read) return {};  // no reader uses them either
   const SummarizerOptions options{log, then.scope.as_of, rules.unfinished, /*marks=*/true};
   ASSIGN_OR_RETURN(const std::vector<TenderSummary> full,
-                   SummarizeTenders(*sight.store, options, settings, std::nullopt, go_on));
+                   SummarizeTenders(*context.store, options, settings, std::nullopt, go_on));
   const std::string differs = FirstDifference(full, std::move(checksums), row_keys);
   if (differs.empty()) return {};
   // A truncation or a rebuild meanwhile explains the difference.
-  ASSIGN_OR_RETURN(const bool same_log, stored.Matches(*sight.store, log));
+  ASSIGN_OR_RETURN(const bool same_log, stored.Matches(*context.store, log));
   ASSIGN_OR_RETURN(const auto now, table.Header());
   if (!same_log || !now) return {};
   LogWarning("summaries_discarded log={} reason=verify", log);
@@ -255,7 +257,7 @@ bool PackageSearch::Selects(const PackageInfo& package) const {
 Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& scope,
                                     const PackageSearch& search) {
   PackageNames found;
-  const auto look = [&](const ItemVersion& version) {
+  const auto check_version = [&](const ItemVersion& version) {
     const std::string& name = version.package;
     if (!HasCodeOf(search, name)) return Visit::kNextPackage;
     if (HasTextOf(search, name) ||
@@ -264,22 +266,22 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
       found.insert(name);
       return Visit::kNextPackage;
     }
-    return version.item.starts_with(kStatement) ? Visit::kNextItem : Visit::kNextPackage;
+    return version.item.starts_with(kAttributeMark) ? Visit::kNextItem : Visit::kNextPackage;
   };
   ItemRange range{.as_of = scope.as_of,
-                  .statements = scope.with_gone || !search.text.empty(),
+                  .attributes = scope.with_gone || !search.text.empty(),
                   .living = true,
-                  .all_statements = scope.with_gone};
-  if (search.names.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, look));
+                  .all_attributes = scope.with_gone};
+  if (search.names.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, check_version));
   for (const std::string& name : search.names) {
     range.package = name;
-    if (!name.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, look));
+    if (!name.empty()) RETURN_IF_ERROR(store.VisitItems(scope.log, range, check_version));
   }
   found.erase(kNoPackage);
   return found;
 }
 
-Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& sight,
+Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& context,
                                                       std::vector<const TenderInfo*> among,
                                                       const std::string& key,
                                                       const std::function<bool()>& go_on) {
@@ -289,36 +291,36 @@ Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& sigh
   const std::string encoded = PercentEncode(key, {});
   std::map<std::string_view, uint64_t> candidates;  // each with its last index
   for (const TenderInfo* one : among) candidates[one->package] = one->last_index;
-  if (sight.summaries != nullptr) {
+  if (context.summaries != nullptr) {
     const auto rule_out = [&candidates](std::string_view package, uint64_t last_index) {
       const auto at = candidates.find(package);
       if (at != candidates.end() && at->second == last_index) candidates.erase(at);
     };
-    RETURN_IF_ERROR(SummaryTable(sight.summaries, sight.scope.log)
+    RETURN_IF_ERROR(SummaryTable(context.summaries, context.scope.log)
                         .VisitWithoutRowKey(HashOfRowKey(encoded), rule_out));
   }
   PackageNames packages;
-  const auto look = [&](const ItemVersion& row) {
+  const auto check_version = [&](const ItemVersion& row) {
     if (!go_on()) return Visit::kStop;
     if (!candidates.contains(row.package)) return Visit::kNextPackage;
     if (!row.item.ends_with(encoded) || ParseItem(row.item).key != encoded) return Visit::kNextItem;
     packages.insert(row.package);
     return Visit::kNextPackage;
   };
-  ItemRange range{.item_prefix = kRowPrefix, .as_of = sight.scope.as_of, .brief = true};
+  ItemRange range{.item_prefix = kRowPrefix, .as_of = context.scope.as_of, .brief = true};
   if (IsWorthOnePass(candidates.size(), among.size())) {
-    RETURN_IF_ERROR(sight.store->VisitItems(sight.scope.log, range, look));
+    RETURN_IF_ERROR(context.store->VisitItems(context.scope.log, range, check_version));
   } else {
     for (const auto& [package, last_index] : candidates) {
       range.package = package;
-      RETURN_IF_ERROR(sight.store->VisitItems(sight.scope.log, range, look));
+      RETURN_IF_ERROR(context.store->VisitItems(context.scope.log, range, check_version));
     }
   }
   std::erase_if(among, [&](const TenderInfo* one) { return !packages.contains(one->package); });
   return among;
 }
 
-Result<FoundTenders> FindTenders(const LogReadContext& sight,
+Result<FoundTenders> FindTenders(const LogReadContext& context,
                                  const std::vector<const TenderInfo*>& among,
                                  const std::string& typed, const std::function<bool()>& go_on) {
   std::vector<std::string> words;
@@ -335,7 +337,7 @@ Result<FoundTenders> FindTenders(const LogReadContext& sight,
         words, [&text](const std::string& word) { return ContainsInAnyCase(text, word); });
   });
   if (!found.tenders.empty() || words.size() > 1) return found;
-  ASSIGN_OR_RETURN(found.tenders, TendersWithKey(sight, among, words.front(), go_on));
+  ASSIGN_OR_RETURN(found.tenders, TendersWithKey(context, among, words.front(), go_on));
   found.by_key = !found.tenders.empty();
   return found;
 }

@@ -20,19 +20,19 @@ namespace kembar {
 // All packages in the order of their names, also the deleted ones, without `needed`. Nothing: there
 // are no stored summaries, or too many of them differ at this record. kCancelled: `go_on` has
 // returned false while packages were summarized again.
-Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& sight,
+Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& context,
                                                              const PageSettings& settings,
                                                              const std::function<bool()>& go_on);
 // The same list from a full pass over the index.
-Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& sight,
+Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& context,
                                             const PageSettings& settings,
                                             const std::function<bool()>& go_on);
 // kNotFound: the log has no such package.
-Result<TenderInfo> ReadTender(const LogReadContext& sight, const std::string& package);
+Result<TenderInfo> ReadTender(const LogReadContext& context, const std::string& package);
 
 // Compares the stored summaries with a full pass. kCorrupt: they differ, and were discarded. The
 // scope only names the log.
-Status VerifySummaries(const LogReadContext& sight, const std::function<bool()>& go_on);
+Status VerifySummaries(const LogReadContext& context, const std::function<bool()>& go_on);
 
 // Selects packages by their names and statements. An empty field sets no condition.
 struct PackageSearch {
@@ -50,7 +50,7 @@ Result<PackageNames> SearchPackages(const Store& store, const InventoryScope& sc
 
 // Those of `among` that have a row with this key, in whatever table. So a tender is found by its
 // code although nothing names its table. It stops early when `go_on` returns false.
-Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& sight,
+Result<std::vector<const TenderInfo*>> TendersWithKey(const LogReadContext& context,
                                                       std::vector<const TenderInfo*> among,
                                                       const std::string& key,
                                                       const std::function<bool()>& go_on);
@@ -61,7 +61,7 @@ struct FoundTenders {
 };
 // The search of the page and of `package find`. Each word must be in the name, the title, the unit
 // or a code. Packages outside `among` have no effect on the answer.
-Result<FoundTenders> FindTenders(const LogReadContext& sight,
+Result<FoundTenders> FindTenders(const LogReadContext& context,
                                  const std::vector<const TenderInfo*>& among,
                                  const std::string& typed, const std::function<bool()>& go_on);
 

@@ -12,21 +12,22 @@ namespace kembar {
 namespace {
 
 // The payload of the newest version that a person has appended. Nothing: none, or a deletion.
-Result<std::optional<std::string>> PersonsPayload(const LogReadContext& sight,
+Result<std::optional<std::string>> PersonsPayload(const LogReadContext& context,
                                                   const std::string& item) {
   const ItemQuery query{.package = kNoPackage,
                         .item_prefix = item,
-                        .as_of = sight.scope.as_of,
+                        .as_of = context.scope.as_of,
                         .versions_max = UINT64_MAX,
                         .brief = true};
   std::vector<uint64_t> versions;
-  RETURN_IF_ERROR(ForEachVersion(*sight.store, sight.scope.log, query, [&](const ItemVersion& one) {
-    if (one.item == item) versions.push_back(one.index);
-    return true;
-  }));
+  RETURN_IF_ERROR(
+      ForEachVersion(*context.store, context.scope.log, query, [&](const ItemVersion& one) {
+        if (one.item == item) versions.push_back(one.index);
+        return true;
+      }));
   for (const uint64_t index : versions) {
-    ASSIGN_OR_RETURN(Record record, ReadRecord(*sight.store, sight.scope.log, index));
-    if (!IsFromPerson(record.source, sight.certified)) continue;
+    ASSIGN_OR_RETURN(Record record, ReadRecord(*context.store, context.scope.log, index));
+    if (!IsFromPerson(record.source, context.certified)) continue;
     if (record.kind != RecordKind::kPut) break;
     return std::optional(std::move(record.payload));
   }
@@ -34,43 +35,43 @@ Result<std::optional<std::string>> PersonsPayload(const LogReadContext& sight,
 }
 
 // The other sites that hold the log up to `last_index`, and these documents.
-void AddOtherSites(const LogReadContext& sight, uint64_t last_index,
+void AddOtherSites(const LogReadContext& context, uint64_t last_index,
                    const std::vector<uint64_t>& records, std::vector<std::string>* names) {
-  for (size_t i = 0; i < sight.others.size(); ++i) {
-    const SiteHolds& site = sight.scope.others.sites.at(i);
+  for (size_t i = 0; i < context.others.size(); ++i) {
+    const SiteHolds& site = context.scope.others.sites.at(i);
     const auto holds = [&site](uint64_t record) {
       return record != 0 && site.records_to >= record && site.documents != nullptr &&
              site.documents->Holds(record);
     };
     if (site.records_to >= last_index && std::ranges::all_of(records, holds)) {
-      names->push_back(sight.others[i]);
+      names->push_back(context.others[i]);
     }
   }
 }
 
-bool IsWholeHere(const LogReadContext& sight, uint64_t record) {
-  const DocumentsHere& here = sight.scope.documents;
+bool IsWholeHere(const LogReadContext& context, uint64_t record) {
+  const DocumentsHere& here = context.scope.documents;
   return record != 0 && record <= here.checked_to &&
          (here.missing == nullptr || !here.missing->contains(record));
 }
 
 }  // namespace
 
-Result<std::optional<Account>> ReadAccount(const LogReadContext& sight, const std::string& name) {
-  ASSIGN_OR_RETURN(const auto payload, PersonsPayload(sight, kAccountPrefix + name));
+Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const std::string& name) {
+  ASSIGN_OR_RETURN(const auto payload, PersonsPayload(context, kAccountPrefix + name));
   if (!payload) return std::optional<Account>();
   ASSIGN_OR_RETURN(Account account, DecodeAccount(name, *payload));
   return std::optional(std::move(account));
 }
 
-Result<PageSettings> ReadPageSettings(const LogReadContext& sight) {
-  ASSIGN_OR_RETURN(const auto payload, PersonsPayload(sight, kPageSettingsItem));
+Result<PageSettings> ReadPageSettings(const LogReadContext& context) {
+  ASSIGN_OR_RETURN(const auto payload, PersonsPayload(context, kPageSettingsItem));
   if (!payload) return PageSettings();
   return DecodePageSettings(*payload);
 }
 
-Result<PageSettings> SettingsOfSummaries(const LogReadContext& sight) {
-  Result<PageSettings> settings = ReadPageSettings(sight);
+Result<PageSettings> SettingsOfSummaries(const LogReadContext& context) {
+  Result<PageSettings> settings = ReadPageSettings(context);
   const Code code = settings.status().code();
   return code == Code::kCorrupt || code == Code::kInvalid ? PageSettings() : std::move(settings);
 }
@@ -89,21 +90,21 @@ const TenderStage* TenderInfo::StageAt(int64_t time_us) const {
   return stage == stages.end() ? nullptr : &*stage;
 }
 
-std::vector<std::string> SitesOfDocument(const LogReadContext& sight,
+std::vector<std::string> SitesOfDocument(const LogReadContext& context,
                                          const NeededDocument& document) {
   std::vector<std::string> names;
-  if (document.flaw != Flaw::kNotWhole && IsWholeHere(sight, document.index)) {
-    names.push_back(sight.node);
+  if (document.flaw != Flaw::kNotWhole && IsWholeHere(context, document.index)) {
+    names.push_back(context.node);
   }
-  AddOtherSites(sight, document.index, {document.index}, &names);
+  AddOtherSites(context, document.index, {document.index}, &names);
   return names;
 }
 
-std::vector<std::string> SitesOfPackage(const LogReadContext& sight, const PackageInfo& package) {
+std::vector<std::string> SitesOfPackage(const LogReadContext& context, const PackageInfo& package) {
   std::vector<std::string> names;
-  const auto whole = [&sight](uint64_t record) { return IsWholeHere(sight, record); };
-  if (std::ranges::all_of(package.needed.records, whole)) names.push_back(sight.node);
-  AddOtherSites(sight, package.last_index, package.needed.records, &names);
+  const auto whole = [&context](uint64_t record) { return IsWholeHere(context, record); };
+  if (std::ranges::all_of(package.needed.records, whole)) names.push_back(context.node);
+  AddOtherSites(context, package.last_index, package.needed.records, &names);
   return names;
 }
 

@@ -29,11 +29,11 @@ struct LogReadContext {
 };
 
 // These take the newest version that a person has appended. Nothing: there is no such account.
-Result<std::optional<Account>> ReadAccount(const LogReadContext& sight, const std::string& name);
-Result<PageSettings> ReadPageSettings(const LogReadContext& sight);
+Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const std::string& name);
+Result<PageSettings> ReadPageSettings(const LogReadContext& context);
 // The same, but settings that are damaged or malformed give the defaults. The states of packages do
 // not depend on them, and the page reports them.
-Result<PageSettings> SettingsOfSummaries(const LogReadContext& sight);
+Result<PageSettings> SettingsOfSummaries(const LogReadContext& context);
 
 struct TenderInfo : PackageInfo {
   std::vector<std::string> codes = {};   // a tender that was repeated has several; the newest last
@@ -49,10 +49,10 @@ struct TenderInfo : PackageInfo {
 };
 
 // The sites that are known to hold the document of this record whole, this one first.
-std::vector<std::string> SitesOfDocument(const LogReadContext& sight,
+std::vector<std::string> SitesOfDocument(const LogReadContext& context,
                                          const NeededDocument& document);
 // The same for a package with its records and all its documents.
-std::vector<std::string> SitesOfPackage(const LogReadContext& sight, const PackageInfo& package);
+std::vector<std::string> SitesOfPackage(const LogReadContext& context, const PackageInfo& package);
 
 // How many packages there are, and what they are worth.
 struct CountAndValue {

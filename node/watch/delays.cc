@@ -34,8 +34,8 @@ int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror) {
   return mirror.durable_index >= primary.last_index ? 0 : mirror.in_sync_ms_ago;
 }
 
-void NoteDelays(Engine* engine, const Store& store, const Sources& sources, Recording* recording,
-                DelayHistory* history) {
+void NoteDelays(Engine* engine, const Store& store, const SourceTracker& sources,
+                RecordingHistory* recording, DelayHistory* history) {
   const auto logs = engine->ReadStatus({});
   if (!logs.ok()) return;
   std::map<std::string, Delays> now;

@@ -20,7 +20,7 @@ int64_t MirrorLagMs(const ReplicaStatus& mirror);
 int64_t PeerLagMs(const ReplicaStatus& primary, const PeerStatus& mirror);
 
 // Records the current delays of all logs, for the plots of the status page.
-void NoteDelays(Engine* engine, const Store& store, const Sources& sources, Recording* recording,
-                DelayHistory* history);
+void NoteDelays(Engine* engine, const Store& store, const SourceTracker& sources,
+                RecordingHistory* recording, DelayHistory* history);
 
 }  // namespace kembar

@@ -16,7 +16,7 @@
 namespace kembar {
 namespace {
 
-constexpr std::chrono::seconds kLookEvery{1};
+constexpr std::chrono::seconds kHookPollEvery{1};
 constexpr int64_t kTryAgainNs = 60 * kSecondNs;
 
 Status JudgeExit(int code, int64_t timeout_s) {
@@ -45,17 +45,17 @@ HookState HookStateOf(const NodeFacts& facts) {
   return state;
 }
 
-std::vector<std::string> FirstChange(const HookState& told, const HookState& now) {
+std::vector<std::string> FirstChange(const HookState& reported, const HookState& now) {
   const auto with = [](std::vector<std::string> key, const std::string& value) {
     key.push_back(value);
     return key;
   };
-  for (const auto& [key, value] : told) {
+  for (const auto& [key, value] : reported) {
     if (!now.contains(key)) return with(key, key.front() == "role" ? "none" : "ok");
   }
   for (const auto& [key, value] : now) {
-    const auto before = told.find(key);
-    if (before == told.end() || before->second != value) return with(key, value);
+    const auto before = reported.find(key);
+    if (before == reported.end() || before->second != value) return with(key, value);
   }
   return {};
 }
@@ -63,11 +63,11 @@ std::vector<std::string> FirstChange(const HookState& told, const HookState& now
 Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
                const std::stop_token& stop) {
   // timeout(1) ends a program and all its children when the time is up, or when it gets a signal.
-  std::vector<std::string> words = {"timeout", "--kill-after=1", std::to_string(hook.timeout_s),
-                                    hook.program};
-  words.insert(words.end(), change.begin(), change.end());
+  std::vector<std::string> argv = {"timeout", "--kill-after=1", std::to_string(hook.timeout_s),
+                                   hook.program};
+  argv.insert(argv.end(), change.begin(), change.end());
   // What the program writes goes into our log.
-  ASSIGN_OR_RETURN(const pid_t child, StartProgram({words}));
+  ASSIGN_OR_RETURN(const pid_t child, StartProgram({argv}));
   siginfo_t ended{};
   {
     const std::stop_callback end(stop, [child] { kill(child, SIGTERM); });
@@ -78,7 +78,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
 }
 
 void Hooks::Start() {
-  loop_.Run([this] { Look(); });
+  loop_.Run([this] { Poll(); });
 }
 
 void Hooks::Stop() {
@@ -91,34 +91,34 @@ std::map<std::string, std::string> Hooks::Failures() const {
   return failures_;
 }
 
-void Hooks::Look() {
+void Hooks::Poll() {
   const std::vector<HookConfig> hooks = configured_();
-  const HookState now = hooks.empty() ? HookState() : HookStateOf(look_());
+  const HookState now = hooks.empty() ? HookState() : HookStateOf(read_facts_());
   std::map<std::string, std::string> failures;
   for (const HookConfig& hook : hooks) {
-    Told& told = told_[hook.program];
-    Tell(hook, now, &told);
-    if (!told.failure.empty()) failures[hook.program] = told.failure;
+    ProgramState& reported = reported_[hook.program];
+    Notify(hook, now, &reported);
+    if (!reported.failure.empty()) failures[hook.program] = reported.failure;
   }
-  loop_.After(kLookEvery, [this] { Look(); });
+  loop_.After(kHookPollEvery, [this] { Poll(); });
   const MutexLock lock(&mutex_);
   failures_ = std::move(failures);
 }
 
-void Hooks::Tell(const HookConfig& hook, const HookState& now, Told* told) {
-  while (!stop_.stop_requested() && MonoNs() >= told->try_at_ns) {
-    std::vector<std::string> change = FirstChange(told->state, now);
-    if (change.empty()) return told->failure.clear();
+void Hooks::Notify(const HookConfig& hook, const HookState& now, ProgramState* reported) {
+  while (!stop_.stop_requested() && MonoNs() >= reported->try_at_ns) {
+    std::vector<std::string> change = FirstChange(reported->state, now);
+    if (change.empty()) return reported->failure.clear();
     const Status status = RunHook(hook, change, stop_.get_token());
-    LogAt(status.ok() ? Loudness::kInfo : Loudness::kWarning,
+    LogAt(status.ok() ? LogSeverity::kInfo : LogSeverity::kWarning,
           "hook program=\"{}\" told=\"{}\" result=\"{}\"", hook.program, Join(change, " "),
           status.ok() ? "ok" : status.message());
-    told->failure = status.message();
-    told->try_at_ns = status.ok() ? 0 : MonoNs() + kTryAgainNs;
+    reported->failure = status.message();
+    reported->try_at_ns = status.ok() ? 0 : MonoNs() + kTryAgainNs;
     if (!status.ok()) return;
     change.pop_back();  // what remains is the key
-    told->state.erase(change);
-    if (const auto is = now.find(change); is != now.end()) told->state.insert(*is);
+    reported->state.erase(change);
+    if (const auto is = now.find(change); is != now.end()) reported->state.insert(*is);
   }
 }
 

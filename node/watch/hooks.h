@@ -26,7 +26,7 @@ using HookState = std::map<std::vector<std::string>, std::string>;
 // Pure. The log "-" means the whole node. The alarm about failed hooks is left out.
 HookState HookStateOf(const NodeFacts& facts);
 // The arguments for the first change from `reported` to `now`; empty: nothing has changed. Pure.
-std::vector<std::string> FirstChange(const HookState& told, const HookState& now);
+std::vector<std::string> FirstChange(const HookState& reported, const HookState& now);
 
 // Runs a program without a shell, and waits. Returns an error unless it exits with status 0 within
 // `hook.timeout_s` and before `stop`.
@@ -36,8 +36,8 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
 // Once a second, its own thread calls `configured` and `read_facts`, and runs the programs.
 class Hooks {
  public:
-  Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> look)
-      : configured_(std::move(configured)), look_(std::move(look)) {}
+  Hooks(std::function<std::vector<HookConfig>()> configured, std::function<NodeFacts()> read_facts)
+      : configured_(std::move(configured)), read_facts_(std::move(read_facts)) {}
   ~Hooks() { Stop(); }
   void Start();
   void Stop();  // also ends a program that is still running
@@ -47,17 +47,17 @@ class Hooks {
 
  private:
   // What one program has been told.
-  struct Told {
+  struct ProgramState {
     HookState state;
     int64_t try_at_ns = 0;  // when the program may be tried next; steady clock
     std::string failure;
   };
-  void Look();
-  void Tell(const HookConfig& hook, const HookState& now, Told* told);
+  void Poll();
+  void Notify(const HookConfig& hook, const HookState& now, ProgramState* reported);
 
   const std::function<std::vector<HookConfig>()> configured_;
-  const std::function<NodeFacts()> look_;
-  std::map<std::string, Told> told_;  // by program; only the loop uses it
+  const std::function<NodeFacts()> read_facts_;
+  std::map<std::string, ProgramState> reported_;  // by program; only the loop uses it
   mutable Mutex mutex_;
   std::map<std::string, std::string> failures_ GUARDED_BY(mutex_);
   std::stop_source stop_;

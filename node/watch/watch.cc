@@ -84,10 +84,12 @@ void AmountByDay::Write() const {
 DiskWatch::DiskWatch(const std::string& dir)
     : dir_(dir), bytes_by_day_(dir + "/free-by-day"), inodes_by_day_(dir + "/used-inodes-by-day") {}
 
-bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs) {
+bool DiskWatch::Poll(const DiskLimits& limits, const Result<FileSystemSpace>& file_system,
+                     const Logs& logs) {
   const DiskUse before = Space();
-  if (!room.ok()) LogError("disk_unknown error=\"{}\"", room.status().ToString());
-  const DiskRoom disk = room.ok() ? *room : DiskRoom();  // a check that could not run has failed
+  if (!file_system.ok()) LogError("disk_unknown error=\"{}\"", file_system.status().ToString());
+  const FileSystemSpace disk =
+      file_system.ok() ? *file_system : FileSystemSpace();  // a check that could not run has failed
   DiskUse now{.free_bytes = disk.free_bytes, .full_us = before.full_us};
   now.fill = {.id = disk.id,
               .used_bytes = disk.used_bytes,
@@ -103,14 +105,14 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, con
     if (sizes.ok()) {
       now.logs.clear();
       for (const auto& [log, bytes] : *sizes) now.logs[log].bytes = bytes;
-      DiscountFirstCopies(*sizes, logs);
+      DiscountInitialSyncs(*sizes, logs);
     }
   }
   for (const auto& [log, space] : now.logs) now.fill.own_bytes += space.bytes;
   JudgeDisk(limits, before, &now);
   const bool changed = now.full != before.full || RefusedLogs(now) != RefusedLogs(before);
   const int64_t wall_us = WallUs();
-  if (room.ok()) {
+  if (file_system.ok()) {
     bytes_by_day_.Note(wall_us, disk.free_bytes);
     now.full_us = DiskFullUs(bytes_by_day_.days(), disk.free_bytes, limits.reserve_bytes, wall_us);
   }
@@ -125,8 +127,8 @@ bool DiskWatch::Look(const DiskLimits& limits, const Result<DiskRoom>& room, con
 }
 
 // On a slow link, an initial sync takes days, and would look like the pace of the last days.
-void DiskWatch::DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes,
-                                    const Logs& logs) {
+void DiskWatch::DiscountInitialSyncs(const std::map<std::string, uint64_t>& sizes,
+                                     const Logs& logs) {
   std::erase_if(asked_at_, [&sizes](const auto& log) { return !sizes.contains(log.first); });
   for (const auto& [log, bytes] : sizes) {
     uint64_t& asked_at = asked_at_.try_emplace(log, bytes).first->second;

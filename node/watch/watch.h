@@ -52,12 +52,12 @@ class DiskWatch {
     std::function<bool(const std::string& log)> is_copying;
   };
   // Returns true if the set of refused logs has changed, or the disk is newly full or free.
-  bool Look(const DiskLimits& limits, const Result<DiskRoom>& room, const Logs& logs);
-  void MeasureAtNextLook() { measure_at_ms_ = 0; }  // for Poll's thread
+  bool Poll(const DiskLimits& limits, const Result<FileSystemSpace>& file_system, const Logs& logs);
+  void MeasureAtNextPoll() { measure_at_ms_ = 0; }  // for Poll's thread
   DiskUse Space() const;
 
  private:
-  void DiscountFirstCopies(const std::map<std::string, uint64_t>& sizes, const Logs& logs);
+  void DiscountInitialSyncs(const std::map<std::string, uint64_t>& sizes, const Logs& logs);
   void AdoptFreeInodes(uint64_t all);
 
   const std::string dir_;

@@ -63,10 +63,10 @@ std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size(
 // the result is cached until the certificate expires or the CAs change.
 class Trust {
  public:
-  void SetAuthorities(const std::string& authorities) {
+  void SetCas(const std::string& authorities) {
     const std::lock_guard lock(mutex_);
-    if (authorities == authorities_) return;
-    authorities_ = authorities;
+    if (authorities == cas_) return;
+    cas_ = authorities;
     known_.clear();
   }
 
@@ -76,26 +76,25 @@ class Trust {
     const auto found = known_.find(certificate);
     if (found != known_.end() && now_s < found->second.until_s) return found->second.who;
     const Result<int64_t> valid_s = SecondsValid(certificate);
-    Result<Identity> who = valid_s.ok() ? Identify(certificate, authorities_) : valid_s.status();
+    Result<Identity> who = valid_s.ok() ? Identify(certificate, cas_) : valid_s.status();
     if (!who.ok()) who = who.status().Prepend(Msg("the certificate is refused"));
     if (known_.size() >= kKnownMax) known_.clear();
-    const Result<int64_t> authority_us =
-        who.ok() ? AuthorityEndUs(certificate, authorities_) : who.status();
+    const Result<int64_t> ca_expiry_us = who.ok() ? CaExpiryUs(certificate, cas_) : who.status();
     known_.insert_or_assign(
         std::string(certificate),
-        Known{who, now_s + (valid_s.ok() ? *valid_s : 1), authority_us.ok() ? *authority_us : 0});
+        Known{who, now_s + (valid_s.ok() ? *valid_s : 1), ca_expiry_us.ok() ? *ca_expiry_us : 0});
     return who;
   }
 
   // A CA that has signed nothing in use, such as that of a lost server, may expire unnoticed.
-  std::map<std::string, int64_t> AuthorityEnds() {
+  std::map<std::string, int64_t> CaExpiries() {
     const int64_t now_s = std::time(nullptr);
     const std::lock_guard lock(mutex_);
     std::map<std::string, int64_t> ends;
     for (const auto& [certificate, known] : known_) {
       if (!known.who.ok() || known.until_s <= now_s) continue;
       int64_t& first_us = ends.try_emplace(known.who->institution, INT64_MAX).first->second;
-      first_us = std::min(first_us, known.authority_ends_us);
+      first_us = std::min(first_us, known.ca_expiries_us);
     }
     return ends;
   }
@@ -105,11 +104,11 @@ class Trust {
   struct Known {
     Result<Identity> who;
     int64_t until_s;
-    int64_t authority_ends_us;
+    int64_t ca_expiries_us;
   };
 
   std::mutex mutex_;
-  std::string authorities_;
+  std::string cas_;
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
@@ -214,8 +213,8 @@ class Tls {
 
  private:
   Provider NewProvider() const {
-    return std::make_shared<tls::FileWatcherCertificateProvider>(
-        pair_.path(), pair_.path(), authorities_.path(), kReloadSeconds);
+    return std::make_shared<tls::FileWatcherCertificateProvider>(pair_.path(), pair_.path(),
+                                                                 cas_.path(), kReloadSeconds);
   }
 
   // Whatever is wrong with this program's own certificate, it must still refuse the others.
@@ -225,23 +224,23 @@ class Tls {
     Status own = LoadPair(authorities);
     if (!authorities.ok() || certificate_.empty()) return own;
     if (own.ok() || !IssuerKeyId(certificate_, *authorities).empty()) {
-      whole_authorities_ = *authorities;
-      trust->SetAuthorities(whole_authorities_);
-      RETURN_IF_ERROR(authorities_.Put(whole_authorities_));
+      whole_cas_ = *authorities;
+      trust->SetCas(whole_cas_);
+      RETURN_IF_ERROR(cas_.Put(whole_cas_));
     } else {
       // A file without this program's CA may be half written. Its revocations count even so.
-      trust->SetAuthorities(whole_authorities_ + "\n" + *authorities);
+      trust->SetCas(whole_cas_ + "\n" + *authorities);
     }
     const Result<Identity> in_use = trust->Recognise(certificate_);  // for CaExpiries
     return own.ok() ? in_use.status() : own;
   }
 
-  Status LoadPair(const Result<std::string>& read_authorities) {
+  Status LoadPair(const Result<std::string>& read_cas) {
     const std::string& key_file = files_.key.empty() ? files_.certificate : files_.key;
     ASSIGN_OR_RETURN(const std::string certificate, ReadPem(files_.certificate));
     ASSIGN_OR_RETURN(const std::string key, ReadPem(key_file));
-    RETURN_IF_ERROR(read_authorities.status());
-    const std::string& authorities = *read_authorities;
+    RETURN_IF_ERROR(read_cas.status());
+    const std::string& authorities = *read_cas;
     const Msg which = Msg("certificate {}", {files_.certificate});
     ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities).Prepend(which));
     ASSIGN_OR_RETURN(const int64_t valid_s, SecondsValid(certificate).Prepend(which));
@@ -251,17 +250,17 @@ class Tls {
     if (self.name.empty()) self = who;
     if (who != self)
       return {Code::kInvalid, Msg("{} is now of {}", {files_.certificate, who.ToString()})};
-    ASSIGN_OR_RETURN(const int64_t authority_us, AuthorityEndUs(certificate, authorities));
-    if (authority_us / 1'000'000 <= std::time(nullptr)) {
+    ASSIGN_OR_RETURN(const int64_t ca_expiry_us, CaExpiryUs(certificate, authorities));
+    if (ca_expiry_us / 1'000'000 <= std::time(nullptr)) {
       return Status(
                  Code::kInvalid,
                  Msg("the CA of {} in {} has expired", {who.institution, files_.authorities}) +
                      ": " +
                      Msg("it is valid until {}, and the clock of this machine says that today is "
                          "{}",
-                         {FormatTime(authority_us),
+                         {FormatTime(ca_expiry_us),
                           FormatTime(int64_t{std::time(nullptr)} * 1'000'000, "%Y-%m-%d")}),
-                 Msg(kRenewAuthority))
+                 Msg(kRenewCaAdvice))
           .Because(Cause::kCertificateExpired);
     }
     RETURN_IF_ERROR(pair_.Put(key + "\n" + certificate));
@@ -280,20 +279,20 @@ class Tls {
     std::mutex mutex;
     std::condition_variable_any wake;
     std::unique_lock lock(mutex);
-    std::string told;
+    std::string logged;
     while (!wake.wait_for(lock, stop, std::chrono::seconds(1),
                           [&] { return stop.stop_requested(); })) {
       const Status status = Load();
-      if (!status.ok() && status.message() != told) {
+      if (!status.ok() && status.message() != logged) {
         gpr_log(GPR_ERROR, "certificates_unchanged %s", status.ToString().c_str());
       }
-      told = status.message();
+      logged = status.message();
     }
   }
 
   const TlsFiles files_;
-  MemoryFile pair_, authorities_;
-  std::string certificate_, whole_authorities_;  // those in use; only Load touches them
+  MemoryFile pair_, cas_;
+  std::string certificate_, whole_cas_;  // those in use; only Load touches them
   std::mutex mutex_;
   Provider of_server_;
   Status revocation_mistake_;
@@ -325,8 +324,8 @@ int64_t OwnSecondsValid() {
 
 Status RevocationMistake() { return Current() ? Current()->revocation_mistake() : Status(); }
 
-std::map<std::string, int64_t> AuthoritiesInUse() {
-  return Current() ? Current()->trust->AuthorityEnds() : std::map<std::string, int64_t>();
+std::map<std::string, int64_t> CaExpiriesInUse() {
+  return Current() ? Current()->trust->CaExpiries() : std::map<std::string, int64_t>();
 }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {

@@ -48,7 +48,7 @@ int64_t OwnSecondsValid();
 Status RevocationMistake();
 // When the CAs expire on which this program depends, by institution, in microseconds since 1970.
 // These have signed its own certificate, and those of the programs that it has met.
-std::map<std::string, int64_t> AuthoritiesInUse();
+std::map<std::string, int64_t> CaExpiriesInUse();
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);

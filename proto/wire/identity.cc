@@ -94,43 +94,43 @@ Msg ValidityAndToday(const X509* certificate) {
 
 // A hub trusts hundreds of CAs, and reading them would cost each handshake a tenth of a second. So
 // the last text stays in memory, parsed.
-struct ParsedAuthorities {
+struct ParsedCas {
   std::string text;
   std::multimap<std::vector<std::string>, Certificate> by_uris;
   Revocations revocations;
 };
 
-std::shared_ptr<const ParsedAuthorities> ParseAuthorities(std::string_view authorities) {
+std::shared_ptr<const ParsedCas> ParseCas(std::string_view trusted_cas) {
   struct Last {
     std::mutex mutex;
-    std::shared_ptr<const ParsedAuthorities> parsed;
+    std::shared_ptr<const ParsedCas> parsed;
   };
   static Last* const kLast = new Last;  // threads may use it while the program ends
   const std::lock_guard lock(kLast->mutex);
-  if (kLast->parsed && kLast->parsed->text == authorities) return kLast->parsed;
-  const auto parsed = std::make_shared<ParsedAuthorities>();
-  parsed->text = authorities;
+  if (kLast->parsed && kLast->parsed->text == trusted_cas) return kLast->parsed;
+  const auto parsed = std::make_shared<ParsedCas>();
+  parsed->text = trusted_cas;
   std::set<std::string> institutions;
-  for (Certificate& one : ReadCertificates(authorities)) {
+  for (Certificate& one : ReadCertificates(trusted_cas)) {
     std::vector<std::string> uris = UrisOf(one.get());
     if (uris.size() == 1 && uris.front().starts_with(kIdentityScheme))
       institutions.insert(uris.front().substr(kIdentityScheme.size()));
     parsed->by_uris.emplace(std::move(uris), std::move(one));
   }
-  parsed->revocations = Revocations(authorities, institutions);
+  parsed->revocations = Revocations(trusted_cas, institutions);
   return kLast->parsed = parsed;
 }
 
 // Returns the last expiry of the CAs that have signed `leaf`; nothing: none has.
 std::optional<int64_t> EndOfSigner(X509* leaf, const std::string& institution,
-                                   const ParsedAuthorities& authorities) {
+                                   const ParsedCas& trusted_cas) {
   const auto [first, end] =
-      authorities.by_uris.equal_range({std::string(kIdentityScheme) + institution});
+      trusted_cas.by_uris.equal_range({std::string(kIdentityScheme) + institution});
   std::optional<int64_t> last_us;
   for (auto one = first; one != end; ++one) {
-    X509* const authority = one->second.get();
-    if (X509_verify(leaf, X509_get0_pubkey(authority)) != 1) continue;
-    last_us = std::max(last_us.value_or(0), NotAfterUs(authority));
+    X509* const ca_certificate = one->second.get();
+    if (X509_verify(leaf, X509_get0_pubkey(ca_certificate)) != 1) continue;
+    last_us = std::max(last_us.value_or(0), NotAfterUs(ca_certificate));
   }
   return last_us;
 }
@@ -154,10 +154,10 @@ Result<Identity> IdentityIn(X509* leaf) {
 }
 
 // Empty: the key cannot be read, so it verifies no signature either.
-std::string KeyIdOfCa(X509* authority) {
+std::string KeyIdOfCa(X509* ca_certificate) {
   constexpr size_t kDigits = 24;
   const Input out(BIO_new(BIO_s_mem()));
-  EVP_PKEY* const key = X509_get0_pubkey(authority);
+  EVP_PKEY* const key = X509_get0_pubkey(ca_certificate);
   if (!out || key == nullptr || PEM_write_bio_PUBKEY(out.get(), key) != 1) return {};
   char* pem = nullptr;
   const auto size = static_cast<size_t>(BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &pem));
@@ -166,10 +166,10 @@ std::string KeyIdOfCa(X509* authority) {
 
 }  // namespace
 
-Result<Identity> Identify(std::string_view certificate, std::string_view authorities) {
+Result<Identity> Identify(std::string_view certificate, std::string_view trusted_cas) {
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
   ASSIGN_OR_RETURN(Identity identity, IdentityIn(leaf.get()));
-  const auto parsed = ParseAuthorities(authorities);
+  const auto parsed = ParseCas(trusted_cas);
   if (IsRevoked(leaf.get(), identity, parsed->revocations)) {
     return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
   }
@@ -179,8 +179,8 @@ Result<Identity> Identify(std::string_view certificate, std::string_view authori
                 Msg("add that institution's CA to the file of authorities"));
 }
 
-Status CheckRevocations(std::string_view authorities) {
-  return ParseAuthorities(authorities)->revocations.mistake();
+Status CheckRevocations(std::string_view trusted_cas) {
+  return ParseCas(trusted_cas)->revocations.mistake();
 }
 
 Result<Identity> ClaimedIdentity(std::string_view certificate) {
@@ -188,8 +188,8 @@ Result<Identity> ClaimedIdentity(std::string_view certificate) {
   return IdentityIn(leaf.get());
 }
 
-std::vector<TrustedCa> ListCas(std::string_view authorities) {
-  const auto parsed = ParseAuthorities(authorities);
+std::vector<TrustedCa> ListCas(std::string_view trusted_cas) {
+  const auto parsed = ParseCas(trusted_cas);
   std::vector<TrustedCa> cas;
   for (const auto& [uris, one] : parsed->by_uris) {
     if (uris.size() != 1 || !uris.front().starts_with(kIdentityScheme)) continue;
@@ -209,22 +209,23 @@ std::vector<TrustedCa> ListCas(std::string_view authorities) {
   return cas;
 }
 
-std::string IssuerKeyId(std::string_view certificate, std::string_view authorities) {
+std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas) {
   const Result<Certificate> leaf = ReadCertificate(certificate);
   const Result<Identity> who = leaf.ok() ? IdentityIn(leaf->get()) : leaf.status();
   if (!who.ok()) return {};
-  const auto parsed = ParseAuthorities(authorities);
+  const auto parsed = ParseCas(trusted_cas);
   const auto [first, end] =
       parsed->by_uris.equal_range({std::string(kIdentityScheme) + who->institution});
   for (auto one = first; one != end; ++one) {
-    X509* const authority = one->second.get();
-    if (X509_verify(leaf->get(), X509_get0_pubkey(authority)) == 1) return KeyIdOfCa(authority);
+    X509* const ca_certificate = one->second.get();
+    if (X509_verify(leaf->get(), X509_get0_pubkey(ca_certificate)) == 1)
+      return KeyIdOfCa(ca_certificate);
   }
   return {};
 }
 
-Result<std::string> InstitutionOf(std::string_view authority) {
-  ASSIGN_OR_RETURN(const Certificate certificate, ReadCertificate(authority));
+Result<std::string> InstitutionOf(std::string_view ca_certificate) {
+  ASSIGN_OR_RETURN(const Certificate certificate, ReadCertificate(ca_certificate));
   const std::vector<std::string> uris = UrisOf(certificate.get());
   if (uris.size() == 1 && uris.front().starts_with(kIdentityScheme)) {
     std::string institution = uris.front().substr(kIdentityScheme.size());
@@ -253,15 +254,15 @@ Result<int64_t> SecondsValid(std::string_view certificate) {
   return left;
 }
 
-Result<int64_t> CertificateEndUs(std::string_view certificate) {
+Result<int64_t> CertificateExpiryUs(std::string_view certificate) {
   ASSIGN_OR_RETURN(const Certificate read, ReadCertificate(certificate));
   return NotAfterUs(read.get());
 }
 
-Result<int64_t> AuthorityEndUs(std::string_view certificate, std::string_view authorities) {
-  ASSIGN_OR_RETURN(const Identity who, Identify(certificate, authorities));
+Result<int64_t> CaExpiryUs(std::string_view certificate, std::string_view trusted_cas) {
+  ASSIGN_OR_RETURN(const Identity who, Identify(certificate, trusted_cas));
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
-  return EndOfSigner(leaf.get(), who.institution, *ParseAuthorities(authorities)).value_or(0);
+  return EndOfSigner(leaf.get(), who.institution, *ParseCas(trusted_cas)).value_or(0);
 }
 
 bool HaveSameKey(std::string_view one, std::string_view other) {

@@ -22,9 +22,9 @@ namespace kembar {
 // Returns the identity in `certificate`, if a CA of its institution among `trusted_cas` has signed
 // it. Both are PEM. It must not be revoked in `trusted_cas` (revocations.h).
 // This function does not check whether it is valid today. kInvalid says what is wrong.
-Result<Identity> Identify(std::string_view certificate, std::string_view authorities);
+Result<Identity> Identify(std::string_view certificate, std::string_view trusted_cas);
 // kInvalid: a revocation among the CAs cannot be read (revocations.h).
-Status CheckRevocations(std::string_view authorities);
+Status CheckRevocations(std::string_view trusted_cas);
 
 // The name in a certificate. It proves nothing, because no signature is checked.
 Result<Identity> ClaimedIdentity(std::string_view certificate);
@@ -35,20 +35,20 @@ struct TrustedCa {
   int64_t created_us = 0, expires_us = 0;
 };
 // The CAs in a PEM text, by institution. A renewed CA is listed once.
-std::vector<TrustedCa> ListCas(std::string_view authorities);
+std::vector<TrustedCa> ListCas(std::string_view trusted_cas);
 // The key ID of the CA that has issued a certificate, even a revoked one. Empty: none of these has.
-std::string IssuerKeyId(std::string_view certificate, std::string_view authorities);
+std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas);
 
 // The institution of a CA (PEM), such as "tebo.go.id". kInvalid: it is not a CA.
-Result<std::string> InstitutionOf(std::string_view authority);
+Result<std::string> InstitutionOf(std::string_view ca_certificate);
 
 // Seconds until the certificate expires. kInvalid: it is not a certificate, or is not valid now.
 Result<int64_t> SecondsValid(std::string_view certificate);
 // When the certificate expires or has expired, in microseconds since 1970.
-Result<int64_t> CertificateEndUs(std::string_view certificate);
+Result<int64_t> CertificateExpiryUs(std::string_view certificate);
 // The same for the CA that has signed it. A renewed CA keeps its key, so several of `trusted_cas`
 // may fit. The one that expires last counts. kInvalid: none has signed it.
-Result<int64_t> AuthorityEndUs(std::string_view certificate, std::string_view authorities);
+Result<int64_t> CaExpiryUs(std::string_view certificate, std::string_view trusted_cas);
 // Whether two certificates have the same key, as a CA has before and after its renewal.
 bool HaveSameKey(std::string_view one, std::string_view other);
 // Whether `key` (PEM, without a passphrase) is the private key of `certificate`.

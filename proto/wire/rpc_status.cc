@@ -18,9 +18,9 @@ namespace kembar {
 namespace {
 
 constexpr char kHintKey[] = "kembar-hint";
-constexpr char kWordsKey[] = "kembar-words-bin";
+constexpr char kPatternsKey[] = "kembar-words-bin";
 // gRPC refuses metadata beyond 8 KiB, and the English texts are a part of it.
-constexpr size_t kWordsBytesMax = 2'048;
+constexpr size_t kPatternsBytesMax = 2'048;
 constexpr char kCodeKey[] = "kembar-code";
 constexpr char kCauseKey[] = "kembar-cause";
 constexpr std::string_view kCauseNotKnown = "none";
@@ -79,44 +79,47 @@ Code FromGrpcCode(grpc::StatusCode wire, std::string_view name) {
   return found.value_or(Code::kInternal);
 }
 
-constexpr Words kMisfit("the certificates do not fit");
+constexpr MsgPattern kMisfit("the certificates do not fit");
 
 // gRPC's own words for a connection that fails, and what they mean to a person.
 struct Reason {
   std::string_view grpc;
-  Words message, hint;
+  MsgPattern message, hint;
   Cause cause = Cause::kNone;
 };
 constexpr Reason kReasons[] = {
-    {"Connection refused", Words("nothing listens there"),
-     Words("is kembard running? Its port is 7401, unless the configuration says otherwise"),
+    {"Connection refused", MsgPattern("nothing listens there"),
+     MsgPattern("is kembard running? Its port is 7401, unless the configuration says otherwise"),
      Cause::kNodeUnreachable},
-    {"http1.x server", Words("that is the status page, for a browser"),
-     Words("Kembar's own port is 7401")},
-    {"DNS resolution failed", Words("no host has this name"), Words("try its address instead")},
-    {"Network is unreachable", Words("there is no way to that network"),
-     Words("is the network or VPN up?")},
-    {"No route to host", Words("there is no way to that host"), Words("is the network or VPN up?")},
-    {"handshake failed", kMisfit, Words("see --tls-cert and --tls-ca"), Cause::kMisfit},
-    {"verification check failed", kMisfit, Words("see --tls-cert and --tls-ca"),
+    {"http1.x server", MsgPattern("that is the status page, for a browser"),
+     MsgPattern("Kembar's own port is 7401")},
+    {"DNS resolution failed", MsgPattern("no host has this name"),
+     MsgPattern("try its address instead")},
+    {"Network is unreachable", MsgPattern("there is no way to that network"),
+     MsgPattern("is the network or VPN up?")},
+    {"No route to host", MsgPattern("there is no way to that host"),
+     MsgPattern("is the network or VPN up?")},
+    {"handshake failed", kMisfit, MsgPattern("see --tls-cert and --tls-ca"), Cause::kMisfit},
+    {"verification check failed", kMisfit, MsgPattern("see --tls-cert and --tls-ca"),
      Cause::kMisfit},  // our Verifier
-    {"handshaker shutdown", Words("no response"),
-     Words("is the network or VPN up? Does the site use TLS?")},
+    {"handshaker shutdown", MsgPattern("no response"),
+     MsgPattern("is the network or VPN up? Does the site use TLS?")},
     // A node that refuses our certificate causes this. A lost connection has no colon here.
-    {": Socket closed", Words("the connection is closed at once"),
-     Words("does the site accept your certificate? See --tls-cert and --tls-ca")},
-    {"failed to connect to all addresses", Words("no response"),
-     Words("is the network or VPN up?")},
-    {"Deadline Exceeded", Words("no response in time"), Words("is the network or VPN up?")},
-    {"Socket closed", Words("the connection was lost"), {}},
-    {"Connection reset by peer", Words("the connection was lost"), {}},
+    {": Socket closed", MsgPattern("the connection is closed at once"),
+     MsgPattern("does the site accept your certificate? See --tls-cert and --tls-ca")},
+    {"failed to connect to all addresses", MsgPattern("no response"),
+     MsgPattern("is the network or VPN up?")},
+    {"Deadline Exceeded", MsgPattern("no response in time"),
+     MsgPattern("is the network or VPN up?")},
+    {"Socket closed", MsgPattern("the connection was lost"), {}},
+    {"Connection reset by peer", MsgPattern("the connection was lost"), {}},
 };
 
 // The message and the hint of a node. One of an earlier release sends only the English sentences.
-std::pair<Msg, Msg> WordsOfNode(const grpc::ClientContext& context, const std::string& message,
-                                const std::string& hint) {
+std::pair<Msg, Msg> MessagesOfNode(const grpc::ClientContext& context, const std::string& message,
+                                   const std::string& hint) {
   const auto& metadata = context.GetServerTrailingMetadata();
-  const auto sent = metadata.find(kWordsKey);
+  const auto sent = metadata.find(kPatternsKey);
   const std::optional<Msg> both = sent == metadata.end()
                                       ? std::nullopt
                                       : Msg::Decode({sent->second.data(), sent->second.size()});
@@ -152,11 +155,11 @@ grpc::Status ToGrpc(const Status& status, grpc::ServerContextBase* context) {
   if (!status.hint().empty()) {
     context->AddTrailingMetadata(kHintKey, EscapeMetadata(status.hint()));
   }
-  const std::string words =
+  const std::string patterns =
       Msg(Msg::Kind::kSequence, "", {status.what(), status.advice()}).Encode();
-  if (words.size() <= kWordsBytesMax &&
-      status.message().size() + status.hint().size() <= kWordsBytesMax)
-    context->AddTrailingMetadata(kWordsKey, words);
+  if (patterns.size() <= kPatternsBytesMax &&
+      status.message().size() + status.hint().size() <= kPatternsBytesMax)
+    context->AddTrailingMetadata(kPatternsKey, patterns);
   const auto* const codes = std::ranges::find(kCodes, status.code(), &CodePair::first);
   return {codes->second, status.message()};
 }
@@ -184,7 +187,7 @@ Status FromGrpc(const grpc::Status& status, const grpc::ClientContext& context) 
     return Status(code, reason.message, reason.hint).Because(reason.cause);
   }
   if (text.empty()) text = CodeName(code);
-  auto [what, advice] = WordsOfNode(context, text, Trailing(context, kHintKey));
+  auto [what, advice] = MessagesOfNode(context, text, Trailing(context, kHintKey));
   return Status(code, std::move(what), std::move(advice))
       .Because(CauseForCaller(Trailing(context, kCauseKey), text));
 }

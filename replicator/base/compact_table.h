@@ -42,8 +42,9 @@ class CompactTable {
 
   void Set(Entry entry) {
     Part& part = parts_[PartOf(entry.name)];
-    if (const size_t room = part.slots.size(); 20 * (part.used + 1) > 17 * room) {
-      for (const Entry& old : std::exchange(part.slots, std::vector<Entry>(room + room / 4 + 7))) {
+    if (const size_t capacity = part.slots.size(); 20 * (part.used + 1) > 17 * capacity) {
+      for (const Entry& old :
+           std::exchange(part.slots, std::vector<Entry>(capacity + capacity / 4 + 7))) {
         if (!IsFree(old)) part.slots[part.SlotOf(old.name)] = old;
       }
     }

@@ -24,12 +24,12 @@ constexpr size_t kLaneBytesMax = size_t{8} << 10;
 
 // These are what the CPU names. The library does not ask whether the system has switched the wide
 // registers on, but __builtin_cpu_supports does.
-uint64_t ProcessorFeatures() {
+uint64_t CpuFeatures() {
   static const uint64_t features = imb_get_feature_flags();
   return features;
 }
 
-bool NamesFeatures(uint64_t all) { return (ProcessorFeatures() & all) == all; }
+bool NamesFeatures(uint64_t all) { return (CpuFeatures() & all) == all; }
 
 bool HasShaInstructions() { return NamesFeatures(IMB_FEATURE_SHANI); }
 

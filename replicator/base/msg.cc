@@ -20,34 +20,34 @@ namespace {
 constexpr int kMsgDepthMax = 32;
 
 // As the C library words them.
-constexpr Words kSystemReasons[] = {Words("Operation not permitted"),
-                                    Words("No such file or directory"),
-                                    Words("Input/output error"),
-                                    Words("No such device or address"),
-                                    Words("Bad file descriptor"),
-                                    Words("Resource temporarily unavailable"),
-                                    Words("Cannot allocate memory"),
-                                    Words("Permission denied"),
-                                    Words("Device or resource busy"),
-                                    Words("File exists"),
-                                    Words("Invalid cross-device link"),
-                                    Words("Not a directory"),
-                                    Words("Is a directory"),
-                                    Words("Invalid argument"),
-                                    Words("Too many open files"),
-                                    Words("File too large"),
-                                    Words("No space left on device"),
-                                    Words("Read-only file system"),
-                                    Words("File name too long"),
-                                    Words("Directory not empty"),
-                                    Words("Too many levels of symbolic links"),
-                                    Words("Address already in use"),
-                                    Words("Cannot assign requested address"),
-                                    Words("Connection refused"),
-                                    Words("Connection timed out"),
-                                    Words("Operation not supported"),
-                                    Words("Disk quota exceeded"),
-                                    Words("Stale file handle")};
+constexpr MsgPattern kSystemReasons[] = {MsgPattern("Operation not permitted"),
+                                         MsgPattern("No such file or directory"),
+                                         MsgPattern("Input/output error"),
+                                         MsgPattern("No such device or address"),
+                                         MsgPattern("Bad file descriptor"),
+                                         MsgPattern("Resource temporarily unavailable"),
+                                         MsgPattern("Cannot allocate memory"),
+                                         MsgPattern("Permission denied"),
+                                         MsgPattern("Device or resource busy"),
+                                         MsgPattern("File exists"),
+                                         MsgPattern("Invalid cross-device link"),
+                                         MsgPattern("Not a directory"),
+                                         MsgPattern("Is a directory"),
+                                         MsgPattern("Invalid argument"),
+                                         MsgPattern("Too many open files"),
+                                         MsgPattern("File too large"),
+                                         MsgPattern("No space left on device"),
+                                         MsgPattern("Read-only file system"),
+                                         MsgPattern("File name too long"),
+                                         MsgPattern("Directory not empty"),
+                                         MsgPattern("Too many levels of symbolic links"),
+                                         MsgPattern("Address already in use"),
+                                         MsgPattern("Cannot assign requested address"),
+                                         MsgPattern("Connection refused"),
+                                         MsgPattern("Connection timed out"),
+                                         MsgPattern("Operation not supported"),
+                                         MsgPattern("Disk quota exceeded"),
+                                         MsgPattern("Stale file handle")};
 
 std::vector<Msg> MessagesOf(std::initializer_list<Msg::Value> values) {
   std::vector<Msg> messages;
@@ -90,10 +90,11 @@ std::optional<Msg> DecodeMsg(ByteReader* in, int depth) {
 
 }  // namespace
 
-Msg::Msg(const char* pattern, std::initializer_list<Value> values) : Msg(Words(pattern), values) {}
+Msg::Msg(const char* pattern, std::initializer_list<Value> values)
+    : Msg(MsgPattern(pattern), values) {}
 
-Msg::Msg(Words words, std::initializer_list<Value> values)
-    : pattern_(words.english),
+Msg::Msg(MsgPattern msg_pattern, std::initializer_list<Value> values)
+    : pattern_(msg_pattern.english),
       rep_(std::make_shared<const Rep>(Rep{Kind::kPattern, {}, MessagesOf(values)})) {}
 
 Msg::Msg(Kind kind, std::string text, std::vector<Msg> values)
@@ -172,7 +173,7 @@ Msg AndMsg(const std::vector<std::string>& names) {
 
 Msg ErrnoMsg(int error) {
   const std::string_view reason = std::strerror(error);
-  const Words* const known = std::ranges::find(kSystemReasons, reason, &Words::english);
+  const MsgPattern* const known = std::ranges::find(kSystemReasons, reason, &MsgPattern::english);
   return known == std::end(kSystemReasons) ? Msg::Plain(reason) : Msg(*known);
 }
 

@@ -23,9 +23,9 @@
 namespace kembar {
 
 // A pattern in a table or a constant. It gets its values later.
-struct Words {
-  constexpr Words() = default;
-  explicit constexpr Words(const char* pattern) : english(pattern) {}
+struct MsgPattern {
+  constexpr MsgPattern() = default;
+  explicit constexpr MsgPattern(const char* pattern) : english(pattern) {}
   std::string_view english;
 };
 
@@ -48,8 +48,9 @@ class Msg {
   Msg() = default;  // empty
   explicit Msg(const char* pattern) : pattern_(pattern) {}
   Msg(const char* pattern, std::initializer_list<Value> values);
-  Msg(Words words) : pattern_(words.english) {}  // NOLINT(google-explicit-constructor)
-  Msg(Words words, std::initializer_list<Value> values);
+  Msg(MsgPattern msg_pattern)
+      : pattern_(msg_pattern.english) {}  // NOLINT(google-explicit-constructor)
+  Msg(MsgPattern msg_pattern, std::initializer_list<Value> values);
   Msg(Kind kind, std::string text, std::vector<Msg> values = {});
 
   static Msg Plain(std::string_view text) { return {Kind::kPlain, std::string(text)}; }
@@ -84,7 +85,7 @@ class Msg {
 class Msg::Value {
  public:
   Value(Msg message) : message_(std::move(message)) {}
-  Value(Words words) : message_(words) {}
+  Value(MsgPattern msg_pattern) : message_(msg_pattern) {}
   Value(std::string_view text) : message_(Plain(text)) {}
   Value(const std::string& text) : message_(Plain(text)) {}
   Value(const char* text) : message_(Plain(text)) {}

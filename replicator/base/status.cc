@@ -54,7 +54,7 @@ Status Status::Fix(std::string command) const {
   return Status(Rep{code(), cause(), what(), std::move(hint), std::move(command)});
 }
 
-Msg Status::Told() const {
+Msg Status::ToMsg() const {
   if (ok()) return Msg::Plain("ok");
   return advice().empty() ? what() : Msg("{} (hint: {})", {what(), advice()});
 }

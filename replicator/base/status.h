@@ -83,8 +83,8 @@ class [[nodiscard]] Status {
   void IgnoreError() const {}
 
   // One line for people: "message (hint: …)", or "ok".
-  Msg Told() const;
-  std::string ToString() const { return Told().English(); }
+  Msg ToMsg() const;
+  std::string ToString() const { return ToMsg().English(); }
 
  private:
   struct Rep {

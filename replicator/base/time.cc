@@ -34,7 +34,7 @@ bool HasForm(std::string_view text, std::string_view form) {
 }
 
 // "2026-11-24 20:14:10". Nothing if there is no such day, or no such time of day.
-std::optional<std::tm> ReadMoment(const std::string& text) {
+std::optional<std::tm> ReadTimestamp(const std::string& text) {
   std::tm parts{};
   if (!HasForm(text, "0000-00-00 00:00:00") || text.starts_with("0000") ||
       ::strptime(text.c_str(), "%Y-%m-%d %H:%M:%S", &parts) == nullptr) {
@@ -92,7 +92,7 @@ std::optional<int64_t> ReadTime(std::string_view text) {
   }
   if (time.size() == 6) time += ":00";
   if (time.starts_with('T') || time.starts_with('t')) time.front() = ' ';
-  std::optional<std::tm> parts = ReadMoment(day + time);
+  std::optional<std::tm> parts = ReadTimestamp(day + time);
   if (!parts) return std::nullopt;
   std::optional<int64_t> seconds;
   if (zone.empty()) {
@@ -139,7 +139,7 @@ Result<int64_t> ParseTime(std::string_view text) {
 }
 
 bool IsDate(std::string_view text) {
-  return ReadMoment(std::string(text) + " 00:00:00").has_value();
+  return ReadTimestamp(std::string(text) + " 00:00:00").has_value();
 }
 
 }  // namespace kembar

@@ -38,11 +38,11 @@ std::string PageToHand(const KeptCheckpoints& kept, const CheckpointMessage& que
 }
 
 std::vector<CheckpointNote> TakeHandedPage(const KeptCheckpoints& page, uint64_t own_from,
-                                           size_t room, Handover* handover) {
+                                           size_t notes_max, Handover* handover) {
   std::vector<CheckpointNote> taken;
   if (page.notes.empty()) handover->wants_from = 0;
   for (const CheckpointNote& one : page.notes) {
-    if (one.checkpoint.size > own_from || taken.size() == room) handover->wants_from = 0;
+    if (one.checkpoint.size > own_from || taken.size() == notes_max) handover->wants_from = 0;
     if (handover->wants_from == 0) break;
     if (one.checkpoint.size < handover->wants_from) continue;  // a page may come twice
     handover->wants_from = one.checkpoint.size + 1;

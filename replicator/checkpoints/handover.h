@@ -28,6 +28,6 @@ struct Handover {
 // Returns the notes of the page that the node must store. `own_from` is the size of its own oldest
 // note: nobody may state other times for what came later. `notes_max` is how many notes it may add.
 std::vector<CheckpointNote> TakeHandedPage(const KeptCheckpoints& page, uint64_t own_from,
-                                           size_t room, Handover* handover);
+                                           size_t notes_max, Handover* handover);
 
 }  // namespace kembar

@@ -98,7 +98,7 @@ HeldLog::Fit LogSigner::HoldsLast(const HeldLog& held) const {
   return epoch == state_.last_epoch ? Fit::kYes : Fit::kNo;
 }
 
-SignerEffects LogSigner::Look(const HeldLog& held, const SignerWorld& world) {
+SignerEffects LogSigner::Poll(const HeldLog& held, const SignerWorld& world) {
   const std::string& log_uuid = held.status.control.log_uuid;
   if (log_uuid.empty()) {
     received_.clear();

@@ -75,7 +75,7 @@ class LogSigner {
   bool LinkChanged(const std::string& peer);
   // All peers get this node's keys and its last note again.
   void Repeat() { peers_.clear(); }
-  SignerEffects Look(const HeldLog& held, const SignerWorld& world);
+  SignerEffects Poll(const HeldLog& held, const SignerWorld& world);
 
   // A person of this site has chosen the history that the node holds. That ends the alarms about
   // other histories. If the log lacks what this node has signed last, it signs again from here.

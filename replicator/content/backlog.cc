@@ -169,7 +169,7 @@ std::vector<uint64_t> Backlog::ToRead(size_t max) const {
 
 // First those documents are closed that wait for their turn. Then those follow that were asked for
 // and have not come, so that they hold no other back.
-void Backlog::MakeRoom() {
+void Backlog::CloseSomeDocuments() {
   for (const bool asked : {false, true}) {
     if (listed_ <= open_max_ / 2) return;
     for (auto next = open_.begin(); next != open_.end();) {
@@ -184,7 +184,7 @@ void Backlog::MakeRoom() {
 void Backlog::Review(std::span<const DocumentChunks> documents, std::span<const Digest> missing) {
   const std::set<Digest> not_held(missing.begin(), missing.end());
   const std::optional<uint64_t> front = ClosedFront();
-  if (!documents.empty() && documents.front().index == front) MakeRoom();
+  if (!documents.empty() && documents.front().index == front) CloseSomeDocuments();
   for (const DocumentChunks& document : documents) {
     const uint64_t index = document.index;
     if (!missing_.contains(index)) continue;

@@ -96,7 +96,7 @@ class Backlog {
   void Leave(uint64_t document, uint64_t size, int64_t time_us);
   void Erase(uint64_t document);
   void Unqueue(uint64_t document, std::optional<int64_t> time_us);
-  void MakeRoom();
+  void CloseSomeDocuments();
   bool KnowsAllTimes() const;
   std::optional<uint64_t> ClosedFront() const;
   void Give(const Digest& digest, int64_t now_us, std::vector<Digest>* out);

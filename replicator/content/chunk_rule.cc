@@ -62,7 +62,7 @@ Status ForEachUnneeded(ChunkShelf* shelf, const ChunkSweep& sweep, std::span<con
     // Its record came first. Before its week ends, a mark may still guard a record against an
     // erasure.
     using enum ChunkSweep::Cause;
-    if (sweep.cause != kGivenUp && sweep.cause != kNoRoom) shelf->SetMark(chunk, std::nullopt);
+    if (sweep.cause != kGivenUp && sweep.cause != kNoSpace) shelf->SetMark(chunk, std::nullopt);
     return {};
   });
 }
@@ -246,19 +246,19 @@ bool RecordsHere::HasAllRecords(const ReplicaStatus& status) const {
 }
 
 // A log that is over its quota gains nothing from the disk space of another log.
-std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs) {
+std::set<std::string> LogsThatGiveWay(const std::map<std::string, SpaceOfLog>& logs) {
   const bool disk_lacks = std::ranges::any_of(logs, [](const auto& log) {
     return log.second.waits && log.second.disk_refuses && !log.second.over_quota;
   });
   std::set<std::string> giving;
-  for (const auto& [log, room] : logs) {
-    if (disk_lacks || (room.waits && room.over_quota)) giving.insert(log);
+  for (const auto& [log, space] : logs) {
+    if (disk_lacks || (space.waits && space.over_quota)) giving.insert(log);
   }
   return giving;
 }
 
 bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark) const {
-  if (!mark) return cause == Cause::kRelease || cause == Cause::kReleaseAgain;
+  if (!mark) return cause == Cause::kErasure || cause == Cause::kErasureAgain;
   switch (cause) {
     case Cause::kWeek: return mark->since_us < now_us - kChunkWeekUs;
     case Cause::kGivenUp:
@@ -266,10 +266,10 @@ bool ChunkSweep::MayGo(const Digest& chunk, const std::optional<ChunkMark>& mark
              std::ranges::any_of(given_up, [&](const blob::Abandon& one) {
                return GivesUp(one, chunk, mark->claim);
              });
-    case Cause::kNoRoom: return mark->claim.uploader == kCarrier;
+    case Cause::kNoSpace: return mark->claim.uploader == kCarrier;
     // A chunk that was fetched after its record has a mark, although it waits for nothing.
-    case Cause::kRelease: return !mark->asked;
-    case Cause::kReleaseAgain: return mark->since_us == kFoundInPackUs && !mark->asked;
+    case Cause::kErasure: return !mark->asked;
+    case Cause::kErasureAgain: return mark->since_us == kFoundInPackUs && !mark->asked;
   }
   return false;
 }

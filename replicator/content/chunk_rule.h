@@ -89,14 +89,14 @@ struct RecordsHere {
 };
 
 // The disk space of one log at a site.
-struct RoomOfLog {
+struct SpaceOfLog {
   bool over_quota = false;
   bool disk_refuses = false;  // the disk with the chunks of all logs has no space for this log
   bool waits = false;         // it needs chunks that are not here, or its records are refused
 };
 // The logs whose carried chunks must go. All of them go at once: nobody knows which disk was the
 // wrong one, and a pack that loses all its chunks frees space without needing any.
-std::set<std::string> LogsThatGiveWay(const std::map<std::string, RoomOfLog>& logs);
+std::set<std::string> LogsThatGiveWay(const std::map<std::string, SpaceOfLog>& logs);
 
 // What a site remembers about the uploads of one log. A restart may forget all of it.
 class ChunkUploads {
@@ -152,9 +152,9 @@ struct ChunkSweep {
   enum class Cause : uint8_t {
     kWeek,
     kGivenUp,
-    kNoRoom,
-    kRelease,
-    kReleaseAgain,  // an erasure that was carried out earlier, so that uploads were not noted since
+    kNoSpace,
+    kErasure,
+    kErasureAgain,  // an erasure that was carried out earlier, so that uploads were not noted since
   };
   Cause cause = Cause::kWeek;
   int64_t now_us = 0;

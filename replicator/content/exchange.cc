@@ -48,7 +48,7 @@ struct Exchange::Impl {
   struct Wanted {
     std::vector<std::string> sources;  // the peers that were not asked yet
     std::string assigned;              // the peer that should send it now
-    std::set<std::string> tell;        // the peers that offered it
+    std::set<std::string> offered_by;  // the peers that offered it
     bool saving = false;
   };
   using Pushes = std::map<uint64_t, Push>;
@@ -96,36 +96,36 @@ struct Exchange::Impl {
   // Offers beyond the limit are dropped. They are repeated later.
   void Take(Peer* peer, Offer& message) {
     std::deque<Offer>& offered = peer->in.offered;
-    size_t room = kDigestsInMessageMax;
-    for (const Offer& offer : offered) room -= offer.digests.size();
-    if (message.digests.size() > room) message.digests.resize(room);
+    size_t capacity = kDigestsInMessageMax;
+    for (const Offer& offer : offered) capacity -= offer.digests.size();
+    if (message.digests.size() > capacity) message.digests.resize(capacity);
     if (!message.digests.empty()) offered.push_back(std::move(message));
-    LookMore(peer);
+    LookUpMore(peer);
   }
 
-  void LookMore(Peer* peer) {
+  void LookUpMore(Peer* peer) {
     Incoming& in = peer->in;
-    if (in.looking || in.offered.empty()) return;
-    in.looking = true;
+    if (in.looking_up || in.offered.empty()) return;
+    in.looking_up = true;
     Offer& offer = in.offered.front();
-    in.looks_urgently = offer.urgent;
-    Emit(Look{peer->name, std::move(offer.log), std::move(offer.digests), offer.claim});
+    in.lookup_is_urgent = offer.urgent;
+    Emit(Lookup{peer->name, std::move(offer.log), std::move(offer.digests), offer.claim});
     in.offered.pop_front();
   }
 
-  void On(Looked& event) {
+  void On(LookupDone& event) {
     Peer* peer = Find(event.peer);
     if (peer == nullptr) return;
-    peer->in.looking = false;
-    const bool urgent = std::exchange(peer->in.looks_urgently, false);
-    LookMore(peer);
+    peer->in.looking_up = false;
+    const bool urgent = std::exchange(peer->in.lookup_is_urgent, false);
+    LookUpMore(peer);
     if (!event.held.empty()) Emit(Send{event.peer, Held{event.log, std::move(event.held)}});
-    if (!event.no_room.empty()) {
-      if (event.missing.empty() || event.no_room_cause != Cause::kNoSpace) return;
-      return Emit(Send{event.peer, DiskFull{event.log, event.no_room}});
+    if (!event.no_space.empty()) {
+      if (event.missing.empty() || event.no_space_cause != Cause::kNoSpace) return;
+      return Emit(Send{event.peer, DiskFull{event.log, event.no_space}});
     }
     for (const Digest& digest : event.missing) {
-      wanted_[{event.log, digest}].tell.insert(event.peer);
+      wanted_[{event.log, digest}].offered_by.insert(event.peer);
       Want({event.log, digest}, {event.peer});
     }
     if (urgent) AskFirst(peer, event.log, event.missing);
@@ -183,7 +183,7 @@ struct Exchange::Impl {
     parts_.erase(id);
     const auto done = wanted_.extract(id);
     if (!done) return;
-    for (const std::string& peer : done.mapped().tell) {
+    for (const std::string& peer : done.mapped().offered_by) {
       if (news && Find(peer) != nullptr) Emit(Send{peer, *news});
     }
     Release(id, done.mapped().assigned);
@@ -354,8 +354,8 @@ struct Exchange::Impl {
     const Outgoing& out = peer.out;
     if (out.asked.empty() || out.asked.front().chunk == nullptr) return false;
     const size_t supply = out.supply.Bytes(kSupplyMin, Share(kSupplyMin, kSupplyMax));
-    const size_t room = peer.packets ? supply : out.window.bytes();
-    return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= room;
+    const size_t capacity = peer.packets ? supply : out.window.bytes();
+    return out.sent == out.taken || out.sent - out.taken + NextPieceBytes(peer) <= capacity;
   }
 
   // Sends what the windows and the rate allow. The peers take turns, one piece each.
@@ -498,10 +498,10 @@ struct Exchange::Impl {
       const Peer* peer = Find(name);
       const bool disk_full = peer != nullptr && peer->disk_full;
       lacking.push_back(target.Lacks(name, push.digests.size(), peer != nullptr, disk_full));
-      if (disk_full || (peer != nullptr && !target.no_room.empty())) cause = Cause::kNoSpace;
+      if (disk_full || (peer != nullptr && !target.no_space.empty())) cause = Cause::kNoSpace;
     }
     if (lacking.empty()) lacking.emplace_back(Msg("the log has too few mirrors"));
-    Emit(GaveUp{event.id, Msg::Join(lacking, ", "), push.LacksRoom(), cause});
+    Emit(GaveUp{event.id, Msg::Join(lacking, ", "), push.LacksSpace(), cause});
     pushes_.erase(it);
   }
 
@@ -520,8 +520,8 @@ struct Exchange::Impl {
         out.asked.clear();
       }
       // Without the end mark, the peer would notice a lost last piece only by a timeout.
-      if (!peer.packets && out.asked.empty() && out.end_said != out.sent) {
-        out.end_said = out.sent;
+      if (!peer.packets && out.asked.empty() && out.end_sent != out.sent) {
+        out.end_sent = out.sent;
         Emit(Send{name, Piece{.sent = out.sent}});
       }
       AskMore(&peer);

@@ -25,7 +25,7 @@
 // of a chunk that has arrived is kept in memory, and only its rest is requested. Saved chunks are
 // not requested again: the offers are repeated, and each is answered from what the node holds then.
 //
-// Thread-safety: none. One thread owns and steps it (node/content/runner.h).
+// Thread-safety: none. One thread owns and steps it (node/content/exchange_runner.h).
 #pragma once
 
 #include <cstdint>
@@ -57,13 +57,13 @@ struct Received {
   std::string peer;
   Message message;
 };
-struct Looked {  // the answer to a Lookup; empty when this node does not know the log
+struct LookupDone {  // the answer to a Lookup; empty when this node does not know the log
   std::string peer;
   std::string log;
   std::vector<Digest> held;
   std::vector<Digest> missing;
-  std::string no_room = {};  // why the missing ones are refused; empty: they are wanted
-  Cause no_room_cause = {};  // the peer is told only of kNoSpace
+  std::string no_space = {};  // why the missing ones are refused; empty: they are wanted
+  Cause no_space_cause = {};  // the peer is told only of kNoSpace
 };
 struct Loaded {  // the answer to a Load; null: the chunk is not held here, or cannot be read
   std::string peer;
@@ -107,8 +107,8 @@ struct Tick {
   uint64_t bytes_per_s = 0;  // limits the pieces to all peers together; 0: no limit
 };
 
-using Event = std::variant<PeerUp, PeerDown, Received, Looked, Loaded, Saved, Stored, Fetch, Ensure,
-                           EnsureChanged, GiveUp, Tick>;
+using Event = std::variant<PeerUp, PeerDown, Received, LookupDone, Loaded, Saved, Stored, Fetch,
+                           Ensure, EnsureChanged, GiveUp, Tick>;
 
 // ---- Actions -----------------------------------------------------------------------------------
 
@@ -116,7 +116,7 @@ struct Send {
   std::string peer;
   Message message;
 };
-struct Look {  // Which of these chunks are held here? LookupDone answers it.
+struct Lookup {  // Which of these chunks are held here? LookupDone answers it.
   std::string peer;
   std::string log;
   std::vector<Digest> digests;
@@ -136,12 +136,12 @@ struct Ensured {  // enough mirrors hold all chunks of this Ensure
 };
 struct GaveUp {  // the answer to a GiveUp
   uint64_t id = 0;
-  Msg lacking;           // which mirror lacks how many chunks, and why if that is known
-  bool no_room = false;  // too few mirrors have disk space for them
-  Cause cause = {};      // kNoSpace: at least one has none
+  Msg lacking;            // which mirror lacks how many chunks, and why if that is known
+  bool no_space = false;  // too few mirrors have disk space for them
+  Cause cause = {};       // kNoSpace: at least one has none
 };
 
-using Action = std::variant<Send, Look, Load, Save, Ensured, GaveUp>;
+using Action = std::variant<Send, Lookup, Load, Save, Ensured, GaveUp>;
 using Actions = std::vector<Action>;
 
 // ------------------------------------------------------------------------------------------------

@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "replicator/content/file_versions.h"
+#include "replicator/content/earlier_versions.h"
 #include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/file_fit.h"

@@ -31,8 +31,8 @@ struct Incoming {
   uint64_t seen = 0;  // highest Piece::sent that has arrived
   int64_t heard_us = 0;
   std::deque<Offer> offered;           // not yet looked up
-  bool looking = false;                // one Lookup at a time
-  bool looks_urgently = false;         // the offer of that Lookup is urgent
+  bool looking_up = false;             // one Lookup at a time
+  bool lookup_is_urgent = false;       // the offer of that Lookup is urgent
   std::map<ChunkId, size_t> measured;  // the sizes of `asked` at the time `measured_us`
   int64_t measured_us = 0;
 

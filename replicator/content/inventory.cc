@@ -20,10 +20,10 @@ bool MissingHere(const InventoryScope& scope, uint64_t record) {
 }
 
 // The id of the order by which this node has let the content of a put go; null: it has not.
-const std::string* ReleaseOfPut(const InventoryScope& scope, uint64_t record) {
-  if (scope.documents.released == nullptr) return nullptr;
-  const auto found = scope.documents.released->find(record);
-  return found == scope.documents.released->end() ? nullptr : &found->second;
+const std::string* ErasureOfPut(const InventoryScope& scope, uint64_t record) {
+  if (scope.documents.erased == nullptr) return nullptr;
+  const auto found = scope.documents.erased->find(record);
+  return found == scope.documents.erased->end() ? nullptr : &found->second;
 }
 
 bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocuments& needed) {
@@ -37,7 +37,7 @@ bool HoldsWhole(const SiteHolds& site, uint64_t last_index, const NeededDocument
 // The flaw of a needed document at this node.
 Flaw FlawHere(const InventoryScope& scope, uint64_t record, Flaw in_log) {
   if (record != 0 && MissingHere(scope, record)) return Flaw::kNotWhole;
-  return ReleaseOfPut(scope, record) != nullptr ? Flaw::kReleased : in_log;
+  return ErasureOfPut(scope, record) != nullptr ? Flaw::kErased : in_log;
 }
 
 // Judges the summaries that `summarize` computes.
@@ -76,7 +76,8 @@ Result<std::vector<NeededDocument>> DescribeNeeds(const Store& store, const Inve
     ASSIGN_OR_RETURN(documents.emplace_back(), summarizer.Describe(need));
     if (!only_lacking) RETURN_IF_ERROR(summarizer.FindFirstReceipt(&documents.back()));
     documents.back().arriving = arriving;
-    if (const std::string* id = ReleaseOfPut(scope, need.end.index)) documents.back().release = *id;
+    if (const std::string* id = ErasureOfPut(scope, need.end.index))
+      documents.back().erasure_id = *id;
   }
   std::ranges::sort(documents, {}, [](const NeededDocument& one) {
     return std::tie(one.item, one.table, one.number);
@@ -125,7 +126,7 @@ Result<std::vector<bool>> PackageJudge::Arriving(const std::string& name,
 void PackageJudge::AddDocument(uint64_t record, Flaw flaw, PackageInfo* package) const {
   NeededDocuments& needed = package->needed;
   needed.records.push_back(record);
-  if (ReleaseOfPut(scope_, record) != nullptr) flaw = Flaw::kReleased;
+  if (ErasureOfPut(scope_, record) != nullptr) flaw = Flaw::kErased;
   // Chunks come and go without a record, so Judge asks the ledger about them itself.
   needed.flawed = needed.flawed || IsLack(flaw);
   needed.unproven = needed.unproven || flaw == Flaw::kUnchecked;
@@ -174,10 +175,10 @@ Result<PackageInfo> PackageJudge::Of(const std::string& name, const PackageConte
     package.assignment = summary.refers ? Assignment::kByRows : rules_.assignment;
     if (rules_.doubtful_files) package.assignment = Assignment::kNone;
   }
-  package.awaits_first_copy = summary.predates_loss || rules_.unfinished.by_paths ||
-                              (summary.captured && rules_.unfinished.of_rows);
+  package.awaits_initial_sync = summary.predates_loss || rules_.unfinished.by_paths ||
+                                (summary.captured && rules_.unfinished.of_rows);
   needed.unproven = needed.unproven || needed.unassigned > 0 ||
-                    package.assignment == Assignment::kNone || package.awaits_first_copy;
+                    package.assignment == Assignment::kNone || package.awaits_initial_sync;
   package.state = WithDamage(scope_, package.package, Judge(scope_, package.last_index, needed));
   if (scope_.others.sites.empty() && package.state == PackageState::kAtRisk) {
     const InventoryScope alone{.others = {.needed = 0}, .documents = scope_.documents};
@@ -188,21 +189,21 @@ Result<PackageInfo> PackageJudge::Of(const std::string& name, const PackageConte
   return package;
 }
 
-OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told) {
-  const auto said = [&told](const std::string& node) {
-    const auto found = told.find(node);
-    return found == told.end() ? nullptr : found->second;
+OtherSites OtherSitesOf(const ReplicaStatus& status, const PeerHoldings& holdings) {
+  const auto holding_of = [&holdings](const std::string& node) {
+    const auto found = holdings.find(node);
+    return found == holdings.end() ? nullptr : found->second;
   };
   const Config& config = status.control.config;
   if (status.role == Role::kMirror) {
     const bool in_contact =
         status.state != LogState::kNoPrimary && status.primary_contact_ms_ago >= 0;
     const uint64_t held = config.RequiredMirrors() > 0 || in_contact ? status.commit_index : 0;
-    return {.sites = {{held, said(status.primary)}}, .needed = 1};
+    return {.sites = {{held, holding_of(status.primary)}}, .needed = 1};
   }
   OtherSites others{.needed = std::max(1U, config.MirrorsOfQuorum())};
   for (const PeerStatus& peer : status.peers) {
-    if (peer.member) others.sites.push_back({peer.durable_index, said(peer.name)});
+    if (peer.member) others.sites.push_back({peer.durable_index, holding_of(peer.name)});
   }
   return others;
 }

@@ -79,7 +79,7 @@ struct PackageInfo {
   // With InventoryScope::mark_lacks: a number for each document that the log lacks, or that
   // differs. It is the same at all sites, and changes if the file comes back and is lost again.
   std::vector<NameId> lacks = {};
-  bool awaits_first_copy = false;  // it may get more than its records tell; see initial_syncs.h
+  bool awaits_initial_sync = false;  // it may get more than its records tell; see initial_syncs.h
   // The items of files that its rows lead to, although no rule assigns them to it.
   std::vector<std::string> unassigned_documents = {};
 };
@@ -127,7 +127,7 @@ struct InventoryScope {
 // a mirror acknowledged, and what `told` says, stays valid while the mirror is not connected, until
 // a failover leaves it out. A mirror counts the primary. If a quorum includes a mirror, all that is
 // committed is durable at the primary. Otherwise the primary counts only while it is in contact.
-OtherSites OtherSitesOf(const ReplicaStatus& status, const Told& told);
+OtherSites OtherSitesOf(const ReplicaStatus& status, const PeerHoldings& holdings);
 
 // Judges a package whose newest record is `last_index`. This depends only on the scope's sites and
 // documents, so a package need not be read again when only these have changed.

@@ -108,8 +108,8 @@ Result<LedgerStep> StepBack(const Store& store, const std::string& log, const Le
   uint64_t to = EpochHistory::CommonIndex(at.epochs, at.index, now.history, now.last_index);
   // The epochs are the same but the records differ: start again from the beginning.
   const Result<Digest> root = store.RootAt(log, at.index);
-  const bool only_mended = at.unreadable != 0 && root.ok() && *root == at.root;
-  if (to >= at.index && !only_mended) to = 0;
+  const bool only_repaired = at.unreadable != 0 && root.ok() && *root == at.root;
+  if (to >= at.index && !only_repaired) to = 0;
   // A damaged record may have been repaired, so it must be read again.
   if (at.unreadable != 0) to = std::min(to, at.unreadable - 1);
   LedgerStep back{.cut = true, .position = {.index = to, .root = merkle::EmptyRoot()}};
@@ -137,7 +137,7 @@ void Ledger::Lost(const Digest& digest, std::span<const uint64_t> documents) {
   }
 }
 
-Holding Ledger::Statement(size_t missing_max) const {
+Holding Ledger::OwnHolding(size_t missing_max) const {
   Holding holding{.known_to = position_.index};
   for (const uint64_t index : backlog_.missing()) {
     holding.missing.push_back(index);
@@ -150,12 +150,12 @@ Holding Ledger::Statement(size_t missing_max) const {
 }
 
 void Ledger::Hear(const std::string& node, Holding holding) {
-  told_[node] = std::make_shared<const Holding>(std::move(holding));
+  peer_holdings_[node] = std::make_shared<const Holding>(std::move(holding));
 }
 
-Told Ledger::Others() const {
-  Told others;
-  for (const auto& [node, holding] : told_) {
+PeerHoldings Ledger::Others() const {
+  PeerHoldings others;
+  for (const auto& [node, holding] : peer_holdings_) {
     const uint64_t common = std::min(holding->known_to, position_.index);
     if (common > 0 && holding->epoch == position_.epochs.EpochOf(common)) others[node] = holding;
   }
@@ -164,12 +164,12 @@ Told Ledger::Others() const {
 
 // A node does not list a document as missing that it has erased.
 bool Ledger::CanBeFilledBy(const std::set<std::string>& nodes,
-                           const std::set<uint64_t>* released) const {
+                           const std::set<uint64_t>* erased) const {
   for (const auto& [node, holding] : Others()) {
     if (!nodes.contains(node)) continue;
     for (const uint64_t document : backlog_.missing()) {
       if (document > holding->known_to) break;
-      if (holding->Holds(document) && (released == nullptr || !released->contains(document))) {
+      if (holding->Holds(document) && (erased == nullptr || !erased->contains(document))) {
         return true;
       }
     }

@@ -44,7 +44,7 @@ struct DocumentsHere {
   std::shared_ptr<const std::set<std::string>> damaged = nullptr;
   // The puts whose contents this node has erased, each with the id of its order; null: there are
   // none. They are not among `missing`.
-  std::shared_ptr<const std::map<uint64_t, std::string>> released = nullptr;
+  std::shared_ptr<const std::map<uint64_t, std::string>> erased = nullptr;
   bool operator==(const DocumentsHere&) const = default;  // compares the pointers
 };
 
@@ -61,7 +61,7 @@ struct Holding {
   bool operator==(const Holding&) const = default;
 };
 using SharedHolding = std::shared_ptr<const Holding>;
-using Told = std::map<std::string, SharedHolding>;  // what each node said, by its name
+using PeerHoldings = std::map<std::string, SharedHolding>;  // what each node said, by its name
 
 inline constexpr size_t kHoldingMissingMax = 4'096;  // documents listed in one Holding
 inline constexpr size_t kHoldingCancelledMax = 256;
@@ -126,22 +126,22 @@ class Ledger {
 
   // Returns this node's report to the other nodes. It lists the first `missing_max` missing
   // documents. If the list is full, it covers no records after the last one listed.
-  Holding Statement(size_t missing_max = kHoldingMissingMax) const;
+  Holding OwnHolding(size_t missing_max = kHoldingMissingMax) const;
   // Replaces what `node` said before. It stays valid while that node is away. A node that comes
   // back may have lost its disk, so call Forget then.
   void Hear(const std::string& node, Holding holding);
-  void Forget(const std::string& node) { told_.erase(node); }
+  void Forget(const std::string& node) { peer_holdings_.erase(node); }
   // What the others said about records that they have in common with this log. After a failover
   // with loss, an index can mean another record. Two logs are equal up to a record if both have a
   // record with its index and epoch (docs/internals/protocol.md).
-  Told Others() const;
+  PeerHoldings Others() const;
   // Whether one of `nodes` holds a document that is missing here. `erased` may be null.
-  bool CanBeFilledBy(const std::set<std::string>& nodes, const std::set<uint64_t>* released) const;
+  bool CanBeFilledBy(const std::set<std::string>& nodes, const std::set<uint64_t>* erased) const;
 
  private:
   LedgerPosition position_;
   Backlog backlog_;
-  Told told_;
+  PeerHoldings peer_holdings_;
 };
 
 }  // namespace kembar

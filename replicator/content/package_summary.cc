@@ -22,7 +22,7 @@ Result<PackageRules> ReadPackageRules(const Store& store, const std::string& log
   PackageRules rules;
   ASSIGN_OR_RETURN(rules.assignment, AssignmentOfLog(store, log, as_of));
   ASSIGN_OR_RETURN(rules.doubtful_files, HasDoubtfulFiles(store, log, as_of));
-  ASSIGN_OR_RETURN(rules.unfinished, UnfinishedFirstCopies(store, log, as_of));
+  ASSIGN_OR_RETURN(rules.unfinished, UnfinishedInitialSyncs(store, log, as_of));
   return rules;
 }
 

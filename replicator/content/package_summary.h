@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
-#include "replicator/content/first_copies.h"
+#include "replicator/content/initial_syncs.h"
 #include "replicator/log/store.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/needed.h"

@@ -20,7 +20,7 @@ struct PushTarget {
   std::deque<Digest> todo;   // not yet offered
   std::set<Digest> offered;  // offered, and not yet held
   int64_t progress_us = 0;
-  std::string no_room = {};  // why the mirror has refused chunks of this log; empty: it has not
+  std::string no_space = {};  // why the mirror has refused chunks of this log; empty: it has not
 
   bool done() const { return todo.empty() && offered.empty(); }
 
@@ -28,8 +28,8 @@ struct PushTarget {
   Msg Lacks(const std::string& name, size_t all, bool linked, bool disk_full) const {
     Msg lacks = Msg("node {} lacks {} of {} chunks", {name, todo.size() + offered.size(), all});
     if (!linked) return Msg("{} and is not linked", {lacks});
-    if (!no_room.empty())
-      return Msg("{} and has no disk space for them: {}", {lacks, Msg::Finished(no_room)});
+    if (!no_space.empty())
+      return Msg("{} and has no disk space for them: {}", {lacks, Msg::Finished(no_space)});
     if (!disk_full) return lacks;
     return Msg("{} and refuses contents of documents, because its disk is nearly full", {lacks});
   }
@@ -53,14 +53,14 @@ struct Push {
 
   void NoteRefusal(const std::string& mirror, const DiskFull& refusal) {
     const auto target = mirrors.find(mirror);
-    if (refusal.log == log && target != mirrors.end()) target->second.no_room = refusal.why;
+    if (refusal.log == log && target != mirrors.end()) target->second.no_space = refusal.why;
   }
 
   // Whether it cannot succeed until somebody frees disk space.
-  bool LacksRoom() const {
+  bool LacksSpace() const {
     size_t full = 0;
     for (const auto& [name, target] : mirrors) {
-      if (!target.done() && !target.no_room.empty()) ++full;
+      if (!target.done() && !target.no_space.empty()) ++full;
     }
     return full > 0 && mirrors.size() - full < need;
   }

@@ -11,9 +11,9 @@
 #include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/document.h"
-#include "replicator/schema/fit.h"
 #include "replicator/schema/history.h"
 #include "replicator/schema/other_data.h"
+#include "replicator/schema/row_fit.h"
 
 namespace kembar {
 namespace {
@@ -47,7 +47,7 @@ class Rewrites::Reader {
 
   // `home` is the package whose history is asked for.
   Result<MaybeVersion> OriginOf(const ItemVersion& put, const ItemVersion* before,
-                                const std::string& home) {
+                                const std::string& asked_package) {
     const bool is_row = IsRowItem(put.item);
     if (!is_row && !IsDocument(put.item)) return MaybeVersion();
     MaybeVersion old;
@@ -64,7 +64,7 @@ class Rewrites::Reader {
       }
     }
     if (!old && is_row) {
-      ASSIGN_OR_RETURN(old, InRenamedTable(put, home));
+      ASSIGN_OR_RETURN(old, InRenamedTable(put, asked_package));
     }
     if (!old && is_row) return UnderOtherKey(put);
     if (!old) return old;
@@ -187,7 +187,7 @@ class Rewrites::Reader {
 
   // The agent puts the rows of a renamed table under the new name. Then it deletes the old rows,
   // and then the old table. This finds the old row for a put, and the new row for a deletion.
-  Result<MaybeVersion> InRenamedTable(const ItemVersion& row, const std::string& home) {
+  Result<MaybeVersion> InRenamedTable(const ItemVersion& row, const std::string& asked_package) {
     RETURN_IF_ERROR(ListTables());
     const ItemName name = ParseItem(row.item);
     std::vector<TableName> others;
@@ -204,7 +204,7 @@ class Rewrites::Reader {
       RETURN_IF_ERROR(Load(other).status());
       if (!history_.ShareTable(name.table, other)) continue;
       for (const std::string& package :
-           {row.package, home, std::string(kNoPackage), last_found_in_}) {
+           {row.package, asked_package, std::string(kNoPackage), last_found_in_}) {
         ASSIGN_OR_RETURN(MaybeVersion found,
                          LivingAt(package, RowPrefix(other) + name.key, row.index));
         if (found) return found;
@@ -310,9 +310,9 @@ Result<MaybeVersion> Rewrites::OriginOf(const ItemVersion& put, const ItemVersio
 }
 
 Result<ItemVersion> Rewrites::FirstOf(ItemVersion put) {
-  const std::string home = put.package;
+  const std::string asked_package = put.package;
   while (true) {
-    ASSIGN_OR_RETURN(MaybeVersion origin, reader_->OriginOf(put, nullptr, home));
+    ASSIGN_OR_RETURN(MaybeVersion origin, reader_->OriginOf(put, nullptr, asked_package));
     if (!origin) return put;
     put = *std::move(origin);
   }

@@ -60,9 +60,9 @@ Result<bool> PackageSummarizer::Walk(const std::string& only, bool with_gone,
   };
   const ItemRange range{.package = only,
                         .as_of = options_.as_of,
-                        .statements = true,
+                        .attributes = true,
                         .living = true,
-                        .all_statements = with_gone};
+                        .all_attributes = with_gone};
   RETURN_IF_ERROR(store_.VisitItems(options_.log, range, visit));
   going = going && finish();
   RETURN_IF_ERROR(failed);
@@ -78,7 +78,7 @@ void PackageSummarizer::Add(const ItemVersion& version, PackageSummary* summary)
     summary->value = version.value;
   } else if (version.item == kUnitItem) {
     summary->unit = version.unit;
-  } else if (version.item.starts_with(kStatement)) {  // the newest deletion of some kind
+  } else if (version.item.starts_with(kAttributeMark)) {  // the newest deletion of some kind
     state_.deletions[version.item] = version.index;
     state_.had_rows = state_.had_rows || version.item != kDeletedOtherItem;
     state_.had_namesake = state_.had_namesake || version.item == kDeletedNamesakeItem;

@@ -15,15 +15,15 @@ class CatchUpPriority {
  public:
   static constexpr uint64_t kRecordsPerMsMin = 20;
   static constexpr uint64_t kBehindMin = 10'000;  // records
-  static constexpr int64_t kLookMs = 100;
+  static constexpr int64_t kCheckMs = 100;
   static constexpr int64_t kLongestMs = 60'000;  // the views wait no longer for one catch-up
 
   // `behind` returns how many of its primary's records this node lacks. It is called seldom.
   bool IsOn(uint64_t commit_index, int64_t now_ms, const std::function<uint64_t()>& behind) {
-    if (now_ms - looked_ms_ < kLookMs) return on_;
-    const auto passed_ms = static_cast<uint64_t>(now_ms - looked_ms_);
-    const bool fast = looked_ms_ != 0 && commit_index >= commit_ + kRecordsPerMsMin * passed_ms;
-    looked_ms_ = now_ms;
+    if (now_ms - checked_ms_ < kCheckMs) return on_;
+    const auto passed_ms = static_cast<uint64_t>(now_ms - checked_ms_);
+    const bool fast = checked_ms_ != 0 && commit_index >= commit_ + kRecordsPerMsMin * passed_ms;
+    checked_ms_ = now_ms;
     commit_ = commit_index;
     if ((fast || began_ms_ != 0) && behind() >= kBehindMin) {
       if (began_ms_ == 0) began_ms_ = now_ms;
@@ -35,9 +35,9 @@ class CatchUpPriority {
   }
 
  private:
-  int64_t looked_ms_ = 0;  // 0: never
-  uint64_t commit_ = 0;    // the commit index then
-  int64_t began_ms_ = 0;   // when this catch-up was first fast; 0: there is none
+  int64_t checked_ms_ = 0;  // 0: never
+  uint64_t commit_ = 0;     // the commit index then
+  int64_t began_ms_ = 0;    // when this catch-up was first fast; 0: there is none
   bool on_ = false;
 };
 

@@ -84,7 +84,7 @@ struct Votes {
   bool overlap = false;   // `names` shares a node with every set that could acknowledge
 };
 
-void JudgeVotes(const Votes& votes, const Witness& best, bool own, Judgement* verdict) {
+void JudgeVotes(const Votes& votes, const Witness& best, bool own, QuorumJudgement* verdict) {
   const Config& config = best.control.config;
   const std::string& primary = best.control.primary;
   const bool waits = config.mode == Mode::kMaxProtection && config.RequiredMirrors() > 0;
@@ -116,8 +116,9 @@ const Witness* MostAdvanced(const std::vector<Witness>& witnesses) {
   return best;
 }
 
-Judgement Enough(const std::vector<Witness>& promises, const std::string& candidate, bool own) {
-  Judgement verdict;
+QuorumJudgement Enough(const std::vector<Witness>& promises, const std::string& candidate,
+                       bool own) {
+  QuorumJudgement verdict;
   const Witness* self = FindNode(promises, candidate);
   const Witness* best = MostAdvanced(promises);
   if (self == nullptr || best == nullptr) {

@@ -31,7 +31,7 @@ struct Witness {
   std::string alarm;           // why its log is stopped; empty: it is not
 };
 
-struct Judgement {
+struct QuorumJudgement {
   std::vector<Msg> doubts;  // each is a reason why something may be missing; empty: enough
   std::string better;       // a node that holds more than the candidate; empty: none does
   bool guest = false;       // the candidate is not one of the members that count
@@ -42,7 +42,8 @@ struct Judgement {
 
 // `promises` are the witnesses of the nodes that have promised, including the candidate. `own`: the
 // candidate is already primary, and begins its own next epoch.
-Judgement Enough(const std::vector<Witness>& promises, const std::string& candidate, bool own);
+QuorumJudgement Enough(const std::vector<Witness>& promises, const std::string& candidate,
+                       bool own);
 
 // The witness that holds the most: the later epoch counts first, then the longer log. Null if
 // nobody holds anything.

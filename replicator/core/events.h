@@ -49,7 +49,7 @@ struct Received {
 };
 // Bytes of the peer have arrived until `heard_ms`. But what it has said since `queued_ms`, or its
 // answer to what was sent since then, may still be queued on the link. Both are like Now::mono_ms.
-struct LineBusy {
+struct LinkBusy {
   std::string peer;
   int64_t queued_ms = -1, heard_ms = -1;
 };
@@ -129,7 +129,7 @@ struct RemoveLog {
   Digest root{};
 };
 
-using Event = std::variant<AppendRequest, Connected, Disconnected, Received, LineBusy, Persisted,
+using Event = std::variant<AppendRequest, Connected, Disconnected, Received, LinkBusy, Persisted,
                            ReadDone, Tick, DiskSpace, CreateLog, FenceRequest, PromoteRequest,
                            PauseAppends, ChangeConfig, AppendNote, RepairRequest>;
 

@@ -50,7 +50,7 @@ struct Position {
   // The link has sent the last heartbeat ahead of records that it still had to send. So records
   // that are missing here are not lost. The primary's link sets this; it is not sent.
   bool overtook = false;
-  std::string no_room = {};      // why the sender takes only what frees space; empty: it has space
+  std::string no_space = {};     // why the sender takes only what frees space; empty: it has space
   std::string no_contents = {};  // as DiskSpace::contents_refused
 };
 

@@ -7,7 +7,7 @@
 
 namespace kembar {
 
-void Progress::BecomeProbing(const Moment& at) {
+void Progress::BecomeProbing(const Snapshot& at) {
   state_ = State::kProbing;
   ++session_;
   inflight_.clear();
@@ -21,7 +21,7 @@ void Progress::BecomeProbing(const Moment& at) {
   resend_ms_ = resend_after_ms_;
 }
 
-void Progress::BecomeReplicating(uint64_t match, const Moment& at) {
+void Progress::BecomeReplicating(uint64_t match, const Snapshot& at) {
   const int64_t resend_ms = resend_ms_;
   BecomeProbing(at);
   resend_ms_ = resend_ms;
@@ -30,7 +30,7 @@ void Progress::BecomeReplicating(uint64_t match, const Moment& at) {
   next_ = match + 1;
 }
 
-void Progress::BecomeDiverged(const Moment& at) {
+void Progress::BecomeDiverged(const Snapshot& at) {
   BecomeProbing(at);
   state_ = State::kDiverged;
 }
@@ -54,7 +54,7 @@ bool Progress::EndRead(uint64_t session) {
   return true;
 }
 
-void Progress::Acknowledged(uint64_t index, const Moment& at) {
+void Progress::Acknowledged(uint64_t index, const Snapshot& at) {
   if (index > match_) {
     progress_ms_ = at.now_ms;
     resend_ms_ = resend_after_ms_;

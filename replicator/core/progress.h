@@ -26,7 +26,7 @@ class Progress {
   enum class State : uint8_t { kProbing, kReplicating, kDiverged };
 
   // What the primary knows at the time of a change.
-  struct Moment {
+  struct Snapshot {
     int64_t now_ms = 0;       // the time by the monotonic clock
     uint64_t next_seq = 1;    // the number that the next heartbeat will have
     uint64_t last_index = 0;  // the last index of the primary's log
@@ -34,7 +34,7 @@ class Progress {
 
   // `heartbeat_ms`: the shortest interval at which a peer's requests for missing records are
   // served. `resend_ms`: records are sent again when nothing was acknowledged for this time.
-  Progress(int64_t heartbeat_ms, int64_t resend_ms, const Moment& at)
+  Progress(int64_t heartbeat_ms, int64_t resend_ms, const Snapshot& at)
       : heartbeat_ms_(heartbeat_ms), resend_after_ms_(resend_ms), resend_ms_(resend_ms) {
     BecomeProbing(at);
   }
@@ -42,10 +42,10 @@ class Progress {
   // ---- Changes of state ------------------------------------------------------------------------
 
   // What the peer has acknowledged still counts, unless ForgetMatch is called too.
-  void BecomeProbing(const Moment& at);
+  void BecomeProbing(const Snapshot& at);
   // The peer holds our first `match` records durably, proven by a root.
-  void BecomeReplicating(uint64_t match, const Moment& at);
-  void BecomeDiverged(const Moment& at);
+  void BecomeReplicating(uint64_t match, const Snapshot& at);
+  void BecomeDiverged(const Snapshot& at);
   // The peer no longer holds what it had acknowledged.
   void ForgetMatch() {
     match_ = 0;
@@ -64,7 +64,7 @@ class Progress {
   uint64_t BeginRead(int64_t now_ms);
   bool EndRead(uint64_t session);
   // The peer holds our first `index` records durably, proven by a root.
-  void Acknowledged(uint64_t index, const Moment& at);
+  void Acknowledged(uint64_t index, const Snapshot& at);
 
   // ---- Heartbeats and their answers ------------------------------------------------------------
 

@@ -49,7 +49,7 @@ Result<std::unique_ptr<Pump::Slot>> Pump::MakeSlot(const std::string& log, Now n
   std::unique_ptr<Slot> slot(new Slot{
       .log = log, .replica = Replica(std::move(options), store_, *std::move(recovered), now)});
   for (const std::string& peer : connected_) slot->replica.Step(Connected{peer}, now);
-  slot->replica.Step(RoomOf(log), now);
+  slot->replica.Step(SpaceOf(log), now);
   return slot;
 }
 
@@ -149,13 +149,13 @@ void Pump::SetConnected(const std::string& peer, bool connected, Now now) {
   }
 }
 
-void Pump::NoteLineBusy(const LineBusy& busy, Now now) {
+void Pump::NoteLinkBusy(const LinkBusy& busy, Now now) {
   for (auto& [log, slot] : slots_) {
     if (!slot->replica.IsStranger(busy.peer)) StepSlot(slot.get(), busy, now);
   }
 }
 
-const DiskSpace& Pump::RoomOf(const std::string& log) const {
+const DiskSpace& Pump::SpaceOf(const std::string& log) const {
   const auto found = refused_.find(log);
   return found == refused_.end() ? all_refused_ : found->second;
 }
@@ -163,7 +163,7 @@ const DiskSpace& Pump::RoomOf(const std::string& log) const {
 void Pump::SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs, Now now) {
   all_refused_ = std::move(all);
   refused_ = std::move(logs);
-  for (auto& [log, slot] : slots_) StepSlot(slot.get(), RoomOf(log), now);
+  for (auto& [log, slot] : slots_) StepSlot(slot.get(), SpaceOf(log), now);
 }
 
 int64_t Pump::next_tick_ms() const {

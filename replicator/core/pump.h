@@ -67,11 +67,11 @@ class Pump {
   void Step(const std::string& log, Event event, Now now);
   void Written(std::vector<WriteResult> results, Now now);
   void SetConnected(const std::string& peer, bool connected, Now now);
-  void NoteLineBusy(const LineBusy& busy, Now now);
+  void NoteLinkBusy(const LinkBusy& busy, Now now);
   // Sets the reason why each log refuses new records. `all` applies to the logs that are not in
   // `logs`. An empty reason means that the log accepts records.
   void SetRefused(DiskSpace all, std::map<std::string, DiskSpace> logs, Now now);
-  const DiskSpace& RoomOf(const std::string& log) const;
+  const DiskSpace& SpaceOf(const std::string& log) const;
   // Passes a Tick to the logs that are due. They take turns, so that many logs do not send
   // their heartbeats at once.
   void Tick(Now now);

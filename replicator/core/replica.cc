@@ -71,7 +71,7 @@ void Replica::Step(Event event, Now now) {
                  [&](Connected& e) { OnConnection(e.peer, true); },
                  [&](Disconnected& e) { OnConnection(e.peer, false); },
                  [&](Received& e) { OnMessage(e); },
-                 [&](LineBusy& e) { OnLineBusy(std::move(e)); },
+                 [&](LinkBusy& e) { OnLinkBusy(std::move(e)); },
                  [&](Persisted& e) { OnPersisted(e); },
                  [&](ReadDone& e) { OnReadDone(e); },
                  [&](Tick&) { OnTick(); },
@@ -106,13 +106,13 @@ void Replica::OnConnection(const std::string& peer, bool connected) {
   Peer* known = FindPeer(peer);
   if (known == nullptr) return;
   known->connected = connected;
-  known->no_room.clear();
+  known->no_space.clear();
   known->no_contents.clear();
   known->progress.BecomeProbing(At());
   if (connected) SendHeartbeat(known);
 }
 
-void Replica::OnLineBusy(LineBusy busy) {
+void Replica::OnLinkBusy(LinkBusy busy) {
   if (const auto linked = links_.find(busy.peer); linked != links_.end())
     linked->second.busy = std::move(busy);
 }
@@ -200,7 +200,7 @@ void Replica::OnPersisted(const Persisted& event) {
                done.ack_epoch == following_.epoch) {
       // A promise to a higher epoch since then forbids the acknowledgement.
       DropLastAck(&actions_);
-      Tell(following_.primary, MakeAck());
+      SendTo(following_.primary, MakeAck());
     }
   }
   if (done.reply && done.reply->fence) {
@@ -212,7 +212,7 @@ void Replica::OnPersisted(const Persisted& event) {
   if (done.again) Step(*std::move(done.again), now_);
   // Messages that arrived during the truncation were dropped: ask for the records again.
   if (done.reloads && following_.epoch != 0 && following_.epoch == hard_.promised_epoch) {
-    Tell(following_.primary, MakePosition(0));
+    SendTo(following_.primary, MakePosition(0));
   }
 }
 
@@ -229,7 +229,7 @@ void Replica::Stop(const Status& why) {
   FailWaiters(stopped_);
 }
 
-void Replica::Tell(const std::string& peer, Message message) {
+void Replica::SendTo(const std::string& peer, Message message) {
   actions_.push_back(Send{peer, std::move(message)});
 }
 
@@ -321,7 +321,7 @@ bool Replica::IsRecent(const std::string& peer, int64_t time_ms, Now now) const 
 int64_t Replica::HeardMs(const std::string& peer, int64_t contact_ms, Now now) const {
   const auto linked = links_.find(peer);
   if (linked == links_.end() || IsRecent(peer, contact_ms, now)) return contact_ms;
-  const LineBusy& busy = linked->second.busy;
+  const LinkBusy& busy = linked->second.busy;
   const bool waits = IsRecent(peer, contact_ms, {.mono_ms = busy.queued_ms});
   return waits ? std::max(contact_ms, busy.heard_ms) : contact_ms;
 }
@@ -356,14 +356,14 @@ ReplicaStatus Replica::status(Now now) const {
   s.paused = is_primary() && now.mono_ms < primary_->paused_until_ms;
   s.trouble = !stopped_.ok() ? stopped_.ToString() : trouble_;
   if (s.trouble.empty()) s.trouble = hard_.alarm;
-  if (s.trouble.empty() && !room_.refused.empty()) {
-    s.trouble = Msg("{}: new records are refused", {room_.refused}).English();
+  if (s.trouble.empty() && !space_.refused.empty()) {
+    s.trouble = Msg("{}: new records are refused", {space_.refused}).English();
     s.trouble_cause = Cause::kNoSpace;
   }
   if (!primary_) return s;
   for (const auto& [name, peer] : primary_->peers) {
     const Member* member = control_.config.Find(name);
-    const std::string& refuses = peer.no_room.empty() ? peer.no_contents : peer.no_room;
+    const std::string& refuses = peer.no_space.empty() ? peer.no_contents : peer.no_space;
     const bool only_full = peer.trouble.empty() && !refuses.empty();
     s.peers.push_back({.name = name,
                        .address = member ? member->address : "",

@@ -165,8 +165,8 @@ class Replica {
     int64_t fenced_ms = -1;  // since when it refuses us because it promised a later epoch
     std::string trouble;
     Progress progress;
-    std::string no_room = {}, no_contents = {};  // as in its last Position
-    Cause trouble_cause = {};                    // as in PeerStatus
+    std::string no_space = {}, no_contents = {};  // as in its last Position
+    Cause trouble_cause = {};                     // as in PeerStatus
 
     void SetTrouble(std::string text, Cause cause = Cause::kNone) {
       trouble = std::move(text);
@@ -194,14 +194,14 @@ class Replica {
     size_t tail_bytes = 0;
     uint64_t next_seq = 1;
     int64_t last_heartbeat_ms = 0;
-    uint64_t told_commit = 0;  // the commit index in that heartbeat
+    uint64_t announced_commit = 0;  // the commit index in that heartbeat
     int64_t paused_until_ms = 0;
     int64_t enough_mirrors_ms = 0;  // last time that the required mirrors were in sync
   };
 
   struct Link {
     int64_t late_ms = 0;  // see Received
-    LineBusy busy;
+    LinkBusy busy;
   };
 
   // The primary that a mirror follows, and what it has said.
@@ -228,7 +228,7 @@ class Replica {
   void PersistHard(PendingWrite then);
   void PersistWrite(LogWrite write, PendingWrite then);
   void OnConnection(const std::string& peer, bool connected);
-  void OnLineBusy(LineBusy busy);
+  void OnLinkBusy(LinkBusy busy);
   void OnPersisted(const Persisted& event);
   void Stop(const Status& why);
   void ApplyRecord(std::string_view frame, const RecordView& record);
@@ -241,7 +241,7 @@ class Replica {
   bool IsRecent(const std::string& peer, int64_t time_ms, Now now) const;
   int64_t HeardMs(const std::string& peer, int64_t contact_ms, Now now) const;
   bool Hears(const std::string& peer, int64_t contact_ms, Now now) const;
-  void Tell(const std::string& peer, Message message);
+  void SendTo(const std::string& peer, Message message);
   void AnswerIfFailed(Ticket ticket, Status status);
 
   // replica_primary.cc
@@ -263,7 +263,7 @@ class Replica {
 
   // replica_peers.cc
   Peer* FindPeer(const std::string& name);
-  Progress::Moment At() const;
+  Progress::Snapshot At() const;
   void BeginReplicating(Peer* peer, uint64_t match);
   uint64_t CommonWith(const Position& position, uint64_t last, uint64_t its_last) const;
   Heartbeat MakeHeartbeat(uint64_t epoch, uint64_t probe_index) const;
@@ -287,7 +287,7 @@ class Replica {
   PromoteRequest NextOwnEpoch(std::string reason, std::string actor = "automatic") const;
   Status Change(PromoteRequest order);
   void Outbid(Peer* peer, const Refusal& refusal);
-  Judgement JudgeOwn(const std::set<std::string>& promised) const;
+  QuorumJudgement JudgeOwn(const std::set<std::string>& promised) const;
   void ReviewMembership();
   void TickPrimary();
 
@@ -334,13 +334,13 @@ class Replica {
   Status OnRepair(const RepairRequest& order);
 
   // replica_space.cc
-  void OnDiskSpace(DiskSpace room);
-  std::string NoRoomToTell() const;
-  const Peer* NeededMirrorWithoutRoom() const;  // null: no commit waits for such a mirror
-  Status CheckRoom(const AppendRequest& request) const;
-  void CountRoom(const AppendRequest& request);  // before its records are added
+  void OnDiskSpace(DiskSpace space);
+  std::string NoSpaceReason() const;
+  const Peer* NeededMirrorWithoutSpace() const;  // null: no commit waits for such a mirror
+  Status CheckSpace(const AppendRequest& request) const;
+  void CountSpace(const AppendRequest& request);  // before its records are added
   uint64_t FreesTo(const Peer& peer) const;
-  bool TakeRoom(const Entries& entries);  // false: this mirror must refuse them
+  bool TakeSpace(const Entries& entries);  // false: this mirror must refuse them
 
   // Constant after construction.
   const ReplicaOptions options_;
@@ -377,10 +377,10 @@ class Replica {
   // The node's situation.
   bool resume_ = true;  // the replica has just started, and must still call Resume
   Status stopped_;      // not OK: a write has failed, and this replica does nothing more
-  DiskSpace room_;
-  SpareUsed used_to_free_, used_to_serve_;  // by SpaceUse
-  uint64_t frees_to_ = 0;                   // for Entries::frees_to
-  std::map<std::string, Link> links_;       // the connected nodes
+  DiskSpace space_;
+  SpareSpaceUsed used_to_free_, used_to_serve_;  // by SpaceUse
+  uint64_t frees_to_ = 0;                        // for Entries::frees_to
+  std::map<std::string, Link> links_;            // the connected nodes
   std::string trouble_;
   uint64_t met_records_ = 0;  // records written or read since the start; see LagBytes
   uint64_t met_bytes_ = 0;

@@ -52,7 +52,7 @@ void Replica::Ask() {
   if (durable_promise_ != asking_->order.epoch) return;
   for (const Member& node : control_.config.Nodes()) {
     if (!links_.contains(node.name)) continue;
-    Tell(node.name, MakeHeartbeat(asking_->order.epoch, durable_index_));
+    SendTo(node.name, MakeHeartbeat(asking_->order.epoch, durable_index_));
   }
 }
 
@@ -66,7 +66,7 @@ void Replica::OnPromise(const std::string& from, const Position& position) {
   if (member->directory != 0 && member->directory != position.directory && !gone) return;
   if (!is_primary() && position.durable_index > last_index_) {
     if (position.probe_index != last_index_) return;  // the answer to an older question
-    if (position.probe_match) return Tell(from, Fetch{position.epoch, last_index_ + 1});
+    if (position.probe_match) return SendTo(from, Fetch{position.epoch, last_index_ + 1});
     // The two logs differ. The mirror will report that to the primary.
   }
   asking_->promised.insert(from);

@@ -96,7 +96,7 @@ PromoteRequest Replica::NextOwnEpoch(std::string reason, std::string actor) cons
 }
 
 // The judgement on this primary's next epoch, if these mirrors promise it.
-Judgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
+QuorumJudgement Replica::JudgeOwn(const std::set<std::string>& promised) const {
   std::vector<Witness> witnesses = {MakeWitness()};
   for (const auto& [name, peer] : primary_->peers) {
     if (Counts(peer) && !promised.contains(name)) continue;
@@ -127,7 +127,7 @@ Status Replica::Change(PromoteRequest order) {
     const bool answers = peer.connected && IsRecent(name, peer.contact_ms, now_);
     if (answers && peer.progress.match() >= primary_->start) ready.insert(name);
   }
-  if (const Judgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {
+  if (const QuorumJudgement verdict = JudgeOwn(ready); !verdict.doubts.empty()) {
     return {
         Code::kPrecondition, Msg("nothing has changed: {}", {verdict.doubts.front()}),
         Msg("bring the missing site back; if it is lost: kembarctl failover --to {} --without NAME",
@@ -201,7 +201,7 @@ void Replica::TickPrimary() {
   CloseTurn();
   if (now_.mono_ms - primary_->last_heartbeat_ms < options_.heartbeat_ms) return;
   primary_->last_heartbeat_ms = now_.mono_ms;
-  primary_->told_commit = commit_index_;
+  primary_->announced_commit = commit_index_;
   for (auto& [name, peer] : primary_->peers) SendHeartbeat(&peer);
 }
 

@@ -67,7 +67,7 @@ bool Replica::IsStranger(const std::string& node) const {
 }
 
 void Replica::Refuse(const std::string& peer, Refusal::Why why, std::string text, uint64_t index) {
-  Tell(peer, Refusal{why, hard_.promised_epoch, hard_.promised_to, index, std::move(text)});
+  SendTo(peer, Refusal{why, hard_.promised_epoch, hard_.promised_to, index, std::move(text)});
 }
 
 // A sender is trusted only if it belongs to this log, names itself as the primary, and states an
@@ -84,7 +84,7 @@ bool Replica::Believes(const std::string& from, const Sender& sender) {
   } else {
     return true;
   }
-  Tell(from, Refusal{Refusal::Why::kFenced, 0, "", 0, why});
+  SendTo(from, Refusal{Refusal::Why::kFenced, 0, "", 0, why});
   return false;
 }
 
@@ -153,7 +153,7 @@ void Replica::OnHeartbeat(const std::string& from, const Heartbeat& heartbeat) {
   position.probe_match = match;
   // An equal root shows that it is the same log, and the identity is a third of an idle answer.
   if (match && heartbeat.probe_index != 0 && heartbeat.seq != 0) position.log_uuid.clear();
-  Tell(from, std::move(position));
+  SendTo(from, std::move(position));
 }
 
 Position Replica::MakePosition(uint64_t seq) const {
@@ -168,8 +168,8 @@ Position Replica::MakePosition(uint64_t seq) const {
           .durable_root = durable_root_,
           .commit_index = commit_index_,
           .busy = recovering_,
-          .no_room = NoRoomToTell(),
-          .no_contents = room_.contents_refused};
+          .no_space = NoSpaceReason(),
+          .no_contents = space_.contents_refused};
 }
 
 Ack Replica::MakeAck() const {
@@ -189,12 +189,12 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   const Sender sender{entries.epoch, entries.primary, entries.log_uuid};
   if (!Follow(from, sender, entries)) return;
   if (recovering_ || !hard_.alarm.empty()) return;  // the next heartbeat's answer says so
-  if (!TakeRoom(entries)) return Refuse(from, Refusal::Why::kStopped, room_.refused);
+  if (!TakeSpace(entries)) return Refuse(from, Refusal::Why::kStopped, space_.refused);
   const FrameBatch& batch = *entries.batch;
   const uint64_t prev = batch.first_index - 1;
   const uint64_t last = batch.last_index();
   following_.last_index = std::max(following_.last_index, last);
-  if (prev > last_index_) return Tell(from, MakePosition(0));
+  if (prev > last_index_) return SendTo(from, MakePosition(0));
   const bool begun = entries.history.entries().empty();
   const uint64_t common =
       begun ? last_index_
@@ -202,7 +202,7 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   if (common < last_index_) {
     // Our tail after `common` is not in the primary's log. It goes to quarantine.
     if (prev != common || common > durable_index_ || OwnRoot(common) != batch.prev_root) {
-      return Tell(from, MakePosition(0));
+      return SendTo(from, MakePosition(0));
     }
     const std::string primary =
         Msg("{} epoch {}", {entries.primary, EpochText(entries.epoch)}).English();
@@ -218,9 +218,9 @@ void Replica::OnEntries(const std::string& from, const Entries& entries) {
   if (last > last_index_) return AppendEntries(from, entries);
   // All these records are here already. They are a repetition if the roots agree.
   if (last > durable_index_) return;  // they are acknowledged when they become durable
-  if (OwnRoot(last) != batch.root) return Tell(from, MakePosition(0));
+  if (OwnRoot(last) != batch.root) return SendTo(from, MakePosition(0));
   following_.verified_index = std::max(following_.verified_index, last);
-  Tell(from, MakeAck());
+  SendTo(from, MakeAck());
 }
 
 // Takes in the frames beyond our end, if with them our root becomes the primary's: that one
@@ -252,7 +252,7 @@ void Replica::AppendEntries(const std::string& from, const Entries& entries) {
   if (after.Root() != batch.root) {
     // Either the frames are damaged or what we hold differs: the primary finds out which by our
     // root. (A restarted primary that fetches asks again by itself.)
-    if (!asking_) Tell(from, MakePosition(0));
+    if (!asking_) SendTo(from, MakePosition(0));
     return;
   }
   trouble_.clear();
@@ -276,7 +276,7 @@ void Replica::AppendLost(const std::string& from, const Entries& entries) {
   Result<merkle::Frontier> after = FrontierAfterGap(frontier_, batch);
   const std::optional<Digest> before = OwnRoot(entries.batch->first_index - 1);
   if (!after.ok() || (before && *before != entries.batch->prev_root)) {
-    if (!asking_) Tell(from, MakePosition(0));
+    if (!asking_) SendTo(from, MakePosition(0));
     return;
   }
   const Result<std::vector<RecordView>> records = ViewRecords(batch);

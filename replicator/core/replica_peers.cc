@@ -15,7 +15,7 @@ Replica::Peer* Replica::FindPeer(const std::string& name) {
   return it == primary_->peers.end() ? nullptr : &it->second;
 }
 
-Progress::Moment Replica::At() const {
+Progress::Snapshot Replica::At() const {
   return {.now_ms = now_.mono_ms, .next_seq = primary_->next_seq, .last_index = last_index_};
 }
 
@@ -54,7 +54,7 @@ void Replica::SendHeartbeat(Peer* peer) {
   Heartbeat beat = MakeHeartbeat(primary_->epoch, peer->progress.probe_index());
   beat.seq = primary_->next_seq++;
   peer->progress.SentHeartbeat(beat.seq);
-  Tell(peer->name, std::move(beat));
+  SendTo(peer->name, std::move(beat));
 }
 
 void Replica::OnPosition(const std::string& from, const Position& position) {
@@ -64,7 +64,7 @@ void Replica::OnPosition(const std::string& from, const Position& position) {
   Progress& progress = peer->progress;
   peer->contact_ms = now_.mono_ms;
   peer->commit = position.commit_index;
-  peer->no_room = position.no_room;
+  peer->no_space = position.no_space;
   peer->no_contents = position.no_contents;
   if (!position.log_uuid.empty() && position.log_uuid != log_uuid_) {
     peer->SetTrouble(
@@ -154,8 +154,8 @@ void Replica::SearchOn(Peer* peer) {
           {options_.log, peer->name, options_.self, index})
           .English());
   progress.BecomeDiverged(At());
-  Tell(peer->name,
-       Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index, peer->trouble});
+  SendTo(peer->name,
+         Refusal{Refusal::Why::kDiverged, primary_->epoch, options_.self, index, peer->trouble});
 }
 
 void Replica::OnAck(Peer* peer, uint64_t durable_index, const Digest& root) {
@@ -216,7 +216,7 @@ void Replica::Ship(Peer* peer) {
     if (SharedBatch batch = FindInTail(progress.next())) {
       progress.Sent(batch->last_index(), batch->bytes, now_.mono_ms);
       entries.batch = std::move(batch);
-      Tell(peer->name, std::move(entries));
+      SendTo(peer->name, std::move(entries));
       continue;
     }
     // These records are no longer in memory. Read only up to the tail, so that the tail can follow.

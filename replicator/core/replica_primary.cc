@@ -43,7 +43,7 @@ Status Replica::CheckAppend(const AppendRequest& request) const {
             {options_.log}),
         Msg("see kembarctl status; then kembarctl repair, or kembarctl failover --accept-loss")};
   }
-  RETURN_IF_ERROR(CheckRoom(request));
+  RETURN_IF_ERROR(CheckSpace(request));
   if (primary_->waiting_bytes >= options_.pending_bytes_max) {
     return {Code::kUnavailable,
             Msg("{} MiB are waiting for a mirror already", {primary_->waiting_bytes >> 20}),
@@ -81,7 +81,7 @@ Status Replica::OnAppend(AppendRequest* request) {
                 {request->source, last_position, *request->after_position}),
             Msg("send everything after that position again")};
   }
-  CountRoom(*request);
+  CountSpace(*request);
   size_t bytes = 0;
   std::vector<Record> records;
   records.reserve(request->drafts.size());
@@ -208,7 +208,7 @@ bool Replica::Rests(Now now) const {
   }
   if (!is_primary()) return true;
   const auto in_sync = [&](const auto& entry) { return InSync(entry.second, now); };
-  return primary_->told_commit == last_index_ && std::ranges::all_of(primary_->peers, in_sync);
+  return primary_->announced_commit == last_index_ && std::ranges::all_of(primary_->peers, in_sync);
 }
 
 uint32_t Replica::MirrorsInSync(Now now) const {

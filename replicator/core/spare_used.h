@@ -13,7 +13,7 @@
 
 namespace kembar {
 
-class SpareUsed {
+class SpareSpaceUsed {
  public:
   uint64_t At(int64_t now_ms) const {
     constexpr double kWeekMs = 7 * 86'400'000.0;

@@ -405,11 +405,11 @@ std::vector<std::string> AccountLines(const std::vector<NodeFact>& nodes, const 
   const std::string held =
       "site " + request.to + " holds records 1 to " + std::to_string(candidate.held.durable_index);
   if (plan.outlook.proven()) {
-    const std::string word = DiskAssuranceOf(plan);
-    lines.push_back((word.empty() ? "complete: " : "complete ON YOUR WORD: ") + held +
+    const std::string disk_assurance = DiskAssuranceOf(plan);
+    lines.push_back((disk_assurance.empty() ? "complete: " : "complete ON YOUR WORD: ") + held +
                     ", which is everything that was acknowledged" +
-                    (word.empty() ? "" : ", if it is true that"));
-    if (!word.empty()) lines.push_back("  " + word + ",");
+                    (disk_assurance.empty() ? "" : ", if it is true that"));
+    if (!disk_assurance.empty()) lines.push_back("  " + disk_assurance + ",");
     if (!plan.old_primary_answers && plan.old_primary != request.to) {
       lines.push_back("  provided that nobody has let " + plan.old_primary + " go on without " +
                       request.to + " since they last met (failover --without)");

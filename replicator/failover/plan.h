@@ -57,7 +57,7 @@ struct NodeFact {
 //
 // The nodes cannot know whether an operator has let a silent node continue without the others
 // (`failover --without`). The account says so.
-struct Completeness : Judgement {
+struct Completeness : QuorumJudgement {
   bool records_proven = false;  // the doubts, if there are any, concern documents only
   bool checking = false;  // the candidate still checks its documents: ask again a little later
   bool proven() const { return doubts.empty(); }

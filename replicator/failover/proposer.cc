@@ -77,7 +77,7 @@ int64_t Proposer::Backoff(int64_t longest_ms) {
 std::optional<Action> Proposer::Begin(int64_t now_ms) {
   now_ms_ = now_ms;
   phase_until_ms_ = now_ms + kDocumentsMs;
-  return Do(AskStatus{}, &Proposer::OnLook);
+  return Do(AskStatus{}, &Proposer::OnStatus);
 }
 
 std::optional<Action> Proposer::Step(const Answer& answer, int64_t now_ms) {
@@ -102,17 +102,17 @@ Proposer::Next Proposer::OnResumed(const Answer& answer) {
 
 // ---- Before anything is changed ----------------------------------------------------------------
 
-Proposer::Next Proposer::OnLook(const Answer& answer) {
+Proposer::Next Proposer::OnStatus(const Answer& answer) {
   std::vector<NodeFact> nodes = As<Seen>(answer).nodes;
   ForgiveLag(&nodes);
   Result<Plan> plan = MakePlan(nodes, request_);
   if (!plan.ok()) return Fail(plan.status());
   plan_ = *std::move(plan);
-  if (Next again = Listen(nodes, &Proposer::OnLook); again || !result_.status.ok()) return again;
+  if (Next again = Listen(nodes, &Proposer::OnStatus); again || !result_.status.ok()) return again;
   const Completeness& outlook = plan_.outlook;
   // Records that the candidate lacks do not matter yet if the old primary can still send them.
   if (!plan_.drains || (outlook.records_proven && !outlook.checking)) {
-    if (AwaitsDocuments(outlook)) return Do(AskStatus{}, &Proposer::OnLook, Backoff(100));
+    if (AwaitsDocuments(outlook)) return Do(AskStatus{}, &Proposer::OnStatus, Backoff(100));
     if (Status status = CheckLoss(outlook); !status.ok()) return Fail(std::move(status));
   }
   return Do(Confirm{AccountLines(nodes, request_, plan_)}, &Proposer::OnConfirmed);
@@ -182,12 +182,12 @@ Proposer::Next Proposer::OnConfirmed(const Answer& answer) {
   account_ = confirmed.account;
   if (request_.without.empty()) return Proceed();
   listening_since_ms_.reset();
-  return Do(AskStatus{}, &Proposer::OnLookAfterQuestion);
+  return Do(AskStatus{}, &Proposer::OnStatusAfterQuestion);
 }
 
 // The site may have come back while the operator was reading.
-Proposer::Next Proposer::OnLookAfterQuestion(const Answer& answer) {
-  Next again = Listen(As<Seen>(answer).nodes, &Proposer::OnLookAfterQuestion);
+Proposer::Next Proposer::OnStatusAfterQuestion(const Answer& answer) {
+  Next again = Listen(As<Seen>(answer).nodes, &Proposer::OnStatusAfterQuestion);
   if (again || !result_.status.ok()) return again;
   return Proceed();
 }
@@ -231,11 +231,11 @@ Proposer::Next Proposer::GiveUpDrain(const Status& why) {
     return Fail(
         why.Prepend(Msg("switchover given up, {} goes on as primary", {plan_.old_primary})));
   }
-  result_.notes.push_back(Msg("{}; went on regardless, because of --accept-loss", {why.Told()}));
-  return Do(AskStatus{}, &Proposer::OnLookAfterDrain);
+  result_.notes.push_back(Msg("{}; went on regardless, because of --accept-loss", {why.ToMsg()}));
+  return Do(AskStatus{}, &Proposer::OnStatusAfterDrain);
 }
 
-Proposer::Next Proposer::OnLookAfterDrain(const Answer& answer) {
+Proposer::Next Proposer::OnStatusAfterDrain(const Answer& answer) {
   const std::vector<NodeFact>& nodes = As<Seen>(answer).nodes;
   Result<Plan> plan = MakePlan(nodes, request_);
   if (!plan.ok()) return Fail(plan.status());
@@ -303,10 +303,10 @@ Proposer::Next Proposer::RetryFence(const Status& refusal) {
     return Fail({Code::kFenced, Msg("another failover is under way: {}", {refusal.what()}),
                  Msg("agree on one operator and try again")});
   }
-  return Do(AskStatus{}, &Proposer::OnLookAfterRefusal, std::max<int64_t>(Backoff(1'000), 50));
+  return Do(AskStatus{}, &Proposer::OnStatusAfterRefusal, std::max<int64_t>(Backoff(1'000), 50));
 }
 
-Proposer::Next Proposer::OnLookAfterRefusal(const Answer& answer) {
+Proposer::Next Proposer::OnStatusAfterRefusal(const Answer& answer) {
   const std::vector<NodeFact>& nodes = As<Seen>(answer).nodes;
   const NodeFact* primary = PrimaryOf(nodes);
   if (primary != nullptr && EpochNumber(primary->epoch) > EpochNumber(old_epoch_)) {
@@ -422,8 +422,8 @@ Proposer::Next Proposer::OnFirstCommit(const Answer& answer) {
   const NodeFact* node = FindNode(As<Seen>(answer).nodes, candidate_);
   const bool answers = node != nullptr && node->reachable;
   // Our epoch may have ended at once, and the node may be primary again with a log that lacks it.
-  const bool stands = answers && node->held.history.EpochOf(result_.from_index) == epoch_;
-  if (stands && node->is_primary && node->commit_index >= result_.from_index) {
+  const bool has_epoch = answers && node->held.history.EpochOf(result_.from_index) == epoch_;
+  if (has_epoch && node->is_primary && node->commit_index >= result_.from_index) {
     result_.acknowledging = true;
     result_.epoch = node->epoch;
     return std::nullopt;
@@ -431,7 +431,7 @@ Proposer::Next Proposer::OnFirstCommit(const Answer& answer) {
   if (now_ms_ < phase_until_ms_) {
     return Do(AskStatus{candidate_}, &Proposer::OnFirstCommit, Backoff(100));
   }
-  if (answers && !node->promised_to.empty() && (!stands || node->promised_to != candidate_)) {
+  if (answers && !node->promised_to.empty() && (!has_epoch || node->promised_to != candidate_)) {
     return Fail({Code::kFenced,
                  Msg("{} became primary, but another failover followed at once: it has promised "
                      "epoch {} to {}",

@@ -123,15 +123,15 @@ class Proposer {
   int64_t Backoff(int64_t longest_ms);
   Next Fail(Status status);
 
-  Next OnLook(const Answer& answer);
+  Next OnStatus(const Answer& answer);
   Next Listen(const std::vector<NodeFact>& nodes, Handler again);
   Next OnConfirmed(const Answer& answer);
-  Next OnLookAfterQuestion(const Answer& answer);
+  Next OnStatusAfterQuestion(const Answer& answer);
   Next Proceed();
   Next OnPaused(const Answer& answer);
   Next OnDraining(const Answer& answer);
   Next GiveUpDrain(const Status& why);
-  Next OnLookAfterDrain(const Answer& answer);
+  Next OnStatusAfterDrain(const Answer& answer);
   Next OnResumed(const Answer& answer);
 
   Next BeginFence(const std::string& candidate, uint64_t epoch, uint64_t old_epoch);
@@ -139,7 +139,7 @@ class Proposer {
   Next OnCandidateFenced(const Answer& answer);
   Next OnOthersFenced(const Answer& answer);
   Next RetryFence(const Status& refusal);
-  Next OnLookAfterRefusal(const Answer& answer);
+  Next OnStatusAfterRefusal(const Answer& answer);
   Next FailOvertaken(const std::string& primary, uint64_t epoch);
   Next OnPromises();
   Next HandBack(const NodeFact& latest);

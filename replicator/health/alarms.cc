@@ -65,7 +65,7 @@ class AlarmJudge {
         continue;
       }
       JudgeContents(log);
-      RaiseAll(DiskRoomNotes(facts_));
+      RaiseAll(DiskSpaceNotes(facts_));
       if (!facts_.no_notifier) continue;
       // A new server of the same name does not inherit the acceptance.
       RaiseAll({{.condition = Condition::kNoNotifier,
@@ -100,9 +100,9 @@ class AlarmJudge {
   void JudgeNode() {
     if (!facts_.store_error.empty()) Raise(Condition::kStoreClosed, {facts_.store_error});
     if (!facts_.unreadable.empty()) Raise(Condition::kStatusUnreadable, {facts_.unreadable});
-    RaiseAll(DiskRoomAlarms(facts_));
-    if (const auto& bucket = facts_.bucket; bucket && bucket->room_full) {
-      Raise(Condition::kDocumentsWait, {Mebibytes(bucket->room_bytes), bucket->fault});
+    RaiseAll(DiskSpaceAlarms(facts_));
+    if (const auto& bucket = facts_.bucket; bucket && bucket->local_full) {
+      Raise(Condition::kDocumentsWait, {Mebibytes(bucket->local_limit_bytes), bucket->fault});
     } else if (bucket && !bucket->fault.empty()) {
       Raise(Condition::kBucketAway, {bucket->fault});
     } else if (bucket && !bucket->not_erased.empty()) {
@@ -189,7 +189,7 @@ class AlarmJudge {
 
   void JudgeContents(const LogFacts& log) {
     if (!ReadsOldReports(log)) RaiseAll(log.incidents);
-    RaiseAll(log.releases);
+    RaiseAll(log.erasures);
     RaiseAll(log.signing.alarms);
     if (log.quarantines > 0 || log.late > 0) {
       // Each data directory counts its quarantine sets from the beginning.
@@ -249,7 +249,7 @@ class AlarmJudge {
   }
 
   void JudgeQuota(const LogSpace& space) {
-    if (!space.refused.empty()) Raise(Condition::kNoRoom, {facts_.node, space.refused});
+    if (!space.refused.empty()) Raise(Condition::kNoSpace, {facts_.node, space.refused});
     if (space.quota_bytes != 0 && space.bytes > space.quota_bytes) {
       Raise(Condition::kQuotaFull, {Mebibytes(space.quota_bytes)});
       return;
@@ -304,12 +304,12 @@ class AlarmJudge {
     }
     for (const PartProof& capture : log.proof.captures) {
       if (!capture.waits_for.empty()) {
-        Raise(Condition::kMomentWaits, {capture.waits_for, capture.name});
+        Raise(Condition::kRecoveryPointWaits, {capture.waits_for, capture.name});
       }
       const auto seen = std::ranges::find(log.sources, capture.name, &SourceSeen::source);
       if (capture.fresh || capture.time_us == 0 || seen == log.sources.end()) continue;
-      if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;  // JudgeSource has told it
-      if (capture.doubt.level == Doubt::Level::kAlarm) continue;      // it works, and holds back
+      if (seen->silent_ms >= facts_.source_silence_ms / 3) continue;    // JudgeSource has told it
+      if (capture.doubt.level == SourceDoubt::Level::kAlarm) continue;  // it works, and holds back
       Raise(Condition::kSourceStale, {capture.name}).since_us = capture.time_us;
       alarms_.back().cause = capture.backlog.cause;
     }
@@ -327,8 +327,8 @@ std::string LossKey(uint64_t epoch) { return "loss-accepted/" + std::to_string(e
 
 std::vector<Alarm> CertificateAlarms(int64_t seconds_left) {
   if (seconds_left >= kRenewSoonDays * kDayS) return {};
-  return {{seconds_left < kRenewNowDays * kDayS ? Condition::kCertificateEnds
-                                                : Condition::kCertificateEndsSoon,
+  return {{seconds_left < kRenewNowDays * kDayS ? Condition::kCertificateExpires
+                                                : Condition::kCertificateExpiresSoon,
            {std::to_string(seconds_left / kDayS)}}};
 }
 

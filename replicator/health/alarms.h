@@ -43,9 +43,9 @@ struct SourceSeen {
 
 // Where an office works. Each is empty if it is not known.
 struct OfficeSites {
-  std::string home = {};         // the log's first primary site
-  std::string application = {};  // SPSE runs there: the original site, or the last takeover's
-  bool after_incident = false;   // that takeover has answered one (MayFollowBreakIn)
+  std::string original_site = {};  // the log's first primary site
+  std::string application = {};    // SPSE runs there: the original site, or the last takeover's
+  bool after_incident = false;     // that takeover has answered one (MayFollowBreakIn)
 };
 
 struct PackageCounts {
@@ -94,7 +94,7 @@ struct LogFacts : ReplicaStatus {
   std::shared_ptr<const AcceptedGaps> accepted = {};  // by people of this site; may be null
   // The node has not looked at the packages that it had at its start, or their count has failed.
   bool uncounted = false;
-  std::vector<Alarm> releases = {};  // about orders to erase contents
+  std::vector<Alarm> erasures = {};  // about orders to erase contents
   // While the log's index is being made: how many records it has. Then `followed` is false.
   std::optional<uint64_t> indexed_to = {};
   // While its packs are read for the index of chunks: how much of that is done.
@@ -110,13 +110,13 @@ struct LogFacts : ReplicaStatus {
 
 // The bucket in which a node keeps its packs.
 struct BucketFacts {
-  std::string fault;         // why it cannot be used; empty: it can
-  bool room_full = false;    // new chunks are refused, because the local limit is reached
-  uint64_t room_bytes = 0;   // how much the packs on the local disk may take
-  uint64_t local_bytes = 0;  // how much they take
-  uint64_t packs = 0;        // how many packs are in the bucket
-  uint64_t bytes = 0;        // their size
-  uint64_t old_bytes = 0;    // the size of the blob files whose chunks are not in packs yet
+  std::string fault;               // why it cannot be used; empty: it can
+  bool local_full = false;         // new chunks are refused, because the local limit is reached
+  uint64_t local_limit_bytes = 0;  // how much the packs on the local disk may take
+  uint64_t local_bytes = 0;        // how much they take
+  uint64_t packs = 0;              // how many packs are in the bucket
+  uint64_t bytes = 0;              // their size
+  uint64_t old_bytes = 0;          // the size of the blob files whose chunks are not in packs yet
   uint64_t writes = 0, reads = 0, deletions = 0, failures = 0;  // requests since the start
   std::string not_erased = {};  // why packs that are not needed any more stay; empty: none do
 };
@@ -155,7 +155,7 @@ struct NodeFacts {
   std::string not_mounted;            // the mount point of the data directory, if it is bare
   uint64_t disk_free_bytes = 0;
   uint64_t disk_reserve_bytes = 0;  // with less free space than this, records are refused
-  uint64_t room_needed_bytes = 0;   // with less, documents are refused
+  uint64_t space_needed_bytes = 0;  // with less, documents are refused
   bool disk_full = false;           // records are refused
   DiskHealth disk_health = {};
   std::optional<BucketFacts> bucket = {};  // nothing: the node has no bucket

@@ -82,7 +82,7 @@ std::vector<Alarm> ArchiveAlarms(const ArchiveReport& report, int64_t now_us) {
   if (report.locked_until_us != 0 &&
       rest_us < std::min(kLockWarningUs, (report.locked_until_us - since_us) / 3)) {
     const int64_t days = std::max<int64_t>(rest_us, 0) / kDayUs;
-    return {Alarm{Condition::kArchiveLocksEnd, {report.name, std::to_string(days)}}};
+    return {Alarm{Condition::kArchiveLocksExpire, {report.name, std::to_string(days)}}};
   }
   if (!report.failure.empty()) {
     return {Alarm{Condition::kArchiveFails, {report.name, report.failure}}};
@@ -94,7 +94,7 @@ std::vector<Alarm> ArchiveAlarms(const ArchiveReport& report, int64_t now_us) {
 const Alarm* FindArchiveAlarm(const std::vector<Alarm>& alarms, const std::string& name) {
   const auto found = std::ranges::find_if(alarms, [&name](const Alarm& alarm) {
     const Condition is = alarm.condition;
-    return (is == Condition::kArchiveDamaged || is == Condition::kArchiveLocksEnd ||
+    return (is == Condition::kArchiveDamaged || is == Condition::kArchiveLocksExpire ||
             is == Condition::kArchiveFails || is == Condition::kArchiveLate) &&
            alarm.Get(Field::kName) == name;
   });

@@ -15,130 +15,142 @@ struct CauseRow {
 };
 
 constexpr StepRow kFillDatabase = {
-    Words("the database is lost, and cannot be repaired"),
-    Words("stop SPSE, and keep the old data directory, which may hold newer bids. Then start an "
-          "empty PostgreSQL at the same port, and restore into it"),
+    MsgPattern("the database is lost, and cannot be repaired"),
+    MsgPattern(
+        "stop SPSE, and keep the old data directory, which may hold newer bids. Then start an "
+        "empty PostgreSQL at the same port, and restore into it"),
     At::kSpse,
     "kembarctl takeover --to {spse}{log}",
     kDataLost,
     Only::kNoIncident};
-constexpr StepRow kOtherFault = {Words("none of this is so"),
-                                 Words("do what the message says, or find the fault"), At::kSpse,
-                                 kTypeDoctor, kAgentAlarm};
+constexpr StepRow kOtherFault = {MsgPattern("none of this is so"),
+                                 MsgPattern("do what the message says, or find the fault"),
+                                 At::kSpse, kTypeDoctor, kAgentAlarm};
 // The agent gets the same answer from a server that has lost its data. A superuser can tell.
 constexpr Remedy kProbeAsSuperuser = {
     Layer::kAccess,
     kAgentAlarm,
-    {Do(Words("PostgreSQL runs, but refuses the agent. Find out why"), At::kSpse, kTypeDoctor)}};
+    {Do(MsgPattern("PostgreSQL runs, but refuses the agent. Find out why"), At::kSpse,
+        kTypeDoctor)}};
 constexpr Remedy kFindUploads = {
     Layer::kData,
     kSpseMoved,
     {kFindFolder, kFolderMoved, kMountUploads, kRestoreNewest, kOtherFault}};
 
-constexpr Remedy OfFiles(Words step) {
+constexpr Remedy OfFiles(MsgPattern step) {
   return {Layer::kCapture, kNoSection, {Do(step, At::kSpse)}};
 }
 
 constexpr CauseRow kCauseRows[] = {
-    {Cause::kNoSpace, {Layer::kServer, kFullDisk, kMakeRoom}},
+    {Cause::kNoSpace, {Layer::kServer, kFullDisk, kFreeUpSpace}},
     {Cause::kDiskError,
      {Layer::kServer,
       kDiskErrors,
-      {Do(Words("stop SPSE, and check the disk of the uploads, which fails"), At::kSpse)
+      {Do(MsgPattern("stop SPSE, and check the disk of the uploads, which fails"), At::kSpse)
            .If(Only::kForUploads),
-       StepRow{Words("that disk is dead"),
-               Words("mount a new one in its place, with the same owner, and fill it"), At::kSpse,
-               "kembarctl restore documents --to {place} --as-of newest{log}"}
+       StepRow{MsgPattern("that disk is dead"),
+               MsgPattern("mount a new one in its place, with the same owner, and fill it"),
+               At::kSpse, "kembarctl restore documents --to {place} --as-of newest{log}"}
            .If(Only::kForUploads),
-       Do(Words("check the disk, which fails"), At::kSite, "journalctl -k -p err -n 20")
+       Do(MsgPattern("check the disk, which fails"), At::kSite, "journalctl -k -p err -n 20")
            .If(Only::kNotForUploads),
-       StepRow{Words("that disk is dead"),
-               Words("mount a new, empty one in its place, and test again"), At::kSite, kTypeDoctor}
+       StepRow{MsgPattern("that disk is dead"),
+               MsgPattern("mount a new, empty one in its place, and test again"), At::kSite,
+               kTypeDoctor}
            .If(Only::kNotForUploads)}}},
     {Cause::kClockWrong, {Layer::kServer}},
     {Cause::kDamagedLog, {Layer::kNode, kDiskErrors}},
     {Cause::kCertificateExpired, {Layer::kCertificates, kCertificates, {kRenew, kReplaceCa}}},
     {Cause::kMisfit, {Layer::kCertificates, kCertificates}},
     {Cause::kVersionsDiffer, {Layer::kNode}},
-    {Cause::kNodeUnreachable, {Layer::kLink, kLineDown}},
+    {Cause::kNodeUnreachable, {Layer::kLink, kLinkDown}},
     // A stopped server looks the same as a lost one, and as one that SPSE has left.
     {Cause::kServerDown,
      {Layer::kPostgres,
       kDataLost,
       {Do(kFindDatabase.text, At::kAny),
        kDatabaseMoved,
-       {Words("SPSE uses this one, and PostgreSQL is only stopped"), Words("start it"), At::kSpse},
-       {kDoesNotStart, Words("see the last error in PostgreSQL's log"), At::kSpse, kTypeDoctor},
+       {MsgPattern("SPSE uses this one, and PostgreSQL is only stopped"), MsgPattern("start it"),
+        At::kSpse},
+       {kDoesNotStart, MsgPattern("see the last error in PostgreSQL's log"), At::kSpse,
+        kTypeDoctor},
        kFillDatabase}}},
     {Cause::kServerUnreachable,
      {Layer::kPostgres,
       kDataLost,
       {Do(kFindDatabase.text, At::kAny),
        kDatabaseMoved,
-       {Words("SPSE uses this one"), Words("bring back its server, or the network to it"),
+       {MsgPattern("SPSE uses this one"), MsgPattern("bring back its server, or the network to it"),
         At::kSpse},
        kFillDatabase}}},
     {Cause::kServerFull,
      {Layer::kPostgres,
       kPostgresProblem,
-      {Do(Words("PostgreSQL has no free connection. See what is using them"), At::kSpse,
+      {Do(MsgPattern("PostgreSQL has no free connection. See what is using them"), At::kSpse,
           kTypeDoctor)}}},
     {Cause::kNoDatabase,
      {Layer::kData,
       kDataLost,
-      {Do(Words("PostgreSQL runs, but lacks SPSE's data. Check which database SPSE uses now"),
+      {Do(MsgPattern("PostgreSQL runs, but lacks SPSE's data. Check which database SPSE uses now"),
           At::kAny),
        kDatabaseMoved,
-       {kFillDatabase.when, Words("stop SPSE, and fill it from the log"), At::kSpse,
+       {kFillDatabase.when, MsgPattern("stop SPSE, and fill it from the log"), At::kSpse,
         kFillDatabase.command, kDataLost, Only::kNoIncident}}}},
     {Cause::kFolderGone, kFindUploads},
     {Cause::kDeletionsHeld, kFindUploads},
     {Cause::kAccessLacking,
      {Layer::kAccess,
       kAgentAlarm,
-      {Do(Words("give the agent what it lacks"), At::kSpse, "kembarctl protect"),
+      {Do(MsgPattern("give the agent what it lacks"), At::kSpse, "kembarctl protect"),
        {kLasts, kFindFault, At::kSpse, kTypeDoctor}}}},
     {Cause::kLoginRefused, kProbeAsSuperuser},
     {Cause::kPasswordWanted, kProbeAsSuperuser},
     {Cause::kFilesUnreadable, {Layer::kAccess, kAgentAlarm, {kDoctorAtSpse}}},
     {Cause::kSymbolicLink,
-     OfFiles(Words("Kembar does not follow symbolic links. Replace each link to a folder with a "
-                   "bind mount of that folder (mount --bind, and a line in /etc/fstab), and each "
-                   "link to a file with the file itself"))},
+     OfFiles(
+         MsgPattern("Kembar does not follow symbolic links. Replace each link to a folder with a "
+                    "bind mount of that folder (mount --bind, and a line in /etc/fstab), and each "
+                    "link to a file with the file itself"))},
     {Cause::kFileChanging,
-     OfFiles(Words("a file changes all the time. Stop the program that writes it. If it is a log "
-                   "file, add it to exclude in agent.toml instead"))},
+     OfFiles(
+         MsgPattern("a file changes all the time. Stop the program that writes it. If it is a log "
+                    "file, add it to exclude in agent.toml instead"))},
     {Cause::kFileTooLarge,
-     OfFiles(Words("a file is too large for Kembar. Move it out of the uploads folder, or back it "
-                   "up separately and add it to exclude in agent.toml"))},
+     OfFiles(
+         MsgPattern("a file is too large for Kembar. Move it out of the uploads folder, or back it "
+                    "up separately and add it to exclude in agent.toml"))},
     {Cause::kPathTooLong,
-     OfFiles(Words("a path is too long, or has too many folders. Have SPSE's administrator "
-                   "shorten it"))},
+     OfFiles(MsgPattern("a path is too long, or has too many folders. Have SPSE's administrator "
+                        "shorten it"))},
     {Cause::kPathTaken,
-     OfFiles(Words("another captured folder has a different file under the same path. Mount both "
-                   "folders below one directory, and capture that"))},
+     OfFiles(
+         MsgPattern("another captured folder has a different file under the same path. Mount both "
+                    "folders below one directory, and capture that"))},
     {Cause::kClone,
      {Layer::kUpkeep,
       kAgentAlarm,
-      {Do(Words("see what was changed on a copy of SPSE's server"), At::kSite,
+      {Do(MsgPattern("see what was changed on a copy of SPSE's server"), At::kSite,
           "kembarctl quarantine list{log}"),
-       {Words("real users have worked on it"), Words("give this list to the committees")},
-       EndIf(Words("that copy was only for training or tests, or the committees have the list"))}}},
+       {MsgPattern("real users have worked on it"), MsgPattern("give this list to the committees")},
+       EndIf(MsgPattern(
+           "that copy was only for training or tests, or the committees have the list"))}}},
     {Cause::kBacklog,
      {Layer::kCapture,
       kNoSection,
-      {Do(Words("wait. The files are on their way, and nobody needs to send them again"),
+      {Do(MsgPattern("wait. The files are on their way, and nobody needs to send them again"),
           At::kAny)}}},
     {Cause::kUploadLimit,
      {Layer::kCapture,
       kNoSection,
-      {Do(Words("wait. The files are on their way, as fast as upload_limit in agent.toml allows"),
+      {Do(MsgPattern(
+              "wait. The files are on their way, as fast as upload_limit in agent.toml allows"),
           At::kAny)}}},
     {Cause::kLinkLimit,
      {Layer::kCapture,
       kNoSection,
-      {Do(Words("wait. The files are on their way, as fast as link_limit in the primary site's "
-                "kembard.toml allows"),
+      {Do(MsgPattern(
+              "wait. The files are on their way, as fast as link_limit in the primary site's "
+              "kembard.toml allows"),
           At::kAny)}}},
 };
 

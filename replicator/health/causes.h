@@ -10,7 +10,7 @@
 namespace kembar {
 
 // The condition of the steps for a PostgreSQL that fails at its start.
-inline constexpr Words kDoesNotStart("it does not start");
+inline constexpr MsgPattern kDoesNotStart("it does not start");
 
 // Null: this cause has none. A remedy without steps only gives the cause its layer.
 const Remedy* RemedyOfCause(Cause cause);

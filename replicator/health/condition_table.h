@@ -22,16 +22,16 @@ struct Row {
                 Runbook page = kNoSection)
       : info{.condition = condition, .id = id, .severity = severity, .remedy = {layer, page}} {}
 
-  constexpr Row& Says(Words sentence, FixedList<Field, 7> fields = {}) {
+  constexpr Row& Says(MsgPattern sentence, FixedList<Field, 7> fields = {}) {
     info.sentence = sentence;
     info.fields = fields;
     return *this;
   }
-  constexpr Row& SaysOfBacklog(Words sentence) {
+  constexpr Row& SaysOfBacklog(MsgPattern sentence) {
     info.backlog_sentence = sentence;
     return *this;
   }
-  constexpr Row& Means(Words meaning) {
+  constexpr Row& Means(MsgPattern meaning) {
     info.meaning = meaning;
     return *this;
   }
@@ -57,19 +57,19 @@ struct Row {
     return *this;
   }
   // The only step.
-  constexpr Row& Step(Words text, At at = At::kSite, std::string_view command = {}) {
-    return Steps({{Words(), text, at, command}});
+  constexpr Row& Step(MsgPattern text, At at = At::kSite, std::string_view command = {}) {
+    return Steps({{MsgPattern(), text, at, command}});
   }
 
   ConditionInfo info;
 };
 
-inline constexpr Words kAlways;
-constexpr StepRow Do(Words text, At at, std::string_view command = {}) {
+inline constexpr MsgPattern kAlways;
+constexpr StepRow Do(MsgPattern text, At at, std::string_view command = {}) {
   return {kAlways, text, at, command};
 }
-constexpr StepRow EndIf(Words when) {
-  return {when, Words("end this warning"), At::kSite,
+constexpr StepRow EndIf(MsgPattern when) {
+  return {when, MsgPattern("end this warning"), At::kSite,
           "kembarctl acknowledge {site} --id {id} --reason TEXT{log}"};
 }
 
@@ -79,57 +79,60 @@ inline constexpr std::string_view kTypeDoctor = "kembarctl doctor",
                                   kRestartNode = "systemctl restart kembard",
                                   kShowSpace = "kembarctl space --at {site}{log}",
                                   kSpseIsHere = "kembarctl protect --spse-is-here";
-inline constexpr Words kLasts = Words("it lasts"), kFindFault = Words("find the fault");
+inline constexpr MsgPattern kLasts = MsgPattern("it lasts"),
+                            kFindFault = MsgPattern("find the fault");
 
-inline constexpr StepRow kWait = Do(Words("wait"), At::kAny);
+inline constexpr StepRow kWait = Do(MsgPattern("wait"), At::kAny);
 inline constexpr StepRow kDoctorAtSpse = Do(kFindFault, At::kSpse, kTypeDoctor);
-inline constexpr FixedList<StepRow, 7> kMakeRoom = {
-    Do(Words("see what uses the disk space"), At::kSite, kShowSpace),
-    Do(Words("free up space on that disk, enlarge it, or raise the quota. Never delete anything in "
-             "Kembar's own folder. Waiting data is then sent automatically"),
+inline constexpr FixedList<StepRow, 7> kFreeUpSpace = {
+    Do(MsgPattern("see what uses the disk space"), At::kSite, kShowSpace),
+    Do(MsgPattern(
+           "free up space on that disk, enlarge it, or raise the quota. Never delete anything in "
+           "Kembar's own folder. Waiting data is then sent automatically"),
        At::kSite)};
-inline constexpr StepRow kRenew = {Words("you have the disk with the CA key"),
-                                   Words("attach it, and renew"), At::kSite,
+inline constexpr StepRow kRenew = {MsgPattern("you have the disk with the CA key"),
+                                   MsgPattern("attach it, and renew"), At::kSite,
                                    "kembar-certificates renew /DISK/authority.key", kCertificates};
-inline constexpr StepRow kReplaceCa = {Words("the CA key is lost for good"), Words("make a new CA"),
-                                       At::kSite, "kembar-certificates renew --new-authority"};
+inline constexpr StepRow kReplaceCa = {MsgPattern("the CA key is lost for good"),
+                                       MsgPattern("make a new CA"), At::kSite,
+                                       "kembar-certificates renew --new-authority"};
 
-inline constexpr StepRow kFindDatabase = {kAlways, Words("check which database SPSE uses now"),
+inline constexpr StepRow kFindDatabase = {kAlways, MsgPattern("check which database SPSE uses now"),
                                           At::kAny, "", kSpseMoved};
 inline constexpr StepRow kDatabaseMoved = {
-    Words("SPSE uses another database, such as a promoted standby"),
-    Words("give Kembar its connection string"), At::kSpse,
+    MsgPattern("SPSE uses another database, such as a promoted standby"),
+    MsgPattern("give Kembar its connection string"), At::kSpse,
     "kembarctl protect --spse-is-here --dsn DSN"};
 inline constexpr StepRow kFindFolder = {
-    kAlways, Words("check which folder SPSE uses for uploads now"), At::kAny, "", kSpseMoved};
-inline constexpr StepRow kFolderMoved = {Words("the uploads have moved to another folder"),
-                                         Words("tell Kembar"), At::kSpse,
+    kAlways, MsgPattern("check which folder SPSE uses for uploads now"), At::kAny, "", kSpseMoved};
+inline constexpr StepRow kFolderMoved = {MsgPattern("the uploads have moved to another folder"),
+                                         MsgPattern("tell Kembar"), At::kSpse,
                                          "kembarctl protect --spse-is-here --documents DIR"};
-inline constexpr StepRow kMountUploads = {Words("the disk of the uploads is not mounted"),
-                                          Words("stop SPSE, mount it, and start SPSE again"),
+inline constexpr StepRow kMountUploads = {MsgPattern("the disk of the uploads is not mounted"),
+                                          MsgPattern("stop SPSE, mount it, and start SPSE again"),
                                           At::kSpse, "", kMuchLost};
 inline constexpr StepRow kRestoreNewest = {
-    Words("SPSE misses uploads on the right disk"), Words("bring them back"), At::kSpse,
+    MsgPattern("SPSE misses uploads on the right disk"), MsgPattern("bring them back"), At::kSpse,
     "kembarctl restore documents --to {place} --as-of newest{log}"};
 
 // While the log takes no records, no agent can report.
 inline constexpr Effects kLogTakesNothing = {trait::kLinkLag | trait::kCaptureLag,
-                                             {kCaptureFails, kNotCopied, kFirstCopy},
+                                             {kCaptureFails, kNotCopied, kInitialSync},
                                              {Cause::kNodeUnreachable}};
-inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kFirstCopy}};
-inline constexpr Effects kCaptureStands = {
+inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kInitialSync}};
+inline constexpr Effects kCaptureIsStalled = {
     trait::kCaptureLag,
-    {kNotCopied, kFirstCopy, kCaptureBlocked, kCaptureFails, kPackagesIncomplete}};
+    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails, kPackagesIncomplete}};
 // These can last for weeks, and hold only the recovery point back.
 inline constexpr Effects kPartIsLeftOut = {0, {kSourceStale}};
 
-inline constexpr Words kMeaningOfSigningFails = Words(
+inline constexpr MsgPattern kMeaningOfSigningFails = MsgPattern(
     "New records are not signed by both sites. They are still copied, but an auditor cannot get a "
     "proof of them yet.");
-inline constexpr Words kMeaningOfCertificateRefused = Words(
+inline constexpr MsgPattern kMeaningOfCertificateRefused = MsgPattern(
     "kembarctl could not ask that site, so its state and its own alarms are not known. It may be "
     "running all the same.");
-inline constexpr Words kMeaningOfWalFillsDisk = Words(
+inline constexpr MsgPattern kMeaningOfWalFillsDisk = MsgPattern(
     "PostgreSQL keeps each change on its disk until an agent has recorded it. That store is called "
     "WAL. If it fills the disk, SPSE stops.");
 

@@ -62,8 +62,9 @@ std::string_view SeverityName(Severity severity) {
 }
 
 std::string SeverityWord(Severity severity, Language language) {
-  constexpr Words kWords[] = {Words("Safe"), Words("Warning"), Words("Critical"), Words("Unknown")};
-  return std::string(PatternIn(language, kWords[static_cast<size_t>(severity)]));
+  constexpr MsgPattern kSeverityNames[] = {MsgPattern("Safe"), MsgPattern("Warning"),
+                                           MsgPattern("Critical"), MsgPattern("Unknown")};
+  return std::string(PatternIn(language, kSeverityNames[static_cast<size_t>(severity)]));
 }
 
 std::span<const ConditionInfo> Conditions() {
@@ -171,8 +172,9 @@ Msg AlarmMsg(const Alarm& alarm) {
            std::string((arriving ? info.backlog_sentence : info.sentence).english),
            std::move(values));
   if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
-  return alarm.since_us == 0 ? text
-                             : text + " (" + Msg("since {}", {MomentMsg(alarm.since_us, 0)}) + ")";
+  return alarm.since_us == 0
+             ? text
+             : text + " (" + Msg("since {}", {TimestampMsg(alarm.since_us, 0)}) + ")";
 }
 
 Msg SentenceWithoutValues(const ConditionInfo& info) {

@@ -51,12 +51,12 @@ enum class Condition : uint8_t {
   kVersionsDiffer,  // kembarctl raises it too
   kClocksFarApart,
   kClocksApart,
-  kCertificateEnds,
-  kCertificateEndsSoon,
+  kCertificateExpires,
+  kCertificateExpiresSoon,
   kRenewNow,
   kRenewSoon,
-  kAuthorityEnds,  // kembarctl and kembar-agent raise these two, too
-  kAuthorityEndsSoon,
+  kCaExpires,  // kembarctl and kembar-agent raise these two, too
+  kCaExpiresSoon,
   kAccessUnreadable,
   kAccessMistaken,
   kRevocationUnreadable,
@@ -86,7 +86,7 @@ enum class Condition : uint8_t {
   kSourceInDoubt,
   kFilesWithoutRows,
   kSpseSilent,
-  kMomentWaits,
+  kRecoveryPointWaits,
   kStandbySilent,
   kCatchingUp,
   kLeftOut,
@@ -97,7 +97,7 @@ enum class Condition : uint8_t {
   kFilesUnassigned,
   kQuotaNear,
   kQuotaFull,
-  kNoRoom,
+  kNoSpace,
   kNoPackages,
   kLooseRows,
   kLooseDocuments,
@@ -113,21 +113,21 @@ enum class Condition : uint8_t {
   kRowsVanished,
   kRowsExpired,
   kDatabaseSetBack,
-  kDatabaseMadeAnew,
+  kDatabaseRecreated,
   kPaused,
   kDrillFailed,
   kDrillImpossible,
   kDrillLate,
   kNotReady,
   kArchiveDamaged,
-  kArchiveLocksEnd,
+  kArchiveLocksExpire,
   kArchiveFails,
   kArchiveLate,
-  kReleasePending,
+  kErasurePending,
   // Evidence that the verdict lacks (verdict.h). No node raises these as alarms.
   kNoSource,
   kNotProtectedYet,
-  kNoMoment,
+  kNoRecoveryPoint,
   kNotHeld,
   kNotCounted,
   // Only kembarctl raises these, because it asks several nodes.
@@ -141,7 +141,7 @@ enum class Condition : uint8_t {
   kLagUnknown,
   kStateUnknown,
   kModeUnknown,
-  kOwnCertificateEnds,
+  kOwnCertificateExpires,
   // kembar-agent raises these about its captures.
   kCaptureBlocked,
   kWriterRefused,
@@ -150,7 +150,7 @@ enum class Condition : uint8_t {
   kCaptureFails,
   kCaptureFarBehind,
   kCaptureBehind,
-  kFirstCopy,
+  kInitialSync,
   kNotCopied,
   kCanaryOld,
   kCanaryOff,
@@ -179,8 +179,8 @@ enum class Condition : uint8_t {
   kAuditDifferences,
   kAuditLate,
   // kembar-agent raises these about a warm standby (a database or a directory).
-  kSinkStopped,
-  kSinkFails,
+  kStandbyStopped,
+  kStandbyFails,
   kStandbyFarBehind,
   kStandbyBehind,
   kStandbyFilling,
@@ -249,10 +249,11 @@ struct ConditionInfo {
   Condition condition;
   std::string_view id;  // the name for programs, such as "no-primary"
   Severity severity;
-  Words sentence = {};
+  MsgPattern sentence = {};
   FixedList<Field, 7> fields = {};  // one for each "{}" of the sentence
-  Words backlog_sentence = {};      // with the same values, if the cause is a backlog; may be empty
-  Words meaning = {};               // for the office's data, in full sentences without values
+  MsgPattern backlog_sentence =
+      {};                   // with the same values, if the cause is a backlog; may be empty
+  MsgPattern meaning = {};  // for the office's data, in full sentences without values
   Traits traits = 0;
   Demand demand = Demand::kAct;
   Effects effects = {};

@@ -6,154 +6,169 @@
 namespace kembar::condition_table {
 namespace {
 
-constexpr Words kRebuildServer = Words("stop SPSE, and rebuild its server");
+constexpr MsgPattern kRebuildServer = MsgPattern("stop SPSE, and rebuild its server");
 constexpr std::string_view kRebuildLastGood =
                                "kembarctl takeover --to {spse} --as-of last-good{log}",
                            kCloseIncident = "kembarctl incident close {name} --reason TEXT{log}",
                            kLeaveSource = "kembarctl source leave";
-constexpr StepRow kIntended = {Words("it was intended"), Words("close the incident"), At::kSpse,
-                               kCloseIncident, kMuchLost};
+constexpr StepRow kIntended = {MsgPattern("it was intended"), MsgPattern("close the incident"),
+                               At::kSpse, kCloseIncident, kMuchLost};
 constexpr StepRow kBrokenInto = {
-    Words("somebody has broken in"),
-    Words("take SPSE's server off the network. Then read the status at the other site"), At::kSpse};
+    MsgPattern("somebody has broken in"),
+    MsgPattern("take SPSE's server off the network. Then read the status at the other site"),
+    At::kSpse};
 constexpr FixedList<StepRow, 7> kRebuildOrKeep = {
-    {Words("SPSE needs the lost rows"),
-     Words("stop SPSE, and rebuild its server. That leaves out what SPSE has written since"),
+    {MsgPattern("SPSE needs the lost rows"),
+     MsgPattern("stop SPSE, and rebuild its server. That leaves out what SPSE has written since"),
      At::kSpse, kRebuildLastGood, kDataLost},
-    {Words("the Head of LPSE gives them up"), Words("keep this database"), At::kSpse,
+    {MsgPattern("the Head of LPSE gives them up"), MsgPattern("keep this database"), At::kSpse,
      kCloseIncident}};
 // The agent records nothing until a person has decided.
 constexpr Effects kDatabaseWaits = {trait::kCaptureLag,
-                                    {kNotCopied, kFirstCopy, kCaptureBlocked, kCaptureFails,
+                                    {kNotCopied, kInitialSync, kCaptureBlocked, kCaptureFails,
                                      kPackagesIncomplete, kStandbyAtLastGood, kRowsLost}};
 constexpr Effects kUploadsAreMissing = {
     0,
     {kSourceStale, kCaptureBlocked, kCaptureFails, kPackagesIncomplete, kStandbyAtLastGood},
     {Cause::kFolderGone, Cause::kDeletionsHeld}};
-constexpr Words kFindServer =
-    Words("find out where SPSE works now, and which server the bidders reach");
-constexpr Words kHasLeft = Words("that server is a copy, or SPSE has left it");
-constexpr Words kRecordThere = Words("stop any other SPSE, and tell Kembar on that server");
-constexpr StepRow kConfirmPlace = {Words("SPSE's configuration still names the recorded place"),
-                                   Words("confirm that"), At::kSpse, kSpseIsHere};
-constexpr Words kMeaningOfFilesLost = Words(
+constexpr MsgPattern kFindServer =
+    MsgPattern("find out where SPSE works now, and which server the bidders reach");
+constexpr MsgPattern kHasLeft = MsgPattern("that server is a copy, or SPSE has left it");
+constexpr MsgPattern kRecordThere =
+    MsgPattern("stop any other SPSE, and tell Kembar on that server");
+constexpr StepRow kConfirmPlace = {
+    MsgPattern("SPSE's configuration still names the recorded place"), MsgPattern("confirm that"),
+    At::kSpse, kSpseIsHere};
+constexpr MsgPattern kMeaningOfFilesLost = MsgPattern(
     "SPSE has lost much at once, by a mistake, a broken disk or an attack. The log still has "
     "everything as it was before.");
-constexpr Words kMeaningOfDatabaseWaits = Words(
+constexpr MsgPattern kMeaningOfDatabaseWaits = MsgPattern(
     "SPSE's database has lost rows that the log still has. Until you restore them or keep this "
     "database, none of its changes are replicated.");
-constexpr Words kMeaningOfWriterRefused = Words(
+constexpr MsgPattern kMeaningOfWriterRefused = MsgPattern(
     "Two servers claim to be the same office, and Kembar records only one of them. What SPSE "
     "accepts on the other one has no second copy.");
 
 constexpr Row kDataRows[] = {
     Row(kCommitsWait, "commits-wait", kCritical, Layer::kPostgres)
-        .Says(Words("the application is blocked, because its synchronous commits wait for the "
-                    "agent: {}"),
+        .Says(MsgPattern("the application is blocked, because its synchronous commits wait for the "
+                         "agent: {}"),
               {Field::kReason})
-        .Means(Words("PostgreSQL uses synchronous commit, and gets no confirmation from the sites. "
-                     "Users of SPSE cannot save anything."))
+        .Means(MsgPattern(
+            "PostgreSQL uses synchronous commit, and gets no confirmation from the sites. "
+            "Users of SPSE cannot save anything."))
         .Is(trait::kBlocksSpse)
-        .Steps({StepRow{Words("SPSE may go on without a second copy"), Words("end the waiting"),
-                        At::kSpse,
+        .Steps({StepRow{MsgPattern("SPSE may go on without a second copy"),
+                        MsgPattern("end the waiting"), At::kSpse,
                         "ALTER SYSTEM SET synchronous_standby_names TO '';SELECT pg_reload_conf()"}
                     .InPsql()}),
     Row(kCommitsWaitForOther, "commits-wait-for-other", kCritical, Layer::kPostgres)
-        .Says(Words("the application is blocked, because its synchronous commits wait for a "
-                    "standby that is not Kembar: {}"),
+        .Says(MsgPattern("the application is blocked, because its synchronous commits wait for a "
+                         "standby that is not Kembar: {}"),
               {Field::kName})
-        .Means(Words("PostgreSQL uses synchronous commit with another server, and gets no "
-                     "confirmation. Users of SPSE cannot save anything."))
+        .Means(MsgPattern("PostgreSQL uses synchronous commit with another server, and gets no "
+                          "confirmation. Users of SPSE cannot save anything."))
         .Is(trait::kBlocksSpse)
-        .Step(Words("start that standby, or correct synchronous_standby_names; kembarctl doctor "
-                    "shows the agent's name")),
+        .Step(
+            MsgPattern("start that standby, or correct synchronous_standby_names; kembarctl doctor "
+                       "shows the agent's name")),
     Row(kStatementsWait, "statements-wait", kCritical, Layer::kPostgres)
-        .Says(Words("the application is blocked by a lock that Kembar holds: {}"), {Field::kReason})
-        .Means(Words("Kembar uses a table that a migration or a maintenance job needs for itself. "
-                     "Users of SPSE may wait behind that job."))
+        .Says(MsgPattern("the application is blocked by a lock that Kembar holds: {}"),
+              {Field::kReason})
+        .Means(MsgPattern(
+            "Kembar uses a table that a migration or a maintenance job needs for itself. "
+            "Users of SPSE may wait behind that job."))
         .Is(trait::kBlocksSpse)
-        .Steps({Do(Words("end that session, by its number. Kembar loses nothing by that"),
+        .Steps({Do(MsgPattern("end that session, by its number. Kembar loses nothing by that"),
                    At::kSpse, "SELECT pg_terminate_backend(NUMBER)")
                     .InPsql()}),
     Row(kUpdatesFail, "updates-fail", kCritical, Layer::kPostgres)
-        .Says(
-            Words("the database refuses updates and deletes in captured tables without a key: {}"),
-            {Field::kExamples})
-        .Means(Words("Users of SPSE get errors when they change these tables. PostgreSQL cannot "
-                     "report such a change without a key."))
-        .Step(Words("take them out of the publication, with the command that this shows"),
+        .Says(MsgPattern(
+                  "the database refuses updates and deletes in captured tables without a key: {}"),
+              {Field::kExamples})
+        .Means(
+            MsgPattern("Users of SPSE get errors when they change these tables. PostgreSQL cannot "
+                       "report such a change without a key."))
+        .Step(MsgPattern("take them out of the publication, with the command that this shows"),
               At::kSite, kTypeDoctor),
     Row(kWalFillsDisk, "wal-fills-disk", kCritical, Layer::kPostgres)
-        .Says(Words("the database server keeps {} MiB of WAL for the capture: its disk may fill"),
+        .Says(MsgPattern(
+                  "the database server keeps {} MiB of WAL for the capture: its disk may fill"),
               {Field::kNumber})
         .Means(kMeaningOfWalFillsDisk)
-        .Step(Words("find out why the capture does not advance, or drop its slot. This tells more"),
+        .Step(MsgPattern(
+                  "find out why the capture does not advance, or drop its slot. This tells more"),
               At::kSite, kTypeDoctor),
     Row(kSlotGivenUp, "slot-given-up", kCritical, Layer::kPostgres)
-        .Says(Words("the capture gave up its slot, so that the database's disk does not fill: {}"),
+        .Says(MsgPattern(
+                  "the capture gave up its slot, so that the database's disk does not fill: {}"),
               {Field::kReason})
-        .Means(
-            Words("Kembar has let PostgreSQL drop the changes that were not recorded yet, so that "
-                  "SPSE can go on. The other site lacks them until the tables are copied again."))
-        .Explains(kCaptureStands)
-        .Step(Words("free up disk space there, and check the agent and the network; it then copies "
-                    "everything again. This tells more"),
+        .Means(MsgPattern(
+            "Kembar has let PostgreSQL drop the changes that were not recorded yet, so that "
+            "SPSE can go on. The other site lacks them until the tables are copied again."))
+        .Explains(kCaptureIsStalled)
+        .Step(MsgPattern(
+                  "free up disk space there, and check the agent and the network; it then copies "
+                  "everything again. This tells more"),
               At::kSite, kTypeDoctor),
     Row(kSlotLeftBehind, "slot-left-behind", kWarning, Layer::kPostgres)
-        .Says(Words("the database server keeps WAL for slots that no agent reads: {}"),
+        .Says(MsgPattern("the database server keeps WAL for slots that no agent reads: {}"),
               {Field::kExamples})
         .Means(kMeaningOfWalFillsDisk)
-        .Step(Words("start their agent, or drop them with the command that this shows"), At::kSite,
-              kTypeDoctor),
+        .Step(MsgPattern("start their agent, or drop them with the command that this shows"),
+              At::kSite, kTypeDoctor),
     Row(kCopyWaits, "copy-waits", kWarning, Layer::kPostgres)
-        .Says(Words("a copy waits for transactions that are open at the server: {}"),
+        .Says(MsgPattern("a copy waits for transactions that are open at the server: {}"),
               {Field::kReason})
-        .Means(Words("PostgreSQL lets a copy begin only when the older transactions have ended."))
-        .Explains({trait::kCaptureLag, {kNotCopied, kFirstCopy, kTablesNotCaptured}})
-        .Steps({StepRow{Words("SPSE's administrator agrees"),
-                        Words("end each session, by its number. A prepared transaction needs "
-                              "ROLLBACK PREPARED instead"),
+        .Means(
+            MsgPattern("PostgreSQL lets a copy begin only when the older transactions have ended."))
+        .Explains({trait::kCaptureLag, {kNotCopied, kInitialSync, kTablesNotCaptured}})
+        .Steps({StepRow{MsgPattern("SPSE's administrator agrees"),
+                        MsgPattern("end each session, by its number. A prepared transaction needs "
+                                   "ROLLBACK PREPARED instead"),
                         At::kSpse, "SELECT pg_terminate_backend(NUMBER)"}
                     .InPsql(),
-                Do(Words("wait until they have ended"), At::kAny)}),
+                Do(MsgPattern("wait until they have ended"), At::kAny)}),
     // A takeover is under way, which is the remedy for whatever the source lacks.
     Row(kWriterStopped, "writer-stopped", kCritical, Layer::kData)
-        .Says(Words("the agent on {} was told to stop for a takeover, and {} is not recorded"),
+        .Says(MsgPattern("the agent on {} was told to stop for a takeover, and {} is not recorded"),
               {Field::kHost, Field::kName})
-        .Means(Words("A takeover has begun, and no agent records the office. What SPSE accepts now "
-                     "has no second copy."))
+        .Means(MsgPattern(
+            "A takeover has begun, and no agent records the office. What SPSE accepts now "
+            "has no second copy."))
         .Explains({trait::kCaptureLag | trait::kSpoilsNewest,
-                   kCaptureStands.conditions,
+                   kCaptureIsStalled.conditions,
                    {Cause::kServerDown, Cause::kLoginRefused, Cause::kNoDatabase,
                     Cause::kFolderGone, Cause::kDeletionsHeld}})
-        .Steps(
-            {Do(Words("let the takeover finish. If it was interrupted, type it again"), At::kAny),
-             {Words("you give the takeover up"), Words("let that agent go on"), At::kSpse,
-              "kembarctl source resume {source}{log}"}}),
+        .Steps({Do(MsgPattern("let the takeover finish. If it was interrupted, type it again"),
+                   At::kAny),
+                {MsgPattern("you give the takeover up"), MsgPattern("let that agent go on"),
+                 At::kSpse, "kembarctl source resume {source}{log}"}}),
     Row(kDatabaseSetBack, "database-set-back", kCritical, Layer::kData, kMuchLost)
-        .Says(Words("incident {}: the database was set back to an older state, and lacks {} "
-                    "{row|rows}. It concerns {} {package|packages} worth {}. The last good "
-                    "recovery point is {}, record {}"),
+        .Says(MsgPattern("incident {}: the database was set back to an older state, and lacks {} "
+                         "{row|rows}. It concerns {} {package|packages} worth {}. The last good "
+                         "recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfDatabaseWaits)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),
-    Row(kDatabaseMadeAnew, "database-made-anew", kCritical, Layer::kData, kMuchLost)
-        .Says(
-            Words("incident {}: the database was recreated, and lacks {} {row|rows}. It concerns "
+    Row(kDatabaseRecreated, "database-made-anew", kCritical, Layer::kData, kMuchLost)
+        .Says(MsgPattern(
+                  "incident {}: the database was recreated, and lacks {} {row|rows}. It concerns "
                   "{} {package|packages} worth {}. The last good recovery point is {}, record {}"),
-            {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
-             Field::kNumber})
+              {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
+               Field::kNumber})
         .Means(kMeaningOfDatabaseWaits)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains(kDatabaseWaits)
         .Steps(kRebuildOrKeep),
     Row(kDirectoryHidden, "directory-hidden", kCritical, Layer::kData, kMuchLost)
-        .Says(Words("incident {}: {} {file is|files are} hidden, because a disk was mounted or is "
-                    "missing. It concerns {} {package|packages} worth {}. The last good recovery "
-                    "point is {}, record {}"),
+        .Says(MsgPattern(
+                  "incident {}: {} {file is|files are} hidden, because a disk was mounted or is "
+                  "missing. It concerns {} {package|packages} worth {}. The last good recovery "
+                  "point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
@@ -161,25 +176,28 @@ constexpr Row kDataRows[] = {
         .Explains(kUploadsAreMissing)
         .Steps({kMountUploads, kFolderMoved, kRestoreNewest, kIntended}),
     Row(kRowsLost, "rows-lost", kCritical, Layer::kData, kMuchLost)
-        .Says(Words("incident {}: {} {row was|rows were} deleted or replaced. It concerns {} "
-                    "{package|packages} worth {}. The last good recovery point is {}, record {}"),
+        .Says(MsgPattern(
+                  "incident {}: {} {row was|rows were} deleted or replaced. It concerns {} "
+                  "{package|packages} worth {}. The last good recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
         .Is(trait::kIncident | trait::kSpoilsNewest)
         .Explains({0, {kSourceStale, kPackagesIncomplete, kStandbyAtLastGood}})
-        .Steps({kBrokenInto,
-                StepRow{Words("rows were deleted by mistake"),
-                        Words("bring the rows back, while SPSE is stopped"), At::kSpse,
-                        "kembarctl restore postgres --dsn {place}{tables} --as-of last-good{log}"}
-                    .If(Only::kWithTables),
-                {Words("a mistake has hit any other table"), Words("find the change, and undo it"),
-                 At::kSpse, "kembarctl change list{log}"},
-                {Words("tables were dropped"), kRebuildServer, At::kSpse, kRebuildLastGood},
-                kIntended}),
+        .Steps(
+            {kBrokenInto,
+             StepRow{MsgPattern("rows were deleted by mistake"),
+                     MsgPattern("bring the rows back, while SPSE is stopped"), At::kSpse,
+                     "kembarctl restore postgres --dsn {place}{tables} --as-of last-good{log}"}
+                 .If(Only::kWithTables),
+             {MsgPattern("a mistake has hit any other table"),
+              MsgPattern("find the change, and undo it"), At::kSpse, "kembarctl change list{log}"},
+             {MsgPattern("tables were dropped"), kRebuildServer, At::kSpse, kRebuildLastGood},
+             kIntended}),
     Row(kFilesLost, "files-lost", kCritical, Layer::kData, kMuchLost)
-        .Says(Words("incident {}: {} {file was|files were} overwritten or deleted. It concerns {} "
-                    "{package|packages} worth {}. The last good recovery point is {}, record {}"),
+        .Says(MsgPattern(
+                  "incident {}: {} {file was|files were} overwritten or deleted. It concerns {} "
+                  "{package|packages} worth {}. The last good recovery point is {}, record {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kLastGood,
                Field::kNumber})
         .Means(kMeaningOfFilesLost)
@@ -188,56 +206,61 @@ constexpr Row kDataRows[] = {
         .Steps({kBrokenInto,
                 kMountUploads,
                 kFolderMoved,
-                {Words("files were deleted by mistake"), Words("bring them back"), At::kSpse,
-                 "kembarctl restore documents --to {place} --as-of last-good{log}"},
-                {Words("files were overwritten by mistake"),
-                 Words("set all files back to the last good recovery point, while SPSE is stopped"),
+                {MsgPattern("files were deleted by mistake"), MsgPattern("bring them back"),
+                 At::kSpse, "kembarctl restore documents --to {place} --as-of last-good{log}"},
+                {MsgPattern("files were overwritten by mistake"),
+                 MsgPattern(
+                     "set all files back to the last good recovery point, while SPSE is stopped"),
                  At::kSpse,
                  "kembarctl restore documents --to {place} --overwrite --as-of last-good{log}"},
                 kIntended}),
     Row(kRowsVanished, "rows-vanished", kCritical, Layer::kData, kTableDamaged)
-        .Says(Words("incident {}: the database is damaged, and has lost {} {row or its values|rows "
-                    "or their values}. No recorded statement explains that. It concerns {} "
-                    "{package|packages} worth {} ({}). The log keeps what is missing in table {} "
-                    "of the database {}"),
+        .Says(MsgPattern(
+                  "incident {}: the database is damaged, and has lost {} {row or its values|rows "
+                  "or their values}. No recorded statement explains that. It concerns {} "
+                  "{package|packages} worth {} ({}). The log keeps what is missing in table {} "
+                  "of the database {}"),
               {Field::kIncident, Field::kNumber, Field::kPackages, Field::kWorth, Field::kExamples,
                Field::kTable, Field::kDatabase})
-        .Means(Words("A power cut or a failing disk has damaged a table of SPSE. The log still has "
-                     "these rows, and a restore or a takeover brings them."))
+        .Means(MsgPattern(
+            "A power cut or a failing disk has damaged a table of SPSE. The log still has "
+            "these rows, and a restore or a takeover brings them."))
         .Is(trait::kIncident)
         .Explains(kPartIsLeftOut)
         .Steps({Do(
-            Words("bring the rows back, while SPSE is stopped"), At::kSpse,
+            MsgPattern("bring the rows back, while SPSE is stopped"), At::kSpse,
             "kembarctl restore postgres --dsn {database} --table {table} --as-of newest{log}")}),
     Row(kRowsExpired, "rows-expired", kWarning, Layer::kData, kMuchLost)
         .Says(
-            Words("clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
-                  "refers. The last good recovery point is {}, record {}"),
+            MsgPattern(
+                "clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing "
+                "refers. The last good recovery point is {}, record {}"),
             {Field::kIncident, Field::kNumber, Field::kExamples, Field::kLastGood, Field::kNumber})
-        .Means(Words("A table outside the packages has lost its oldest rows, as when SPSE removes "
-                     "old logins. Restores and warm standbys continue."))
-        .Steps({{Words("SPSE does that automatically"),
-                 Words("accept it for good, with the command that this shows"), At::kAny,
+        .Means(MsgPattern(
+            "A table outside the packages has lost its oldest rows, as when SPSE removes "
+            "old logins. Restores and warm standbys continue."))
+        .Steps({{MsgPattern("SPSE does that automatically"),
+                 MsgPattern("accept it for good, with the command that this shows"), At::kAny,
                  "kembarctl incident list{log}"},
-                {Words("it was a mistake"), Words("find the change, and undo it"), At::kSpse,
-                 "kembarctl change list{log}"}}),
+                {MsgPattern("it was a mistake"), MsgPattern("find the change, and undo it"),
+                 At::kSpse, "kembarctl change list{log}"}}),
     Row(kWriterRefused, "writer-refused", kCritical, Layer::kData)
-        .Says(
-            Words("the agent on {} is refused, because {} is not what the log has recorded so far"),
-            {Field::kHost, Field::kName})
+        .Says(MsgPattern(
+                  "the agent on {} is refused, because {} is not what the log has recorded so far"),
+              {Field::kHost, Field::kName})
         .Means(kMeaningOfWriterRefused)
         .Explains({0, {kPrimaryChanged, kQuarantine}})
         .Steps({Do(kFindServer, At::kAny),
-                {kHasLeft, Words("switch its agent off there"), At::kAny, kLeaveSource},
-                StepRow{Words("SPSE goes on there, such as with a promoted standby or a new "
-                              "folder, and nobody has broken in"),
+                {kHasLeft, MsgPattern("switch its agent off there"), At::kAny, kLeaveSource},
+                StepRow{MsgPattern("SPSE goes on there, such as with a promoted standby or a new "
+                                   "folder, and nobody has broken in"),
                         kRecordThere, At::kAny, kSpseIsHere}
                     .If(Only::kNoBreakIn),
-                {Words("that is SPSE's server, and an old state was put back"), kRebuildServer,
+                {MsgPattern("that is SPSE's server, and an old state was put back"), kRebuildServer,
                  At::kSpse, "kembarctl takeover --to {spse}{log}", kDataLost, Only::kNoIncident}}),
     // The old server may still take bids. `source leave` lists them, so it comes first.
     Row(kWriterReplaced, "writer-replaced", kWarning, Layer::kData)
-        .Says(Words("the old agent on {} still runs, and {} is not recorded any more"),
+        .Says(MsgPattern("the old agent on {} still runs, and {} is not recorded any more"),
               {Field::kHost, Field::kName})
         .Means(kMeaningOfWriterRefused)
         .Explains({0, {kPrimaryChanged, kQuarantine}})
@@ -245,83 +268,92 @@ constexpr Row kDataRows[] = {
             {{kAlways, kFindServer, At::kAny, "", kTakeBack},
              StepRow{
                  kHasLeft,
-                 Words(
+                 MsgPattern(
                      "see that SPSE is stopped on that old server, and switch its agent off there"),
                  At::kAny, kLeaveSource}
                  .If(Only::kSiteUnknown),
-             StepRow{Words("SPSE goes on there, and nobody has broken in"), kRecordThere, At::kAny,
-                     kSpseIsHere}
+             StepRow{MsgPattern("SPSE goes on there, and nobody has broken in"), kRecordThere,
+                     At::kAny, kSpseIsHere}
                  .If(Only::kSiteUnknown | Only::kNoBreakIn),
-             StepRow{Words("it goes on in {}"), Words("stop SPSE in {}, and switch off its agent"),
-                     At::kSite, kLeaveSource}
+             StepRow{MsgPattern("it goes on in {}"),
+                     MsgPattern("stop SPSE in {}, and switch off its agent"), At::kSite,
+                     kLeaveSource}
                  .If(Only::kSiteKnown),
-             StepRow{Words("it goes on in {}, and nobody has broken in there"),
-                     Words("stop SPSE in {}, and take the takeover back"), At::kOther, kSpseIsHere}
+             StepRow{MsgPattern("it goes on in {}, and nobody has broken in there"),
+                     MsgPattern("stop SPSE in {}, and take the takeover back"), At::kOther,
+                     kSpseIsHere}
                  .If(Only::kSiteKnown | Only::kNoBreakIn)
                  .Swapped(),
-             Do(Words("tell the committees only after that, because the list of late bids is "
-                      "unfinished until then"),
+             Do(MsgPattern("tell the committees only after that, because the list of late bids is "
+                           "unfinished until then"),
                 At::kAny)}),
     Row(kSourceInDoubt, "source-in-doubt", kCritical, Layer::kData, kSpseMoved)
-        .Says(Words("SPSE seems to work somewhere else: {}"), {Field::kReason})
-        .Means(Words("A bid has rows and files, but Kembar receives only one of the two. SPSE has "
-                     "probably moved to another database or folder, which has no second copy. The "
-                     "recovery point has gone back to before the first such bid."))
+        .Says(MsgPattern("SPSE seems to work somewhere else: {}"), {Field::kReason})
+        .Means(MsgPattern(
+            "A bid has rows and files, but Kembar receives only one of the two. SPSE has "
+            "probably moved to another database or folder, which has no second copy. The "
+            "recovery point has gone back to before the first such bid."))
         .Explains({0, {kPackagesIncomplete, kSourceStale}})
         .Steps({kFindDatabase.If(Only::kNotForUploads), kDatabaseMoved.If(Only::kNotForUploads),
                 kFindFolder.If(Only::kForUploads), kFolderMoved.If(Only::kForUploads),
                 kConfirmPlace}),
     Row(kFilesWithoutRows, "files-without-rows", kWarning, Layer::kData)
-        .Says(Words("new files keep arriving while no table changes, and the mapping cannot tell "
-                    "whether they are bids. Check that SPSE still uses this database"))
-        .Means(Words("Another program may write into the uploads, which is harmless. Or SPSE has "
-                     "moved to another database, which has no second copy."))
+        .Says(MsgPattern(
+            "new files keep arriving while no table changes, and the mapping cannot tell "
+            "whether they are bids. Check that SPSE still uses this database"))
+        .Means(
+            MsgPattern("Another program may write into the uploads, which is harmless. Or SPSE has "
+                       "moved to another database, which has no second copy."))
         .AsNote()
         .Steps({kFindDatabase, kDatabaseMoved}),
     Row(kSpseSilent, "spse-silent", kWarning, Layer::kData)
-        .Says(Words("does SPSE still work here? It has written nothing to {} for {} days"),
+        .Says(MsgPattern("does SPSE still work here? It has written nothing to {} for {} days"),
               {Field::kSource, Field::kNumber})
-        .Means(Words("The office may only be closed. But if SPSE has moved to another server, "
-                     "Kembar still protects the old one, and cannot notice that."))
+        .Means(MsgPattern("The office may only be closed. But if SPSE has moved to another server, "
+                          "Kembar still protects the old one, and cannot notice that."))
         .AsNote()
         .Steps({kDatabaseMoved, kFolderMoved}),
     Row(kUploadsNotSynced, "uploads-not-synced", kWarning, Layer::kData)
-        .Says(Words("the disk of the uploads has failed to store {} {file or directory|files or "
-                    "directories}, such as {} ({})"),
-              {Field::kNumber, Field::kExamples, Field::kReason})
-        .Means(
-            Words("The agent records these files all the same. But the server of SPSE may have "
-                  "them only in its memory. After a restart, they may be empty or missing there."))
+        .Says(
+            MsgPattern("the disk of the uploads has failed to store {} {file or directory|files or "
+                       "directories}, such as {} ({})"),
+            {Field::kNumber, Field::kExamples, Field::kReason})
+        .Means(MsgPattern(
+            "The agent records these files all the same. But the server of SPSE may have "
+            "them only in its memory. After a restart, they may be empty or missing there."))
         .Is(trait::kHasCauses)
         .Explains({0, {kFilesNotRecorded, kSourceStale}})
-        .Steps({Do(Words("check that disk and its free space. The alarm ends when the disk has the "
-                         "files"),
+        .Steps({Do(MsgPattern(
+                       "check that disk and its free space. The alarm ends when the disk has the "
+                       "files"),
                    At::kSpse),
-                {Words("a file stays named"),
-                 Words("restore it into a new folder, and replace it with that copy"), At::kSpse,
-                 "kembarctl restore documents --to NEW_DIR --path FILE{log}"}}),
+                {MsgPattern("a file stays named"),
+                 MsgPattern("restore it into a new folder, and replace it with that copy"),
+                 At::kSpse, "kembarctl restore documents --to NEW_DIR --path FILE{log}"}}),
     Row(kUploadDamaged, "upload-damaged", kCritical, Layer::kData)
-        .Says(Words("the disk may have damaged {} {file|files} among the uploads, such as {}"),
+        .Says(MsgPattern("the disk may have damaged {} {file|files} among the uploads, such as {}"),
               {Field::kNumber, Field::kExamples})
-        .Means(Words("The contents of these files have changed on the server of SPSE, although the "
-                     "agent saw nobody write to them. That disk may be failing. The log keeps the "
-                     "earlier version."))
-        .Steps(
-            {{Words("the first named file is right"), Words("say so"), At::kSpse,
-              "touch -c {file}"},
-             {Words("it is damaged"), Words("restore it, with any options behind its name"),
-              At::kSpse, "kembarctl restore documents --to {place} --overwrite --path FILE{log}"}}),
+        .Means(MsgPattern(
+            "The contents of these files have changed on the server of SPSE, although the "
+            "agent saw nobody write to them. That disk may be failing. The log keeps the "
+            "earlier version."))
+        .Steps({{MsgPattern("the first named file is right"), MsgPattern("say so"), At::kSpse,
+                 "touch -c {file}"},
+                {MsgPattern("it is damaged"),
+                 MsgPattern("restore it, with any options behind its name"), At::kSpse,
+                 "kembarctl restore documents --to {place} --overwrite --path FILE{log}"}}),
     Row(kDeletionsUnseen, "deletions-unseen", kWarning, Layer::kData)
-        .Says(
-            Words("{} {row has|rows have} left the database while the agent could not see "
+        .Says(MsgPattern(
+                  "{} {row has|rows have} left the database while the agent could not see "
                   "deletions, or the table's key has changed. So damage is not ruled out. It "
                   "concerns {}. If SPSE has not deleted them, bring each back on its server ({})"),
-            {Field::kNumber, Field::kExamples, Field::kDetails})
-        .Means(Words("These rows are not in the database any more, and Kembar has not seen who "
-                     "deleted them. The log keeps their last versions."))
+              {Field::kNumber, Field::kExamples, Field::kDetails})
+        .Means(
+            MsgPattern("These rows are not in the database any more, and Kembar has not seen who "
+                       "deleted them. The log keeps their last versions."))
         .AsNote()
-        .Step(
-            Words("ask whether SPSE has deleted them; if not, type the command for each package")),
+        .Step(MsgPattern(
+            "ask whether SPSE has deleted them; if not, type the command for each package")),
 };
 
 }  // namespace

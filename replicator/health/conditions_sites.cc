@@ -7,171 +7,184 @@ namespace kembar::condition_table {
 namespace {
 
 constexpr FixedList<StepRow, 7> kWaitForOtherSite = {
-    Do(Words("wait until the other site has caught up"), At::kAny),
-    {kLasts, Words("find the fault at each site"), At::kAny, kTypeDoctor}};
+    Do(MsgPattern("wait until the other site has caught up"), At::kAny),
+    {kLasts, MsgPattern("find the fault at each site"), At::kAny, kTypeDoctor}};
 constexpr FixedList<StepRow, 7> kReachSite = {
-    Do(Words("find out why this server cannot reach it"), At::kAny, kTypeDoctor)};
-constexpr StepRow kStayPrimaryIfChosen = {Words("it goes on in {}"),
-                                          Words("make that the only primary site"), At::kOther,
+    Do(MsgPattern("find out why this server cannot reach it"), At::kAny, kTypeDoctor)};
+constexpr StepRow kStayPrimaryIfChosen = {MsgPattern("it goes on in {}"),
+                                          MsgPattern("make that the only primary site"), At::kOther,
                                           "kembarctl failover --to {other}{log}"};
-constexpr Words kMeaningOfSolo = Words(
+constexpr MsgPattern kMeaningOfSolo = MsgPattern(
     "New data is confirmed without a site that should hold it. If no other site has it, it is lost "
     "together with the primary site.");
-constexpr Words kMeaningOfCatchingUp = Words(
+constexpr MsgPattern kMeaningOfCatchingUp = MsgPattern(
     "The other site may lack the newest data. A takeover now would bring back everything up to the "
     "recovery point that the status shows, and no more.");
 
 constexpr Row kSiteRows[] = {
     Row(kLinkRefused, "link-refused", kCritical, Layer::kLink, kWrongDirectory)
-        .Says(Words("the link with {} is refused: {}"), {Field::kSite, Field::kReason})
-        .Means(Words("A server has come with an old or a copied data folder. It may have forgotten "
-                     "what it once confirmed, so the sites exchange nothing."))
+        .Says(MsgPattern("the link with {} is refused: {}"), {Field::kSite, Field::kReason})
+        .Means(MsgPattern(
+            "A server has come with an old or a copied data folder. It may have forgotten "
+            "what it once confirmed, so the sites exchange nothing."))
         .Is(trait::kRefusal)
         .Explains({trait::kSiteSilent})
-        .Step(Words("call that site; find out which server has an old or a copied data folder, and "
-                    "rebuild that one")),
+        .Step(MsgPattern(
+            "call that site; find out which server has an old or a copied data folder, and "
+            "rebuild that one")),
     Row(kPeerTrouble, "peer-trouble", kCritical, Layer::kLink)
-        .Says(Words("something is wrong with {}: {}"), {Field::kSite, Field::kReason})
-        .Means(Words("The other site says that it cannot take data, and gives the reason. Its copy "
-                     "does not grow meanwhile."))
+        .Says(MsgPattern("something is wrong with {}: {}"), {Field::kSite, Field::kReason})
+        .Means(MsgPattern(
+            "The other site says that it cannot take data, and gives the reason. Its copy "
+            "does not grow meanwhile."))
         .Is(trait::kHasCauses)
         .Explains({0, {kStalled, kBehind, kFarBehind}})
         .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
     Row(kNeededNodeSilent, "needed-node-silent", kCritical, Layer::kLink)
-        .Says(Words("{} is not responding, and is needed"), {Field::kSite})
+        .Says(MsgPattern("{} is not responding, and is needed"), {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
         .Explains(kLogTakesNothing)
         .Steps(kReachSite),
     Row(kNodeSilent, "node-silent", kWarning, Layer::kLink)
-        .Says(Words("{} is not responding"), {Field::kSite})
+        .Says(MsgPattern("{} is not responding"), {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
         .Explains({trait::kLinkLag})
         .Steps(kReachSite),
-    Row(kStalled, "stalled", kCritical, Layer::kLink, kLineDown)
-        .Says(Words("new data is at one site only, and waits for the other"))
-        .Means(Words("New data waits on the server of SPSE. If that server is lost now, this data "
-                     "is lost with it. SPSE keeps running, unless it uses synchronous commit."))
+    Row(kStalled, "stalled", kCritical, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("new data is at one site only, and waits for the other"))
+        .Means(MsgPattern(
+            "New data waits on the server of SPSE. If that server is lost now, this data "
+            "is lost with it. SPSE keeps running, unless it uses synchronous commit."))
         .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
         .Explains(kLogTakesNothing)
         .Steps(kWaitForOtherSite),
-    Row(kSolo, "solo", kCritical, Layer::kLink, kLineDown)
-        .Says(Words("the primary site works alone: new data has no second copy"))
+    Row(kSolo, "solo", kCritical, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("the primary site works alone: new data has no second copy"))
         .Means(kMeaningOfSolo)
         .Is(trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
         .Explains({trait::kLinkLag})
         .Steps(kWaitForOtherSite),
-    Row(kOneCopy, "one-copy", kCritical, Layer::kLink, kLineDown)
-        .Says(Words("there is one copy only, because the log has no mirror site"))
+    Row(kOneCopy, "one-copy", kCritical, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("there is one copy only, because the log has no mirror site"))
         .Means(kMeaningOfSolo)
         .Is(trait::kSiteSilent)
-        .Steps({Do(Words("switch the other site on"), At::kAny),
-                {Words("its server is new"), Words("install Kembar, and join it"), At::kSite,
-                 "kembarctl invite NAME"}}),
-    Row(kLeftOut, "left-out", kWarning, Layer::kLink, kLineDown)
-        .Says(Words("{} is left out: new data does not wait for it"), {Field::kSite})
+        .Steps({Do(MsgPattern("switch the other site on"), At::kAny),
+                {MsgPattern("its server is new"), MsgPattern("install Kembar, and join it"),
+                 At::kSite, "kembarctl invite NAME"}}),
+    Row(kLeftOut, "left-out", kWarning, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("{} is left out: new data does not wait for it"), {Field::kSite})
         .Means(kMeaningOfSolo)
         .Is(trait::kSiteSilent | trait::kPublic)
         .Steps(kWaitForOtherSite),
     Row(kFarBehind, "far-behind", kCritical, Layer::kLink)
-        .Says(Words("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
+        .Says(MsgPattern("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
         .Means(kMeaningOfCatchingUp)
         .Is(trait::kOfKembarctl | trait::kSiteSilent | trait::kLinkLag)
         .Steps(kWaitForOtherSite),
     Row(kBehind, "behind", kWarning, Layer::kLink)
-        .Says(Words("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
+        .Says(MsgPattern("{} is {} s behind the primary site"), {Field::kSite, Field::kNumber})
         .Means(kMeaningOfCatchingUp)
         .Is(trait::kOfKembarctl | trait::kSiteSilent | trait::kLinkLag)
         .Steps(kWaitForOtherSite),
     Row(kLagUnknown, "lag-unknown", kWarning, Layer::kLink)
-        .Says(Words("nobody knows how much {} holds"), {Field::kSite})
+        .Says(MsgPattern("nobody knows how much {} holds"), {Field::kSite})
         .Means(kMeaningOfCatchingUp)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent | trait::kLinkLag)
         .Steps(kWaitForOtherSite),
     Row(kBeingFilled, "being-filled", kWarning, Layer::kLink)
-        .Says(Words("site {} is being filled with documents, the newest first"), {Field::kSite})
-        .Means(Words("A site is new, or was away. It fetches the files that it lacks from another "
-                     "site. Until they have come, it cannot restore them on its own."))
+        .Says(MsgPattern("site {} is being filled with documents, the newest first"),
+              {Field::kSite})
+        .Means(MsgPattern(
+            "A site is new, or was away. It fetches the files that it lacks from another "
+            "site. Until they have come, it cannot restore them on its own."))
         .Explains({0, {kPackagesIncomplete}})
         .Steps({kWait,
-                {Words("that takes days"), Words("bring the files on a disk"), At::kSite,
+                {MsgPattern("that takes days"), MsgPattern("bring the files on a disk"), At::kSite,
                  "kembarctl import contents DIR --at {site}{log}"}}),
-    Row(kCatchingUp, "catching-up", kWarning, Layer::kLink, kLineDown)
-        .Says(Words("the mirror site is fetching what it missed"))
+    Row(kCatchingUp, "catching-up", kWarning, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("the mirror site is fetching what it missed"))
         .Means(kMeaningOfCatchingUp)
         .Is(trait::kOfRestart | trait::kLinkLag)
         .Steps(kWaitForOtherSite),
-    Row(kNotHeld, "not-held", kWarning, Layer::kLink, kLineDown)
-        .Says(Words("too few sites are known to hold the newest data with its documents"))
+    Row(kNotHeld, "not-held", kWarning, Layer::kLink, kLinkDown)
+        .Says(MsgPattern("too few sites are known to hold the newest data with its documents"))
         .Means(kMeaningOfCatchingUp)
         .Is(trait::kEvidence | trait::kOfRestart | trait::kLinkLag)
         .Steps(kWaitForOtherSite),
     Row(kNotCosigned, "not-cosigned", kWarning, Layer::kLink)
-        .Says(Words("{} holds new records, but has not signed them"), {Field::kSite})
+        .Says(MsgPattern("{} holds new records, but has not signed them"), {Field::kSite})
         .Means(kMeaningOfSigningFails)
         .Is(trait::kLinkLag)
         .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
     Row(kSecondPrimary, "second-primary", kCritical, Layer::kPrimary)
-        .Says(Words("{} also says that it is the primary site (epoch {})"),
+        .Says(MsgPattern("{} also says that it is the primary site (epoch {})"),
               {Field::kSite, Field::kNumber})
-        .Means(Words("Two sites each act as the primary site. If SPSE runs at both, they take "
-                     "different bids, and one side must be set aside later."))
+        .Means(MsgPattern("Two sites each act as the primary site. If SPSE runs at both, they take "
+                          "different bids, and one side must be set aside later."))
         .Is(trait::kOfKembarctl)
         .Explains({trait::kSiteSilent, {kFailoverUnfinished}})
-        .Steps({{kAlways, Words("find out where SPSE works now, and stop it at the other site"),
-                 At::kAny, "", kLineDown},
-                kStayPrimaryIfChosen,
-                kStayPrimaryIfChosen.Swapped()}),
+        .Steps(
+            {{kAlways, MsgPattern("find out where SPSE works now, and stop it at the other site"),
+              At::kAny, "", kLinkDown},
+             kStayPrimaryIfChosen,
+             kStayPrimaryIfChosen.Swapped()}),
     Row(kLogStopped, "log-stopped", kCritical, Layer::kPrimary, kContradiction)
-        .Says(Words("this site takes no more data: {}"), {Field::kReason})
-        .Means(Words("This site has found that it must not go on with the log, for example because "
-                     "the two sites hold different records. It keeps all that it has, and waits "
-                     "for a person. Metrics, hooks and JSON also have this alarm beside quota-full "
-                     "and no-room. Then follow their advice."))
+        .Says(MsgPattern("this site takes no more data: {}"), {Field::kReason})
+        .Means(MsgPattern(
+            "This site has found that it must not go on with the log, for example because "
+            "the two sites hold different records. It keeps all that it has, and waits "
+            "for a person. Metrics, hooks and JSON also have this alarm beside quota-full "
+            "and no-room. Then follow their advice."))
         .Is(trait::kHasCauses)
         .Explains({0, {kStalled}})
-        .Step(Words("delete nothing, and call the other site; see the runbook, \"Two sites "
-                    "contradict each other\""),
+        .Step(MsgPattern("delete nothing, and call the other site; see the runbook, \"Two sites "
+                         "contradict each other\""),
               At::kAny),
     Row(kTwoHistories, "two-histories", kCritical, Layer::kPrimary, kContradiction)
-        .Says(Words("{} has signed a history that contradicts the signed records up to record {}"),
+        .Says(MsgPattern(
+                  "{} has signed a history that contradicts the signed records up to record {}"),
               {Field::kSite, Field::kNumber})
-        .Means(Words("The primary site has signed records that contradict what was signed before. "
-                     "Somebody has put back an old disk, or both sites have gone on alone, or the "
-                     "data was tampered with."))
+        .Means(MsgPattern(
+            "The primary site has signed records that contradict what was signed before. "
+            "Somebody has put back an old disk, or both sites have gone on alone, or the "
+            "data was tampered with."))
         .Explains({0, {kStalled}})
-        .Step(Words("delete nothing, and keep what this prints"), At::kAny,
+        .Step(MsgPattern("delete nothing, and keep what this prints"), At::kAny,
               "kembarctl checkpoint --evidence{log}"),
     // The primary site has every record, so it can always be chosen again.
     Row(kFailoverUnfinished, "failover-unfinished", kCritical, Layer::kPrimary)
-        .Says(Words("a failover is not finished: {} has promised epoch {} to {}"),
+        .Says(MsgPattern("a failover is not finished: {} has promised epoch {} to {}"),
               {Field::kSite, Field::kNumber, Field::kName})
-        .Means(Words("A change of the primary site was begun, and not ended. No site may take new "
-                     "data until it is ended."))
+        .Means(MsgPattern(
+            "A change of the primary site was begun, and not ended. No site may take new "
+            "data until it is ended."))
         .Is(trait::kOfKembarctl)
         .Explains({0, {kNoPrimary, kStalled, kPeerTrouble}})
-        .Steps({Do(Words("call the person who has begun it, and repeat that command"), At::kAny),
-                StepRow{Words("that does not end it"), Words("let {} stay the primary site"),
-                        At::kSite, "kembarctl failover --to {site}{log}"}
-                    .Swapped()}),
+        .Steps(
+            {Do(MsgPattern("call the person who has begun it, and repeat that command"), At::kAny),
+             StepRow{MsgPattern("that does not end it"), MsgPattern("let {} stay the primary site"),
+                     At::kSite, "kembarctl failover --to {site}{log}"}
+                 .Swapped()}),
     Row(kNoPrimary, "no-primary", kCritical, Layer::kPrimary, kServerLost)
-        .Says(Words("the primary site is not responding"))
-        .Means(
-            Words("This site cannot reach the primary site, and gets no new data. The network may "
-                  "be down, or that server may be lost. Kembar never takes over automatically."))
+        .Says(MsgPattern("the primary site is not responding"))
+        .Means(MsgPattern(
+            "This site cannot reach the primary site, and gets no new data. The network may "
+            "be down, or that server may be lost. Kembar never takes over automatically."))
         .Is(trait::kOfRestart | trait::kSiteSilent)
         .Explains(kLogTakesNothing)
-        .Steps(
-            {Do(Words("call that site"), At::kAny),
-             {kLasts, Words("find the fault at each site"), At::kAny, kTypeDoctor},
-             StepRow{Words("its server is lost"), Words("go on without it"), At::kSite, "{given}"}
-                 .If(Only::kMayBeLost)}),
+        .Steps({Do(MsgPattern("call that site"), At::kAny),
+                {kLasts, MsgPattern("find the fault at each site"), At::kAny, kTypeDoctor},
+                StepRow{MsgPattern("its server is lost"), MsgPattern("go on without it"), At::kSite,
+                        "{given}"}
+                    .If(Only::kMayBeLost)}),
     Row(kPaused, "paused", kWarning, Layer::kPrimary)
-        .Says(Words("a switchover is under way, and new data waits"))
-        .Means(Words("The sites are changing their roles as planned. Nothing can be lost by that."))
+        .Says(MsgPattern("a switchover is under way, and new data waits"))
+        .Means(MsgPattern(
+            "The sites are changing their roles as planned. Nothing can be lost by that."))
         .AsNote()
-        .Step(Words("wait: it continues automatically"), At::kAny),
+        .Step(MsgPattern("wait: it continues automatically"), At::kAny),
 };
 
 }  // namespace

@@ -246,7 +246,7 @@ void CrossCheck::TakeWriteOfOther(int64_t time_us) {
 }
 
 void CrossCheck::TakeConfirmation(uint64_t index, int64_t time_us) {
-  const Doubt before = state_.doubt;
+  const SourceDoubt before = state_.doubt;
   if (!raised() && before.confirmed_at == 0) return End(time_us);
   std::vector<Half> kept = std::exchange(halves_, {});
   std::erase_if(kept, [](const Half& half) { return half.kind == Half::Kind::kUnclear; });
@@ -258,7 +258,7 @@ void CrossCheck::TakeConfirmation(uint64_t index, int64_t time_us) {
   }
   End(time_us);
   halves_ = std::move(kept);
-  Doubt& doubt = state_.doubt;
+  SourceDoubt& doubt = state_.doubt;
   if (index <= before.confirmed_at) {  // the reported doubt is newer than this record
     doubt = before;
     before_confirmation_ = index < before.confirmed_at;
@@ -267,13 +267,13 @@ void CrossCheck::TakeConfirmation(uint64_t index, int64_t time_us) {
   doubt.from = before.from;
   doubt.confirmed_at = index;
   doubt.first_limit_us =
-      before.level == Doubt::Level::kAlarm ? before.limit_us : before.first_limit_us;
+      before.level == SourceDoubt::Level::kAlarm ? before.limit_us : before.first_limit_us;
 }
 
 void CrossCheck::End(int64_t time_us) {
-  Doubt& doubt = state_.doubt;
+  SourceDoubt& doubt = state_.doubt;
   const bool limited = raised() || doubt.ended_us != 0;
-  doubt = limited ? Doubt{.limit_us = doubt.limit_us, .ended_us = time_us} : Doubt{};
+  doubt = limited ? SourceDoubt{.limit_us = doubt.limit_us, .ended_us = time_us} : SourceDoubt{};
   state_.other_wrote_us = last_other_write_us_ = time_us;
   halves_.clear();
   whole_bids_.clear();
@@ -309,7 +309,7 @@ void CrossCheck::DecideWhileRaised(int64_t other_until_us, int64_t now_us) {
 }
 
 void CrossCheck::ReportEvidence(int64_t other_until_us) {
-  Doubt& doubt = state_.doubt;
+  SourceDoubt& doubt = state_.doubt;
   std::vector<const Half*> bids = HalvesOf({Half::Kind::kBid, Half::Kind::kConfirmed});
   std::set<std::string> packages;
   for (const Half* bid : bids) {
@@ -331,17 +331,18 @@ void CrossCheck::ReportEvidence(int64_t other_until_us) {
   doubt.unmatched = bids.size();
   doubt.file_records.clear();
   for (const Half* bid : bids) {
-    if (state_.witness == Witness::kDirectory && doubt.file_records.size() < Doubt::kFilesMax)
+    if (state_.witness == Witness::kDirectory && doubt.file_records.size() < SourceDoubt::kFilesMax)
       doubt.file_records.push_back(bid->event.index);
   }
 }
 
 void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   DropAnsweredHalves();
-  Doubt& doubt = state_.doubt;
+  SourceDoubt& doubt = state_.doubt;
   const bool lifts = doubt.ended_us != 0 && other_until_us <= doubt.ended_us;
-  const Doubt before = std::exchange(
-      doubt, lifts ? Doubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : Doubt{});
+  const SourceDoubt before = std::exchange(
+      doubt,
+      lifts ? SourceDoubt{.limit_us = doubt.limit_us, .ended_us = doubt.ended_us} : SourceDoubt{});
   if (!halves_.empty()) doubt.from = halves_.front().event.index;
   const auto confirmed = HalvesOf({Half::Kind::kConfirmed});
   if (!confirmed.empty()) {
@@ -353,13 +354,13 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
            other_until_us > halves[kBidsForDoubt - 1]->event.logged_us + kOtherHalfWithinUs;
   };
   if (const auto files = HalvesOf({Half::Kind::kBid, Half::Kind::kUnclear}); is_overdue(files)) {
-    doubt.level = Doubt::Level::kNote;
+    doubt.level = SourceDoubt::Level::kNote;
     doubt.since_us = files.front()->event.done_us;
   }
   const auto bids = HalvesOf({Half::Kind::kBid, Half::Kind::kUnexamined});
   if (lifts || bids.size() < kBidsForDoubt) return;
   if (bids.size() <= with_known_files_) {
-    doubt.level = Doubt::Level::kNone;
+    doubt.level = SourceDoubt::Level::kNone;
     doubt.since_us = 0;
     return;
   }
@@ -371,7 +372,7 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   doubt.limit_us = times_us[kBidsForDoubt - 1] - 1;
   needs_census_ = !state_.known;
   if (needs_census_ || !is_overdue(bids)) return;
-  doubt.level = Doubt::Level::kAlarm;
+  doubt.level = SourceDoubt::Level::kAlarm;
   doubt.since_us = times_us.front();
   doubt.limit_us = times_us.front() - kBeforeBidUs;
   // Work without a file may have gone to the other database at any time since the last write.
@@ -381,7 +382,7 @@ void CrossCheck::DecideWhileCalm(int64_t other_until_us) {
   for (const Half* bid : confirmed) doubt.since_us = std::min(doubt.since_us, bid->event.done_us);
 }
 
-const Doubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
+const SourceDoubt& CrossCheck::Decide(int64_t other_until_us, int64_t now_us) {
   needs_census_ = before_confirmation_ = false;
   if (!raised()) DecideWhileCalm(other_until_us);
   if (raised()) DecideWhileRaised(other_until_us, now_us);

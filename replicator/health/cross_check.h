@@ -72,7 +72,7 @@ class CrossCheck {
   enum class Witness : uint8_t { kDatabase, kDirectory };
   struct Start {
     Witness witness = Witness::kDatabase;
-    Doubt doubt = {};            // as the witness has last reported it
+    SourceDoubt doubt = {};      // as the witness has last reported it
     int64_t other_wrote_us = 0;  // the other source was not written to after this time
     // As of the record before the first one that is taken. It is costly, and seldom needed.
     std::optional<FileCensus> known = {};
@@ -104,7 +104,7 @@ class CrossCheck {
   void TakeReplacement(int64_t time_us) { End(time_us); }
 
   // Call it at the end of the log. `other_until_us` is the recovery point of the other capture.
-  const Doubt& Decide(int64_t other_until_us, int64_t now_us);
+  const SourceDoubt& Decide(int64_t other_until_us, int64_t now_us);
   // Whether Decide has stopped for lack of Start::known. Then begin again at SourceDoubt::from.
   bool needs_census() const { return needs_census_; }
   const Start& state() const { return state_; }
@@ -127,7 +127,9 @@ class CrossCheck {
     std::map<std::string, size_t> packages;  // with the number of their rows
   };
 
-  bool raised() const { return before_confirmation_ || state_.doubt.level == Doubt::Level::kAlarm; }
+  bool raised() const {
+    return before_confirmation_ || state_.doubt.level == SourceDoubt::Level::kAlarm;
+  }
   void OtherSourceWrote(int64_t time_us);
   void DropAnsweredHalves();
   void MatchByPackage(OpenTransaction* ended, const std::optional<Event>& committed);

@@ -35,7 +35,8 @@ std::optional<Alarm> JudgeFreeBytes(const NodeFacts& facts) {
   const DiskFill& fill = facts.disk_fill;
   const uint64_t percent = PercentUsed(fill.used_bytes, facts.disk_free_bytes);
   if (percent < kMostlyUsedPercent) return std::nullopt;
-  if (facts.disk_free_bytes >= std::max(kAmpleReserves * facts.room_needed_bytes, fill.own_bytes)) {
+  if (facts.disk_free_bytes >=
+      std::max(kAmpleReserves * facts.space_needed_bytes, fill.own_bytes)) {
     return Alarm{Condition::kDiskMostlyUsed, {std::to_string(percent)}};
   }
   return Alarm{Condition::kDiskNearlyUsed, {std::to_string(percent), free}};
@@ -50,7 +51,7 @@ bool LacksInodes(const DiskFill& fill, int64_t now_us) {
 
 }  // namespace
 
-std::vector<Alarm> DiskRoomAlarms(const NodeFacts& facts) {
+std::vector<Alarm> DiskSpaceAlarms(const NodeFacts& facts) {
   std::vector<Alarm> alarms;
   if (const std::optional<Alarm> bytes = JudgeFreeBytes(facts); bytes && !IsNote(*bytes)) {
     alarms.push_back(*bytes);
@@ -61,7 +62,7 @@ std::vector<Alarm> DiskRoomAlarms(const NodeFacts& facts) {
   return alarms;
 }
 
-std::vector<Alarm> DiskRoomNotes(const NodeFacts& facts) {
+std::vector<Alarm> DiskSpaceNotes(const NodeFacts& facts) {
   const std::optional<Alarm> bytes = JudgeFreeBytes(facts);
   if (bytes && IsNote(*bytes)) return {*bytes};
   return {};

@@ -11,8 +11,8 @@
 namespace kembar {
 
 // What a person must act on.
-std::vector<Alarm> DiskRoomAlarms(const NodeFacts& facts);
+std::vector<Alarm> DiskSpaceAlarms(const NodeFacts& facts);
 // A large disk that other programs have filled may stay so for years. That is only a note.
-std::vector<Alarm> DiskRoomNotes(const NodeFacts& facts);
+std::vector<Alarm> DiskSpaceNotes(const NodeFacts& facts);
 
 }  // namespace kembar

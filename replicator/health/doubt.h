@@ -19,7 +19,7 @@ struct LastWrite {
 };
 
 // A directory's capture doubts the database, and a database's capture doubts the directories.
-struct Doubt {
+struct SourceDoubt {
   enum class Level : uint8_t { kNone, kNote, kAlarm };
   static constexpr size_t kFilesMax = 20;
 
@@ -38,7 +38,7 @@ struct Doubt {
   // there since. If the alarm returns, it has the limit of the first one. 0: no such record.
   uint64_t confirmed_at = 0;
   int64_t first_limit_us = 0;
-  bool operator==(const Doubt&) const = default;
+  bool operator==(const SourceDoubt&) const = default;
 };
 
 }  // namespace kembar

@@ -14,7 +14,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::array<Words, 3> kWords = {Words("passed"), Words("failed"), Words("could-not-run")};
+constexpr std::array<MsgPattern, 3> kDrillResultNames = {MsgPattern("passed"), MsgPattern("failed"),
+                                                         MsgPattern("could-not-run")};
 constexpr std::array<std::string_view, 3> kDrillKinds = {"whole", "sample", "rehearsal"};
 // A drill runs each month. A new log has the same time for its first drill.
 constexpr int64_t kLateDays = 40;
@@ -37,8 +38,8 @@ std::vector<Alarm> LastDrillAlarms(const DrillsSeen& seen, bool holds_packages, 
 
 }  // namespace
 
-std::string_view DrillWord(DrillResult result) {
-  return kWords.at(static_cast<size_t>(result)).english;
+std::string_view DrillResultName(DrillResult result) {
+  return kDrillResultNames.at(static_cast<size_t>(result)).english;
 }
 
 Msg WithDrillKind(const Msg& result, DrillKind kind) {
@@ -47,10 +48,10 @@ Msg WithDrillKind(const Msg& result, DrillKind kind) {
 }
 
 Msg DrillResultMsg(const Drill& drill) {
-  return WithDrillKind(Msg::Finished(DrillWord(drill.result)), drill.kind);
+  return WithDrillKind(Msg::Finished(DrillResultName(drill.result)), drill.kind);
 }
 
-void DrillBook::Take(const Drill& drill) {
+void DrillSelector::Take(const Drill& drill) {
   const bool covers_failure =
       !failure_ || drill.kind == DrillKind::kWhole ||
       (drill.kind == DrillKind::kRehearsal && failure_->kind == DrillKind::kRehearsal);
@@ -67,7 +68,7 @@ void DrillBook::Take(const Drill& drill) {
 std::string EncodeDrill(const Drill& drill) {
   const Json json = {{"site", drill.site},
                      {"time", JsonTime(drill.time_us)},
-                     {"result", DrillWord(drill.result)},
+                     {"result", DrillResultName(drill.result)},
                      {"seconds", drill.seconds},
                      {"age_seconds", drill.age_seconds},
                      {"as_of", drill.as_of},
@@ -97,8 +98,9 @@ Drill DecodeDrill(std::string_view payload, int64_t recorded_us) {
     const auto* const kind = std::ranges::find(kDrillKinds, json.value("kind", "whole"));
     drill.kind = kind == kDrillKinds.end() ? DrillKind::kSample
                                            : static_cast<DrillKind>(kind - kDrillKinds.begin());
-    const auto* const known = std::ranges::find(kWords, result, &Words::english);
-    if (known != kWords.end()) drill.result = static_cast<DrillResult>(known - kWords.begin());
+    const auto* const known = std::ranges::find(kDrillResultNames, result, &MsgPattern::english);
+    if (known != kDrillResultNames.end())
+      drill.result = static_cast<DrillResult>(known - kDrillResultNames.begin());
   } catch (const Json::exception&) {
     drill.troubles = {Msg("its result cannot be read").English()};
   }

@@ -19,7 +19,7 @@ namespace kembar {
 
 // kImpossible: nothing was found out, because the drill could not run.
 enum class DrillResult : uint8_t { kPassed, kFailed, kImpossible };
-std::string_view DrillWord(DrillResult result);  // "passed", "failed", "could-not-run"
+std::string_view DrillResultName(DrillResult result);  // "passed", "failed", "could-not-run"
 
 // kSample: it has restored the database and only some of the files. kRehearsal: people have tried
 // SPSE on all restored data, but the site's queries and limits were not applied.
@@ -43,7 +43,7 @@ Msg DrillResultMsg(const Drill& drill);
 
 // Decides which drill of a log counts. That is the newest one, unless it would hide a failure that
 // it could not have found.
-class DrillBook {
+class DrillSelector {
  public:
   // The drills must come in the order of the log.
   void Take(const Drill& drill);

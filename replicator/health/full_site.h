@@ -19,7 +19,7 @@
 namespace kembar {
 
 inline bool SaysSiteIsFull(const Alarm& alarm) {
-  return alarm.condition == Condition::kNoRoom || alarm.condition == Condition::kQuotaFull;
+  return alarm.condition == Condition::kNoSpace || alarm.condition == Condition::kQuotaFull;
 }
 
 // The alarms of one node for metrics, hooks and gRPC: each full log also has one `log-stopped`.
@@ -28,7 +28,7 @@ inline std::vector<Alarm> AlarmsForPrograms(const std::vector<Alarm>& alarms) {
   std::set<std::string> logs;
   for (const Alarm& alarm : alarms) {
     if (!SaysSiteIsFull(alarm) || !logs.insert(alarm.log).second) continue;
-    const Msg why = alarm.condition == Condition::kNoRoom
+    const Msg why = alarm.condition == Condition::kNoSpace
                         ? Msg("{}: new records are refused", {alarm.Get(Field::kReason)})
                         : Msg(kOverQuota, {alarm.Get(Field::kNumber) + " MiB"});
     all.push_back({Condition::kLogStopped, {why.English()}, alarm.log});
@@ -39,11 +39,11 @@ inline std::vector<Alarm> AlarmsForPrograms(const std::vector<Alarm>& alarms) {
 
 // Whether another alarm of the same node tells people of this one. A node of 0.3.0 has no other.
 inline bool IsOnlyForPrograms(const Alarm& alarm, const std::vector<Alarm>& of_node) {
-  const auto tells = [&alarm](const Alarm& one) {
+  const auto reports_it = [&alarm](const Alarm& one) {
     return one.log == alarm.log && SaysSiteIsFull(one);
   };
   return alarm.condition == Condition::kLogStopped && alarm.cause == Cause::kNoSpace &&
-         std::ranges::any_of(of_node, tells);
+         std::ranges::any_of(of_node, reports_it);
 }
 
 }  // namespace kembar

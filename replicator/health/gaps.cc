@@ -132,8 +132,8 @@ std::vector<std::string> GapsOf(const Alarm& alarm) {
 
 void AcceptedGaps::Add(const GapConsent& acceptance) {
   const std::string by = acceptance.by.empty() ? "?" : acceptance.by;
-  const auto word = std::make_shared<const Word>(Word{++added_, by, acceptance.reason});
-  for (const std::string& gap : acceptance.gaps) gaps_[gap] = word;
+  const auto consent = std::make_shared<const Consent>(Consent{++added_, by, acceptance.reason});
+  for (const std::string& gap : acceptance.gaps) gaps_[gap] = consent;
   while (gaps_.size() > kGapsMax) {
     uint64_t oldest = added_;
     for (const auto& gap : gaps_) oldest = std::min(oldest, gap.second->number);
@@ -146,15 +146,15 @@ std::vector<Alarm> AcceptedGaps::Split(const Alarm& alarm) const {
   std::map<std::pair<std::string, std::string>, std::vector<std::string>> parts;  // by the word
   for (std::string& subject : SubjectsOrWhole(alarm)) {
     const auto gap = IsLackedHere(subject) ? gaps_.end() : gaps_.find(GapName(alarm, subject));
-    const Word open;
-    const Word& word = gap == gaps_.end() ? open : *gap->second;
-    parts[{word.by, word.reason}].push_back(std::move(subject));
+    const Consent open;
+    const Consent& consent = gap == gaps_.end() ? open : *gap->second;
+    parts[{consent.by, consent.reason}].push_back(std::move(subject));
   }
   std::vector<Alarm> split;
-  for (auto& [word, subjects] : parts) {
+  for (auto& [consent, subjects] : parts) {
     Alarm& part = split.emplace_back(WithOnly(alarm, std::move(subjects)));
-    part.accepted_by = word.first;
-    part.reason = word.second;
+    part.accepted_by = consent.first;
+    part.reason = consent.second;
   }
   return split;
 }

@@ -63,11 +63,11 @@ class AcceptedGaps {
   std::vector<Alarm> Split(const Alarm& alarm) const;
 
  private:
-  struct Word {
+  struct Consent {
     uint64_t number = 0;  // counts the acceptances
     std::string by, reason;
   };
-  std::map<std::string, std::shared_ptr<const Word>> gaps_;
+  std::map<std::string, std::shared_ptr<const Consent>> gaps_;
   uint64_t added_ = 0;
 };
 

@@ -13,7 +13,7 @@ namespace kembar {
 Alarm IncidentAlarm(const Incident& incident) {
   constexpr Condition kOfKind[] = {Condition::kFilesLost,       Condition::kRowsLost,
                                    Condition::kDirectoryHidden, Condition::kRowsLost,
-                                   Condition::kDatabaseSetBack, Condition::kDatabaseMadeAnew};
+                                   Condition::kDatabaseSetBack, Condition::kDatabaseRecreated};
   // The id makes a second incident news, also when it is about the same things.
   std::vector<std::string> subjects = incident.subjects;
   subjects.push_back("incident/" + incident.id);
@@ -50,21 +50,21 @@ bool IsAboutIncident(const Alarm& alarm) {
   return std::ranges::count(InfoOf(alarm.condition).fields, Field::kIncident) > 0;
 }
 
-std::vector<Alarm> IncidentAlarms(const IncidentBook& book) {
+std::vector<Alarm> IncidentAlarms(const IncidentRegistry& registry) {
   constexpr size_t kShownMax = 16;  // every status of a node lists them
   std::vector<Alarm> alarms;
-  std::vector<Incident> open = book.Open();
+  std::vector<Incident> open = registry.Open();
   // The oldest has the last good time, and the newest ones are news.
   if (open.size() > kShownMax) open.erase(open.begin() + 1, open.end() - (kShownMax - 1));
   alarms.reserve(open.size());
   for (const Incident& incident : open) alarms.push_back(IncidentAlarm(incident));
   // A job that runs every night gives one warning, however long nobody answers it.
-  std::set<std::string> told;
-  for (const Incident& expiry : book.Expiries()) {
+  std::set<std::string> reported;
+  for (const Incident& expiry : registry.Expiries()) {
     if (expiry.end || expiry.routine || alarms.size() >= 2 * kShownMax) continue;
-    const size_t before = told.size();
-    told.insert(expiry.tables.begin(), expiry.tables.end());
-    if (told.size() > before) alarms.push_back(IncidentAlarm(expiry));
+    const size_t before = reported.size();
+    reported.insert(expiry.tables.begin(), expiry.tables.end());
+    if (reported.size() > before) alarms.push_back(IncidentAlarm(expiry));
   }
   return alarms;
 }

@@ -12,7 +12,7 @@
 namespace kembar {
 
 Alarm IncidentAlarm(const Incident& incident);
-std::vector<Alarm> IncidentAlarms(const IncidentBook& book);
+std::vector<Alarm> IncidentAlarms(const IncidentRegistry& registry);
 bool IsAboutIncident(const Alarm& alarm);
 
 }  // namespace kembar

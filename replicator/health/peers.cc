@@ -62,7 +62,7 @@ std::vector<Alarm> RenewalAlarmsOfNode(const NodeFacts& facts) {
   std::vector<Alarm> alarms = RenewalAlarms(facts.ends, facts.wall_us);
   for (Alarm& alarm : alarms) {
     const Condition is = alarm.condition;
-    if (is != Condition::kAuthorityEnds && is != Condition::kAuthorityEndsSoon) continue;
+    if (is != Condition::kCaExpires && is != Condition::kCaExpiresSoon) continue;
     alarm.peers = PeersOfInstitution(facts, alarm.Get(Field::kName));
     alarm.only_logs = LogsOfPeers(facts, alarm.peers);
   }
@@ -73,8 +73,8 @@ void HideOtherPeers(const std::set<std::string>& own, NodeFacts* facts) {
   const auto is_other = [&](const std::string& peer) {
     return !own.contains(peer) && LogsOfPeers(*facts, {peer}).empty();
   };
-  std::erase_if(facts->ends.authorities, [&](const auto& authority) {
-    const std::vector<std::string> peers = PeersOfInstitution(*facts, authority.first);
+  std::erase_if(facts->ends.ca_certificates, [&](const auto& ca) {
+    const std::vector<std::string> peers = PeersOfInstitution(*facts, ca.first);
     return !peers.empty() && std::ranges::all_of(peers, is_other);
   });
   const auto is_of_other = [&is_other](const auto& entry) { return is_other(entry.first); };

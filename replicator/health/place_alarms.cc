@@ -13,7 +13,7 @@ constexpr int64_t kSilentDays = 3;
 
 bool CapturesRows(const PartProof& capture) { return capture.name.starts_with(kDatabaseSources); }
 
-Msg ReasonOfDoubt(const Doubt& doubt, const PartProof& doubted) {
+Msg ReasonOfDoubt(const SourceDoubt& doubt, const PartProof& doubted) {
   if (!CapturesRows(doubted)) return Msg("new rows name files that do not arrive in this folder");
   if (!doubt.whole_bids_again)
     return Msg("files of new bids keep arriving, but this database lacks their rows");
@@ -33,7 +33,7 @@ Alarm DoubtAlarm(const PartProof& witness, const PartProof& doubted) {
   Alarm alarm{.condition = Condition::kFilesWithoutRows,
               .source = doubted.name,
               .since_us = witness.doubt.since_us};
-  if (witness.doubt.level == Doubt::Level::kNote) return alarm;
+  if (witness.doubt.level == SourceDoubt::Level::kNote) return alarm;
   alarm.condition = Condition::kSourceInDoubt;
   alarm.values = {ReasonOfDoubt(witness.doubt, doubted).English()};
   return alarm;
@@ -63,7 +63,8 @@ std::vector<Alarm> PlaceAlarms(const std::vector<PartProof>& captures) {
   for (const PartProof& doubted : captures) {
     const PartProof* worst = nullptr;
     for (const PartProof& witness : captures) {
-      const Doubt::Level above = worst == nullptr ? Doubt::Level::kNone : worst->doubt.level;
+      const SourceDoubt::Level above =
+          worst == nullptr ? SourceDoubt::Level::kNone : worst->doubt.level;
       if (CapturesRows(witness) != CapturesRows(doubted) && witness.doubt.level > above)
         worst = &witness;
     }
@@ -74,7 +75,7 @@ std::vector<Alarm> PlaceAlarms(const std::vector<PartProof>& captures) {
 
 Msg LastWriteMsg(const LastWrite& wrote, int64_t now_us) {
   if (wrote.time_us == 0) return {};
-  const Msg time = MomentMsg(wrote.time_us, now_us);
+  const Msg time = TimestampMsg(wrote.time_us, now_us);
   return wrote.seen ? Msg("last write {}", {time}) : Msg("no write since {}", {time});
 }
 

@@ -14,9 +14,11 @@ namespace kembar {
 // Takes the captures of one log that are not retired.
 std::vector<Alarm> PlaceAlarms(const std::vector<PartProof>& captures);
 
-// Doubt::unmatched is only a lower bound, because the agent remembers a limited number of files. It
+// SourceDoubt::unmatched is a lower bound, because the agent remembers only so many files. It
 // is stated as exact only while all of the files can be named.
-constexpr bool IsUnmatchedCountExact(uint64_t unmatched) { return unmatched <= Doubt::kFilesMax; }
+constexpr bool IsUnmatchedCountExact(uint64_t unmatched) {
+  return unmatched <= SourceDoubt::kFilesMax;
+}
 
 // "last write 13:56:04 WIB", or "no write since …". Empty: the agent does not report it.
 Msg LastWriteMsg(const LastWrite& wrote, int64_t now_us);

@@ -32,7 +32,7 @@ struct PartProof {
   bool stalled = false;  // a folder's uploads are not being copied, so SPSE may have a missing file
   LastWrite wrote = {};
   // What a capture says about the other sources. A status has it among its alarms or notes instead.
-  Doubt doubt = {};
+  SourceDoubt doubt = {};
 };
 
 // The backlog of all folders together. It has a cause only if that explains each old recovery

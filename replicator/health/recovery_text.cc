@@ -50,20 +50,20 @@ std::vector<Msg> MissingSentences(const RecoveryAccount& account, size_t package
   return sentences;
 }
 
-Words CompleteRestWords(bool lacks, bool one_package) {
+MsgPattern CompleteRestPattern(bool lacks, bool one_package) {
   if (one_package) {
-    return lacks ? Words("The takeover restored everything else of this package up to {}.")
-                 : Words("The takeover restored all data of this package up to {}.");
+    return lacks ? MsgPattern("The takeover restored everything else of this package up to {}.")
+                 : MsgPattern("The takeover restored all data of this package up to {}.");
   }
-  return lacks ? Words("Everything else in the packages is complete up to {}.")
-               : Words("The packages are complete up to {}, with their files.");
+  return lacks ? MsgPattern("Everything else in the packages is complete up to {}.")
+               : MsgPattern("The packages are complete up to {}, with their files.");
 }
 
 }  // namespace
 
 std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const RecoveryStyle& style) {
-  const Msg all = MomentMsg(account.safe_until_us, style.now_us);
-  const Msg rows = MomentMsg(account.rows_until_us, style.now_us);
+  const Msg all = TimestampMsg(account.safe_until_us, style.now_us);
+  const Msg rows = TimestampMsg(account.rows_until_us, style.now_us);
   const bool rows_are_ahead = account.rows_until_us / 1'000'000 > account.safe_until_us / 1'000'000;
   std::vector<Msg> sentences;
   if (rows_are_ahead)
@@ -77,7 +77,7 @@ std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const Recover
   }
   if (account.proof == FileProof::kFull) {
     sentences.push_back(
-        Msg(CompleteRestWords(!account.missing.empty(), style.one_package), {rows}));
+        Msg(CompleteRestPattern(!account.missing.empty(), style.one_package), {rows}));
   } else if (account.proof == FileProof::kPartial && !style.one_package) {
     sentences.push_back(
         account.missing.empty()
@@ -112,7 +112,7 @@ Msg AskBiddersMsg(const RecoveryAccount& account, int64_t now_us, bool rolled_ba
     sentences.push_back(Msg("Ask again for the files that are missing outside the packages."));
   // A recovery point is a lower bound, so some later bids have usually arrived.
   if (const int64_t until_us = account.CompleteUntilUs(); until_us != 0) {
-    const Msg until = MomentMsg(until_us, now_us);
+    const Msg until = TimestampMsg(until_us, now_us);
     sentences.push_back(
         rolled_back && until_us == account.rows_until_us
             ? Msg("Ask the bidders to send again what they sent after {}.", {until})

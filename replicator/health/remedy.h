@@ -76,7 +76,7 @@ constexpr Only operator|(Only one, Only other) {
 // {file} that it names first, and the {database} and {table} of an incident. {log} and {tables} are
 // options, and {given} is Alarm::command.
 struct StepRow {
-  Words when, text;  // "{}" is the other site in `when`, and the site in `text`
+  MsgPattern when, text;  // "{}" is the other site in `when`, and the site in `text`
   At at = At::kAny;
   std::string_view command = {};
   Runbook page = Runbook::kNoSection;  // none: that of the step before, or of the remedy

@@ -31,9 +31,9 @@ std::vector<Alarm> RenewalAlarms(const CertificateExpiries& ends, int64_t now_us
     alarms.push_back({is_near(first_us) ? Condition::kRenewNow : Condition::kRenewSoon,
                       {day(first_us), Join(files, ", ")}});
   }
-  for (const auto& [institution, end_us] : ends.authorities) {
+  for (const auto& [institution, end_us] : ends.ca_certificates) {
     if (!is_due(end_us)) continue;
-    alarms.push_back({is_near(end_us) ? Condition::kAuthorityEnds : Condition::kAuthorityEndsSoon,
+    alarms.push_back({is_near(end_us) ? Condition::kCaExpires : Condition::kCaExpiresSoon,
                       {institution, day(end_us)}});
   }
   return alarms;

@@ -31,10 +31,10 @@ int64_t ReportedTime(const nlohmann::json& json, const char* key) {
   return time.ok() ? std::max<int64_t>(*time, 0) : 0;
 }
 
-nlohmann::ordered_json DoubtJson(const Doubt& doubt) {
+nlohmann::ordered_json DoubtJson(const SourceDoubt& doubt) {
   nlohmann::ordered_json json{{"from", doubt.from}};
-  if (doubt.level != Doubt::Level::kNone)
-    json["level"] = doubt.level == Doubt::Level::kAlarm ? "alarm" : "note";
+  if (doubt.level != SourceDoubt::Level::kNone)
+    json["level"] = doubt.level == SourceDoubt::Level::kAlarm ? "alarm" : "note";
   AddReportedTime("since", doubt.since_us, &json);
   AddReportedTime("limit", doubt.limit_us, &json);
   AddReportedTime("ended", doubt.ended_us, &json);
@@ -47,21 +47,23 @@ nlohmann::ordered_json DoubtJson(const Doubt& doubt) {
   return json;
 }
 
-Doubt DoubtIn(const nlohmann::json& json) {
-  Doubt doubt{.since_us = ReportedTime(json, "since"),
-              .limit_us = ReportedTime(json, "limit"),
-              .ended_us = ReportedTime(json, "ended"),
-              .from = json.value("from", uint64_t{0}),
-              .packages = json.value("packages", std::vector<std::string>()),
-              .unmatched = json.value("unmatched", uint64_t{0}),
-              .file_records = json.value("file_records", std::vector<uint64_t>()),
-              .whole_bids_again = json.value("whole_bids_again", false),
-              .confirmed_at = json.value("confirmed_at", uint64_t{0}),
-              .first_limit_us = ReportedTime(json, "first_limit")};
+SourceDoubt DoubtIn(const nlohmann::json& json) {
+  SourceDoubt doubt{.since_us = ReportedTime(json, "since"),
+                    .limit_us = ReportedTime(json, "limit"),
+                    .ended_us = ReportedTime(json, "ended"),
+                    .from = json.value("from", uint64_t{0}),
+                    .packages = json.value("packages", std::vector<std::string>()),
+                    .unmatched = json.value("unmatched", uint64_t{0}),
+                    .file_records = json.value("file_records", std::vector<uint64_t>()),
+                    .whole_bids_again = json.value("whole_bids_again", false),
+                    .confirmed_at = json.value("confirmed_at", uint64_t{0}),
+                    .first_limit_us = ReportedTime(json, "first_limit")};
   const std::string level = json.value("level", "");
-  if (!level.empty()) doubt.level = level == "note" ? Doubt::Level::kNote : Doubt::Level::kAlarm;
+  if (!level.empty())
+    doubt.level = level == "note" ? SourceDoubt::Level::kNote : SourceDoubt::Level::kAlarm;
   if (doubt.packages.size() > kReportedPackagesMax) doubt.packages.resize(kReportedPackagesMax);
-  if (doubt.file_records.size() > Doubt::kFilesMax) doubt.file_records.resize(Doubt::kFilesMax);
+  if (doubt.file_records.size() > SourceDoubt::kFilesMax)
+    doubt.file_records.resize(SourceDoubt::kFilesMax);
   return doubt;
 }
 
@@ -97,7 +99,7 @@ nlohmann::ordered_json CaptureReportJson(const CaptureReport& report) {
     AddReportedBacklog(report.backlog, report.until_us == 0 ? &json : &json["backlog"]);
   if (!report.waits_for.empty()) json["waits_for"] = ReadableText(report.waits_for);
   AddReportedTime(report.wrote.seen ? "wrote" : "no_write_since", report.wrote.time_us, &json);
-  if (report.doubt != Doubt{}) json["doubt"] = DoubtJson(report.doubt);
+  if (report.doubt != SourceDoubt{}) json["doubt"] = DoubtJson(report.doubt);
   return json;
 }
 
@@ -114,7 +116,7 @@ CaptureReport CaptureReportIn(const nlohmann::json& json) {
           .departed_us = ReportedTime(json, "departed"),
           .backlog = BacklogIn(json.contains("backlog") ? json.at("backlog") : json),
           .wrote = {ReportedTime(json, wrote ? "wrote" : "no_write_since"), wrote},
-          .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : Doubt{}};
+          .doubt = json.contains("doubt") ? DoubtIn(json.at("doubt")) : SourceDoubt{}};
 }
 
 }  // namespace
@@ -159,7 +161,7 @@ std::optional<CaptureReport> DecodeReportOf(const std::string& source, std::stri
 bool MeansDataIsLacking(Condition condition) {
   using enum Condition;
   return std::ranges::count(
-             std::initializer_list<Condition>{kFirstCopy, kNotCopied, kCaptureBehind,
+             std::initializer_list<Condition>{kInitialSync, kNotCopied, kCaptureBehind,
                                               kCaptureFarBehind, kCaptureBlocked, kCaptureFails,
                                               kFilesNotRecorded, kTablesNotCaptured, kCopyWaits},
              condition) > 0;
@@ -183,7 +185,7 @@ StandbyHeartbeat DecodeStandbyHeartbeat(std::string_view payload, const std::str
   return {.every_s = std::clamp(json.at("every_s").get<int64_t>(), int64_t{1}, kHeartbeatMaxS),
           .alarms = DecodeTrouble(alarms.dump(), standby)};
 } catch (const nlohmann::json::exception&) {
-  const Alarm unreadable{.condition = Condition::kSinkFails,
+  const Alarm unreadable{.condition = Condition::kStandbyFails,
                          .values = {Msg("its report cannot be read").English()},
                          .source = standby};
   return {.every_s = kHeartbeatMaxS, .alarms = {unreadable}};

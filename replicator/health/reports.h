@@ -36,7 +36,7 @@ struct CaptureReport {
   int64_t departed_us = 0;
   UploadBacklog backlog = {};
   LastWrite wrote = {};
-  Doubt doubt = {};  // `until_us` keeps its limit already, so that older nodes keep it too
+  SourceDoubt doubt = {};  // `until_us` keeps its limit already, so that older nodes keep it too
 };
 // The report of a directory can carry that of a database, so that one record serves both. Such a
 // report counts only if the same agent has written the database's last own report.

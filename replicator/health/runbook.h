@@ -18,7 +18,7 @@ enum class Runbook : uint8_t {
   kNoSection = 0,
   kServerLost = 1,
   kServerBack = 2,
-  kLineDown = 3,
+  kLinkDown = 3,
   kFullDisk = 4,
   kPackageMissing = 5,
   kNothingSent = 6,
@@ -48,7 +48,7 @@ enum class Runbook : uint8_t {
 struct RunbookEntry {
   Runbook number;
   std::string_view file;  // below docs/
-  Words title;
+  MsgPattern title;
 
   // "docs/guide/08-take-over.md#the-server-room-is-lost"
   std::string Address() const;

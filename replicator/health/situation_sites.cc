@@ -21,7 +21,7 @@ using Kind = Situation::Kind;
 using Site = SituationFacts::Site;
 using Steps = std::vector<NextStep>;
 
-constexpr Words kIsLost = Words("the server is lost");
+constexpr MsgPattern kIsLost = MsgPattern("the server is lost");
 constexpr std::string_view kInvite = "kembarctl invite {site}";
 constexpr std::string_view kTakeover = "kembarctl takeover --to {other} --without {site}{log}";
 constexpr std::string_view kFailover = "kembarctl failover --to {other} --without {site}{log}";
@@ -41,23 +41,23 @@ bool RunsSpse(const StepContext& away) {
 
 // A refused connection proves nothing about the server, because a router may have sent that.
 void AddCall(const StepContext& away, Steps* steps) {
-  away.Add(
-      {{kAlways, Words("call the server room in {}"), kAny, "", kLineDown},
-       {Words("only the network or the power is cut"), Words("wait. New data has no second copy")}},
-      steps);
+  away.Add({{kAlways, MsgPattern("call the server room in {}"), kAny, "", kLinkDown},
+            {MsgPattern("only the network or the power is cut"),
+             MsgPattern("wait. New data has no second copy")}},
+           steps);
 }
 
 // `doctor` has found this server in order. If it says the same there, the fault is between them.
 void AddSearch(const StepContext& away, Steps* steps) {
-  constexpr Words kOrFirewall = Words(
+  constexpr MsgPattern kOrFirewall = MsgPattern(
       "find the fault there. If it has none, open Kembar's port, usually TCP 7401, in each "
       "firewall "
       "between the sites");
-  away.Add({{Words("the server and its network link work"),
+  away.Add({{MsgPattern("the server and its network link work"),
              away.facts.probed ? kOrFirewall : kFindFault, kSite, kTypeDoctor}},
            steps);
-  away.Add({{Words("the server has a new address"), Words("correct it at both sites"), kAny, "",
-             kNewAddress}},
+  away.Add({{MsgPattern("the server has a new address"), MsgPattern("correct it at both sites"),
+             kAny, "", kNewAddress}},
            steps);
 }
 
@@ -84,31 +84,33 @@ void AddWaysWithoutSpse(StepContext away, Steps* steps) {
   const auto heir = std::ranges::find_if(
       sites, [](const Site& site) { return site.answers && !site.left_out && !site.hub; });
   if (heir == sites.end())
-    return away.Add({{kIsLost, Words("install a new one, and fill it"), kOther, kInvite, kHub}},
-                    steps);
+    return away.Add(
+        {{kIsLost, MsgPattern("install a new one, and fill it"), kOther, kInvite, kHub}}, steps);
   away.other = heir->name;
-  constexpr Words kTakeOver = Words("have it unplugged, and take over");
+  constexpr MsgPattern kTakeOver = MsgPattern("have it unplugged, and take over");
   if (!NewestIsSpoiled(away.facts))
     return away.Add({{kIsLost, kTakeOver, kOther, kTakeover, kServerLost}}, steps);
-  Words goes_back =
-      Words("the server is lost or broken into, and the incident has spoiled its data");
+  MsgPattern goes_back =
+      MsgPattern("the server is lost or broken into, and the incident has spoiled its data");
   if (const Alarm* const of_files = FirstIncidentOfFiles(away.facts)) {
     away.alarm = *of_files;
     away.Add(
-        {{Words("somebody has broken in"), Words("the rows are unchecked, so read them"), kOther,
-          "kembarctl change list --since {name}{log}", kServerLost},
-         {Words("the server is lost or broken into, the incident has spoiled its data, and you "
-                "trust the rows"),
-          Words("have it unplugged, and take over with the later bids. Overwritten and deleted "
-                "files go back"),
+        {{MsgPattern("somebody has broken in"), MsgPattern("the rows are unchecked, so read them"),
+          kOther, "kembarctl change list --since {name}{log}", kServerLost},
+         {MsgPattern(
+              "the server is lost or broken into, the incident has spoiled its data, and you "
+              "trust the rows"),
+          MsgPattern(
+              "have it unplugged, and take over with the later bids. Overwritten and deleted "
+              "files go back"),
           kOther, "kembarctl takeover --to {other} --without {site} --as-of last-good-files{log}"}},
         steps);
-    goes_back = Words("the server is lost or broken into, and you distrust the rows");
+    goes_back = MsgPattern("the server is lost or broken into, and you distrust the rows");
   }
   away.Add(
-      {{goes_back, Words("have it unplugged, and take over without all later work"), kOther,
+      {{goes_back, MsgPattern("have it unplugged, and take over without all later work"), kOther,
         "kembarctl takeover --to {other} --without {site} --as-of last-good{log}", kServerLost},
-       {Words("the server is lost, and the incident was harmless"), kTakeOver, kOther,
+       {MsgPattern("the server is lost, and the incident was harmless"), kTakeOver, kOther,
         "kembarctl takeover --to {other} --without {site} --as-of newest{log}"}},
       steps);
 }
@@ -116,7 +118,7 @@ void AddWaysWithoutSpse(StepContext away, Steps* steps) {
 // The reader types on that server, so it is neither lost nor cut off.
 bool AddOwnNodeDown(const StepContext& away, const Site& site, Steps* steps) {
   if (site.name != away.facts.here || site.left_out) return false;
-  away.Add({{kAlways, Words("the node on this server does not respond. Find the fault"), kSite,
+  away.Add({{kAlways, MsgPattern("the node on this server does not respond. Find the fault"), kSite,
              kTypeDoctor, kStopAndStart}},
            steps);
   return true;
@@ -133,11 +135,11 @@ Situation PrimaryAway(const SituationFacts& facts) {
   AddCall(away, steps);
   AddSearch(away, steps);
   if (RunsSpse(away) || heir->hub) return AddWaysWithoutSpse(away, steps), found;
-  away.Add({{kIsLost, Words("go on without it"), kOther, kFailover, kMirrorLost}}, steps);
+  away.Add({{kIsLost, MsgPattern("go on without it"), kOther, kFailover, kMirrorLost}}, steps);
   // The log does not tell of a move by hand.
   if (facts.captures) {
-    away.Add({{Words("SPSE has run on that lost server"), Words("take over"), kOther, kTakeover,
-               kServerLost}},
+    away.Add({{MsgPattern("SPSE has run on that lost server"), MsgPattern("take over"), kOther,
+               kTakeover, kServerLost}},
              steps);
   }
   return found;
@@ -145,35 +147,36 @@ Situation PrimaryAway(const SituationFacts& facts) {
 
 // SPSE has left that site. If it started there again, it would take bids that nobody records.
 void AddFailback(const StepContext& away, Steps* steps) {
-  away.Add({{kAlways, Words("bring a server back in {}, but do not start SPSE there"), kAny, "",
-             kServerBack},
-            {Words("it is the old server, and nobody has broken into it"),
-             Words("switch it on, and stop SPSE there if it starts automatically")},
-            {Words("the server is new"), Words("install Kembar, and join it"), kOther, kInvite}},
+  away.Add({{kAlways, MsgPattern("bring a server back in {}, but do not start SPSE there"), kAny,
+             "", kServerBack},
+            {MsgPattern("it is the old server, and nobody has broken into it"),
+             MsgPattern("switch it on, and stop SPSE there if it starts automatically")},
+            {MsgPattern("the server is new"), MsgPattern("install Kembar, and join it"), kOther,
+             kInvite}},
            steps);
 }
 
 void AddWaysWithoutMirror(const StepContext& away, const Site& mirror, Steps* steps) {
   if (AddOwnNodeDown(away, mirror, steps)) return;
-  if (mirror.left_out && away.facts.captures && away.site == away.facts.office.home &&
+  if (mirror.left_out && away.facts.captures && away.site == away.facts.office.original_site &&
       !RunsSpse(away))
     return AddFailback(away, steps);
   AddCall(away, steps);
   if (!mirror.left_out) {
-    away.Add({{Words("that takes days, and the Head of LPSE agrees"), Words("go on without it"),
-               kOther, kFailover}},
+    away.Add({{MsgPattern("that takes days, and the Head of LPSE agrees"),
+               MsgPattern("go on without it"), kOther, kFailover}},
              steps);
   }
   AddSearch(away, steps);
   if (RunsSpse(away)) {
-    away.Add({{Words("SPSE moves to a new server"), Words("install Kembar, and join it"), kOther,
-               kInvite, kMove}},
+    away.Add({{MsgPattern("SPSE moves to a new server"), MsgPattern("install Kembar, and join it"),
+               kOther, kInvite, kMove}},
              steps);
     return AddWaysWithoutSpse(away, steps);
   }
-  away.Add({{Words("the server is lost, and is no hub"), Words("install a new one, and fill it"),
-             kOther, kInvite, kMirrorLost},
-            {Words("it is a lost hub"), Words("its staff tell you what to type")}},
+  away.Add({{MsgPattern("the server is lost, and is no hub"),
+             MsgPattern("install a new one, and fill it"), kOther, kInvite, kMirrorLost},
+            {MsgPattern("it is a lost hub"), MsgPattern("its staff tell you what to type")}},
            steps);
 }
 
@@ -201,24 +204,26 @@ Situation PrimaryLostData(const SituationFacts& facts) {
                          .page = kWrongDirectory};
   Situation found{Kind::kPrimaryLostData, Layer::kPrimary, facts.primary};
   if (to.empty()) {
-    lost.Add({Do(Words("choose another primary site. The command says first what that site has"),
-                 kOther, "kembarctl failover --to {other}{log}")},
-             &found.steps);
+    lost.Add(
+        {Do(MsgPattern("choose another primary site. The command says first what that site has"),
+            kOther, "kembarctl failover --to {other}{log}")},
+        &found.steps);
   } else if (complete) {
     lost.Add({StepRow{kAlways,
-                      Words("make {} the primary site. It has all the data, and SPSE stays "
-                            "where it is"),
+                      MsgPattern("make {} the primary site. It has all the data, and SPSE stays "
+                                 "where it is"),
                       kSite, "kembarctl failover --to {site}{log}"}
                   .Swapped()},
              &found.steps);
   } else {
-    lost.Add({{Words("the right disk is only not mounted"),
-               Words("stop the node in {}, mount that disk, and start the node"), kSite},
-              {Words("that disk is lost, and the Head of LPSE accepts that its last records may be "
+    lost.Add(
+        {{MsgPattern("the right disk is only not mounted"),
+          MsgPattern("stop the node in {}, mount that disk, and start the node"), kSite},
+         {MsgPattern("that disk is lost, and the Head of LPSE accepts that its last records may be "
                      "missing"),
-               Words("change the primary site. The command says what a second person must approve"),
-               kOther, "kembarctl failover --to {other} --accept-loss{log}"}},
-             &found.steps);
+          MsgPattern("change the primary site. The command says what a second person must approve"),
+          kOther, "kembarctl failover --to {other} --accept-loss{log}"}},
+        &found.steps);
   }
   return found;
 }
@@ -230,26 +235,28 @@ Situation SplitBrain(const SituationFacts& facts) {
   if (!facts.captures || stopped == facts.sites.end() || primary == nullptr ||
       primary == &*stopped || !primary->answers)
     return {};
-  constexpr Words kIsRight =
-      Words("it goes on in {}, and nobody has broken in or put back an old disk there");
+  constexpr MsgPattern kIsRight =
+      MsgPattern("it goes on in {}, and nobody has broken in or put back an old disk there");
   const StepContext split{.facts = facts, .site = stopped->name, .other = primary->name};
   Situation found{Kind::kSplitBrain, Layer::kPrimary, split.site};
-  split.Add({{kAlways, Words("find out where SPSE works now, and stop it at the other site"), kAny,
-              "", kContradiction},
-             {kIsRight, Words("move the other records to quarantine"), kSite,
+  split.Add({{kAlways, MsgPattern("find out where SPSE works now, and stop it at the other site"),
+              kAny, "", kContradiction},
+             {kIsRight, MsgPattern("move the other records to quarantine"), kSite,
               "kembarctl repair --node {site} --reason TEXT{log}"}},
             &found.steps);
   // Only a takeover that the primary's log knows can be taken back.
   const std::string& application = facts.Application();
-  const bool is_taken_over = application != facts.office.home && application != stopped->name;
-  constexpr StepRow kTakeItBack = {kIsRight, Words("take the takeover back"), kOther, kSpseIsHere};
+  const bool is_taken_over =
+      application != facts.office.original_site && application != stopped->name;
+  constexpr StepRow kTakeItBack = {kIsRight, MsgPattern("take the takeover back"), kOther,
+                                   kSpseIsHere};
   constexpr StepRow kKeepItsLog = {
-      kIsRight, Words("keep its log. The command says what a second person must approve"), kOther,
-      "kembarctl failover --to {other}{log}"};
+      kIsRight, MsgPattern("keep its log. The command says what a second person must approve"),
+      kOther, "kembarctl failover --to {other}{log}"};
   const StepRow& keep = is_taken_over ? kTakeItBack : kKeepItsLog;
   if (!stopped->hub) split.Add({keep.If(Only::kNoBreakIn).Swapped()}, &found.steps);
-  split.Add({{Words("an old disk was put back, or somebody has broken in"),
-              Words("delete nothing, and compare the two logs")}},
+  split.Add({{MsgPattern("an old disk was put back, or somebody has broken in"),
+              MsgPattern("delete nothing, and compare the two logs")}},
             &found.steps);
   return found;
 }

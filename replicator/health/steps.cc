@@ -107,11 +107,12 @@ bool FactsShow(const StepContext& context, Only needed) {
 
 // Empty: the site of this host is not known, or SPSE has stayed at that site.
 std::string SiteLeftBySpse(const SituationFacts& facts, const std::string& host) {
-  const auto* const site = facts.Find(facts.Find(host) != nullptr ? host : facts.office.home);
+  const auto* const site =
+      facts.Find(facts.Find(host) != nullptr ? host : facts.office.original_site);
   return site == nullptr || site->name == facts.Application() ? "" : site->name;
 }
 
-Msg WithSite(const Words& words, const std::string& site, const Words& unknown) {
+Msg WithSite(const MsgPattern& words, const std::string& site, const MsgPattern& unknown) {
   if (PlacesIn(words.english) == 0) return words;
   return Msg(words, {site.empty() ? Msg(unknown) : Msg::Plain(SiteName(site))});
 }
@@ -142,7 +143,7 @@ void StepContext::Add(const FixedList<StepRow, 7>& rows, std::vector<NextStep>* 
   for (const StepRow& row : rows) {
     if (!FactsShow(*this, row.only)) continue;
     StepContext own = *this;
-    Words unknown_site("that site"), unknown_other("this site");
+    MsgPattern unknown_site("that site"), unknown_other("this site");
     if (row.swapped) std::swap(own.site, own.other), std::swap(unknown_site, unknown_other);
     const std::string sites[] = {"", own.site, own.other, facts.Application()};  // as At
     const std::string& at = sites[static_cast<size_t>(row.at)];

@@ -11,17 +11,19 @@ namespace condition_table {
 namespace {
 
 constexpr FixedList<StepRow, 7> kAskForLostFiles = {
-    Do(Words("ask again for the files that were lost in the takeover. This lists their packages"),
+    Do(MsgPattern(
+           "ask again for the files that were lost in the takeover. This lists their packages"),
        At::kSite, "kembarctl package list --state incomplete{log}"),
-    EndIf(Words("nothing can bring it back, and the committee knows"))};
+    EndIf(MsgPattern("nothing can bring it back, and the committee knows"))};
 
 constexpr FixedList<StepRow, 7> kLeaveOldServer = {
-    StepRow{kAlways, Words("stop SPSE in {}, and switch off its agent"), At::kSite,
+    StepRow{kAlways, MsgPattern("stop SPSE in {}, and switch off its agent"), At::kSite,
             "kembarctl source leave"}
         .If(Only::kSiteKnown),
-    StepRow{kAlways,
-            Words("see that SPSE is stopped on that old server, and switch its agent off there"),
-            At::kAny, "kembarctl source leave"}
+    StepRow{
+        kAlways,
+        MsgPattern("see that SPSE is stopped on that old server, and switch its agent off there"),
+        At::kAny, "kembarctl source leave"}
         .If(Only::kSiteUnknown)};
 
 bool WereLostInTakeover(const TakeoverRecord& takeover, const Alarm& incomplete) {

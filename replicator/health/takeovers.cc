@@ -13,16 +13,16 @@
 namespace kembar {
 namespace {
 
-using BookJson = nlohmann::json;
+using HistoryJson = nlohmann::json;
 
 constexpr size_t kLateNamesMax = 20, kLatePackagesWithNames = 200;
 constexpr size_t kRecordedMissingNamesMax = 4'000;
 
-std::string DumpForBook(const BookJson& json) {
-  return json.dump(-1, ' ', false, BookJson::error_handler_t::replace);
+std::string DumpHistoryJson(const HistoryJson& json) {
+  return json.dump(-1, ' ', false, HistoryJson::error_handler_t::replace);
 }
 
-RecordedLoss RecordedLossIn(const BookJson& json) {
+RecordedLoss RecordedLossIn(const HistoryJson& json) {
   const auto count = [&json](const char* key) {
     return json.at(key).is_number_unsigned() ? std::optional(json.at(key).get<uint64_t>())
                                              : std::nullopt;
@@ -35,29 +35,33 @@ RecordedLoss RecordedLossIn(const BookJson& json) {
           json.value("accepted_by", "")};
 }
 
-uint64_t CountInBook(const BookJson& json, const char* key) {
-  return json.at(key).get_ref<const BookJson::number_unsigned_t&>();
+uint64_t CountInHistoryJson(const HistoryJson& json, const char* key) {
+  return json.at(key).get_ref<const HistoryJson::number_unsigned_t&>();
 }
 
-TakeoverRecord TakeoverRecordIn(const BookJson& json) {
-  TakeoverRecord record{CountInBook(json, "stopped_at"), json.value("site", ""),
-                        json.value("from", ""), CountInBook(json, "as_of")};
+TakeoverRecord TakeoverRecordIn(const HistoryJson& json) {
+  TakeoverRecord record{CountInHistoryJson(json, "stopped_at"), json.value("site", ""),
+                        json.value("from", ""), CountInHistoryJson(json, "as_of")};
   const Result<int64_t> until_us = ParseTime(json.value("until", ""));
   if (json.contains("until")) record.until_us = until_us.ok() ? *until_us : 0;
-  if (json.contains("good_files")) record.good_files = CountInBook(json, "good_files");
+  if (json.contains("good_files")) record.good_files = CountInHistoryJson(json, "good_files");
   record.all_rows = json.value("all_rows", false);
   if (json.contains("recovery")) record.recovery = RecoveryFromJson(json.at("recovery"));
-  for (const BookJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
+  for (const HistoryJson& loss : json.at("losses")) record.losses.push_back(RecordedLossIn(loss));
   return record;
 }
 
-LateFind LateFindIn(const BookJson& json) {
-  LateFind find{CountInBook(json, "parted_at"), json.value("source", ""),
-                json.value("site", ""),         json.value("where", ""),
-                json.value("given_up", false),  json.value("unexamined", "")};
+LateFind LateFindIn(const HistoryJson& json) {
+  LateFind find{CountInHistoryJson(json, "parted_at"),
+                json.value("source", ""),
+                json.value("site", ""),
+                json.value("where", ""),
+                json.value("given_up", false),
+                json.value("unexamined", "")};
   find.of_clone = json.value("of_clone", false);
-  for (const BookJson& one : json.at("packages")) {
-    find.packages[one.value("package", "")] = {CountInBook(one, "rows"), CountInBook(one, "files"),
+  for (const HistoryJson& one : json.at("packages")) {
+    find.packages[one.value("package", "")] = {CountInHistoryJson(one, "rows"),
+                                               CountInHistoryJson(one, "files"),
                                                one.at("names").get<std::vector<std::string>>()};
   }
   return find;
@@ -65,10 +69,10 @@ LateFind LateFindIn(const BookJson& json) {
 
 // What the database and the folder that parted with this quarantine have shown of a package. They
 // also know the packages of rows and files that the quarantine has outside the packages.
-LatePackage ShownByPlaces(const TakeoverBook& book, const LateFind& quarantine,
+LatePackage ShownByPlaces(const TakeoverHistory& history, const LateFind& quarantine,
                           const std::string& package) {
   LatePackage shown;
-  for (const auto& [item, find] : book.finds) {
+  for (const auto& [item, find] : history.finds) {
     if (find.source == kQuarantineFind || find.of_clone || find.parted_at < quarantine.parted_at)
       continue;
     const auto [first, end] = package == kNoPackage
@@ -89,18 +93,18 @@ std::string TakeoverRecord::Item() const {
 }
 
 std::string TakeoverRecord::Encode() const {
-  const auto count = [](const auto& known) { return known ? BookJson(*known) : BookJson(); };
-  BookJson json = {{"stopped_at", stopped_at},
-                   {"site", site},
-                   {"from", from},
-                   {"as_of", as_of},
-                   {"losses", BookJson::array()}};
+  const auto count = [](const auto& known) { return known ? HistoryJson(*known) : HistoryJson(); };
+  HistoryJson json = {{"stopped_at", stopped_at},
+                      {"site", site},
+                      {"from", from},
+                      {"as_of", as_of},
+                      {"losses", HistoryJson::array()}};
   if (until_us) json["until"] = *until_us == 0 ? "" : JsonTime(*until_us);
   if (good_files != 0) json["good_files"] = good_files;
   if (all_rows) json["all_rows"] = true;
   if (std::optional<RecoveryAccount> account = recovery) {
     account->LimitNames(kRecordedMissingNamesMax);
-    json["recovery"] = BookJson(RecoveryJson(*account));
+    json["recovery"] = HistoryJson(RecoveryJson(*account));
   }
   for (const RecordedLoss& loss : losses) {
     json["losses"].push_back({{"kind", loss.kind},
@@ -110,7 +114,7 @@ std::string TakeoverRecord::Encode() const {
                               {"packages", loss.packages},
                               {"accepted_by", loss.accepted_by}});
   }
-  return DumpForBook(json);
+  return DumpHistoryJson(json);
 }
 
 void LateFind::Add(const std::string& package, bool is_file, const std::string& name) {
@@ -131,23 +135,23 @@ std::string LateFind::Item() const {
 }
 
 std::string LateFind::Encode() const {
-  BookJson json = {{"parted_at", parted_at},
-                   {"source", source},
-                   {"site", site},
-                   {"where", where},
-                   {"given_up", given_up},
-                   {"unexamined", unexamined},
-                   {"packages", BookJson::array()}};
+  HistoryJson json = {{"parted_at", parted_at},
+                      {"source", source},
+                      {"site", site},
+                      {"where", where},
+                      {"given_up", given_up},
+                      {"unexamined", unexamined},
+                      {"packages", HistoryJson::array()}};
   if (of_clone) json["of_clone"] = true;
   for (const auto& [package, late] : packages) {
     json["packages"].push_back(
         {{"package", package}, {"rows", late.rows}, {"files", late.files}, {"names", late.names}});
   }
-  return DumpForBook(json);
+  return DumpHistoryJson(json);
 }
 
-void TakeoverBook::Take(std::string_view item, std::string_view payload, int64_t time_us,
-                        std::string_view source) {
+void TakeoverHistory::Take(std::string_view item, std::string_view payload, int64_t time_us,
+                           std::string_view source) {
   if ((AuthorOf(source) & (kByPerson | kByImportedPerson)) == 0) return;
   try {
     if (item.ends_with("/late")) finds[std::string(item)] = LateFindIn(ParseJson(payload));
@@ -157,13 +161,13 @@ void TakeoverBook::Take(std::string_view item, std::string_view payload, int64_t
     record.time_us = time_us;
     const uint64_t key = record.stopped_at;
     takeovers[key] = std::move(record);
-  } catch (const BookJson::exception&) {
+  } catch (const HistoryJson::exception&) {
     finds[std::string(item)] = {.where = std::string(item),
                                 .unexamined = Msg("its record cannot be read").English()};
   }
 }
 
-std::map<std::string, LateEntry> TakeoverBook::Late() const {
+std::map<std::string, LateEntry> TakeoverHistory::Late() const {
   std::map<std::string, LateEntry> list;
   for (const bool of_quarantine : {false, true}) {
     for (const auto& [item, find] : finds) {
@@ -187,8 +191,8 @@ std::map<std::string, LateEntry> TakeoverBook::Late() const {
   return list;
 }
 
-TakeoverBook TakeoverBook::Part(bool of_clones) const {
-  TakeoverBook part = *this;
+TakeoverHistory TakeoverHistory::Part(bool of_clones) const {
+  TakeoverHistory part = *this;
   std::erase_if(part.finds, [=](const auto& one) { return one.second.of_clone != of_clones; });
   return part;
 }
@@ -199,7 +203,7 @@ Msg CloneDataMsg() {
       "for training or tests, ignore it. Otherwise the committee decides about it.");
 }
 
-std::vector<Msg> TakeoverBook::Unexamined() const {
+std::vector<Msg> TakeoverHistory::Unexamined() const {
   std::vector<Msg> sentences;
   for (const auto& [item, find] : finds) {
     if (find.unexamined.empty()) continue;
@@ -215,20 +219,21 @@ std::vector<Msg> TakeoverBook::Unexamined() const {
   return sentences;
 }
 
-std::set<std::string> TakeoverBook::UnfinishedSites() const {
+std::set<std::string> TakeoverHistory::UnfinishedSites() const {
   std::set<std::string> sites;
-  for (const auto& [item, aside] : finds) {
-    if (aside.source != kQuarantineFind) continue;
+  for (const auto& [item, quarantined] : finds) {
+    if (quarantined.source != kQuarantineFind) continue;
     bool has_left = false;
     for (const auto& [stopped_at, takeover] : takeovers) {
-      if (stopped_at < aside.parted_at) continue;
-      has_left = takeover.site != aside.site && (has_left || takeover.from == aside.site);
+      if (stopped_at < quarantined.parted_at) continue;
+      has_left =
+          takeover.site != quarantined.site && (has_left || takeover.from == quarantined.site);
     }
-    const auto is_examined = [&aside = aside](const auto& one) {
+    const auto is_examined = [&quarantined = quarantined](const auto& one) {
       return one.second.source != kQuarantineFind && !one.second.of_clone &&
-             one.second.parted_at >= aside.parted_at;
+             one.second.parted_at >= quarantined.parted_at;
     };
-    if (has_left && std::ranges::none_of(finds, is_examined)) sites.insert(aside.site);
+    if (has_left && std::ranges::none_of(finds, is_examined)) sites.insert(quarantined.site);
   }
   return sites;
 }

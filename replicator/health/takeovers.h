@@ -93,7 +93,7 @@ struct LateEntry : LatePackage {
   std::set<std::string> where = {};
 };
 
-struct TakeoverBook {
+struct TakeoverHistory {
   // Takes a put. Only what a person has appended counts.
   void Take(std::string_view item, std::string_view payload, int64_t time_us,
             std::string_view source);
@@ -101,7 +101,7 @@ struct TakeoverBook {
   // server holds, so it counts only where no database or folder has shown anything.
   std::map<std::string, LateEntry> Late() const;
   // The same history, with only the finds of clones, or with only the others.
-  TakeoverBook Part(bool of_clones) const;
+  TakeoverHistory Part(bool of_clones) const;
   // One sentence for each place that could not be compared, and for each of `UnfinishedSites`.
   std::vector<Msg> Unexamined() const;
   // SPSE has left these sites, and only their quarantine tells of late data. Their database and

@@ -9,28 +9,29 @@ namespace kembar {
 namespace {
 
 // The sentences of the evidence.
-constexpr Words kFedBy = Words("the log is fed by {}");
-constexpr Words kCapturesNothing =
-    Words("the log captures nothing: only imports and appends feed it");
-constexpr Words kCapturedUntil = Words("{} is captured up to {}");
-constexpr Words kCapturedLongAgo = Words("{} is captured only up to {}");
-constexpr Words kHeldUntil = Words("the records and documents up to {} are in {}");
-constexpr Words kNothingHeld = Words("no other site is known to hold a complete copy");
-constexpr Words kStandbyWorks = Words("the warm standby {} works");
-constexpr Words kStandbyBroken = Words("the warm standby {} does not work as it should");
-constexpr Words kNotifyWorks = Words("messages from {} reach their receivers");
-constexpr Words kNotifyBroken = Words("messages from {} do not reach everybody");
-constexpr Words kDrillPassed = Words("the last restore drill has passed");
-constexpr Words kSampleDrillPassed =
-    Words("the last restore drill has passed, with a sample of the files");
-constexpr Words kDrillNotDue = Words("no restore drill is overdue");
-constexpr Words kArchiveWritten = Words("the archive {} holds the log as it was at {}");
-constexpr Words kArchiveBegun = Words("the first run of the archive {} is not overdue");
-constexpr Words kNoAlarmOpen = Words("no alarm is open");
-constexpr Words kAlarmsOpen = Words("an alarm is open");
-constexpr Words kSafeAsOfLastRecord = Words(
+constexpr MsgPattern kFedBy = MsgPattern("the log is fed by {}");
+constexpr MsgPattern kCapturesNothing =
+    MsgPattern("the log captures nothing: only imports and appends feed it");
+constexpr MsgPattern kCapturedUntil = MsgPattern("{} is captured up to {}");
+constexpr MsgPattern kCapturedLongAgo = MsgPattern("{} is captured only up to {}");
+constexpr MsgPattern kHeldUntil = MsgPattern("the records and documents up to {} are in {}");
+constexpr MsgPattern kNothingHeld = MsgPattern("no other site is known to hold a complete copy");
+constexpr MsgPattern kStandbyWorks = MsgPattern("the warm standby {} works");
+constexpr MsgPattern kStandbyBroken = MsgPattern("the warm standby {} does not work as it should");
+constexpr MsgPattern kNotifyWorks = MsgPattern("messages from {} reach their receivers");
+constexpr MsgPattern kNotifyBroken = MsgPattern("messages from {} do not reach everybody");
+constexpr MsgPattern kDrillPassed = MsgPattern("the last restore drill has passed");
+constexpr MsgPattern kSampleDrillPassed =
+    MsgPattern("the last restore drill has passed, with a sample of the files");
+constexpr MsgPattern kDrillNotDue = MsgPattern("no restore drill is overdue");
+constexpr MsgPattern kArchiveWritten = MsgPattern("the archive {} holds the log as it was at {}");
+constexpr MsgPattern kArchiveBegun = MsgPattern("the first run of the archive {} is not overdue");
+constexpr MsgPattern kNoAlarmOpen = MsgPattern("no alarm is open");
+constexpr MsgPattern kAlarmsOpen = MsgPattern("an alarm is open");
+constexpr MsgPattern kSafeAsOfLastRecord = MsgPattern(
     "all tender data up to {} is stored in {}. That is the last record: this log captures nothing");
-constexpr Words kUnknownAlarm = Words("a site raises an alarm that this version does not know");
+constexpr MsgPattern kUnknownAlarm =
+    MsgPattern("a site raises an alarm that this version does not know");
 
 const Alarm* FindAlarmOf(const std::vector<Alarm>& alarms, std::initializer_list<Condition> any) {
   const auto found = std::ranges::find_if(
@@ -76,9 +77,9 @@ class SafetyJudge {
   void Add(std::string name, bool ok, int64_t time_us, Msg text) {
     verdict_.evidence.push_back({std::move(name), ok, time_us, std::move(text)});
   }
-  void AddNamed(std::string name, bool ok, int64_t time_us, const Words& words,
+  void AddNamed(std::string name, bool ok, int64_t time_us, const MsgPattern& pattern,
                 const std::string& value) {
-    Add(std::move(name), ok, time_us, Msg(words, {value}));
+    Add(std::move(name), ok, time_us, Msg(pattern, {value}));
   }
   void AddFailed(std::string name, int64_t time_us, const Alarm& why) {
     Add(std::move(name), false, time_us, AlarmMsg(why));
@@ -113,7 +114,7 @@ class SafetyJudge {
     if (capture.time_us == 0) {
       reasons_.push_back(
           capture.copied + capture.to_copy == 0
-              ? Alarm{Condition::kNoMoment, {capture.name}}
+              ? Alarm{Condition::kNoRecoveryPoint, {capture.name}}
               : Alarm{Condition::kNotProtectedYet, {capture.name, CopyShareText(capture)}});
       return AddFailed(name, 0, reasons_.back());
     }
@@ -123,7 +124,7 @@ class SafetyJudge {
     }
     Add(name, capture.fresh, capture.time_us,
         Msg(capture.fresh ? kCapturedUntil : kCapturedLongAgo,
-            {capture.name, MomentMsg(capture.time_us, 0)}));
+            {capture.name, TimestampMsg(capture.time_us, 0)}));
   }
 
   // The recovery point is that of all mirrors that keep up. If these are too few, it is that of the
@@ -156,7 +157,7 @@ class SafetyJudge {
     }
     if (!ok) return AddFailed("sites", verdict_.safe_until_us, symptoms_.back());
     Add("sites", true, verdict_.safe_until_us,
-        Msg(kHeldUntil, {MomentMsg(verdict_.safe_until_us, 0), InSites(verdict_.mirrors)}));
+        Msg(kHeldUntil, {TimestampMsg(verdict_.safe_until_us, 0), InSites(verdict_.mirrors)}));
   }
 
   // The standbys, the messages, and the drill.
@@ -179,7 +180,7 @@ class SafetyJudge {
                     {Condition::kDrillFailed, Condition::kDrillImpossible, Condition::kDrillLate});
     if (drill != nullptr) return AddFailed("drill", drill_us, *drill);
     const bool sample = facts_.drills.last.kind == DrillKind::kSample;
-    const Words& passed = sample ? kSampleDrillPassed : kDrillPassed;
+    const MsgPattern& passed = sample ? kSampleDrillPassed : kDrillPassed;
     Add("drill", true, drill_us, drill_us == 0 ? kDrillNotDue : passed);
   }
 
@@ -190,7 +191,7 @@ class SafetyJudge {
     }
     if (archive.written_us == 0) return AddNamed(name, true, 0, kArchiveBegun, archive.name);
     Add(name, true, archive.written_us,
-        Msg(kArchiveWritten, {archive.name, MomentMsg(archive.written_us, 0)}));
+        Msg(kArchiveWritten, {archive.name, TimestampMsg(archive.written_us, 0)}));
   }
 
   const VerdictFacts& facts_;
@@ -208,7 +209,7 @@ int64_t LogVerdict::UntilAt(const std::string& site) const {
 
 LogVerdict JudgeSafety(const VerdictFacts& facts) { return SafetyJudge(facts).Run(); }
 
-std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdict) {
+std::optional<int64_t> StaleRecoveryPoint(const LogFacts& log, const LogVerdict& verdict) {
   const auto answering = std::ranges::count_if(
       log.peers, [](const PeerStatus& peer) { return peer.member && peer.connected; });
   const bool mirror = log.role == Role::kMirror;
@@ -265,16 +266,16 @@ std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language 
       names.push_back(site.name);
     }
   }
-  const std::vector<std::string> values = {MomentText(verdict.safe_until_us, now_us, language),
+  const std::vector<std::string> values = {TimestampText(verdict.safe_until_us, now_us, language),
                                            TextIn(language, InSites(names))};
   if (verdict.captures_nothing) return Fill(PatternIn(language, kSafeAsOfLastRecord), values);
-  return Fill(PatternIn(language, Words("all tender data up to {} is stored in {}")), values);
+  return Fill(PatternIn(language, MsgPattern("all tender data up to {} is stored in {}")), values);
 }
 
-std::string MomentSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
+std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language) {
   if (verdict.safe_until_us == 0) return {};
-  return Fill(PatternIn(language, Words("Data up to {} is safe in {}.")),
-              {MomentText(verdict.safe_until_us, now_us, language),
+  return Fill(PatternIn(language, MsgPattern("Data up to {} is safe in {}.")),
+              {TimestampText(verdict.safe_until_us, now_us, language),
                TextIn(language, InSites(verdict.mirrors))});
 }
 

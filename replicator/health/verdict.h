@@ -69,7 +69,7 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
 // The time up to which a complete package is known to be complete, if SPSE may have gone on since:
 // the recovery point is old, or too few sites answer. 0: no recovery point is known. Nothing: the
 // evidence is fresh.
-std::optional<int64_t> StaleMoment(const LogFacts& log, const LogVerdict& verdict);
+std::optional<int64_t> StaleRecoveryPoint(const LogFacts& log, const LogVerdict& verdict);
 
 // Whether this reason is evidence that is missing, and so no alarm of a node.
 bool IsGap(Condition condition);
@@ -80,6 +80,6 @@ PartProof NotifierProof(const std::string& site, int64_t ran_us, const std::vect
 // 13:56:04 WIB is stored in Tebo and in Jambi", or else the worst reason.
 std::string VerdictSentence(const LogVerdict& verdict, int64_t now_us, Language language);
 // "Data up to 13:56:04 WIB is safe in Jambi." Empty: no recovery point is known.
-std::string MomentSentence(const LogVerdict& verdict, int64_t now_us, Language language);
+std::string SafeUntilSentence(const LogVerdict& verdict, int64_t now_us, Language language);
 
 }  // namespace kembar

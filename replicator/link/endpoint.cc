@@ -12,11 +12,11 @@ Endpoint::Endpoint(std::unique_ptr<Codec> codec, int64_t now_us)
 
 std::string Endpoint::NextPacket(int64_t now_us, bool catch_up_may_go) {
   Head head{.acknowledged = link_.unacknowledged, .resumed = link_.resumed};
-  if (!link_.said_kept) head.kept = receiver_.parts();
+  if (!link_.sent_kept) head.kept = receiver_.parts();
   std::string packet;
   AppendHead(head, &packet);
   if (!sender_.Fill(now_us, catch_up_may_go, &packet) && !link_.must_answer) return {};
-  link_.said_kept = true;
+  link_.sent_kept = true;
   link_.resumed.reset();
   link_.unacknowledged = 0;
   link_.must_answer = false;

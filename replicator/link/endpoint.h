@@ -45,7 +45,7 @@ class Endpoint {
 
  private:
   struct LinkState {
-    bool said_kept = false, heard_kept = false, heard_resumed = false;
+    bool sent_kept = false, heard_kept = false, heard_resumed = false;
     std::optional<Parts> resumed;  // to be said in the next packet
     uint64_t unacknowledged = 0;   // packets
     bool must_answer = true;

@@ -22,11 +22,11 @@ class Lateness {
   }
 
   int64_t ms() const {
-    return std::clamp<int64_t>(kFactor * (shortest_us_ / 1'000 - kGoodLineMs), 0, kMostMs);
+    return std::clamp<int64_t>(kFactor * (shortest_us_ / 1'000 - kGoodLinkMs), 0, kMostMs);
   }
 
  private:
-  static constexpr int64_t kGoodLineMs = 100, kFactor = 12, kMostMs = 10'000;
+  static constexpr int64_t kGoodLinkMs = 100, kFactor = 12, kMostMs = 10'000;
 
   int64_t shortest_us_ = 0;
 };

@@ -37,13 +37,13 @@ class PingPace {
   bool TakeTurn(int64_t now_ms, const Clocks& now) {
     const int64_t waited_ms = now_ms - pinged_ms_;
     const bool was_set =
-        std::abs((now.wall_us - told_.wall_us) / 1'000 - waited_ms) > kClockNewsMs ||
-        std::abs(now.peer_ahead_us / 1'000 - told_.peer_ahead_us / 1'000) > kClockNewsMs;
+        std::abs((now.wall_us - last_sent_.wall_us) / 1'000 - waited_ms) > kClockNewsMs ||
+        std::abs(now.peer_ahead_us / 1'000 - last_sent_.peer_ahead_us / 1'000) > kClockNewsMs;
     if (now_ms - spoke_ms_ < every_ms_ && waited_ms < kPeriodsMax * every_ms_ && !was_set) {
       return false;
     }
     wrote_ms_ = spoke_ms_ = pinged_ms_ = now_ms;
-    told_ = now;
+    last_sent_ = now;
     return true;
   }
 
@@ -60,7 +60,7 @@ class PingPace {
 
   const int64_t every_ms_;
   int64_t wrote_ms_ = 0, spoke_ms_ = 0, pinged_ms_ = 0;
-  Clocks told_;
+  Clocks last_sent_;
 };
 
 }  // namespace kembar::link

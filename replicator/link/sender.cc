@@ -15,7 +15,7 @@ constexpr size_t kHeadersBytes = 40;  // what gRPC, HTTP/2 and TLS add to a pack
 constexpr size_t kPassedPiecesMax = 4;
 
 // With a round trip as short as this, compressing so few bytes costs more time than it saves.
-constexpr int64_t kShortLineUs = 1'000;
+constexpr int64_t kShortRoundTripUs = 1'000;
 constexpr size_t kFewBytes = size_t{2} << 10;
 // Nobody waits for a control message after such a pause, and on an idle link these are all bytes.
 constexpr int64_t kIdleLinkUs = 100'000;
@@ -158,7 +158,7 @@ Body Sender::AppendWhole(Load load, int64_t now_us, std::string* packet) {
   take(control, 1);
   if (count == 0) return Body::kNone;
   const bool in_vain = !idle && (window_.IsFast(now_us) ||
-                                 (line_is_short_ && in_flight_ + plain.size() <= kFewBytes));
+                                 (round_trip_is_short_ && in_flight_ + plain.size() <= kFewBytes));
   const bool worth_a_stream = streams_ || (idle && packets_ >= kLastingLinkPackets);
   if (!worth_a_stream || in_vain || plain.size() > kStreamedBytesMax) {
     *packet += plain;
@@ -236,7 +236,7 @@ Status Sender::Acknowledged(uint64_t packets, int64_t now_us) {
   for (; packets > 0; --packets) {
     const SentPacket& sent = flights_.front();
     in_flight_ -= sent.flight.bytes;
-    line_is_short_ = line_is_short_ || now_us - sent.flight.sent_us < kShortLineUs;
+    round_trip_is_short_ = round_trip_is_short_ || now_us - sent.flight.sent_us < kShortRoundTripUs;
     if (sent.answer_now) window_.Acknowledged(sent.flight, now_us);
     flights_.pop_front();
   }
@@ -253,7 +253,7 @@ void Sender::Cut() {
   for (Parcel& parcel : unsure_) parcel.last_packet = UINT64_MAX;
   queue_ = Queue({});
   window_ = Window();
-  streams_ = knows_kept_ = line_is_short_ = false;
+  streams_ = knows_kept_ = round_trip_is_short_ = false;
   resumed_.clear();
   overtaken_.clear();
   passed_ = {};

@@ -111,7 +111,7 @@ class Sender {
   Window window_;
   bool streams_ = false;     // the link has carried new records, so its messages are compressed
   bool knows_kept_ = false;  // Resume was called for this link
-  bool line_is_short_ = false;
+  bool round_trip_is_short_ = false;
   std::optional<int64_t> paused_until_us_;
 
   std::list<Parcel> open_;    // begun and not all sent, in the order of their turns

@@ -48,7 +48,7 @@ inline bool IsItem(RecordKind kind) {
 // What a record says about its package is indexed too, as versions of items with these names. So
 // the newest title of a package is found without reading older versions. Other items have no such
 // names.
-inline constexpr char kStatement = '\1';  // the first character of these names
+inline constexpr char kAttributeMark = '\1';  // the first character of these names
 inline constexpr std::string_view kTitleItem = "\1title";
 inline constexpr std::string_view kValueItem = "\1value";
 inline constexpr std::string_view kUnitItem = "\1unit";
@@ -92,11 +92,11 @@ struct ItemRange {
   // The visitor needs only `package`, `item`, `index`, `time_us`, `kind` and `refers`. The rest may
   // be left out.
   bool brief = false;
-  bool statements = false;  // also visit the names that begin with kAttributeMark
+  bool attributes = false;  // also visit the names that begin with kAttributeMark
   // Only items that are not deleted as of `as_of`, and only the attributes of their packages. Such
   // a visit costs nothing for the deletions and the older versions up to `as_of`.
   bool living = false;
-  bool all_statements = false;      // with `living` and `attributes`: those of all packages
+  bool all_attributes = false;      // with `living` and `attributes`: those of all packages
   std::string package_prefix = {};  // only packages whose name begins with this
 };
 // What a visitor wants to see next.

@@ -99,9 +99,9 @@ std::string NoteKey::Institution() const {
 }
 
 std::string SiteKeyName(std::string_view institution, std::string_view site) {
-  const std::string home =
+  const std::string prefix =
       institution.empty() ? std::string() : PercentEncode(institution, kPlainInKeyNames) + "/";
-  return home + PercentEncode(site, kPlainInKeyNames);
+  return prefix + PercentEncode(site, kPlainInKeyNames);
 }
 
 std::string FormatNoteKey(const NoteKey& key) {

@@ -33,7 +33,7 @@ struct TimeSearch {
   // The time_us at which the log stalls, if a clock was set back at most `within_us` after the
   // record that follows `after`. The steps grow with the distance, so a stall is found if it has at
   // least one record for every 64 before it, or if it still lasts.
-  Result<std::optional<int64_t>> FindStandstill(uint64_t after, int64_t within_us) const {
+  Result<std::optional<int64_t>> FindStalledTime(uint64_t after, int64_t within_us) const {
     std::optional<int64_t> first_us;
     for (uint64_t at = after; at < last;) {
       at = std::min(last, at + 1 + (at - after) / 64);
@@ -64,17 +64,18 @@ Result<uint64_t> SearchTime(const RecordAtFn& read, uint64_t last, int64_t time_
   // The next records may be those of a clock that was ahead. After it was set back, all records
   // have one time_us until the clock reaches it, and only clock_us tells them apart.
   while (found < last) {
-    ASSIGN_OR_RETURN(const std::optional<int64_t> stands_us,
-                     search.FindStandstill(found, time_us - before_us));
-    if (!stands_us) break;
+    ASSIGN_OR_RETURN(const std::optional<int64_t> stalled_us,
+                     search.FindStalledTime(found, time_us - before_us));
+    if (!stalled_us) break;
     ASSIGN_OR_RETURN(const uint64_t ahead, search.LastThat(found, [&](const Record& record) {
-      return record.time_us < *stands_us || (record.time_us == *stands_us && record.clock_us == 0);
+      return record.time_us < *stalled_us ||
+             (record.time_us == *stalled_us && record.clock_us == 0);
     }));
     const int64_t earliest_us = before_us;
     ASSIGN_OR_RETURN(const uint64_t by_clock, search.LastThat(ahead, [&](const Record& record) {
       // A clock that shows an earlier time than before the jump is the one that is wrong.
       const int64_t at_us = RecordTime(record);
-      if (record.time_us != *stands_us || at_us < earliest_us || at_us > time_us) return false;
+      if (record.time_us != *stalled_us || at_us < earliest_us || at_us > time_us) return false;
       before_us = at_us;
       return true;
     }));

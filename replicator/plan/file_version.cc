@@ -15,7 +15,7 @@ namespace {
 // An application may close a file just after it has committed the row.
 constexpr int64_t kFileAfterRowUs = 2'000'000;
 
-int64_t WrittenUs(const PastContent& content) {
+int64_t WrittenUs(const LoggedContent& content) {
   const Document& file = content.document;
   return std::min(file.ReceivedUs(content.time_us),
                   (file.ctime_ns != 0 ? file.ctime_ns : file.mtime_ns) / 1'000);
@@ -23,12 +23,12 @@ int64_t WrittenUs(const PastContent& content) {
 
 }  // namespace
 
-PastContents ContentsOf(std::vector<PastVersion> versions) {
-  std::ranges::sort(versions, std::greater{}, &PastVersion::index);
-  PastContents contents;
+LoggedContents ContentsOf(std::vector<LoggedVersion> versions) {
+  std::ranges::sort(versions, std::greater{}, &LoggedVersion::index);
+  LoggedContents contents;
   uint64_t until = kNewestRecord;
   uint64_t first_filled = kNewestRecord;
-  for (PastVersion& one : versions) {
+  for (LoggedVersion& one : versions) {
     Result<Document> document = DecodeDocument(one.payload);
     if (!one.deleted && (!document.ok() || document->size > 0)) first_filled = one.index;
     if (document.ok() && !one.deleted) {
@@ -37,21 +37,23 @@ PastContents ContentsOf(std::vector<PastVersion> versions) {
     }
     until = one.index - 1;
   }
-  for (PastContent& content : contents) content.had_content = first_filled < content.index;
+  for (LoggedContent& content : contents) content.had_content = first_filled < content.index;
   return contents;
 }
 
 // A file that moves to another package is deleted in the old one afterwards.
-bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index) {
-  return content.index <= index && std::ranges::none_of(versions, [&](const PastVersion& one) {
+bool LivesAt(const LoggedContent& content, const std::vector<LoggedVersion>& versions,
+             uint64_t index) {
+  return content.index <= index && std::ranges::none_of(versions, [&](const LoggedVersion& one) {
            return one.package == content.package && one.index > content.index && one.index <= index;
          });
 }
 
-Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of) {
+Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of) {
   std::optional<int64_t> until_us;
-  const PastQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false, /*with_payload=*/true};
-  RETURN_IF_ERROR(log->Versions(query, [&until_us](const PastVersion& one) {
+  const HistoryQuery query{kNoPackage, kProgressPrefix, as_of, /*older=*/false,
+                           /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&until_us](const LoggedVersion& one) {
     CarriedReports reports = DecodeCarriedReports(one.item, one.payload);
     reports[ParseItem(one.item).key] = DecodeCaptureReport(one.payload).value_or(CaptureReport());
     for (const auto& [source, report] : reports) {
@@ -64,19 +66,19 @@ Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of) {
   return until_us;
 }
 
-Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect) {
+Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect) {
   Transit transit{.as_of = as_of};
   ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
   if (until_us > 0) transit.rows_until_us = *until_us;
   // No row of a retired database is on its way.
-  const PastQuery retired{kNoPackage, kRetiredPrefix + std::string(kDatabaseSources), as_of};
-  RETURN_IF_ERROR(log->Versions(retired, [&transit](const PastVersion& one) {
+  const HistoryQuery retired{kNoPackage, kRetiredPrefix + std::string(kDatabaseSources), as_of};
+  RETURN_IF_ERROR(log->Versions(retired, [&transit](const LoggedVersion& one) {
     if (!one.deleted && one.time_us >= transit.rows_until_us) transit.rows_until_us = INT64_MAX;
     return true;
   }));
   if (later_is_suspect) return transit;
   RETURN_IF_ERROR(
-      log->Versions({kNoPackage, kTransactionPrefix, as_of}, [&](const PastVersion& one) {
+      log->Versions({kNoPackage, kTransactionPrefix, as_of}, [&](const LoggedVersion& one) {
         if (!one.deleted) transit.last_row_us = std::max(transit.last_row_us, one.time_us);
         return true;
       }));
@@ -91,8 +93,8 @@ Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated,
   return Flaw::kNone;
 }
 
-const PastContent* ChooseVersion(const PastContents& contents,
-                                 const std::vector<StatedFile>& stated, const Transit& transit) {
+const LoggedContent* ChooseVersion(const LoggedContents& contents,
+                                   const std::vector<StatedFile>& stated, const Transit& transit) {
   if (contents.empty()) return nullptr;
   const auto fits = [&](size_t at) { return MismatchOf(contents[at], stated) == Flaw::kNone; };
   size_t nearest = 0;

@@ -15,25 +15,26 @@
 #include <optional>
 #include <vector>
 
-#include "replicator/plan/log_past.h"
+#include "replicator/plan/log_history.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 
 namespace kembar {
 
 // One content that a path has had, from the record `index` up to the record `until`.
-struct PastContent {
+struct LoggedContent {
   uint64_t index = 0, until = 0;
   Document document;
   int64_t time_us = 0;  // of its record
   std::string package = {};
   bool had_content = false;  // as in FitToRow
 };
-using PastContents = std::vector<PastContent>;  // the newest first
+using LoggedContents = std::vector<LoggedContent>;  // the newest first
 // Takes all versions of one item, in any order. Those that cannot be read are no contents.
-PastContents ContentsOf(std::vector<PastVersion> versions);
+LoggedContents ContentsOf(std::vector<LoggedVersion> versions);
 // Whether the path has this content of these versions at the record `index`.
-bool LivesAt(const PastContent& content, const std::vector<PastVersion>& versions, uint64_t index);
+bool LivesAt(const LoggedContent& content, const std::vector<LoggedVersion>& versions,
+             uint64_t index);
 
 // What was in transit at the record `as_of`.
 struct Transit {
@@ -45,25 +46,25 @@ struct Transit {
   int64_t last_row_us = 0;
 };
 // `later_is_suspect`: an incident may have spoiled the versions after `as_of`.
-Result<Transit> FindTransit(LogPast* log, uint64_t as_of, bool later_is_suspect);
+Result<Transit> FindTransit(LogHistory* log, uint64_t as_of, bool later_is_suspect);
 // Up to which time all rows have arrived, by the reports. 0: none proves a time. Nothing: no
 // database has reported.
-Result<std::optional<int64_t>> RowsArrivedUntil(LogPast* log, uint64_t as_of);
+Result<std::optional<int64_t>> RowsArrivedUntil(LogHistory* log, uint64_t as_of);
 
 // The first way in which the file does not fit its rows (file_fit.h); kNone: there is none. A row
 // that only names the file has an empty entry in `stated`.
 Flaw MismatchOf(const Document& document, const std::vector<StatedFile>& stated,
                 bool had_content = false);
-inline Flaw MismatchOf(const PastContent& content, const std::vector<StatedFile>& stated) {
+inline Flaw MismatchOf(const LoggedContent& content, const std::vector<StatedFile>& stated) {
   return MismatchOf(content.document, stated, content.had_content);
 }
 
 // Takes the newest content until `transit.as_of`, or else the first one after it. If that is not
 // what the rows state, it takes the nearest one in transit that is. Null: there is no content.
-const PastContent* ChooseVersion(const PastContents& contents,
-                                 const std::vector<StatedFile>& stated, const Transit& transit);
+const LoggedContent* ChooseVersion(const LoggedContents& contents,
+                                   const std::vector<StatedFile>& stated, const Transit& transit);
 // Whether a newer content than the chosen one was there at `transit.as_of`.
-inline bool IsSetBack(const PastContent& chosen, const PastContents& contents,
+inline bool IsSetBack(const LoggedContent& chosen, const LoggedContents& contents,
                       const Transit& transit) {
   return &chosen != &contents.front() && (&chosen - 1)->index <= transit.as_of;
 }

@@ -21,15 +21,15 @@ namespace {
 
 // The capture of a database that SPSE has left goes on reporting. Only the other capture, which
 // doubts it, has the limit.
-Result<int64_t> LimitOfDoubts(LogPast* log, const std::vector<PartProof>& captures,
+Result<int64_t> LimitOfDoubts(LogHistory* log, const std::vector<PartProof>& captures,
                               uint64_t as_of) {
   int64_t limit_us = INT64_MAX;
-  const PastQuery reports{.package = kNoPackage,
-                          .prefix = kProgressPrefix,
-                          .as_of = as_of,
-                          .with_payload = true,
-                          .strict = true};
-  RETURN_IF_ERROR(log->Versions(reports, [&](const PastVersion& one) {
+  const HistoryQuery reports{.package = kNoPackage,
+                             .prefix = kProgressPrefix,
+                             .as_of = as_of,
+                             .with_payload = true,
+                             .strict = true};
+  RETURN_IF_ERROR(log->Versions(reports, [&](const LoggedVersion& one) {
     const std::optional<CaptureReport> report = DecodeCaptureReport(one.payload);
     if (report && report->doubt.limit_us != 0 &&
         std::ranges::count(captures, ParseItem(one.item).key, &PartProof::name) > 0)
@@ -39,7 +39,7 @@ Result<int64_t> LimitOfDoubts(LogPast* log, const std::vector<PartProof>& captur
   return limit_us;
 }
 
-Result<int64_t> FindRowsRecoveryPoint(LogPast* log, const AccountScope& scope,
+Result<int64_t> FindRowsRecoveryPoint(LogHistory* log, const AccountScope& scope,
                                       const Shortfall& shortfall) {
   int64_t until_us = INT64_MAX;
   // A later report proves an earlier commit too, unless a migration was still to be recorded.
@@ -64,14 +64,14 @@ Result<int64_t> FindRowsRecoveryPoint(LogPast* log, const AccountScope& scope,
   return std::max(until_us, scope.safe_until_us);
 }
 
-Result<std::string> StoredMappingAt(LogPast* log, uint64_t as_of) {
-  PastVersion newest;
-  const PastQuery mappings{.package = kNoPackage,
-                           .prefix = kMappingPrefix,
-                           .as_of = as_of,
-                           .with_payload = true,
-                           .strict = true};
-  RETURN_IF_ERROR(log->Versions(mappings, [&newest](const PastVersion& one) {
+Result<std::string> StoredMappingAt(LogHistory* log, uint64_t as_of) {
+  LoggedVersion newest;
+  const HistoryQuery mappings{.package = kNoPackage,
+                              .prefix = kMappingPrefix,
+                              .as_of = as_of,
+                              .with_payload = true,
+                              .strict = true};
+  RETURN_IF_ERROR(log->Versions(mappings, [&newest](const LoggedVersion& one) {
     if (!one.deleted && one.index > newest.index) newest = one;
     return true;
   }));
@@ -107,7 +107,7 @@ void TakeShortfall(const Shortfall& shortfall, RecoveryAccount* account) {
       account->proof = std::min(account->proof, FileProof::kPartial);
     }
   }
-  if (!shortfall.unfinished.empty() || !shortfall.unknown.empty() || !shortfall.released.empty())
+  if (!shortfall.unfinished.empty() || !shortfall.unknown.empty() || !shortfall.erased.empty())
     account->proof = FileProof::kNone;
 }
 
@@ -118,11 +118,11 @@ struct RecentUploads {
   bool placed_by_path = false;  // the folder's capture may have rules that the log does not hold
 };
 
-Result<RecentUploads> ReadRecentUploads(LogPast* log, const AccountScope& scope) {
+Result<RecentUploads> ReadRecentUploads(LogHistory* log, const AccountScope& scope) {
   ASSIGN_OR_RETURN(const uint64_t safe, log->IndexAt(scope.safe_until_us, scope.as_of));
   ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
   RecentUploads recent;
-  RETURN_IF_ERROR(log->Records(safe, scope.as_of, [&](const PastVersion& one) {
+  RETURN_IF_ERROR(log->Records(safe, scope.as_of, [&](const LoggedVersion& one) {
     if (IsDocument(one.item) && one.source.starts_with(kDocumentsSources)) {
       const Result<Document> file = DecodeDocument(one.payload);  // a deletion has none
       if (file.ok()) recent.files[one.item] = MarksOf(*file);
@@ -139,7 +139,7 @@ Result<RecentUploads> ReadRecentUploads(LogPast* log, const AccountScope& scope)
 
 // Adds the files of new rows that no package leads to, such as a vendor's licence. The account
 // never calls the files outside the packages complete, so the search may end early.
-Status AddMissingOutsidePackages(LogPast* log, uint64_t last, const RecentUploads& recent,
+Status AddMissingOutsidePackages(LogHistory* log, uint64_t last, const RecentUploads& recent,
                                  RecoveryAccount* account) {
   constexpr size_t kLookupsMax = 1'000;
   std::set<std::string> known;
@@ -152,7 +152,7 @@ Status AddMissingOutsidePackages(LogPast* log, uint64_t last, const RecentUpload
     if (recent.files.contains(item) || !known.insert(path).second) continue;
     if (++lookups > kLookupsMax) break;
     bool logged = false;
-    RETURN_IF_ERROR(log->Versions({"", item, last}, [&](const PastVersion& one) {
+    RETURN_IF_ERROR(log->Versions({"", item, last}, [&](const LoggedVersion& one) {
       logged = one.item == item;
       return !logged;
     }));
@@ -174,8 +174,8 @@ bool AreAllHashed(const RecentUploads& recent) {
 
 }  // namespace
 
-Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
-                               const PastCaptures& captures) {
+Shortfall FindShortfallIfQuick(LogHistory* log, const ShortfallScope& scope,
+                               const CapturesAsOf& captures) {
   constexpr uint64_t kQuickRecords = 100'000, kQuickPackages = 500;
   const Result<uint64_t> safe = log->IndexAt(scope.safe_until_us, scope.as_of);
   if (safe.ok() && scope.as_of - *safe <= kQuickRecords && scope.lacking.size() <= kQuickPackages)
@@ -184,7 +184,7 @@ Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
           .unknown = safe.ok() ? Msg("not known") : safe.status().what()};
 }
 
-Result<Shortfall> SearchPackages(LogPast* log, ShortfallScope scope,
+Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
                                  const ShortfallSearch& find) {
   ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
@@ -192,11 +192,11 @@ Result<Shortfall> SearchPackages(LogPast* log, ShortfallScope scope,
     // Half of a transaction can make a package look complete.
     if (misses_documents || cut) scope.lacking.push_back(package);
   }
-  ASSIGN_OR_RETURN(const PastCaptures captures, FindPastCaptures(log, scope.as_of, scope.last));
+  ASSIGN_OR_RETURN(const CapturesAsOf captures, FindCapturesAsOf(log, scope.as_of, scope.last));
   return find(log, scope, captures);
 }
 
-Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
+Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
                                             const Shortfall& shortfall) {
   RecoveryAccount account{.safe_until_us = scope.safe_until_us};
   ASSIGN_OR_RETURN(account.rows_until_us, FindRowsRecoveryPoint(log, scope, shortfall));

@@ -31,19 +31,19 @@ struct AccountScope {
 
 // FindShortfall for `status` and the page, which must answer at once. After days without files, or
 // with very many incomplete packages, it does not search, and the result is unknown.
-Shortfall FindShortfallIfQuick(LogPast* log, const ShortfallScope& scope,
-                               const PastCaptures& captures);
+Shortfall FindShortfallIfQuick(LogHistory* log, const ShortfallScope& scope,
+                               const CapturesAsOf& captures);
 
 using ShortfallSearch =
-    std::function<Shortfall(LogPast*, const ShortfallScope&, const PastCaptures&)>;
+    std::function<Shortfall(LogHistory*, const ShortfallScope&, const CapturesAsOf&)>;
 // Runs `find` on those `packages` that may lack something. Each is true if the inventory at
 // `scope.as_of` misses one of its documents.
-Result<Shortfall> SearchPackages(LogPast* log, ShortfallScope scope,
+Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
                                  const ShortfallSearch& find);
 
 // `shortfall` is that of the same state.
-Result<RecoveryAccount> FindRecoveryAccount(LogPast* log, const AccountScope& scope,
+Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
                                             const Shortfall& shortfall);
 
 }  // namespace kembar

@@ -7,15 +7,15 @@
 
 namespace kembar {
 
-Result<std::vector<Attachment>> RowsOfFile(LogPast* log, const NeededDocument& document,
+Result<std::vector<Attachment>> RowsOfFile(LogHistory* log, const NeededDocument& document,
                                            uint64_t index) {
   std::vector<Attachment> rows;
   if (document.table.empty()) return rows;
-  const PastQuery query{.package = kNoPackage,
-                        .prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
-                        .as_of = index,
-                        .with_payload = true};
-  RETURN_IF_ERROR(log->Versions(query, [&](const PastVersion& one) {
+  const HistoryQuery query{.package = kNoPackage,
+                           .prefix = AttachmentsOf(HolderOfNumber(document.table, document.number)),
+                           .as_of = index,
+                           .with_payload = true};
+  RETURN_IF_ERROR(log->Versions(query, [&](const LoggedVersion& one) {
     const Result<Attachment> row = DecodeAttachment(one.payload);  // a deletion has none
     const bool in_folder =
         row.ok() && !row->folder.empty() && document.item.starts_with(row->folder);
@@ -25,7 +25,7 @@ Result<std::vector<Attachment>> RowsOfFile(LogPast* log, const NeededDocument& d
   return rows;
 }
 
-Result<std::vector<StatedFile>> StatedAt(LogPast* log, const NeededDocument& document,
+Result<std::vector<StatedFile>> StatedAt(LogHistory* log, const NeededDocument& document,
                                          uint64_t index) {
   ASSIGN_OR_RETURN(const std::vector<Attachment> rows, RowsOfFile(log, document, index));
   std::vector<StatedFile> stated(rows.size());
@@ -36,11 +36,11 @@ Result<std::vector<StatedFile>> StatedAt(LogPast* log, const NeededDocument& doc
   return stated;
 }
 
-Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDocument& document,
-                       uint64_t rows_to, uint64_t present, PastFiles* files) {
-  ASSIGN_OR_RETURN(const PastContents contents, files->Of(document.item));
+Status OfferEarlierFit(LogHistory* log, const std::string& package, const NeededDocument& document,
+                       uint64_t rows_to, uint64_t present, FileHistory* files) {
+  ASSIGN_OR_RETURN(const LoggedContents contents, files->Of(document.item));
   ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(log, document, rows_to));
-  auto at = std::ranges::find(contents, present, &PastContent::index);
+  auto at = std::ranges::find(contents, present, &LoggedContent::index);
   if (at == contents.end() || MismatchOf(*at, stated) == Flaw::kNone) return {};
   bool deleted_since = false;
   while (++at != contents.end()) {
@@ -51,7 +51,7 @@ Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDoc
     const auto then = std::ranges::find(needed, at->index, &NeededDocument::index);
     // A path that was used again may have held the bid of another package.
     if (then == needed.end() && deleted_since) break;
-    if (then != needed.end() && (then->flaw == Flaw::kReleased || then->flaw == Flaw::kNotWhole))
+    if (then != needed.end() && (then->flaw == Flaw::kErased || then->flaw == Flaw::kNotWhole))
       continue;
     files->BringBack(Spoiled::Kind::kUnfit, package, *at);
     break;
@@ -59,10 +59,10 @@ Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDoc
   return {};
 }
 
-Result<std::vector<Spoiled>> FindEarlierFits(LogPast* log, const std::string& package,
+Result<std::vector<Spoiled>> FindEarlierFits(LogHistory* log, const std::string& package,
                                              const std::vector<NeededDocument>& needed,
                                              uint64_t as_of) {
-  PastFiles files(log, as_of);
+  FileHistory files(log, as_of);
   for (const NeededDocument& document : needed) {
     if (!document.lacks() || !IsOtherContent(document.flaw)) continue;
     RETURN_IF_ERROR(OfferEarlierFit(log, package, document, as_of, document.index, &files));

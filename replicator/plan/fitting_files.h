@@ -9,23 +9,23 @@
 #include <string>
 #include <vector>
 
-#include "replicator/plan/past_files.h"
+#include "replicator/plan/file_history.h"
 
 namespace kembar {
 
 // The rows of the table of files that name the document at the record `index`.
-Result<std::vector<Attachment>> RowsOfFile(LogPast* log, const NeededDocument& document,
+Result<std::vector<Attachment>> RowsOfFile(LogHistory* log, const NeededDocument& document,
                                            uint64_t index);
 // What its rows state there, as MismatchOf takes it.
-Result<std::vector<StatedFile>> StatedAt(LogPast* log, const NeededDocument& document,
+Result<std::vector<StatedFile>> StatedAt(LogHistory* log, const NeededDocument& document,
                                          uint64_t index);
 
 // If the content in the record `present` does not fit the rows at `rows_to`, `files` gets a kUnfit
 // for the newest earlier one that does.
-Status OfferEarlierFit(LogPast* log, const std::string& package, const NeededDocument& document,
-                       uint64_t rows_to, uint64_t present, PastFiles* files);
+Status OfferEarlierFit(LogHistory* log, const std::string& package, const NeededDocument& document,
+                       uint64_t rows_to, uint64_t present, FileHistory* files);
 // The same for all `needed` files of a package at the record `as_of`.
-Result<std::vector<Spoiled>> FindEarlierFits(LogPast* log, const std::string& package,
+Result<std::vector<Spoiled>> FindEarlierFits(LogHistory* log, const std::string& package,
                                              const std::vector<NeededDocument>& needed,
                                              uint64_t as_of);
 

@@ -9,15 +9,15 @@
 namespace kembar {
 namespace {
 
-const PastContent* ContentLivingAt(const PastContents& contents,
-                                   const std::vector<PastVersion>& versions, uint64_t index) {
+const LoggedContent* ContentLivingAt(const LoggedContents& contents,
+                                     const std::vector<LoggedVersion>& versions, uint64_t index) {
   const auto found = std::ranges::find_if(
-      contents, [&](const PastContent& one) { return LivesAt(one, versions, index); });
+      contents, [&](const LoggedContent& one) { return LivesAt(one, versions, index); });
   return found == contents.end() ? nullptr : &*found;
 }
 
 // A size proves nothing, because encryption can keep it.
-bool IsProvenByHash(const PastContent& content, const std::vector<StatedFile>& stated) {
+bool IsProvenByHash(const LoggedContent& content, const std::vector<StatedFile>& stated) {
   return MismatchOf(content, stated) == Flaw::kNone &&
          std::ranges::any_of(stated, [&content](const StatedFile& row) {
            return row.algorithm != HashKind::kNone && !row.hash.empty() &&
@@ -25,26 +25,26 @@ bool IsProvenByHash(const PastContent& content, const std::vector<StatedFile>& s
          });
 }
 
-bool IsCompleteUpload(const PastContent& content) {
+bool IsCompleteUpload(const LoggedContent& content) {
   return !content.document.open && content.document.size > 0;
 }
 
-bool IsFromCapturedFolder(const PastContent& content) {
+bool IsFromCapturedFolder(const LoggedContent& content) {
   const std::string& source = content.document.source;
   return source.empty() || source.starts_with(kDocumentsSources);
 }
 
 // When the next version of its path was recorded.
-int64_t SupersededUs(const PastContent& content, const std::vector<PastVersion>& versions) {
-  const auto next = std::ranges::find(versions, content.until + 1, &PastVersion::index);
+int64_t SupersededUs(const LoggedContent& content, const std::vector<LoggedVersion>& versions) {
+  const auto next = std::ranges::find(versions, content.until + 1, &LoggedVersion::index);
   return next == versions.end() ? INT64_MAX : next->time_us;
 }
 
 // The upload as it first reached the log whole. If it never did, the newest part of it that fits.
-const PastContent* FirstWholeContent(const PastContents& contents, uint64_t after,
-                                     const std::vector<StatedFile>& stated) {
-  const PastContent* first = nullptr;
-  for (const PastContent& one : contents) {
+const LoggedContent* FirstWholeContent(const LoggedContents& contents, uint64_t after,
+                                       const std::vector<StatedFile>& stated) {
+  const LoggedContent* first = nullptr;
+  for (const LoggedContent& one : contents) {
     if (one.index <= after || MismatchOf(one, stated) != Flaw::kNone) continue;
     if (first == nullptr || IsCompleteUpload(one)) first = &one;
   }
@@ -53,26 +53,26 @@ const PastContent* FirstWholeContent(const PastContents& contents, uint64_t afte
 
 }  // namespace
 
-std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
+std::optional<GoodVersion> ChooseGoodVersion(std::vector<LoggedVersion> versions,
                                              const std::vector<StatedFile>& stated,
                                              const GoodFilesRule& rule) {
-  std::erase_if(versions, [&rule](const PastVersion& one) { return one.index > rule.as_of; });
-  const PastContents contents = ContentsOf(versions);
+  std::erase_if(versions, [&rule](const LoggedVersion& one) { return one.index > rule.as_of; });
+  const LoggedContents contents = ContentsOf(versions);
   const auto is_later = [&rule](const auto& one) { return one.index > rule.last_good; };
   if (contents.empty() || std::ranges::none_of(versions, is_later)) return std::nullopt;
   if (!IsFromCapturedFolder(contents.front())) return std::nullopt;
 
-  const PastContent* const before = ContentLivingAt(contents, versions, rule.last_good);
-  const PastContent* const logged = ContentLivingAt(contents, versions, rule.as_of);
+  const LoggedContent* const before = ContentLivingAt(contents, versions, rule.last_good);
+  const LoggedContent* const logged = ContentLivingAt(contents, versions, rule.as_of);
   const auto proven = std::ranges::find_if(
-      contents, [&stated](const PastContent& one) { return IsProvenByHash(one, stated); });
+      contents, [&stated](const LoggedContent& one) { return IsProvenByHash(one, stated); });
   const bool was_whole = before != nullptr && !before->document.open &&
                          (before->document.size > 0 || MismatchOf(*before, stated) == Flaw::kNone);
   GoodVersion good;
-  const PastContent* chosen = proven != contents.end() ? &*proven : before;
+  const LoggedContent* chosen = proven != contents.end() ? &*proven : before;
   const bool is_wanted = before != nullptr || !stated.empty() || !rule.rows_name_files;
   if (proven == contents.end() && !was_whole && is_wanted) {
-    const PastContent* const upload = FirstWholeContent(contents, rule.last_good, stated);
+    const LoggedContent* const upload = FirstWholeContent(contents, rule.last_good, stated);
     good.unproven = upload != nullptr;
     if (upload != nullptr) chosen = upload;
   }
@@ -83,16 +83,16 @@ std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
   return good;
 }
 
-std::optional<PastContent> VersionBeforeSuspectChange(const std::vector<PastVersion>& versions,
-                                                      uint64_t restored,
-                                                      const std::vector<StatedFile>& stated,
-                                                      const SuspectPeriod& period) {
-  const PastContents contents = ContentsOf(versions);
-  const auto taken = std::ranges::find(contents, restored, &PastContent::index);
+std::optional<LoggedContent> VersionBeforeSuspectChange(const std::vector<LoggedVersion>& versions,
+                                                        uint64_t restored,
+                                                        const std::vector<StatedFile>& stated,
+                                                        const SuspectPeriod& period) {
+  const LoggedContents contents = ContentsOf(versions);
+  const auto taken = std::ranges::find(contents, restored, &LoggedContent::index);
   const bool is_deleted = taken == contents.end();
   if (!is_deleted && IsProvenByHash(*taken, stated)) return std::nullopt;
-  PastContents lost;
-  for (const PastContent& one : contents) {
+  LoggedContents lost;
+  for (const LoggedContent& one : contents) {
     if (!IsCompleteUpload(one) || !IsFromCapturedFolder(one)) continue;
     if (!is_deleted && one.document.sha256 == taken->document.sha256) {
       // The file has got an earlier content back, so somebody has repaired it.
@@ -107,7 +107,7 @@ std::optional<PastContent> VersionBeforeSuspectChange(const std::vector<PastVers
   if (is_deleted && SupersededUs(lost[0], versions) - lost[0].time_us < kRenamedWithinUs)
     std::rotate(lost.begin(), lost.begin() + 1, lost.end());
   const auto fitting = std::ranges::find_if(
-      lost, [&stated](const PastContent& one) { return MismatchOf(one, stated) == Flaw::kNone; });
+      lost, [&stated](const LoggedContent& one) { return MismatchOf(one, stated) == Flaw::kNone; });
   // If the restored version fits its row, the row says nothing about the earlier ones.
   const bool row_decides = is_deleted || MismatchOf(*taken, stated) != Flaw::kNone;
   return row_decides && fitting != lost.end() ? *fitting : lost.front();

@@ -21,8 +21,8 @@ struct GoodFilesRule {
 };
 
 struct GoodVersion {
-  std::optional<PastContent> content = {};  // unset: the path gets no file
-  std::optional<PastContent> logged = {};   // what the path has at `as_of`
+  std::optional<LoggedContent> content = {};  // unset: the path gets no file
+  std::optional<LoggedContent> logged = {};   // what the path has at `as_of`
   bool unproven = false;  // it is newer than the last good record, and no hash speaks for it
 
   bool IsSetBack() const { return content && (!logged || logged->index != content->index); }
@@ -31,7 +31,7 @@ struct GoodVersion {
 // `versions` are all those of one item. `stated` is as for MismatchOf, and empty if no row leads to
 // the file. Nothing: the rule does not concern this file, because it has not changed since the last
 // good record, or does not come from a captured folder.
-std::optional<GoodVersion> ChooseGoodVersion(std::vector<PastVersion> versions,
+std::optional<GoodVersion> ChooseGoodVersion(std::vector<LoggedVersion> versions,
                                              const std::vector<StatedFile>& stated,
                                              const GoodFilesRule& rule);
 
@@ -44,9 +44,9 @@ struct SuspectPeriod {
 // Returns the content that the file lost in that period. `restored` is the record of the version
 // that the restore writes; 0: it writes none. Nothing: the file lost no complete content then, or
 // the restored version is known to be good.
-std::optional<PastContent> VersionBeforeSuspectChange(const std::vector<PastVersion>& versions,
-                                                      uint64_t restored,
-                                                      const std::vector<StatedFile>& stated,
-                                                      const SuspectPeriod& period);
+std::optional<LoggedContent> VersionBeforeSuspectChange(const std::vector<LoggedVersion>& versions,
+                                                        uint64_t restored,
+                                                        const std::vector<StatedFile>& stated,
+                                                        const SuspectPeriod& period);
 
 }  // namespace kembar

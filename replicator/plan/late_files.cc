@@ -12,17 +12,17 @@
 
 namespace kembar {
 
-Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
-  const auto has_passed = [&scope](const PastVersion& one) {
+Result<LateFiles> FindLateFiles(LogHistory* log, const ShortfallScope& scope) {
+  const auto has_passed = [&scope](const LoggedVersion& one) {
     const auto report = DecodeCaptureReport(one.payload);
     return report && report->until_us >= scope.safe_until_us;
   };
   std::set<std::string> behind;  // the items of the reports that have not passed the restore target
-  const PastQuery reports{.package = kNoPackage,
-                          .prefix = kProgressPrefix + std::string(kDocumentsSources),
-                          .as_of = scope.as_of,
-                          .with_payload = true};
-  RETURN_IF_ERROR(log->Versions(reports, [&](const PastVersion& one) {
+  const HistoryQuery reports{.package = kNoPackage,
+                             .prefix = kProgressPrefix + std::string(kDocumentsSources),
+                             .as_of = scope.as_of,
+                             .with_payload = true};
+  RETURN_IF_ERROR(log->Versions(reports, [&](const LoggedVersion& one) {
     if (!one.deleted && !has_passed(one)) behind.insert(one.item);
     return true;
   }));
@@ -30,7 +30,7 @@ Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
   if (behind.empty()) return late;
   std::map<std::string, Spoiled> newest;  // by item
   const std::string canary = DocumentItem(kCanaryFile);
-  RETURN_IF_ERROR(log->Records(scope.as_of, scope.last, [&](const PastVersion& one) {
+  RETURN_IF_ERROR(log->Records(scope.as_of, scope.last, [&](const LoggedVersion& one) {
     if (one.package == kNoPackage && behind.contains(one.item) && has_passed(one))
       behind.erase(one.item);
     if (IsDocument(one.item) && one.item != canary &&
@@ -47,10 +47,10 @@ Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope) {
   return late;
 }
 
-Result<bool> MayLackMigration(LogPast* log, const std::string& source,
+Result<bool> MayLackMigration(LogHistory* log, const std::string& source,
                               const ShortfallScope& scope) {
   bool found = false;
-  RETURN_IF_ERROR(log->Records(scope.as_of, scope.last, [&](const PastVersion& one) {
+  RETURN_IF_ERROR(log->Records(scope.as_of, scope.last, [&](const LoggedVersion& one) {
     if (one.package != kNoPackage) return true;
     found = one.source == source &&
             (one.item.starts_with(kTablePrefix) || one.item.starts_with(kSchemaPrefix));

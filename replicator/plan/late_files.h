@@ -20,10 +20,11 @@ struct LateFiles {
 };
 
 // `scope.safe_until_us` is that time. It reads up to the reports that have passed it.
-Result<LateFiles> FindLateFiles(LogPast* log, const ShortfallScope& scope);
+Result<LateFiles> FindLateFiles(LogHistory* log, const ShortfallScope& scope);
 
 // The agent sees a migration some time after its commit. True: the database `source` records one
 // after `scope.as_of`, and before its reports have passed the restore target.
-Result<bool> MayLackMigration(LogPast* log, const std::string& source, const ShortfallScope& scope);
+Result<bool> MayLackMigration(LogHistory* log, const std::string& source,
+                              const ShortfallScope& scope);
 
 }  // namespace kembar

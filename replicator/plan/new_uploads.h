@@ -15,18 +15,18 @@
 
 #include "replicator/log/record.h"
 #include "replicator/plan/fitting_files.h"
-#include "replicator/plan/log_past.h"
+#include "replicator/plan/log_history.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
 
 // The end of the last transaction up to this record; 0: there is none.
-inline Result<uint64_t> TransactionEndUpTo(LogPast* log, uint64_t index) {
+inline Result<uint64_t> TransactionEndUpTo(LogHistory* log, uint64_t index) {
   uint64_t end = 0;
   if (index == 0) return end;
   RETURN_IF_ERROR(
-      log->Versions({kNoPackage, kTransactionPrefix, index}, [&end](const PastVersion& one) {
+      log->Versions({kNoPackage, kTransactionPrefix, index}, [&end](const LoggedVersion& one) {
         if (!one.deleted) end = std::max(end, one.index);
         return true;
       }));
@@ -36,7 +36,7 @@ inline Result<uint64_t> TransactionEndUpTo(LogPast* log, uint64_t index) {
 class NewUploads {
  public:
   // It looks at the changes after the record `safe`, and up to `rows_to`.
-  NewUploads(LogPast* log, std::string package, uint64_t safe, uint64_t rows_to)
+  NewUploads(LogHistory* log, std::string package, uint64_t safe, uint64_t rows_to)
       : log_(log), package_(std::move(package)), safe_(safe), rows_to_(rows_to) {}
 
   // Whether the document's row has never changed, and has named it from the beginning.
@@ -47,10 +47,11 @@ class NewUploads {
     ASSIGN_OR_RETURN(const std::vector<Attachment> outside, RowsOfFile(log_, document, rows_to_));
     for (const Attachment& one : outside) {
       uint64_t written = 0;
-      RETURN_IF_ERROR(log_->Versions({one.package, one.row, rows_to_}, [&](const PastVersion& is) {
-        if (is.item == one.row && !is.deleted) written = is.index;
-        return true;
-      }));
+      RETURN_IF_ERROR(
+          log_->Versions({one.package, one.row, rows_to_}, [&](const LoggedVersion& is) {
+            if (is.item == one.row && !is.deleted) written = is.index;
+            return true;
+          }));
       if (written == 0 || !one.folder.empty()) return false;
       ASSIGN_OR_RETURN(const uint64_t end, TransactionEndUpTo(log_, written));
       if (end >= row->second) return false;  // a later transaction has written it
@@ -63,9 +64,9 @@ class NewUploads {
   Status ReadRows() {
     ASSIGN_OR_RETURN(const uint64_t since, TransactionEndUpTo(log_, safe_));
     bool shrunk = false;
-    PastVersion later;
-    const PastQuery query{package_, kRowPrefix, rows_to_, /*older=*/true};
-    Status read = log_->Versions(query, [&](const PastVersion& one) {
+    LoggedVersion later;
+    const HistoryQuery query{package_, kRowPrefix, rows_to_, /*older=*/true};
+    Status read = log_->Versions(query, [&](const LoggedVersion& one) {
       if (one.item != later.item) {
         rows_[one.item] = one.index;
       } else {
@@ -80,7 +81,7 @@ class NewUploads {
     return read;
   }
 
-  LogPast* const log_;
+  LogHistory* const log_;
   const std::string package_;
   const uint64_t safe_, rows_to_;
   bool was_read_ = false;

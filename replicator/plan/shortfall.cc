@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/plan/file_history.h"
 #include "replicator/plan/fitting_files.h"
 #include "replicator/plan/new_uploads.h"
-#include "replicator/plan/past_files.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
@@ -28,7 +28,7 @@ class SpoilFinder {
  public:
   // What was lost already at the record `safe` was not whole at the recovery point. The rows are
   // restored as of the record `rows_to`.
-  SpoilFinder(LogPast* log, PastFiles* files, const std::string& package,
+  SpoilFinder(LogHistory* log, FileHistory* files, const std::string& package,
               const ShortfallScope& scope, uint64_t safe, uint64_t rows_to)
       : log_(log),
         files_(files),
@@ -47,8 +47,8 @@ class SpoilFinder {
     for (const auto& [name, document] : now_) {
       if (!IsLack(document.flaw)) continue;
       named->insert(document.item);
-      if (document.flaw == Flaw::kReleased) {
-        found->released.push_back({package(), name, document.release});
+      if (document.flaw == Flaw::kErased) {
+        found->erased.push_back({package(), name, document.erasure_id});
         continue;
       }
       ASSIGN_OR_RETURN(const bool helped, FindHelp(document));
@@ -67,7 +67,7 @@ class SpoilFinder {
 
  private:
   using Needed = std::map<std::string, NeededDocument>;  // by NameOfNeeded
-  using Rows = std::map<std::string, PastVersion>;       // the living ones, by item
+  using Rows = std::map<std::string, LoggedVersion>;     // the living ones, by item
   struct WayBack {
     const NeededDocument* document = nullptr;  // in now_
     uint64_t whole_at = 0;
@@ -111,9 +111,10 @@ class SpoilFinder {
     return restored;
   }
 
-  Result<Rows> RowsAt(const std::string& home, const std::string& prefix, uint64_t index) const {
+  Result<Rows> RowsAt(const std::string& in_package, const std::string& prefix,
+                      uint64_t index) const {
     Rows rows;
-    RETURN_IF_ERROR(log_->Versions({home, prefix, index}, [&rows](const PastVersion& one) {
+    RETURN_IF_ERROR(log_->Versions({in_package, prefix, index}, [&rows](const LoggedVersion& one) {
       if (!one.deleted) rows[one.item] = one;
       return true;
     }));
@@ -121,18 +122,18 @@ class SpoilFinder {
   }
 
   // Leaves the contents that are whole, and are what the rows state at this record.
-  Result<PastContents> Fitting(PastContents contents, const NeededDocument& document,
-                               uint64_t index) const {
+  Result<LoggedContents> Fitting(LoggedContents contents, const NeededDocument& document,
+                                 uint64_t index) const {
     if (contents.empty()) return contents;
     ASSIGN_OR_RETURN(const std::vector<StatedFile> stated, StatedAt(log_, document, index));
-    std::erase_if(contents, [&](const PastContent& content) {
+    std::erase_if(contents, [&](const LoggedContent& content) {
       return broken_.contains(content.index) || MismatchOf(content, stated) != Flaw::kNone;
     });
     return contents;
   }
 
   // The record of the content that a restore as of `index` takes; 0: there is none.
-  Result<uint64_t> Chosen(const PastContents& all, const NeededDocument& document,
+  Result<uint64_t> Chosen(const LoggedContents& all, const NeededDocument& document,
                           uint64_t index) const {
     if (all.size() < 2) return all.empty() ? 0 : all.front().index;
     ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, std::min(index, rows_to_)));
@@ -143,8 +144,8 @@ class SpoilFinder {
 
   Result<bool> IsLost(const NeededDocument& document, uint64_t index) const {
     if (!IsLack(document.flaw)) return false;
-    if (document.flaw == Flaw::kReleased) return true;
-    ASSIGN_OR_RETURN(PastContents contents, files_->Of(document.item));
+    if (document.flaw == Flaw::kErased) return true;
+    ASSIGN_OR_RETURN(LoggedContents contents, files_->Of(document.item));
     ASSIGN_OR_RETURN(contents, Fitting(std::move(contents), document, index));
     return contents.empty();
   }
@@ -155,18 +156,18 @@ class SpoilFinder {
 
   // False: neither the restore nor a command after it surely makes up for the document.
   Result<bool> FindHelp(const NeededDocument& document) {
-    ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
-    ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_to_));
+    ASSIGN_OR_RETURN(const LoggedContents all, files_->Of(document.item));
+    ASSIGN_OR_RETURN(const LoggedContents fitting, Fitting(all, document, rows_to_));
     ASSIGN_OR_RETURN(const bool is_new,
                      all.empty() ? new_uploads_.Includes(document) : Result<bool>(false));
     if (is_new) return false;
     if (fitting.empty()) return FindEarlierRows(document);
     ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
-    if (std::ranges::count(fitting, restored, &PastContent::index) != 0) return true;
+    if (std::ranges::count(fitting, restored, &LoggedContent::index) != 0) return true;
     // The file had this content before the recovery point, so that is what was promised. And an
     // emptied file is no half of a change. So an earlier version is only offered.
     ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, rows_to_));
-    const bool emptied = MismatchOf(*std::ranges::find(all, restored, &PastContent::index),
+    const bool emptied = MismatchOf(*std::ranges::find(all, restored, &LoggedContent::index),
                                     stated) == Flaw::kEmptied;
     if ((restored <= safe_ || emptied) && fitting.front().index < restored) {
       RETURN_IF_ERROR(OfferEarlierFit(log_, package(), document, rows_to_, restored, files_));
@@ -281,10 +282,10 @@ class SpoilFinder {
   Result<std::set<std::string>> RekeyedRows() const {
     constexpr uint64_t kKeyBytesMax = 16;
     ASSIGN_OR_RETURN(const Rows then, RowsAt(package(), kRowPrefix, rows_.as_of));
-    std::map<uint64_t, PastVersion> deleted, added;  // `deleted` has the versions before
-    PastVersion later;
-    const PastQuery rows{package(), kRowPrefix, rows_to_, /*older=*/true};
-    RETURN_IF_ERROR(log_->Versions(rows, [&](const PastVersion& one) {
+    std::map<uint64_t, LoggedVersion> deleted, added;  // `deleted` has the versions before
+    LoggedVersion later;
+    const HistoryQuery rows{package(), kRowPrefix, rows_to_, /*older=*/true};
+    RETURN_IF_ERROR(log_->Versions(rows, [&](const LoggedVersion& one) {
       const bool was_there = then.contains(one.item);
       if (was_there && later.item == one.item && later.deleted) deleted[later.index] = one;
       if (!was_there && !one.deleted && one.index > rows_.as_of) added[one.index] = one;
@@ -317,8 +318,8 @@ class SpoilFinder {
       const auto now = now_.find(name);
       const bool is_whole_now = now != now_.end() && !IsLack(now->second.flaw);
       if (is_whole_now && !IsLack(document.flaw) && now->second.index == document.index) continue;
-      ASSIGN_OR_RETURN(const PastContents all, files_->Of(document.item));
-      ASSIGN_OR_RETURN(const PastContents fitting, Fitting(all, document, rows_.as_of));
+      ASSIGN_OR_RETURN(const LoggedContents all, files_->Of(document.item));
+      ASSIGN_OR_RETURN(const LoggedContents fitting, Fitting(all, document, rows_.as_of));
       ASSIGN_OR_RETURN(const uint64_t chosen, Chosen(all, document, rows_.as_of));
       if (!fitting.empty() && fitting.front().index != chosen) {
         keep.insert(document.item);
@@ -337,8 +338,8 @@ class SpoilFinder {
     return {};
   }
 
-  LogPast* const log_;
-  PastFiles* const files_;
+  LogHistory* const log_;
+  FileHistory* const files_;
   const ShortfallScope& scope_;
   const uint64_t safe_, rows_to_;
   std::vector<WayBack> ways_back_;  // those that have no command yet
@@ -351,12 +352,12 @@ class SpoilFinder {
 
 // What the records after the recovery point have done.
 struct LateChanges {
-  std::map<std::string, PastVersion> deleted;                 // documents, by item
+  std::map<std::string, LoggedVersion> deleted;               // documents, by item
   std::map<std::string, std::pair<Digest, int64_t>> written;  // the same: content and mtime
   // The package and the prefix of changed items that can name documents.
   std::set<std::pair<std::string, std::string>> naming;
 
-  void Take(const PastVersion& record) {
+  void Take(const LoggedVersion& record) {
     if (record.item.starts_with(kAttachmentPrefix)) naming.emplace(kNoPackage, record.item);
     if (record.item.starts_with(kRowPrefix) && record.package != kNoPackage) {
       naming.emplace(record.package, kRowPrefix);
@@ -373,12 +374,12 @@ struct LateChanges {
 };
 
 // If a row has stopped naming a file, both halves of the deletion have arrived.
-Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges* changes) {
+Status ForgetLeftByRows(LogHistory* log, uint64_t safe, uint64_t as_of, LateChanges* changes) {
   for (const auto& [package, prefix] : changes->naming) {
     if (changes->deleted.empty()) break;
     std::string ended;  // the item whose version at the recovery point has come
-    const PastQuery query{package, prefix, as_of, /*older=*/true, prefix != kRowPrefix};
-    RETURN_IF_ERROR(log->Versions(query, [&](const PastVersion& one) {
+    const HistoryQuery query{package, prefix, as_of, /*older=*/true, prefix != kRowPrefix};
+    RETURN_IF_ERROR(log->Versions(query, [&](const LoggedVersion& one) {
       if (one.item == ended) return true;
       if (one.index <= safe) ended = one.item;
       for (const std::string& item : one.documents) changes->deleted.erase(item);
@@ -397,22 +398,22 @@ Status ForgetLeftByRows(LogPast* log, uint64_t safe, uint64_t as_of, LateChanges
 
 // The last record before which all rows have arrived. On a slow link that is long after the
 // recovery point.
-Result<uint64_t> RowsArrivedTo(LogPast* log, uint64_t as_of) {
+Result<uint64_t> RowsArrivedTo(LogHistory* log, uint64_t as_of) {
   ASSIGN_OR_RETURN(const std::optional<int64_t> until_us, RowsArrivedUntil(log, as_of));
   return until_us ? log->IndexAt(*until_us, as_of) : Result<uint64_t>(as_of);
 }
 
 // The contents of the files that lie in this package. For the files of no package, which are many,
 // it takes only those that came after the recovery point.
-Result<std::set<Digest>> ContentsLeftIn(LogPast* log, const std::string& package, uint64_t as_of,
+Result<std::set<Digest>> ContentsLeftIn(LogHistory* log, const std::string& package, uint64_t as_of,
                                         const LateChanges& changes) {
   std::set<Digest> contents;
   if (package == kNoPackage) {
     for (const auto& [item, file] : changes.written) contents.insert(file.first);
     return contents;
   }
-  const PastQuery query{package, kDocumentPrefix, as_of, /*older=*/false, /*with_payload=*/true};
-  RETURN_IF_ERROR(log->Versions(query, [&contents](const PastVersion& one) {
+  const HistoryQuery query{package, kDocumentPrefix, as_of, /*older=*/false, /*with_payload=*/true};
+  RETURN_IF_ERROR(log->Versions(query, [&contents](const LoggedVersion& one) {
     if (const Result<Document> file = DecodeDocument(one.payload); file.ok())
       contents.insert(file->sha256);
     return true;
@@ -421,9 +422,9 @@ Result<std::set<Digest>> ContentsLeftIn(LogPast* log, const std::string& package
 }
 
 // Where no row names a file, nothing tells its deletion from the first half of a conversion.
-Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
+Status FindLateDeletions(LogHistory* log, uint64_t safe, uint64_t as_of,
                          const std::set<std::string>& named, LateChanges changes,
-                         PastFiles* files) {
+                         FileHistory* files) {
   changes.deleted.erase(DocumentItem(kCanaryFile));
   std::erase_if(changes.deleted, [&named](const auto& one) { return named.contains(one.first); });
   RETURN_IF_ERROR(ForgetLeftByRows(log, safe, as_of, &changes));
@@ -436,8 +437,8 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
   std::map<std::pair<std::string, uint64_t>, std::string> in_order;
   for (const auto& [item, one] : changes.deleted) in_order[{one.package, one.index}] = item;
   for (const auto& [place, item] : in_order) {
-    ASSIGN_OR_RETURN(const PastContents contents, files->Of(item));
-    const auto last = std::ranges::find(contents, place.second - 1, &PastContent::until);
+    ASSIGN_OR_RETURN(const LoggedContents contents, files->Of(item));
+    const auto last = std::ranges::find(contents, place.second - 1, &LoggedContent::until);
     if (last == contents.end() || moved.contains({last->document.sha256, last->document.mtime_ns}))
       continue;
     // An agent that notes ctimes records a deletion only after all files that may be its copy.
@@ -453,13 +454,13 @@ Status FindLateDeletions(LogPast* log, uint64_t safe, uint64_t as_of,
 
 // The first record after `safe` in which a row of the package that names no file has lost most of
 // its bytes; 0: there is none.
-Result<uint64_t> FirstShrunkRow(LogPast* log, const std::string& package, uint64_t safe,
+Result<uint64_t> FirstShrunkRow(LogHistory* log, const std::string& package, uint64_t safe,
                                 uint64_t as_of) {
   constexpr uint64_t kDocumentBytesMin = 1'000;
   uint64_t first = 0;
-  PastVersion later;
-  const PastQuery rows{package, kRowPrefix, as_of, /*older=*/true};
-  RETURN_IF_ERROR(log->Versions(rows, [&](const PastVersion& one) {
+  LoggedVersion later;
+  const HistoryQuery rows{package, kRowPrefix, as_of, /*older=*/true};
+  RETURN_IF_ERROR(log->Versions(rows, [&](const LoggedVersion& one) {
     const bool shrunk = one.item == later.item && later.index > safe && !later.deleted &&
                         later.documents.empty() &&
                         one.bytes >= later.bytes + std::max(later.bytes, kDocumentBytesMin);
@@ -470,7 +471,7 @@ Result<uint64_t> FirstShrunkRow(LogPast* log, const std::string& package, uint64
   return first;
 }
 
-Status FindShrunkRows(LogPast* log, uint64_t safe, uint64_t as_of, const LateChanges& changes,
+Status FindShrunkRows(LogHistory* log, uint64_t safe, uint64_t as_of, const LateChanges& changes,
                       Shortfall* found) {
   std::set<std::string> going_back;
   for (const Spoiled& one : found->spoiled) going_back.insert(one.package);
@@ -484,18 +485,19 @@ Status FindShrunkRows(LogPast* log, uint64_t safe, uint64_t as_of, const LateCha
   return {};
 }
 
-Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies,
+Status FindInPackages(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies,
                       Shortfall* found) {
   // What happened after the recovery point was recorded after it. The report limits a wrong clock's
   // harm.
-  const int64_t moment_us = scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
+  const int64_t recovery_point_us =
+      scope.safe_until_us != 0 ? scope.safe_until_us : copies.until_us;
   uint64_t safe = copies.folders_reported_at != 0 ? copies.folders_reported_at : scope.as_of;
   if (copies.until_us != 0) {
-    ASSIGN_OR_RETURN(safe, log->IndexAt(moment_us, safe));
+    ASSIGN_OR_RETURN(safe, log->IndexAt(recovery_point_us, safe));
   }
   ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
   const uint64_t rows_to = cut.value_or(scope.as_of);
-  PastFiles files(log, scope.last);
+  FileHistory files(log, scope.last);
   std::set<std::string> named;
   // One package that cannot be read must not hide the others.
   Status failed;
@@ -506,7 +508,7 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
     if (failed.ok()) failed = judged;
   }
   LateChanges changes;
-  Status late = log->Records(safe, scope.as_of, [&changes](const PastVersion& record) {
+  Status late = log->Records(safe, scope.as_of, [&changes](const LoggedVersion& record) {
     changes.Take(record);
     return true;
   });
@@ -524,23 +526,23 @@ Status FindInPackages(LogPast* log, const ShortfallScope& scope, const PastCaptu
 
 }  // namespace
 
-Result<std::optional<uint64_t>> EndBeforeCut(LogPast* log, uint64_t as_of) {
+Result<std::optional<uint64_t>> EndBeforeCut(LogHistory* log, uint64_t as_of) {
   ASSIGN_OR_RETURN(const uint64_t end, TransactionEndUpTo(log, as_of));
   bool cut = false;
-  const auto look = [&](const PastVersion& one) {
+  const auto visit = [&](const LoggedVersion& one) {
     const bool of_row = one.source.starts_with(kDatabaseSources) &&
                         (IsRowItem(one.item) || one.item.starts_with(kAttachmentPrefix));
     cut = one.index > end && (of_row || one.item.starts_with(kTransactionPartPrefix));
     return !cut;
   };
-  if (end != 0) RETURN_IF_ERROR(log->Versions({kNoPackage, kTransactionPartPrefix, as_of}, look));
+  if (end != 0) RETURN_IF_ERROR(log->Versions({kNoPackage, kTransactionPartPrefix, as_of}, visit));
   // A person may have chosen a record inside the transaction's first batch.
   if (end != 0 && !cut && as_of != kNewestRecord)
-    RETURN_IF_ERROR(log->Records(as_of - 1, as_of, look));
+    RETURN_IF_ERROR(log->Records(as_of - 1, as_of, visit));
   return cut ? std::optional(end) : std::nullopt;
 }
 
-Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies) {
+Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies) {
   Shortfall found{.unfinished = copies.unfinished};
   // Nothing was promised yet, and nearly all files may be missing.
   if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;
@@ -549,9 +551,9 @@ Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCap
   return found;
 }
 
-Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& package,
+Result<std::optional<Spoiled>> FindSpoiledRows(LogHistory* log, const std::string& package,
                                                const ShortfallScope& scope) {
-  PastFiles files(log, scope.last);
+  FileHistory files(log, scope.last);
   Shortfall found;
   std::set<std::string> named;
   RETURN_IF_ERROR(

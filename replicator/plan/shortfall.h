@@ -22,8 +22,8 @@
 #include <string>
 #include <vector>
 
-#include "replicator/plan/log_past.h"
-#include "replicator/plan/past_captures.h"
+#include "replicator/plan/captures_as_of.h"
+#include "replicator/plan/log_history.h"
 
 namespace kembar {
 
@@ -59,13 +59,13 @@ struct LackedFiles {
   std::string package;
   std::vector<std::string> files = {};
 };
-struct ReleasedFile {
+struct ErasedFile {
   std::string package, path, order;
 };
 
 struct Shortfall {
   std::vector<std::string> unfinished = {};  // as in CapturesAsOf
-  std::vector<ReleasedFile> released = {};
+  std::vector<ErasedFile> erased = {};
   std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
   std::vector<LackedFiles> incomplete = {};  // no earlier version surely makes up for these
   Msg unknown = {};                          // why the last two are not known; empty: they are
@@ -73,7 +73,7 @@ struct Shortfall {
 
 // The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns
 // the end of the transaction before it.
-Result<std::optional<uint64_t>> EndBeforeCut(LogPast* log, uint64_t as_of);
+Result<std::optional<uint64_t>> EndBeforeCut(LogHistory* log, uint64_t as_of);
 
 struct ShortfallScope {
   uint64_t as_of = 0;                     // the state that is restored
@@ -83,18 +83,18 @@ struct ShortfallScope {
   bool later_is_suspect = false;          // no file is restored in a later version
 };
 // It never fails, because a damaged record must not prevent a takeover.
-Shortfall FindShortfall(LogPast* log, const ShortfallScope& scope, const PastCaptures& copies);
+Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies);
 
 // The kRows of one package, however long ago its rows have changed.
-Result<std::optional<Spoiled>> FindSpoiledRows(LogPast* log, const std::string& package,
+Result<std::optional<Spoiled>> FindSpoiledRows(LogHistory* log, const std::string& package,
                                                const ShortfallScope& scope);
 
 // `command_of` completes Spoiled::Command.
 template <class Json, class CommandOf>
 Json ShortfallJson(const Shortfall& found, const CommandOf& command_of) {
-  Json released = Json::array(), spoiled = Json::array(), incomplete = Json::array();
-  for (const ReleasedFile& one : found.released) {
-    released.push_back({{"package", one.package}, {"path", one.path}, {"order", one.order}});
+  Json erased = Json::array(), spoiled = Json::array(), incomplete = Json::array();
+  for (const ErasedFile& one : found.erased) {
+    erased.push_back({{"package", one.package}, {"path", one.path}, {"order", one.order}});
   }
   for (const Spoiled& one : found.spoiled) {
     spoiled.push_back({{"package", one.package},
@@ -107,7 +107,7 @@ Json ShortfallJson(const Shortfall& found, const CommandOf& command_of) {
     incomplete.push_back({{"package", one.package}, {"files", one.files}});
   }
   return {{"unfinished", found.unfinished},
-          {"released", released},
+          {"released", erased},
           {"spoiled", spoiled},
           {"incomplete", incomplete},
           {"unknown", found.unknown.empty() ? Json() : Json(found.unknown.English())}};

@@ -60,11 +60,11 @@ std::vector<uint64_t> IndicesOf(const Gathered& gathered) {
 }
 
 // Adds the agreed orders that erase one of the gathered puts, with their signatures.
-Status AddReleaseRecords(const Store& store, const std::string& log, uint64_t as_of,
+Status AddErasureRecords(const Store& store, const std::string& log, uint64_t as_of,
                          const std::vector<NoteKey>& keys, Gathered* gathered) {
-  ASSIGN_OR_RETURN(const ReleaseBook book, ReadReleaseBook(store, log, as_of, keys));
+  ASSIGN_OR_RETURN(const ErasureOrders orders, ReadErasureOrders(store, log, as_of, keys));
   const auto is_gathered = [gathered](uint64_t put) { return gathered->frames.contains(put); };
-  for (const auto& [id, entry] : book.entries()) {
+  for (const auto& [id, entry] : orders.entries()) {
     if ((!entry.Agreed() && !entry.Gone()) || std::ranges::none_of(entry.order.puts, is_gathered))
       continue;
     RETURN_IF_ERROR(
@@ -123,7 +123,7 @@ Result<ProofFile> MakeProof(const Store& store, const KeptCheckpoints& kept,
   const auto gather = [&](uint64_t as_of) -> Result<Gathered> {
     ASSIGN_OR_RETURN(Gathered found,
                      Gather(store, order.log, as_of, order.package, order.with_shared));
-    RETURN_IF_ERROR(AddReleaseRecords(store, order.log, as_of, kept.keys, &found));
+    RETURN_IF_ERROR(AddErasureRecords(store, order.log, as_of, kept.keys, &found));
     return found;
   };
   ASSIGN_OR_RETURN(Gathered gathered, gather(order.commit_index));

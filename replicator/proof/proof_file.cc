@@ -17,18 +17,18 @@ namespace {
 constexpr std::string_view kProofVersion = "v1";
 constexpr std::string_view kPlainInProofs = "/.";
 
-void AddTied(std::string_view word, const std::vector<Tied>& all, std::string* text) {
-  for (const Tied& tied : all) {
+void AddTied(std::string_view word, const std::vector<BytesWithPath>& all, std::string* text) {
+  for (const BytesWithPath& tied : all) {
     text->append(word).append(" ").append(ToBase64(tied.bytes));
     for (const Digest& hash : tied.path) text->append(" ").append(ToBase64(AsBytes(hash)));
     text->append("\n");
   }
 }
 
-bool ReadTied(std::string_view words, std::vector<Tied>* all) {
+bool ReadTied(std::string_view words, std::vector<BytesWithPath>* all) {
   std::optional<std::string> bytes = FromBase64(CutBefore(' ', &words));
   if (!bytes || bytes->empty()) return false;
-  Tied& tied = all->emplace_back();
+  BytesWithPath& tied = all->emplace_back();
   tied.bytes = *std::move(bytes);
   while (!words.empty()) {
     const std::optional<std::string> hash = FromBase64(CutBefore(' ', &words));

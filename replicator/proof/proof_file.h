@@ -21,10 +21,10 @@ inline constexpr size_t kProofBytesMax = size_t{512} << 20;
 inline constexpr std::string_view kProofStart = "kembar-proof/";
 
 // A note or a frame, with the hashes that tie it to the last checkpoint.
-struct Tied {
+struct BytesWithPath {
   std::string bytes;
   merkle::Path path;
-  bool operator==(const Tied&) const = default;
+  bool operator==(const BytesWithPath&) const = default;
 };
 
 struct ProofFile {
@@ -32,8 +32,8 @@ struct ProofFile {
   uint64_t made_s = 0;              // seconds since 1970 UTC
   uint64_t unsigned_records = 0;    // the package's records after the last checkpoint
   uint64_t unreadable_records = 0;  // records that the maker has lost, and whose items are unknown
-  std::vector<Tied> checkpoints;    // the smallest first
-  std::vector<Tied> records;        // the oldest first
+  std::vector<BytesWithPath> checkpoints;    // the smallest first
+  std::vector<BytesWithPath> records;        // the oldest first
   std::map<uint64_t, std::string> withheld;  // see Gathered
   bool operator==(const ProofFile&) const = default;
 };

@@ -18,8 +18,8 @@ void EndVersion(End end, uint64_t index, FileStory* story) {
   story->versions.back().end_index = index;
 }
 
-void TellPut(const RecordView& put, const Document& document, const Links& links,
-             FileStory* story) {
+void AddPutToStory(const RecordView& put, const Document& document, const Links& links,
+                   FileStory* story) {
   std::vector<FileVersion>& versions = story->versions;
   const bool same = !versions.empty() && versions.back().document.sha256 == document.sha256;
   story->replaced = story->replaced || (!versions.empty() && !same);
@@ -42,8 +42,8 @@ void TellPut(const RecordView& put, const Document& document, const Links& links
 }
 
 // `records` are those of this document.
-void TellVersions(const std::vector<const RecordView*>& records, const Links& links,
-                  FileStory* story) {
+void AddVersionsToStory(const std::vector<const RecordView*>& records, const Links& links,
+                        FileStory* story) {
   const RecordView* living = nullptr;
   for (size_t i = 0; i < records.size(); ++i) {
     const RecordView& record = *records[i];
@@ -54,7 +54,7 @@ void TellVersions(const std::vector<const RecordView*>& records, const Links& li
         ++story->withheld;
         EndVersion(End::kWithheld, record.index, story);
       } else if (document.ok()) {
-        TellPut(record, *document, links, story);
+        AddPutToStory(record, *document, links, story);
       } else {
         EndVersion(End::kReplaced, record.index, story);
       }
@@ -71,7 +71,7 @@ void TellVersions(const std::vector<const RecordView*>& records, const Links& li
   }
 }
 
-void TellState(const std::vector<Link>& links, const RecordView* last, FileStory* story) {
+void SetStateOfStory(const std::vector<Link>& links, const RecordView* last, FileStory* story) {
   using State = FileStory::State;
   uint64_t linked_to = 0;
   for (const Link& link : links) linked_to = std::max(linked_to, link.period.to);
@@ -91,7 +91,7 @@ void TellState(const std::vector<Link>& links, const RecordView* last, FileStory
 
 }  // namespace
 
-std::vector<FileStory> TellFiles(std::string_view package, std::span<const RecordView> entries) {
+std::vector<FileStory> FileStories(std::string_view package, std::span<const RecordView> entries) {
   const Links links = FindLinks(package, entries);
   std::map<std::string_view, std::vector<const RecordView*>> by_item;
   for (const RecordView& entry : entries) {
@@ -102,8 +102,8 @@ std::vector<FileStory> TellFiles(std::string_view package, std::span<const Recor
     const std::vector<const RecordView*>& records = by_item[item];
     FileStory& story = stories.emplace_back();
     story.item = item;
-    TellVersions(records, links, &story);
-    TellState(leading, records.empty() ? nullptr : records.back(), &story);
+    AddVersionsToStory(records, links, &story);
+    SetStateOfStory(leading, records.empty() ? nullptr : records.back(), &story);
   }
   return stories;
 }

@@ -52,6 +52,6 @@ struct FileStory {
 };
 
 // The documents by their items. `entries` are as for FindLinks.
-std::vector<FileStory> TellFiles(std::string_view package, std::span<const RecordView> entries);
+std::vector<FileStory> FileStories(std::string_view package, std::span<const RecordView> entries);
 
 }  // namespace kembar::proof

@@ -12,7 +12,7 @@ namespace kembar::proof {
 namespace {
 
 constexpr int64_t kProofTimeMaxS = 253'402'300'799;  // the end of the year 9999
-constexpr Words kKeysHint("ask each institution for its present keys");
+constexpr MsgPattern kKeysHint("ask each institution for its present keys");
 
 bool IsSameName(std::string_view a, std::string_view b) {
   const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c + 0; };
@@ -26,7 +26,7 @@ bool AreIndependent(const NoteKey& a, const NoteKey& b) {
   return !IsSameName(one, other);
 }
 
-Result<HeldCheckpoint> VerifyHeld(const Tied& tied, std::span<const NoteKey> keys) {
+Result<HeldCheckpoint> VerifyHeld(const BytesWithPath& tied, std::span<const NoteKey> keys) {
   ASSIGN_OR_RETURN(CheckpointNote parsed, ParseCheckpointNote(tied.bytes));
   Result<std::vector<GoodSignature>> good = VerifyNote(parsed.note, keys);
   if (good.status().code() != Code::kDenied) RETURN_IF_ERROR(good.status());
@@ -39,9 +39,9 @@ Result<HeldCheckpoint> VerifyHeld(const Tied& tied, std::span<const NoteKey> key
 }
 
 Status VerifyCheckpoints(std::span<const NoteKey> keys, Verified* out) {
-  const std::vector<Tied>& all = out->file->checkpoints;
+  const std::vector<BytesWithPath>& all = out->file->checkpoints;
   if (all.empty()) return {Code::kInvalid, Msg("it has no checkpoint")};
-  for (const Tied& tied : all) {
+  for (const BytesWithPath& tied : all) {
     ASSIGN_OR_RETURN(out->checkpoints.emplace_back(), VerifyHeld(tied, keys));
   }
   const Checkpoint& last = out->checkpoints.back().checkpoint;
@@ -65,7 +65,7 @@ Status VerifyRecords(Verified* out) {
   const ProofFile& file = *out->file;
   std::vector<RecordView>& entries = out->entries;
   bool own = false;
-  for (const Tied& tied : file.records) {
+  for (const BytesWithPath& tied : file.records) {
     ASSIGN_OR_RETURN(RecordView record, ViewRecord(tied.bytes));
     if (record.index == 0 || !merkle::IsIncluded(merkle::HashLeaf(tied.bytes), record.index - 1,
                                                  last.size, last.root, tied.path)) {
@@ -92,7 +92,7 @@ Status VerifyRecords(Verified* out) {
   return {};
 }
 
-bool IsSealedByTwo(const ReleaseEntry& entry, std::span<const NoteKey> keys) {
+bool IsSealedByTwo(const ErasureEntry& entry, std::span<const NoteKey> keys) {
   for (const NoteKey& a : keys) {
     for (const NoteKey& b : keys) {
       const bool sealed =
@@ -103,12 +103,12 @@ bool IsSealedByTwo(const ReleaseEntry& entry, std::span<const NoteKey> keys) {
   return false;
 }
 
-void FindReleases(std::span<const NoteKey> keys, Verified* out) {
-  ReleaseBook book(std::vector<NoteKey>(keys.begin(), keys.end()), out->origin.log_uuid);
-  for (const RecordView& record : out->entries) book.Take(record);
-  for (const auto& [id, entry] : book.entries()) {
+void FindErasures(std::span<const NoteKey> keys, Verified* out) {
+  ErasureOrders orders(std::vector<NoteKey>(keys.begin(), keys.end()), out->origin.log_uuid);
+  for (const RecordView& record : out->entries) orders.Take(record);
+  for (const auto& [id, entry] : orders.entries()) {
     if (!entry.Gone() && (!entry.Agreed() || entry.cancelled.index != 0)) continue;
-    out->releases.push_back({entry, entry.Agreed() && IsSealedByTwo(entry, keys)});
+    out->erasures.push_back({entry, entry.Agreed() && IsSealedByTwo(entry, keys)});
   }
 }
 
@@ -127,10 +127,10 @@ std::optional<int64_t> TimeOfTwo(std::span<const GoodSignature> signatures) {
   return earliest;
 }
 
-const Verified::Release* Verified::ReleaseOf(uint64_t put) const {
-  const auto rank = [](const Release& one) { return std::pair(one.proven, one.entry.Gone()); };
-  const Release* found = nullptr;
-  for (const Release& one : releases) {
+const Verified::Erasure* Verified::ErasureOf(uint64_t put) const {
+  const auto rank = [](const Erasure& one) { return std::pair(one.proven, one.entry.Gone()); };
+  const Erasure* found = nullptr;
+  for (const Erasure& one : erasures) {
     if (!std::ranges::binary_search(one.entry.order.puts, put)) continue;
     if (found == nullptr || rank(one) > rank(*found)) found = &one;
   }
@@ -167,7 +167,7 @@ Result<Verified> VerifyContent(ProofFile file, std::span<const NoteKey> keys) {
   verified.file = std::make_shared<const ProofFile>(std::move(file));
   RETURN_IF_ERROR(VerifyCheckpoints(keys, &verified));
   RETURN_IF_ERROR(VerifyRecords(&verified));
-  FindReleases(keys, &verified);
+  FindErasures(keys, &verified);
   return verified;
 }
 

@@ -17,8 +17,8 @@
 
 #include "replicator/base/status.h"
 #include "replicator/log/checkpoint.h"
+#include "replicator/log/erasure_orders.h"
 #include "replicator/log/record.h"
-#include "replicator/log/release_book.h"
 #include "replicator/proof/proof_file.h"
 
 namespace kembar::proof {
@@ -39,15 +39,15 @@ struct Verified {
   std::vector<HeldCheckpoint> checkpoints;  // at least one, the smallest first
   // The records, and entries for the withheld ones (links.h), by index. They point into `file`.
   std::vector<RecordView> entries;
-  struct Release {
-    ReleaseEntry entry;
+  struct Erasure {
+    ErasureEntry entry;
     bool proven = false;  // the keys show that all its sites have signed, and two institutions
   };
   // The orders among these records by which a site may have deleted contents.
-  std::vector<Release> releases;
+  std::vector<Erasure> erasures;
 
   // The order that erases the content of this put; null: there is none.
-  const Release* ReleaseOf(uint64_t put) const;
+  const Erasure* ErasureOf(uint64_t put) const;
 
   // Since when two institutions have held this record. `index` is that of an entry.
   int64_t HeldUs(uint64_t index) const;

@@ -3,9 +3,9 @@
 
 #include <algorithm>
 
+#include "replicator/schema/erasure_order.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
-#include "replicator/schema/release_order.h"
 #include "replicator/schema/writer.h"
 
 namespace kembar {
@@ -20,14 +20,14 @@ constexpr unsigned kByPeople = kByPerson | kByImportedPerson;
 constexpr unsigned kByRepeater = kByPeople | kByResubmission;
 constexpr unsigned kByAnybody = 2 * kByProgram - 1;
 
-constexpr Words kWhoDatabase("the capture of a database");
-constexpr Words kWhoDirectory("the capture of a directory");
-constexpr Words kWhoCapture("the capture that it names");
-constexpr Words kWhoAgent("the agent that it names");
-constexpr Words kWhoCaptureAgent("the agent of the capture that it names");
-constexpr Words kWhoPerson("a person");
-constexpr Words kWhoReporter("a person, a drill or an archive");
-constexpr Words kWhoBringsData("a capture, an import, a person or another program");
+constexpr MsgPattern kWhoDatabase("the capture of a database");
+constexpr MsgPattern kWhoDirectory("the capture of a directory");
+constexpr MsgPattern kWhoCapture("the capture that it names");
+constexpr MsgPattern kWhoAgent("the agent that it names");
+constexpr MsgPattern kWhoCaptureAgent("the agent of the capture that it names");
+constexpr MsgPattern kWhoPerson("a person");
+constexpr MsgPattern kWhoReporter("a person, a drill or an archive");
+constexpr MsgPattern kWhoBringsData("a capture, an import, a person or another program");
 
 // A capture puts only rows and documents into packages, so only their rules hold `anywhere`.
 // An index knows what counts. So a table that lets more count needs a new format of the index, too.
@@ -91,7 +91,7 @@ std::vector<ItemRule> RulesOfData() {
 
 std::vector<ItemRule> RulesOfWriters() {
   const auto row = [](std::string_view name, std::string_view word, unsigned authors,
-                      WriteNeeds needs, Words who) {
+                      WriteNeeds needs, MsgPattern who) {
     return ItemRule{name, {kWriterPrefix}, authors, needs, who, About::kBeforeWord, word};
   };
   ItemRule refusal =
@@ -109,24 +109,24 @@ std::vector<ItemRule> RulesOfWriters() {
 }
 
 // None of these may be repeated, because an order names records by their indices.
-std::vector<ItemRule> RulesOfReleases() {
+std::vector<ItemRule> RulesOfErasures() {
   return {{.name = "ordering a release",
-           .prefixes = {kReleasePrefix},
+           .prefixes = {kErasurePrefix},
            .authors = kByPerson,
            .needs = WriteNeeds::kOrder,
            .who = kWhoPerson,
            .expires = true},
           {.name = "signing or cancelling a release",
-           .prefixes = {kReleaseSignedPrefix, kReleaseCancelledPrefix},
+           .prefixes = {kErasureSignedPrefix, kErasureCancelledPrefix},
            .authors = kByPerson,
            .needs = WriteNeeds::kReport,
            .who = kWhoPerson,
            .expires = true},
           {.name = "the end of a release",
-           .prefixes = {kReleaseDonePrefix},
+           .prefixes = {kErasureDonePrefix},
            .authors = kByProgram,
            .needs = WriteNeeds::kAppend,
-           .who = Words("the primary"),
+           .who = MsgPattern("the primary"),
            .expires = true}};
 }
 
@@ -146,7 +146,7 @@ std::vector<ItemRule> RulesOfOrdersAndReports() {
        .prefixes = {kIncidentEndPrefix},
        .authors = kByAgent | kByPeople,
        .needs = WriteNeeds::kOrder,
-       .who = Words("a person, or the agent of the capture that it names"),
+       .who = MsgPattern("a person, or the agent of the capture that it names"),
        .about = About::kAfterNumber},
       {.name = "accepting deletions",
        .prefixes = {kIncidentAcceptPrefix},
@@ -308,7 +308,7 @@ std::span<const ItemRule> ItemRules() {
   // It is never destroyed, because other threads may read it while the program ends.
   static const std::vector<ItemRule>* const rules = [] {
     auto* const all = new std::vector<ItemRule>(RulesOfData());
-    for (const auto& more : {RulesOfWriters(), RulesOfReleases(), RulesOfOrdersAndReports()}) {
+    for (const auto& more : {RulesOfWriters(), RulesOfErasures(), RulesOfOrdersAndReports()}) {
       all->insert(all->end(), more.begin(), more.end());
     }
     return all;

@@ -60,7 +60,7 @@ struct ItemRule {
   std::vector<std::string_view> prefixes;  // of its items
   unsigned authors = 0;                    // from whom they count
   WriteNeeds needs = WriteNeeds::kCapture;
-  Words who = {};  // the authors, for the sentence "only … may append"
+  MsgPattern who = {};  // the authors, for the sentence "only … may append"
   About about = About::kNothing;
   std::string_view word = {};  // if set, the item must also end with it
   bool anywhere = false;       // false: in a package, an item of this name is other data

@@ -15,7 +15,7 @@ bool HasRowColumns(const TableShape& table, const std::vector<std::string>& colu
 }
 
 // `run` are successive records of the table under one name. `next` has ended them, if any has.
-void AddRun(SchemaHistory::Records run, const TableRecord* next, TableCourse* course) {
+void AddRun(SchemaHistory::Records run, const TableRecord* next, TableLineage* course) {
   if (run.empty() || (next != nullptr && !next->shape)) return;  // its rows were deleted with it
   const TableRecord& first = run.front();
   const uint64_t copied = course->copy != nullptr ? course->copy->index : 0;
@@ -25,8 +25,8 @@ void AddRun(SchemaHistory::Records run, const TableRecord* next, TableCourse* co
     return;
   }
   // A copy writes its rows ahead of its record, and leaves equal rows as they are.
-  course->stays.push_back({first.name, is_older ? 0 : first.index,
-                           next != nullptr ? next->index : SchemaHistory::kNow});
+  course->name_periods.push_back({first.name, is_older ? 0 : first.index,
+                                  next != nullptr ? next->index : SchemaHistory::kNow});
   for (const TableRecord& record : run) {
     if (record.index > copied) course->marks.push_back(&record);
   }
@@ -149,8 +149,8 @@ const TableRecord* SchemaHistory::LastCopyOf(const TableId& table) const {
   return last;
 }
 
-TableCourse SchemaHistory::CourseOf(const std::set<TableId>& tables) const {
-  TableCourse course;
+TableLineage SchemaHistory::LineageOf(const std::set<TableId>& tables) const {
+  TableLineage course;
   std::set<TableName> names;
   for (const TableId& table : tables) {
     names.merge(NamesOf(table));
@@ -169,7 +169,7 @@ TableCourse SchemaHistory::CourseOf(const std::set<TableId>& tables) const {
     AddRun(all.subspan(first), nullptr, &course);
   }
   std::ranges::sort(course.marks, {}, &TableRecord::index);
-  std::ranges::sort(course.stays, {}, &Stay::after);
+  std::ranges::sort(course.name_periods, {}, &NamePeriod::after);
   return course;
 }
 

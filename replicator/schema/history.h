@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 
 namespace kembar::capture {
 
@@ -42,17 +42,17 @@ struct TableRecord {
 };
 
 // The rows of a table under one of its names. Their indexes are above `after`, and up to `until`.
-struct Stay {
+struct NamePeriod {
   TableName name;
   uint64_t after = 0, until = UINT64_MAX;
-  bool operator==(const Stay&) const = default;
+  bool operator==(const NamePeriod&) const = default;
 };
 
 // A table since its last copy, under all its names.
-struct TableCourse {
+struct TableLineage {
   const TableRecord* copy = nullptr;           // null: it was never copied
   std::vector<const TableRecord*> marks = {};  // the oldest first
-  std::vector<Stay> stays = {};                // the oldest first
+  std::vector<NamePeriod> name_periods = {};   // the oldest first
   std::set<TableName> left_over = {};  // former names that still have its rows from before the copy
 };
 
@@ -85,7 +85,7 @@ class SchemaHistory {
   std::vector<const TableRecord*> RecordsOf(const TableId& table) const;  // the oldest first
   const TableRecord* LastCopyOf(const TableId& table) const;
   // Several identities are one table after a dump, or if it was recreated under its name.
-  TableCourse CourseOf(const std::set<TableId>& tables) const;
+  TableLineage LineageOf(const std::set<TableId>& tables) const;
   // Whether one table has had both names.
   bool ShareTable(const TableName& a, const TableName& b) const;
   // The newest other name that the table of LastCopy has got since.

@@ -22,7 +22,7 @@ constexpr std::string_view kIncidentKindNames[] = {"files-lost",        "rows-lo
                                                    "directory-hidden",  "rows-vanished",
                                                    "database-set-back", "database-made-anew"};
 constexpr char kEverySource[] = "all";
-constexpr size_t kBookEntriesMax = 1'000;
+constexpr size_t kRegistryEntriesMax = 1'000;
 constexpr size_t kIncidentBytesMax = size_t{16} << 10;
 constexpr int64_t kExpectedSecondsMax = int64_t{366} * 86'400;
 
@@ -160,8 +160,8 @@ std::string EncodeWatchNote(const WatchNote& note) {
       {{"percent", note.rules.percent}, {"min", note.rules.min}, {"since", note.since}});
 }
 
-void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_t index,
-                        int64_t time_us, std::string_view source) {
+void IncidentRegistry::Take(std::string_view item, std::string_view payload, uint64_t index,
+                            int64_t time_us, std::string_view source) {
   const std::string name(item.substr(item.find('/') + 1));
   payload = payload.substr(0, kIncidentBytesMax);
   const IncidentJson json = ParseJson<IncidentJson>(payload);
@@ -195,14 +195,14 @@ void IncidentBook::Take(std::string_view item, std::string_view payload, uint64_
   KeepFew();
 }
 
-void IncidentBook::SetBack(int64_t time_us) {
+void IncidentRegistry::SetBack(int64_t time_us) {
   for (auto& [source, span] : expected_) {
     if (span.from_us > time_us) span = {time_us, time_us + (span.until_us - span.from_us)};
   }
 }
 
-void IncidentBook::KeepFew() {
-  if (incidents_.size() > kBookEntriesMax) {
+void IncidentRegistry::KeepFew() {
+  if (incidents_.size() > kRegistryEntriesMax) {
     const auto rank = [this](const auto& entry) {  // ended ones go first, then the newest
       return std::pair(ends_.contains(entry.first), entry.second.index);
     };
@@ -210,11 +210,11 @@ void IncidentBook::KeepFew() {
     ends_.erase(dropped->first);
     incidents_.erase(dropped);
   }
-  if (expiries_.size() > kBookEntriesMax) {
+  if (expiries_.size() > kRegistryEntriesMax) {
     const auto age = [](const auto& entry) { return entry.second.index; };
     expiries_.erase(std::ranges::min_element(expiries_, {}, age));
   }
-  if (ends_.size() > 3 * kBookEntriesMax) {
+  if (ends_.size() > 3 * kRegistryEntriesMax) {
     // The ends may come before what they end. Those of old expiries are the first to go.
     const auto rank = [this](const auto& end) {
       return std::tuple(incidents_.contains(end.first),
@@ -222,13 +222,13 @@ void IncidentBook::KeepFew() {
     };
     ends_.erase(std::ranges::min_element(ends_, {}, rank));
   }
-  if (routines_.size() > kBookEntriesMax) routines_.erase(routines_.begin());
-  if (expected_.size() > kBookEntriesMax) expected_.erase(expected_.begin());
-  if (accepted_.size() > kBookEntriesMax) accepted_.erase(accepted_.begin());
-  if (watched_.size() > kBookEntriesMax) watched_.erase(watched_.begin());
+  if (routines_.size() > kRegistryEntriesMax) routines_.erase(routines_.begin());
+  if (expected_.size() > kRegistryEntriesMax) expected_.erase(expected_.begin());
+  if (accepted_.size() > kRegistryEntriesMax) accepted_.erase(accepted_.begin());
+  if (watched_.size() > kRegistryEntriesMax) watched_.erase(watched_.begin());
 }
 
-std::vector<Incident> IncidentBook::All(const std::string& source) const {
+std::vector<Incident> IncidentRegistry::All(const std::string& source) const {
   std::vector<Incident> all;
   for (const auto& [name, incident] : incidents_) {
     if (!source.empty() && incident.source != source) continue;
@@ -239,13 +239,13 @@ std::vector<Incident> IncidentBook::All(const std::string& source) const {
   return all;
 }
 
-std::vector<Incident> IncidentBook::Open(const std::string& source) const {
+std::vector<Incident> IncidentRegistry::Open(const std::string& source) const {
   std::vector<Incident> open = All(source);
   std::erase_if(open, [](const Incident& incident) { return incident.end.has_value(); });
   return open;
 }
 
-std::vector<Incident> IncidentBook::Expiries(const std::string& source) const {
+std::vector<Incident> IncidentRegistry::Expiries(const std::string& source) const {
   std::vector<Incident> all;
   for (const auto& [name, expiry] : expiries_) {
     if ((!source.empty() && expiry.source != source) || incidents_.contains(name)) continue;
@@ -257,14 +257,14 @@ std::vector<Incident> IncidentBook::Expiries(const std::string& source) const {
   return all;
 }
 
-std::vector<Incident> IncidentBook::AllAndExpiries(const std::string& source) const {
+std::vector<Incident> IncidentRegistry::AllAndExpiries(const std::string& source) const {
   std::vector<Incident> all = All(source);
   for (Incident& expiry : Expiries(source)) all.push_back(std::move(expiry));
   std::ranges::stable_sort(all, {}, &Incident::last_good_index);
   return all;
 }
 
-bool IncidentBook::Expects(const std::string& source, int64_t time_us) const {
+bool IncidentRegistry::Expects(const std::string& source, int64_t time_us) const {
   const auto covers = [&](const std::string& name) {
     const auto span = expected_.find(name);
     return span != expected_.end() && span->second.from_us <= time_us &&
@@ -273,7 +273,7 @@ bool IncidentBook::Expects(const std::string& source, int64_t time_us) const {
   return !expected_.empty() && (covers(source) || covers(kEverySource));
 }
 
-Acceptance IncidentBook::AcceptanceOf(const std::string& source) const {
+Acceptance IncidentRegistry::AcceptanceOf(const std::string& source) const {
   const auto found = accepted_.find(source);
   return found == accepted_.end() ? Acceptance() : found->second;
 }

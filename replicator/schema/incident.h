@@ -26,7 +26,7 @@ enum class IncidentKind : uint8_t {
   kHidden,
   kRowsVanished,
   kSetBack,
-  kMadeAnew
+  kRecreated
 };
 std::string_view IncidentKindName(IncidentKind kind);  // such as "rows-lost"
 // Whether the capture records nothing while such an incident is open.
@@ -111,7 +111,7 @@ struct WatchNote {
 std::string EncodeWatchNote(const WatchNote& note);
 
 // The newest versions of all items that begin with kIncidentItems. They may come in any order.
-class IncidentBook {
+class IncidentRegistry {
  public:
   // `source` is that of the record, which must count. It says who has ended an incident.
   void Take(std::string_view item, std::string_view payload, uint64_t index, int64_t time_us,

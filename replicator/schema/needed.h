@@ -28,7 +28,7 @@ enum class Flaw : uint8_t {
   kNotWhole,     // this node lacks a part of the content
   kSizeDiffers,  // the application states another size
   kHashDiffers,  // the application states another hash
-  kReleased,     // the sites have agreed to delete the content. Only seen as of a past time
+  kErased,       // the sites have agreed to delete the content. Only seen as of a past time
   kEmptied,      // the file had a content and is empty now, while its row states no size
 };
 // Whether a package with such a document is incomplete.
@@ -52,8 +52,8 @@ struct NeededDocument {
   std::string algorithm = {};  // of the hash that the application states; empty: it states none
   // Its row is newer than the recovery point of the files, so the flaw is no lack yet.
   bool arriving = false;
-  std::string name = {};     // what the application calls the file; empty: the mapping does not say
-  std::string release = {};  // set for kErased: the id of the order
+  std::string name = {};  // what the application calls the file; empty: the mapping does not say
+  std::string erasure_id = {};  // set for kErased: the id of the order
 
   bool lacks() const { return IsLack(flaw) && !arriving; }
 };

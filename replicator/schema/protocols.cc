@@ -23,7 +23,7 @@ constexpr Feature kFeatures[] = {
     {"packets", kPacketsProtocol},
     // A primary sends signed checkpoints, and its mirrors cosign them.
     {"checkpoints", 3},
-    kReleaseFeature,
+    kErasureFeature,
     kJointReportsFeature,
     kSampleDrillsFeature,
 };

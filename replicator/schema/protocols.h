@@ -49,7 +49,7 @@ struct Feature {
   uint32_t protocol;      // the first protocol that has it
 };
 // Nodes erase contents of documents. An older one would ask for them for ever.
-inline constexpr Feature kReleaseFeature{"release", 4};
+inline constexpr Feature kErasureFeature{"release", 4};
 // One record holds the reports of both captures. An older node would miss that of the database.
 inline constexpr Feature kJointReportsFeature{"joint-reports", 4};
 // A drill may restore a sample of the files. An older node would show it as a whole one.

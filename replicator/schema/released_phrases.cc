@@ -29,38 +29,42 @@ constexpr std::pair<std::string_view, Cause> kReleasedPhrases[] = {
 
 // Patterns that only older nodes and agents send. Listing them here keeps them in the
 // catalog, so that their text is still translated (replicator/text/catalog.h).
-[[maybe_unused]] constexpr Words kPatternsOfOlderPrograms[] = {
+[[maybe_unused]] constexpr MsgPattern kPatternsOfOlderPrograms[] = {
     // A node's errors.
-    Words("a colleague runs: kembarctl approve {}{}"),
-    Words("is the clock of this machine right?"),
+    MsgPattern("a colleague runs: kembarctl approve {}{}"),
+    MsgPattern("is the clock of this machine right?"),
     // An agent's errors: in its alarms, or in `--check --json`.
-    Words("incidents are not noticed: {}"),
-    Words("role {} cannot create its publication in {}"),
-    Words("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}"),
-    Words("to bring all safe files here: kembarctl takeover. Only if this directory has them all, "
-          "stop the other agent, and: touch {}/{}"),
-    Words("{}: the role is not in pg_roles"),
-    Words("{}: wal_level is {}, not logical"),
-    Words("{}: role {} may not replicate"),
-    Words("see kembarctl status; if its site is lost: kembarctl takeover"),
-    Words("add a line for this user and database to pg_hba.conf"),
-    Words("if the database has its data, and only this role is missing: sudo -u postgres "
-          "createuser --replication {}"),
-    Words("somebody has changed the table kembar.canary: drop it, and restart the agent"),
+    MsgPattern("incidents are not noticed: {}"),
+    MsgPattern("role {} cannot create its publication in {}"),
+    MsgPattern("{}; {} {deletion is|deletions are} held; to confirm {it|them}: {}"),
+    MsgPattern(
+        "to bring all safe files here: kembarctl takeover. Only if this directory has them all, "
+        "stop the other agent, and: touch {}/{}"),
+    MsgPattern("{}: the role is not in pg_roles"),
+    MsgPattern("{}: wal_level is {}, not logical"),
+    MsgPattern("{}: role {} may not replicate"),
+    MsgPattern("see kembarctl status; if its site is lost: kembarctl takeover"),
+    MsgPattern("add a line for this user and database to pg_hba.conf"),
+    MsgPattern("if the database has its data, and only this role is missing: sudo -u postgres "
+               "createuser --replication {}"),
+    MsgPattern("somebody has changed the table kembar.canary: drop it, and restart the agent"),
     // The advice for an agent's critical alarms, on its /healthz.
-    Words("on a copy of the server, type there: kembarctl source leave. To bring SPSE there with "
-          "all safe data: kembarctl takeover"),
-    Words("finish the takeover; to give it up instead: kembarctl source resume"),
-    Words("find the fault on SPSE's server"),
-    Words("open each file. If it is right: touch FILE. If not, restore it, with any options behind "
-          "its name: kembarctl restore documents --to DIR --overwrite --path FILE"),
-    Words("to go on without waiting, in psql: ALTER SYSTEM SET synchronous_standby_names TO ''; "
-          "SELECT pg_reload_conf()"),
-    Words(
+    MsgPattern(
+        "on a copy of the server, type there: kembarctl source leave. To bring SPSE there with "
+        "all safe data: kembarctl takeover"),
+    MsgPattern("finish the takeover; to give it up instead: kembarctl source resume"),
+    MsgPattern("find the fault on SPSE's server"),
+    MsgPattern(
+        "open each file. If it is right: touch FILE. If not, restore it, with any options behind "
+        "its name: kembarctl restore documents --to DIR --overwrite --path FILE"),
+    MsgPattern(
+        "to go on without waiting, in psql: ALTER SYSTEM SET synchronous_standby_names TO ''; "
+        "SELECT pg_reload_conf()"),
+    MsgPattern(
         "see the agent's journal; the next audit shows whether they are repaired. This tells more"),
-    Words(
+    MsgPattern(
         "if they are right, type in the warm standby's directory: touch .kembar-confirm-deletions"),
-    Words("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
+    MsgPattern("stop SPSE, start an empty PostgreSQL at the same port, and fill it from the log"),
 };
 
 }  // namespace

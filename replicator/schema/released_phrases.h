@@ -17,15 +17,16 @@ namespace kembar {
 
 // Why a node refuses data.
 inline constexpr char kDiskNearlyFull[] = "disk nearly full";
-inline constexpr Words kOverQuota = Words("over its quota of {}");
-inline constexpr Words kReservedForOthers =
-    Words("what is free on the disk is reserved for other logs");
-inline constexpr Words kNoSpaceForChunks =
-    Words("the disk is nearly full, less than {} bytes are free");
+inline constexpr MsgPattern kOverQuota = MsgPattern("over its quota of {}");
+inline constexpr MsgPattern kReservedForOthers =
+    MsgPattern("what is free on the disk is reserved for other logs");
+inline constexpr MsgPattern kNoSpaceForChunks =
+    MsgPattern("the disk is nearly full, less than {} bytes are free");
 // The values name two programs and their versions.
-inline constexpr Words kNoCommonProtocol = Words("the versions cannot work together: {}, and {}");
+inline constexpr MsgPattern kNoCommonProtocol =
+    MsgPattern("the versions cannot work together: {}, and {}");
 // On the agent's /healthz.
-inline constexpr Words kInitialSyncRuns = Words("the initial sync is not finished");
+inline constexpr MsgPattern kInitialSyncRuns = MsgPattern("the initial sync is not finished");
 
 // kNone: the text has no known phrase.
 Cause CauseInReleasedText(std::string_view text);

@@ -57,7 +57,7 @@ bool IsSamePlace(const WriterInstance& a, const WriterInstance& b) {
 // Another server may have the host name of the new one. Then only the mark tells them apart.
 // A disk that is not mounted hides the mark too. Its agent must still tell of the missing files,
 // unless it may be the old server's.
-bool IsMeant(const WriterOrder& move, const Applicant& applicant, bool in_old_place) {
+bool IsMeant(const WriterOrder& move, const WriterApplicant& applicant, bool in_old_place) {
   if (!move.host.empty() && move.host != applicant.instance.host) return false;
   return move.mark.empty() || move.mark == applicant.mark || (applicant.bare && !in_old_place);
 }
@@ -79,7 +79,7 @@ std::string SourceOfWriterItem(std::string_view item, WriterItem what) {
   return std::string(item == WriterItemName(source, what) ? source : "");
 }
 
-std::string EncodeClaim(const Claim& claim) {
+std::string EncodeWriterClaim(const WriterClaim& claim) {
   WriterJson json = {{"id", claim.id}, {"seat", WriterInstanceJson(claim.instance)}};
   if (!claim.former.machine.empty()) json["former"] = WriterInstanceJson(claim.former);
   if (claim.astray) json["astray"] = true;
@@ -87,7 +87,7 @@ std::string EncodeClaim(const Claim& claim) {
   return DumpWriterJson(json);
 }
 
-Claim DecodeWriterClaim(std::string_view payload) {
+WriterClaim DecodeWriterClaim(std::string_view payload) {
   const WriterJson json = ParseJson<WriterJson>(payload);
   return {WriterText(json, "id"), WriterInstanceIn(json, "seat"), WriterInstanceIn(json, "former"),
           json.contains("astray"), static_cast<int64_t>(WriterNumber(json, "plain_move_us"))};
@@ -95,7 +95,7 @@ Claim DecodeWriterClaim(std::string_view payload) {
 
 std::string EncodeWriterOrder(const WriterOrder& order) {
   WriterJson json = {{"of", order.of}, {"host", order.host}};
-  if (order.first_copy_lost) json["first_copy_lost"] = true;
+  if (order.initial_sync_lost) json["first_copy_lost"] = true;
   if (!order.mark.empty()) json["mark"] = order.mark;
   return DumpWriterJson(json);
 }
@@ -159,35 +159,38 @@ bool ReadSameObject(const WriterInstance& a, const WriterInstance& b) {
   return !a.system.empty() && a.system == b.system && a.object == b.object;
 }
 
-Ruling JudgeApplicant(const WriterItems& items, const Applicant& applicant, int64_t now_us) {
+WriterDecision JudgeApplicant(const WriterItems& items, const WriterApplicant& applicant,
+                              int64_t now_us) {
   const WriterInstance& instance = applicant.instance;
   // A process that has given way never comes back. Otherwise an old agent that nobody has stopped
   // would take the source at the next move, before the new one can.
-  if (items.claim && applicant.held && *applicant.held != items.id()) return Ruling::kReplaced;
+  if (items.claim && applicant.held && *applicant.held != items.id())
+    return WriterDecision::kReplaced;
   const bool same_place = !items.claim || IsSamePlace(items.claim->instance, instance);
   const bool allowed = applicant.confirmed ||
                        (items.IsMoving(now_us) && IsMeant(*items.move, applicant, same_place));
   if (items.IsStopped()) {
-    if (applicant.held) return Ruling::kStopped;
-    if (allowed) return Ruling::kTake;
-    return same_place ? Ruling::kStopped : Ruling::kRefuse;
+    if (applicant.held) return WriterDecision::kStopped;
+    if (allowed) return WriterDecision::kTake;
+    return same_place ? WriterDecision::kStopped : WriterDecision::kRefuse;
   }
   // The writer does not use up a move, unless it needs one.
-  const Ruling as_writer =
-      allowed && applicant.trace != Trace::kContinues ? Ruling::kTake : Ruling::kGoOn;
-  if (!items.claim) return allowed ? Ruling::kTake : Ruling::kGoOn;
-  const Claim& claim = *items.claim;
+  const WriterDecision as_writer = allowed && applicant.trace != SourceTrace::kContinues
+                                       ? WriterDecision::kTake
+                                       : WriterDecision::kGoOn;
+  if (!items.claim) return allowed ? WriterDecision::kTake : WriterDecision::kGoOn;
+  const WriterClaim& claim = *items.claim;
   if (claim.instance.run == instance.run || ReadSameObject(claim.instance, instance))
     return as_writer;
-  const Ruling as_other = allowed ? Ruling::kTake : Ruling::kRefuse;
+  const WriterDecision as_other = allowed ? WriterDecision::kTake : WriterDecision::kRefuse;
   if (!same_place) {
-    if (allowed) return Ruling::kTake;
-    if (IsSamePlace(claim.former, instance)) return Ruling::kReplaced;
-    if (applicant.trace != Trace::kContinues) return Ruling::kRefuse;
+    if (allowed) return WriterDecision::kTake;
+    if (IsSamePlace(claim.former, instance)) return WriterDecision::kReplaced;
+    if (applicant.trace != SourceTrace::kContinues) return WriterDecision::kRefuse;
   }
-  if (applicant.trace == Trace::kOlder && !claim.astray) return as_other;
-  if (as_writer == Ruling::kTake || applicant.claimant == Liveness::kGone) return as_writer;
-  return applicant.claimant == Liveness::kAlive ? as_other : Ruling::kAsk;
+  if (applicant.trace == SourceTrace::kOlder && !claim.astray) return as_other;
+  if (as_writer == WriterDecision::kTake || applicant.claimant == Liveness::kGone) return as_writer;
+  return applicant.claimant == Liveness::kAlive ? as_other : WriterDecision::kAsk;
 }
 
 }  // namespace kembar

@@ -48,7 +48,7 @@ struct WriterInstance {
   int64_t pid = 0;
 };
 
-struct Claim {
+struct WriterClaim {
   std::string id;  // stays while the writer is the same one, and changes when the source moves
   WriterInstance instance = {};
   WriterInstance former = {};  // the writer before the last move
@@ -64,7 +64,7 @@ struct WriterOrder {
   std::string host = {};  // only for a move: the only machine that may take the source; empty: any
   int64_t time_us = 0;    // when it was appended; it is not in the payload
   // Only for a move: the new place lacks the files that the initial sync had not sent.
-  bool first_copy_lost = false;
+  bool initial_sync_lost = false;
   // Its TakeoverNote says that it is no takeover. An order of an older release may be one.
   bool plain = false;
   // Only for the move of a takeover: the text with which it has marked its result.
@@ -82,14 +82,14 @@ struct WriterReply {
 };
 
 // The decoders never fail: what cannot be read is empty, and matches no agent.
-std::string EncodeClaim(const Claim& claim);
-Claim DecodeWriterClaim(std::string_view payload);
+std::string EncodeWriterClaim(const WriterClaim& claim);
+WriterClaim DecodeWriterClaim(std::string_view payload);
 std::string EncodeWriterOrder(const WriterOrder& order);
 std::string EncodeWriterReply(const WriterReply& reply);
 
 // What the log says about the writer of one source.
 struct WriterItems {
-  std::optional<Claim> claim;
+  std::optional<WriterClaim> claim;
   std::optional<WriterOrder> move;
   std::optional<WriterOrder> stop;
   WriterReply reply;
@@ -105,7 +105,7 @@ struct WriterItems {
 };
 
 // How the directory or database compares with the end of the log.
-enum class Trace : uint8_t {
+enum class SourceTrace : uint8_t {
   kContinues,
   kOlder,  // it is an old copy
   kNone,   // nothing shows that the log came from it
@@ -113,9 +113,9 @@ enum class Trace : uint8_t {
 // Whether the process that has made the claim still runs.
 enum class Liveness : uint8_t { kUnknown, kAlive, kGone };
 
-struct Applicant {
+struct WriterApplicant {
   WriterInstance instance;
-  Trace trace = Trace::kNone;
+  SourceTrace trace = SourceTrace::kNone;
   bool confirmed = false;  // a person at this agent has said that it is the right one
   // The id of the claim under which this process has recorded, or was told to stop.
   std::optional<std::string> held = {};
@@ -124,7 +124,7 @@ struct Applicant {
   bool bare = false;      // a folder that has none of the files of the log
 };
 
-enum class Ruling : uint8_t {
+enum class WriterDecision : uint8_t {
   kGoOn,      // it is the writer
   kTake,      // it becomes the writer, because a person has allowed that
   kAsk,       // it is the writer, unless the claimant is alive
@@ -132,7 +132,8 @@ enum class Ruling : uint8_t {
   kReplaced,  // it was the writer
   kStopped,   // it is the writer, and was told to stop
 };
-Ruling JudgeApplicant(const WriterItems& items, const Applicant& applicant, int64_t now_us);
+WriterDecision JudgeApplicant(const WriterItems& items, const WriterApplicant& applicant,
+                              int64_t now_us);
 
 // Whether both certainly read the same directory or database.
 bool ReadSameObject(const WriterInstance& a, const WriterInstance& b);

@@ -10,7 +10,7 @@ namespace {
 
 // A pattern with fewer letters of its own, such as "{} of {}", also fits sentences that are not
 // ours.
-constexpr size_t kTellingBytes = 16;
+constexpr size_t kDistinctiveBytes = 16;
 constexpr int kFinishedDepthMax = 8;
 
 // The pattern with the first or the second text of each "{one|many}".
@@ -68,7 +68,7 @@ Msg Recognised(std::string_view english, int depth) {
     if (!values) return;
     size_t own = english.size();
     for (const std::string& value : *values) own -= value.size();
-    if (own <= most || (own < kTellingBytes && std::ranges::any_of(*values, HasBlank))) return;
+    if (own <= most || (own < kDistinctiveBytes && std::ranges::any_of(*values, HasBlank))) return;
     most = own;
     best = CurrentPattern(pattern);
     best_values = *std::move(values);

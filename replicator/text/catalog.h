@@ -29,8 +29,8 @@ std::span<const CatalogRow> CatalogRows();
 
 // The pattern in this language, with its places.
 std::string_view PatternIn(Language language, std::string_view english);
-inline std::string_view PatternIn(Language language, Words words) {
-  return PatternIn(language, words.english);
+inline std::string_view PatternIn(Language language, MsgPattern msg_pattern) {
+  return PatternIn(language, msg_pattern.english);
 }
 
 // `escape` gets each text that is not one of our patterns, such as a name. Null: it stays as it is.

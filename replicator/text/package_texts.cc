@@ -49,9 +49,9 @@ Msg FlawMsg(const NeededDocument& document) {
     case Flaw::kHashDiffers:
       return Msg("The hash of the file {} differs from the one that SPSE states ({}).",
                  {path, document.algorithm});
-    case Flaw::kReleased:
+    case Flaw::kErased:
       return Msg("The content of the file {} was erased by the order {}.",
-                 {path, document.release});
+                 {path, document.erasure_id});
     case Flaw::kEmptied:
       return Msg("The file {} is empty now, although it had a content and its row is still there.",
                  {path});
@@ -59,9 +59,9 @@ Msg FlawMsg(const NeededDocument& document) {
   return {};
 }
 
-Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy,
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_initial_sync,
               size_t unassigned_documents) {
-  if (awaits_first_copy) {
+  if (awaits_initial_sync) {
     return Msg(
         "The initial sync is not finished, or a takeover has ended it. So this package may have "
         "more files than are stored.");

@@ -22,7 +22,7 @@ Msg FlawMsg(const NeededDocument& document);
 
 // What the state of a package cannot promise; empty: nothing. For an unproven package this is the
 // reason, which follows "Unproven: ", such as "rows complete, files not assigned. …"
-Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_first_copy,
+Msg CaveatMsg(Assignment assignment, uint64_t unchecked_documents, bool awaits_initial_sync,
               size_t unassigned_documents = 0);
 
 }  // namespace kembar

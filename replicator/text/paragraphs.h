@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // paragraphs.h — puts the parts of a long answer together. Lines are broken only when they are
-// printed (node/service/fold_text.h).
+// printed (node/service/wrap_text.h).
 //
 // Pure.
 #pragma once

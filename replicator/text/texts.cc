@@ -80,13 +80,14 @@ Msg DurationMsg(int64_t ms) {
 }
 
 Msg MonthMsg(int month) {
-  static constexpr std::array kMonths = {Words("Jan"), Words("Feb"), Words("Mar"), Words("Apr"),
-                                         Words("May"), Words("Jun"), Words("Jul"), Words("Aug"),
-                                         Words("Sep"), Words("Oct"), Words("Nov"), Words("Dec")};
+  static constexpr std::array kMonths = {MsgPattern("Jan"), MsgPattern("Feb"), MsgPattern("Mar"),
+                                         MsgPattern("Apr"), MsgPattern("May"), MsgPattern("Jun"),
+                                         MsgPattern("Jul"), MsgPattern("Aug"), MsgPattern("Sep"),
+                                         MsgPattern("Oct"), MsgPattern("Nov"), MsgPattern("Dec")};
   return kMonths.at(static_cast<size_t>(month - 1));
 }
 
-Msg MomentMsg(int64_t time_us, int64_t now_us) {
+Msg TimestampMsg(int64_t time_us, int64_t now_us) {
   Msg clock(Msg::Kind::kClock, FormatTime(time_us, "%H:%M:%S %Z"));
   if (FormatTime(time_us, "%F") == FormatTime(now_us, "%F")) return clock;
   return std::to_string(std::stoi(FormatTime(time_us, "%d"))) + " " +

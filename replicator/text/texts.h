@@ -28,7 +28,7 @@ Msg DurationMsg(int64_t ms);
 // Three letters for the months 1 to 12.
 Msg MonthMsg(int month);
 // "13:56:04 WIB" or "13.56.04 WIB"; if that is not the day of `now_us`, "17 Dec 2026 13:56:04 WIB".
-Msg MomentMsg(int64_t time_us, int64_t now_us);
+Msg TimestampMsg(int64_t time_us, int64_t now_us);
 
 // "tebo" as "Tebo": a site in a sentence.
 std::string SiteName(std::string_view node);
@@ -45,8 +45,8 @@ inline std::string BytesText(uint64_t bytes, Language language) {
 inline std::string DurationText(int64_t ms, Language language) {
   return TextIn(language, DurationMsg(ms));
 }
-inline std::string MomentText(int64_t time_us, int64_t now_us, Language language) {
-  return TextIn(language, MomentMsg(time_us, now_us));
+inline std::string TimestampText(int64_t time_us, int64_t now_us, Language language) {
+  return TextIn(language, TimestampMsg(time_us, now_us));
 }
 
 }  // namespace kembar

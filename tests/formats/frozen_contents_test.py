@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
-# Subjects: node/release
+# Subjects: node/erasure
 """Two sites of an earlier version have released one content, and wait to release another. With today's programs the
 first stays gone, and the second stays until its wait is over. Their archive, export and proof know both orders.
 

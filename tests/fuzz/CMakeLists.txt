@@ -61,7 +61,7 @@ kembar_fuzz_library(archive_fuzz kembar_archive)
 kembar_fuzz_library(capture_fuzz kembar_mapping)
 kembar_fuzz_library(s3_answers_fuzz kembar_objects)
 # The library that has these files is compiled without the options of the fuzzer.
-foreach(name arrivals disturbance moments newest_report refused_writers sources space tenders)
+foreach(name arrivals newest_report outage recovery_points refused_writers sources space tenders)
   target_sources(folds_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/node/view/${name}.cc)
 endforeach()
 target_link_libraries(folds_fuzz PRIVATE kembar_service kembar_memory_store)

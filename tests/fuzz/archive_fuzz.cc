@@ -15,12 +15,12 @@ namespace kembar::archive {
 namespace {
 
 void ReadAsArchive(std::string_view bytes) {
-  if (const Result<Key> typed = Key::FromPaper(bytes); typed.ok()) {
-    CHECK(Key::FromPaper(typed->Paper())->Paper() == typed->Paper());
+  if (const Result<ArchiveKey> typed = ArchiveKey::FromPaper(bytes); typed.ok()) {
+    CHECK(ArchiveKey::FromPaper(typed->Paper())->Paper() == typed->Paper());
   }
   CHECK(ArchiveAlarms(DecodeArchiveReport(bytes), 1'800'000'000'000'000).size() <= 1);
 
-  const Key key(std::string(Key::kBytes, 'k'));
+  const ArchiveKey key(std::string(ArchiveKey::kBytes, 'k'));
   const std::string salt(kSaltBytes, 's');
   const StepName step = NameStep(key, LogFolder(key, "tebo"), nullptr, bytes);
   CHECK(!ParseHeadObject(key, bytes));
@@ -28,7 +28,7 @@ void ReadAsArchive(std::string_view bytes) {
 
   // A pack with one block of these bytes, which may be records.
   if (!bytes.empty()) {
-    Head one;
+    StepHead one;
     one.blocks = {{BlockKind::kRecords, bytes.size(), Sha256({bytes})}};
     std::vector<std::string> contents(1);
     CHECK(!OpenPack(key, step, one.blocks, bytes, &contents));
@@ -38,7 +38,7 @@ void ReadAsArchive(std::string_view bytes) {
     CHECK(!FramesOf(one, contents).ok());
   }
 
-  const Result<Head> head = DecodeHead(bytes);
+  const Result<StepHead> head = DecodeHead(bytes);
   if (!head.ok()) {
     CHECK(head.status().code() == Code::kCorrupt);
     return;

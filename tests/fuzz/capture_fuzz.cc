@@ -12,7 +12,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/health/drill.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/limits.h"
 #include "replicator/schema/row.h"
@@ -132,18 +132,18 @@ void TryTrouble(std::string_view bytes) {
 }
 
 void TryMapping(std::string_view bytes) {
-  const Result<Mapping> mapping = Mapping::Parse(bytes, "fuzz");
+  const Result<mapping::Mapping> mapping = mapping::Mapping::Parse(bytes, "fuzz");
   if (!mapping.ok()) {
     CHECK(mapping.status().code() == Code::kInvalid);
     CHECK(mapping.status().message().starts_with("fuzz:"));
     return;
   }
   std::vector<TableName> tables = {{"public", "none"}};
-  for (const PackageTable& package : mapping->packages()) tables.push_back(package.table);
-  PackageIndex index(&*mapping);
+  for (const mapping::PackageTable& package : mapping->packages()) tables.push_back(package.table);
+  mapping::PackageIndex index(&*mapping);
   for (const TableName& table : tables) {
-    const Placement placement = index.Place({.name = table, .root = table, .key = {"id"}},
-                                            RowPrefix(table) + "1", Row{{"id"}, {"1"}});
+    const mapping::Placement placement = index.Place({.name = table, .root = table, .key = {"id"}},
+                                                     RowPrefix(table) + "1", Row{{"id"}, {"1"}});
     CHECK((placement.package == kNoPackage) == (table == tables.front()));
   }
 }

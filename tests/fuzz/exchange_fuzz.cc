@@ -25,7 +25,7 @@ Event Choose(FuzzedDataProvider* bytes, uint64_t* ensures) {
     case 3: return Fetch{log, {digest}, {"tebo", "padang"}};
     case 4: return Ensure{++*ensures, log, {digest}, {"tebo", "padang"}, below(3)};
     case 5: return GiveUp{number()};
-    case 6: return Looked{peer, log, {}, {digest}};
+    case 6: return LookupDone{peer, log, {}, {digest}};
     case 7: return Loaded{peer, {log, digest}, std::make_shared<std::string>(content)};
     case 8:
       return Saved{{log, digest},

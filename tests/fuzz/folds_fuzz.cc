@@ -8,6 +8,6 @@
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using kembar::FoldTrial;
   const FoldTrial trial(FoldTrial::RecordsOf({reinterpret_cast<const char*>(data), size}));
-  CHECK(!trial.said.empty());
+  CHECK(!trial.output.empty());
   return 0;
 }

@@ -23,8 +23,8 @@
 
 namespace {
 
-using kembar::import::Format;
 using kembar::import::ImportFile;
+using kembar::import::ImportFormat;
 using kembar::import::RowDraft;
 
 void CheckPieces(const ImportFile& file, std::string_view bytes) {
@@ -37,8 +37,8 @@ void CheckPieces(const ImportFile& file, std::string_view bytes) {
   }
 }
 
-void CheckReadsTheSame(Format format, const ImportFile& file) {
-  const bool ocds = format == Format::kOcds;
+void CheckReadsTheSame(ImportFormat format, const ImportFile& file) {
+  const bool ocds = format == ImportFormat::kOcds;
   std::string bytes = ocds ? "{\"records\":[" : "[";
   for (const RowDraft& draft : file.drafts) {
     if (&draft != &file.drafts.front()) bytes += ",";
@@ -96,7 +96,7 @@ void CheckManual(const ImportFile& file) {
   for (const RowDraft& draft : file.drafts) CheckManualDraft(draft);
   for (const char separator : {',', ';'}) {
     const auto again =
-        kembar::import::ParseImport(Format::kManual, "again", WriteManual(file, separator));
+        kembar::import::ParseImport(ImportFormat::kManual, "again", WriteManual(file, separator));
     CHECK(again.ok());
     for (const RowDraft& draft : again->drafts) {
       const RowDraft& before = file.drafts.at(draft.row - 2);
@@ -119,7 +119,7 @@ void CheckValues(std::string_view bytes) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (size == 0) return 0;
   std::string_view bytes(reinterpret_cast<const char*>(data) + 1, size - 1);
-  auto format = static_cast<Format>(data[0] % 4);
+  auto format = static_cast<ImportFormat>(data[0] % 4);
   CheckValues(bytes);
   auto file = kembar::import::ParseImport(format, "fuzz", bytes);
   if (!file.ok()) {
@@ -131,8 +131,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     CHECK(!draft.package.empty() && !draft.item.empty());
     CHECK(draft.value.empty() || kembar::IsDecimal(draft.value));
   }
-  CHECK(kembar::import::SumUp(file->rejected, 1).size() <= file->rejected.size());
-  if (format == Format::kManual) {
+  CHECK(kembar::import::SummarizeReasons(file->rejected, 1).size() <= file->rejected.size());
+  if (format == ImportFormat::kManual) {
     CheckManual(*file);
     kembar::import::ChoosePackages({"tender/1", "rup/1"}, {&*file, 1});
   } else if (kembar::import::IsJson(bytes) && bytes.find('\0') == bytes.npos) {

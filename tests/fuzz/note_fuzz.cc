@@ -8,7 +8,7 @@
 #include "replicator/base/check.h"
 #include "replicator/checkpoints/kept_notes.h"
 #include "replicator/checkpoints/state.h"
-#include "replicator/release/rules.h"
+#include "replicator/erasure/rules.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace kembar;
@@ -20,14 +20,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (const auto state = DecodeSigningState(text); state.ok()) {
     CHECK(*DecodeSigningState(EncodeSigningState(*state)) == *state);
   }
-  if (const auto order = DecodeReleaseOrder(text); order.ok())
-    CHECK(EncodeReleaseOrder(*order) == text);
-  if (const auto name = ParseReleaseItem(text)) CHECK(ReleaseItem(*name) == text);
-  if (const auto seal = DecodeReleaseSeal(text); seal.ok()) {
-    CHECK(*DecodeReleaseSeal(EncodeReleaseSeal(*seal)) == *seal);
+  if (const auto order = DecodeErasureOrder(text); order.ok())
+    CHECK(EncodeErasureOrder(*order) == text);
+  if (const auto name = ParseErasureItem(text)) CHECK(ErasureItem(*name) == text);
+  if (const auto seal = DecodeErasureSeal(text); seal.ok()) {
+    CHECK(*DecodeErasureSeal(EncodeErasureSeal(*seal)) == *seal);
   }
-  if (const auto own = DecodeOwnRelease(text); own.ok()) {
-    CHECK(*DecodeOwnRelease(EncodeOwnRelease(*own)) == *own);
+  if (const auto own = DecodeLocalErasure(text); own.ok()) {
+    CHECK(*DecodeLocalErasure(EncodeLocalErasure(*own)) == *own);
   }
   (void)ParseNoteKeys(text);
   Result<KeptCheckpoints> kept = ParseKeptCheckpoints(text);

@@ -27,7 +27,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CHECK(!proof::VerifyContent(*file, {}).ok());
 
   std::vector<RecordView> entries;
-  for (const proof::Tied& tied : file->records) {
+  for (const proof::BytesWithPath& tied : file->records) {
     Result<RecordView> record = ViewRecord(tied.bytes);
     if (!record.ok() || !IsItem(record->kind)) continue;
     CHECK(!merkle::IsIncluded(merkle::HashLeaf(tied.bytes), record->index, file->made_s, Digest(),
@@ -41,7 +41,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   std::ranges::sort(entries, {}, &RecordView::index);
   if (std::ranges::adjacent_find(entries, {}, &RecordView::index) != entries.end()) return 0;
-  for (const proof::FileStory& story : proof::TellFiles(file->package, entries)) {
+  for (const proof::FileStory& story : proof::FileStories(file->package, entries)) {
     for (const proof::FileVersion& version : story.versions) {
       CHECK(version.belongs_from == 0 || version.belongs_from >= version.index);
       CHECK(version.end != proof::FileVersion::End::kNone || &version == &story.versions.back());

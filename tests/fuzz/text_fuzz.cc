@@ -10,7 +10,7 @@
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
 #include "tools/kembarctl/terminal/format.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar {
 namespace {
@@ -30,7 +30,7 @@ void Run(std::string_view text) {
   if (const std::optional<Msg> sent = Msg::Decode(text)) {
     CHECK(Msg::Decode(sent->Encode()) == sent);
   }
-  const std::string shown = Printable(text);
+  const std::string shown = ctl::Printable(text);
   CHECK(IsUtf8(shown) && shown.find_first_of("\x1b\a\r\n") == std::string::npos);
 }
 

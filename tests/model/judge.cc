@@ -39,21 +39,21 @@ ControlState MakeControl(uint8_t config, int primary, uint32_t sync_mirrors) {
 
 }  // namespace
 
-Witness Model::MakeWitness(const State& s, int site, const Proposal::Testimony& told) const {
-  const int disk = setting_.without == Rule::kVotesByDirectory ? 0 : told.disk;
+Witness Model::MakeWitness(const State& s, int site, const Proposal::Testimony& testimony) const {
+  const int disk = setting_.without == Rule::kVotesByDirectory ? 0 : testimony.disk;
   Witness witness{.name = NameOf(site),
                   .directory = static_cast<uint64_t>(2 * site + disk) + 1,
-                  .durable_index = LengthOf(s, told.holds),
-                  .seen_epoch = RealEpoch(told.seen)};
+                  .durable_index = LengthOf(s, testimony.holds),
+                  .seen_epoch = RealEpoch(testimony.seen)};
   std::vector<EpochEntry> history;
-  for (uint8_t at = StartOf(s, told.holds); at != 0; at = StartOf(s, s.records[at].before)) {
+  for (uint8_t at = StartOf(s, testimony.holds); at != 0; at = StartOf(s, s.records[at].before)) {
     history.push_back({.epoch = RealEpoch(s.records[at].epoch),
                        .first_index = LengthOf(s, at),
                        .unproven = (s.records[at].flags & Record::kAssured) != 0});
   }
   std::reverse(history.begin(), history.end());
   witness.history = EpochHistory(std::move(history));
-  if (const Record& start = s.records[StartOf(s, told.holds)]; told.holds != 0) {
+  if (const Record& start = s.records[StartOf(s, testimony.holds)]; testimony.holds != 0) {
     witness.control =
         MakeControl(start.config, (DirectoryOf(start.epoch) - 1) / 2, setting_.sync_mirrors);
   }
@@ -63,10 +63,10 @@ Witness Model::MakeWitness(const State& s, int site, const Proposal::Testimony& 
 Model::Judgement Model::Judge(const State& s, const Testimonies& promises, int candidate,
                               bool own) {
   uint64_t key = Mix(static_cast<uint64_t>(candidate), own ? 1 : 0);
-  for (const auto& [site, told] : promises) {
-    key = Mix(key, static_cast<uint64_t>(site) << 32 | static_cast<uint64_t>(told.disk) << 16 |
-                       told.seen);
-    for (uint8_t at = told.holds; at != 0; at = s.records[at].before) {
+  for (const auto& [site, testimony] : promises) {
+    key = Mix(key, static_cast<uint64_t>(site) << 32 | static_cast<uint64_t>(testimony.disk) << 16 |
+                       testimony.seen);
+    for (uint8_t at = testimony.holds; at != 0; at = s.records[at].before) {
       const Record& record = s.records[at];
       key = Mix(key, static_cast<uint64_t>(record.epoch) << 16 |
                          static_cast<uint64_t>(record.flags & (Record::kBegins | Record::kAssured))
@@ -77,7 +77,8 @@ Model::Judgement Model::Judge(const State& s, const Testimonies& promises, int c
   const auto [judged, is_new] = judged_.try_emplace(key);
   if (!is_new) return judged->second;
   std::vector<Witness> witnesses;
-  for (const auto& [site, told] : promises) witnesses.push_back(MakeWitness(s, site, told));
+  for (const auto& [site, testimony] : promises)
+    witnesses.push_back(MakeWitness(s, site, testimony));
   const auto verdict = Enough(witnesses, NameOf(candidate), own);
   judged->second = {verdict.doubts.empty(), !verdict.silent.empty()};
   return judged->second;
@@ -196,7 +197,7 @@ void Model::Normalize(State* state) const {
     use(site.durable);
   }
   for (const Proposal& proposal : s.proposals) {
-    for (const auto& told : proposal.told) use(told.holds);
+    for (const auto& testimony : proposal.testimony) use(testimony.holds);
   }
   for (uint8_t i = 1; i < s.count; ++i) {
     Record& record = s.records[i];
@@ -210,8 +211,8 @@ void Model::Normalize(State* state) const {
     }
     if (!leads) record.acked = 0;
     const bool begins = (record.flags & Record::kBegins) != 0;
-    if (!heard && !leads && !begins) record.flags &= static_cast<uint8_t>(~Record::kTold);
-    if ((heard && (record.flags & Record::kTold) != 0) ||
+    if (!heard && !leads && !begins) record.flags &= static_cast<uint8_t>(~Record::kAnnounced);
+    if ((heard && (record.flags & Record::kAnnounced) != 0) ||
         (record.flags & Record::kCommitted) != 0) {
       use(i);
     }
@@ -235,7 +236,7 @@ void Model::Normalize(State* state) const {
     site.durable = renamed[site.durable];
   }
   for (Proposal& proposal : s.proposals) {
-    for (auto& told : proposal.told) told.holds = renamed[told.holds];
+    for (auto& testimony : proposal.testimony) testimony.holds = renamed[testimony.holds];
   }
 }
 

@@ -111,7 +111,7 @@ class Explorer {
       }
     }
     const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
-    return {model_.broken(), std::move(told_), reached_.size(), took.count()};
+    return {model_.broken(), std::move(report_), reached_.size(), took.count()};
   }
 
  private:
@@ -133,7 +133,7 @@ class Explorer {
     std::vector<Step> steps;
     for (auto choice = choices.rbegin(); choice != choices.rend(); ++choice) {
       model_.Next(state, &steps);
-      told_.push_back(Describe(steps[*choice]));
+      report_.push_back(Describe(steps[*choice]));
       state = steps[*choice].after;
       model_.Normalize(&state);
     }
@@ -143,7 +143,7 @@ class Explorer {
   Reached reached_;
   std::deque<State> waiting_;
   std::vector<Origin> origins_;  // of each state, in the order in which they were reached
-  std::vector<std::string> told_;
+  std::vector<std::string> report_;
 };
 
 struct Case {

@@ -36,7 +36,7 @@ void GivePromise(State* s, int site, Epoch epoch) {
   node.promised = epoch;
 }
 
-Proposal::Testimony Tell(const State& s, int site) {
+Proposal::Testimony Testify(const State& s, int site) {
   const Site& node = s.sites[site];
   return {node.last, node.disk, node.seen};
 }
@@ -66,7 +66,7 @@ State Model::First() {
   for (int site = 0; site < setting_.sites; ++site) voters |= Vote(s, site);
   Begin(&s, 0, ShortEpoch(1, 1), MakeConfig(voters, setting_.mode), false);
   Record& first = s.records[1];
-  first.flags |= Record::kTold | Record::kCommitted | Record::kMirrored;
+  first.flags |= Record::kAnnounced | Record::kCommitted | Record::kMirrored;
   for (int site = 0; site < setting_.sites; ++site) {
     s.sites[site] = {.last = 1, .durable = 1, .promised = first.epoch, .seen = first.epoch};
   }
@@ -135,7 +135,7 @@ void Model::Reign(const State& s, int site, std::vector<Step>* steps) {
   if (node.durable != node.last) {
     State& after = step("the log of $a is durable");
     after.sites[site].durable = node.last;
-    after.records[node.last].flags |= Record::kTold;
+    after.records[node.last].flags |= Record::kAnnounced;
   }
   if (const uint8_t record = Committable(s, site); record != 0) {
     Commit(&step("$a acknowledges what it holds in epoch $e"), site, record);
@@ -227,7 +227,7 @@ void Model::Hear(const State& s, int site, std::vector<Step>* steps) const {
   for (uint8_t i = 1; i < s.count; ++i) {
     const Record& record = s.records[i];
     const bool own = DirectoryOf(record.epoch) == EpochDirectory(s, site);
-    if ((record.flags & Record::kTold) == 0 || own || record.epoch < node.promised) continue;
+    if ((record.flags & Record::kAnnounced) == 0 || own || record.epoch < node.promised) continue;
     const bool follows = node.seen == record.epoch && node.promised == record.epoch;
     if (follows) {
       latest = std::max(latest, i);
@@ -310,7 +310,7 @@ void Model::Propose(const State& s, int site, std::vector<Step>* steps) const {
                  .candidate = static_cast<uint8_t>(site),
                  .epoch = epoch,
                  .promised = static_cast<uint8_t>(1 << site)};
-    proposal->told[site] = Tell(after, site);
+    proposal->testimony[site] = Testify(after, site);
     steps->push_back({after, "an operator wants $a to reign in epoch $e", site, site, epoch});
   }
 }
@@ -323,7 +323,7 @@ void Model::Promise(const State& s, int number, std::vector<Step>* steps) const 
     Proposal& proposal = after.proposals[number];
     GivePromise(&after, site, asked.epoch);
     proposal.promised |= static_cast<uint8_t>(1 << site);
-    proposal.told[site] = Tell(after, site);
+    proposal.testimony[site] = Testify(after, site);
     if (asked.kind != Proposal::kFailover && setting_.without != Rule::kRememberWhoSpoke) {
       after.sites[site].seen = asked.epoch;
     }
@@ -346,20 +346,21 @@ void Model::DecideFailover(const State& s, const Proposal& proposal, std::vector
   uint8_t best = 0;
   for (int i = 0; i < setting_.sites; ++i) {
     if ((proposal.promised >> i & 1) == 0) continue;
-    promises.emplace_back(i, proposal.told[i]);
-    if (IsAhead(s, proposal.told[i].holds, best)) best = proposal.told[i].holds;
+    promises.emplace_back(i, proposal.testimony[i]);
+    if (IsAhead(s, proposal.testimony[i].holds, best)) best = proposal.testimony[i].holds;
   }
   const Judgement judgement = Judge(s, promises, site, /*own=*/false);
   if (!judgement.enough && (!judgement.by_assurance || s.left.assurances == 0)) return;
-  for (const auto& [i, told] : promises) {  // not those who have promised something later since
+  for (const auto& [i, testimony] :
+       promises) {  // not those who have promised something later since
     if (!judgement.enough || s.sites[i].promised != proposal.epoch) continue;
-    const uint8_t held = LastCommitted(s, told.holds);
+    const uint8_t held = LastCommitted(s, testimony.holds);
     if (!Holds(s, s.sites[site].last, held)) broken_ = "\"lost: none\", but a promise said more";
   }
   // Who is silent is left out; or stays, where enough others answer.
   const uint8_t config = s.records[StartOf(s, best)].config;
   uint8_t answering = MakeConfig(0, ModeOf(config));
-  for (const auto& [i, told] : promises) answering |= config & (3 << 2 * i);
+  for (const auto& [i, testimony] : promises) answering |= config & (3 << 2 * i);
   std::vector<uint8_t> configs = {answering};
   const int mirrors = std::popcount(VotersOf(answering)) - 1;
   if (config != answering && mirrors >= static_cast<int>(Needed(config))) configs.push_back(config);
@@ -411,7 +412,7 @@ void Model::DecideResume(const State& s, const Proposal& proposal, std::vector<S
     const uint8_t config = s.records[StartOf(s, node.last)].config;
     if ((proposal.promised >> i & 1) == 0 || (config & (3 << 2 * i)) == 0) continue;
     ++mirrors;
-    if (Holds(s, proposal.told[i].holds, node.last)) node.last = proposal.told[i].holds;
+    if (Holds(s, proposal.testimony[i].holds, node.last)) node.last = proposal.testimony[i].holds;
   }
   const uint8_t config = s.records[StartOf(s, node.last)].config;
   const bool waits_for_ever = ModeOf(config) == Mode::kMaxProtection;

@@ -31,7 +31,7 @@ struct Record {
   enum : uint8_t {
     kBegins = 1,     // the first of its epoch
     kAssured = 2,    // that epoch stands on somebody's assurance
-    kTold = 4,       // durable at its primary: mirrors may hear of it now or at any later time
+    kAnnounced = 4,  // durable at its primary: mirrors may hear of it now or at any later time
     kCommitted = 8,  // acknowledged
     kMirrored = 16,  // when it was acknowledged, a mirror held it
     kLater = 32,     // acknowledged only through a later epoch that stands on an assurance
@@ -66,7 +66,7 @@ struct Proposal {
   Epoch epoch = 0;
   uint8_t promised = 0;  // by which sites
   uint8_t unused = 0;
-  Testimony told[kSites];
+  Testimony testimony[kSites];
 };
 
 // How often each of these may still happen.
@@ -156,7 +156,7 @@ class Model {
   // What a site testifies, and the judgement of the code that ships on several of them.
   using Testimonies = std::vector<std::pair<int, Proposal::Testimony>>;  // by site
   Judgement Judge(const State& s, const Testimonies& promises, int candidate, bool own);
-  Witness MakeWitness(const State& s, int site, const Proposal::Testimony& told) const;
+  Witness MakeWitness(const State& s, int site, const Proposal::Testimony& testimony) const;
   Judgement JudgeOwn(const State& s, int site, uint8_t promised);
 
   const Setting setting_;

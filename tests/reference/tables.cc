@@ -42,7 +42,7 @@ nlohmann::ordered_json TablesOfPrograms() {
   of_node.link_limits.emplace_back();
   of_node.shares.emplace_back();
   of_node.hooks.emplace_back();
-  agent::AgentConfig of_agent;
+  common::AgentConfig of_agent;
   of_agent.postgres.emplace();
   of_agent.documents.emplace();
   of_agent.sink.emplace();
@@ -51,7 +51,7 @@ nlohmann::ordered_json TablesOfPrograms() {
   tables["alarms"]["en"] = AlarmEntries(Language::kEnglish);
   tables["alarms"]["id"] = AlarmEntries(Language::kIndonesian);
   tables["keys"]["kembard"] = KeyRows(NodeTables(&of_node));
-  tables["keys"]["kembar-agent"] = KeyRows(agent::AgentTables(&of_agent));
+  tables["keys"]["kembar-agent"] = KeyRows(common::AgentTables(&of_agent));
   return tables;
 }
 

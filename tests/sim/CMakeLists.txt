@@ -16,7 +16,7 @@ file(GLOB SIM_SCENARIOS CONFIGURE_DEPENDS scenarios/*.txt)
 if(NOT KEMBAR_SANITIZE)
   file(GLOB MUTATED RELATIVE ${PROJECT_SOURCE_DIR} CONFIGURE_DEPENDS
     ${PROJECT_SOURCE_DIR}/replicator/core/*.cc ${PROJECT_SOURCE_DIR}/replicator/failover/*.cc
-    ${PROJECT_SOURCE_DIR}/replicator/content/*.cc ${PROJECT_SOURCE_DIR}/replicator/release/*.cc)
+    ${PROJECT_SOURCE_DIR}/replicator/content/*.cc ${PROJECT_SOURCE_DIR}/replicator/erasure/*.cc)
   set(mutants ${CMAKE_CURRENT_BINARY_DIR}/mutants)
   string(REGEX REPLACE "([a-z]+)/([a-z]+)/" "${mutants}/\\1_\\2_" MUTATED_COPIES "${MUTATED}")
   list(TRANSFORM MUTATED PREPEND ${PROJECT_SOURCE_DIR}/ OUTPUT_VARIABLE MUTATED_ORIGINALS)

@@ -26,7 +26,7 @@ void Chaos::DrawClients() {
 
 void Chaos::Disturb() {
   if (!disturbing_) return;
-  LookAtDisks();
+  CheckDisks();
   const std::string& name = random_.Pick(options_.nodes);
   if (world_.node(name).up()) DisturbNode(name);
   if (world_.node(name).up()) DisturbDisk(name);

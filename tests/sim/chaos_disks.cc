@@ -20,8 +20,8 @@ void Chaos::DisturbDisk(const std::string& name) {
   if (random_.PerMille(faults_.old_disk) && node.has_saved() && MayForget(name)) {
     return Replace(name, /*by_old_one=*/true);
   }
-  if (random_.PerMille(faults_.lying_disk)) ForgetLastMoment(name);
-  if (random_.PerMille(faults_.rot) && MayReplace(name)) Rot(name);
+  if (random_.PerMille(faults_.lying_disk)) ForgetLastWrites(name);
+  if (random_.PerMille(faults_.corruption) && MayReplace(name)) CorruptRecord(name);
   if (random_.PerMille(faults_.documents) && MayReplace(name)) {
     damaged_ = name;
     node.LoseDocuments(world_.now_us() + Duration());
@@ -56,8 +56,8 @@ bool Chaos::IsLevel(const std::string& log, const std::string& name) {
          status.hard.alarm.empty();
 }
 
-void Chaos::LookAtDisks() {
-  bool whole = !rotten_ && !damaged_.empty() && world_.node(damaged_).has_documents();
+void Chaos::CheckDisks() {
+  bool whole = !corrupt_ && !damaged_.empty() && world_.node(damaged_).has_documents();
   for (const std::string& log : options_.logs) {
     std::erase_if(world_.avoided(log), [&](const std::string& name) { return IsLevel(log, name); });
     whole = whole && IsLevel(log, damaged_);
@@ -109,7 +109,7 @@ void Chaos::Replace(const std::string& name, bool by_old_one) {
   ++crashes_;
   ++(by_old_one ? restores_ : wipes_);
   damaged_ = name;
-  rotten_ = false;
+  corrupt_ = false;
   Node& node = world_.node(name);
   node.Crash(0);
   if (by_old_one) {
@@ -125,7 +125,7 @@ void Chaos::Replace(const std::string& name, bool by_old_one) {
 }
 
 // The disk says that it has written what it has not, and the power goes.
-void Chaos::ForgetLastMoment(const std::string& name) {
+void Chaos::ForgetLastWrites(const std::string& name) {
   Node& node = world_.node(name);
   node.SaveDisk();
   world_.After(random_.Between(0, kSecond), [this, &node, name] {
@@ -136,7 +136,7 @@ void Chaos::ForgetLastMoment(const std::string& name) {
 }
 
 // A bit of a stored record flips. Somebody notices (`kembarctl verify`) and replaces the disk.
-void Chaos::Rot(const std::string& name) {
+void Chaos::CorruptRecord(const std::string& name) {
   const std::string& log = random_.Pick(options_.logs);
   // Other disks hold what is committed. What only this disk holds could never be copied again.
   const uint64_t committed = world_.node(name).status(log).commit_index;
@@ -144,12 +144,13 @@ void Chaos::Rot(const std::string& name) {
   const uint64_t index = 1 + random_.Below(committed);
   const Result<Record> record = ReadRecord(world_.node(name).store(), log, index);
   // A node does not start with a damaged control record.
-  if (!record.ok() || IsControl(record->kind) || !world_.node(name).Rot(log, index)) return;
+  if (!record.ok() || IsControl(record->kind) || !world_.node(name).CorruptRecord(log, index))
+    return;
   if (world_.saying(true)) world_.Say(name + ": record " + N(index) + " rots", true);
-  world_.truth(log).OnRotten(name);
+  world_.truth(log).OnCorrupt(name);
   damaged_ = name;
-  rotten_ = true;
-  ReplaceRotten(name, log, index);
+  corrupt_ = true;
+  ReplaceCorrupt(name, log, index);
 }
 
 // Operators who accept losses can make a corrupt node the primary, and cut the good copies off.
@@ -162,11 +163,12 @@ bool Chaos::IsLastCopy(const std::string& name, const std::string& log, uint64_t
   });
 }
 
-void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index) {
-  world_.After(Duration(), [this, name, rotten_log, index] {
-    if (IsLastCopy(name, rotten_log, index) &&
-        !ReadRecord(world_.node(name).store(), rotten_log, index).ok()) {
-      last_copy_ = {name, rotten_log, index};
+void Chaos::ReplaceCorrupt(const std::string& name, const std::string& corrupt_log,
+                           uint64_t index) {
+  world_.After(Duration(), [this, name, corrupt_log, index] {
+    if (IsLastCopy(name, corrupt_log, index) &&
+        !ReadRecord(world_.node(name).store(), corrupt_log, index).ok()) {
+      last_copy_ = {name, corrupt_log, index};
       return;
     }
     damaged_.clear();
@@ -189,7 +191,7 @@ void Chaos::ReplaceRotten(const std::string& name, const std::string& rotten_log
       while (order.to.empty() || order.to == name) order.to = random_.Pick(options_.nodes);
       world_.AddOperator(std::move(order)).Begin();
     }
-    ReplaceRotten(name, rotten_log, index);
+    ReplaceCorrupt(name, corrupt_log, index);
   });
 }
 
@@ -203,13 +205,13 @@ void Chaos::JudgeLastCopy() {
   world_.RunFor(10 * kSecond);
   if (world_.ReigningNode(log) != name) return;
   Node& primary = world_.node(name);
-  bool is_mended = false;  // from the primary's memory
+  bool is_repaired = false;  // from the primary's memory
   for (const auto& [other, node] : world_.nodes()) {
     if (other == name || node->status(log).durable_index < index) continue;
     if (!ReadRecord(node->store(), log, index).ok()) Fail("P3: " + other + " has taken " + what);
-    is_mended = true;
+    is_repaired = true;
   }
-  if (!is_mended && primary.status(log).state == LogState::kProtected)
+  if (!is_repaired && primary.status(log).state == LogState::kProtected)
     Fail("P5: the log is protected without " + what);
   const Result<FrameBatch> gap = ReadPastDamage(primary.store(), log, index, index, SIZE_MAX);
   if (!gap.ok() || gap->lost_edge.empty() || gap->root != *primary.store().RootAt(log, index)) {
@@ -233,11 +235,11 @@ void Chaos::DieWhileCatchingUp(const std::string& log, const std::string& mirror
 }
 
 void Chaos::AwaitHalf(const std::string& log, const std::string& mirror,
-                      const std::string& reigning, int looks) {
-  if (!disturbing_ || looks == 0 || world_.truth(log).HoldsAllCommitted(mirror)) return;
+                      const std::string& reigning, int polls) {
+  if (!disturbing_ || polls == 0 || world_.truth(log).HoldsAllCommitted(mirror)) return;
   if (world_.truth(log).DurableIndex(mirror) == 0) {
-    world_.After(1 * kMs, [this, log, mirror, reigning, looks] {
-      AwaitHalf(log, mirror, reigning, looks - 1);
+    world_.After(1 * kMs, [this, log, mirror, reigning, polls] {
+      AwaitHalf(log, mirror, reigning, polls - 1);
     });
     return;
   }

@@ -56,22 +56,22 @@ class Chaos {
 
   // chaos_disks.cc: disks that are replaced, forget or corrupt data
   void DisturbDisk(const std::string& name);
-  void LookAtDisks();
+  void CheckDisks();
   bool IsLevel(const std::string& log, const std::string& name);
   bool MayReplace(const std::string& name);
   bool IsQuiet(const std::string& log, const std::string& except);
   void Replace(const std::string& name, bool by_old_one);
-  void Rot(const std::string& name);
-  void ReplaceRotten(const std::string& name, const std::string& rotten_log, uint64_t index);
+  void CorruptRecord(const std::string& name);
+  void ReplaceCorrupt(const std::string& name, const std::string& corrupt_log, uint64_t index);
   bool IsLastCopy(const std::string& name, const std::string& log, uint64_t index);
   void JudgeLastCopy();
   bool MayForget(const std::string& name);
   bool AwaitsDisk() const;
   bool AlwaysWaits() const;
-  void ForgetLastMoment(const std::string& name);
+  void ForgetLastWrites(const std::string& name);
   void DieWhileCatchingUp(const std::string& log, const std::string& mirror);
   void AwaitHalf(const std::string& log, const std::string& mirror, const std::string& reigning,
-                 int looks);
+                 int polls);
 
   // chaos_office.cc: people
   void DisturbOffice();
@@ -106,9 +106,9 @@ class Chaos {
   World world_;
   Random& random_;
   bool disturbing_ = true;
-  Names dead_;           // they do not come back for now
-  std::string damaged_;  // whose disk is new or corrupt: one at a time, until it is whole again
-  bool rotten_ = false;  // it must be replaced yet
+  Names dead_;            // they do not come back for now
+  std::string damaged_;   // whose disk is new or corrupt: one at a time, until it is whole again
+  bool corrupt_ = false;  // it must be replaced yet
   struct LastCopy {
     std::string node, log;
     uint64_t index = 0;  // 0: no corrupt record is the last copy

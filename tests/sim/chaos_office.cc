@@ -174,7 +174,7 @@ void Chaos::ChangeSomething(const std::string& log) {
     auto& members = config->members;
     auto named = [&](const Member& member) { return member.name == who; };
     if (what == 0 && members.size() > 1) {
-      if (rotten_) return;  // the sites that are whole must stay
+      if (corrupt_) return;  // the sites that are whole must stay
       std::erase_if(members, named);
     } else if (what <= 1 && config->Find(who) == nullptr) {
       members.push_back({who, who + ":7000"});

@@ -33,7 +33,7 @@ void Chaos::Heal() {
 std::string Chaos::WhyNotAtRest(const std::string& log) {
   const std::string reigning = world_.ReigningNode(log);
   if (reigning.empty()) return "no primary";
-  if (rotten_) return "the disk of " + damaged_ + " is rotten";
+  if (corrupt_) return "the disk of " + damaged_ + " is rotten";
   const ReplicaStatus top = world_.node(reigning).status(log);
   for (const auto& client : world_.clients()) {
     if (client->log() == log && !client->idle()) {
@@ -90,7 +90,7 @@ void Chaos::ComeToRest() {
   for (int64_t waited_us = 0; waited_us < 90 * kSecond && !why.empty(); waited_us += kSecond / 2) {
     world_.RunFor(kSecond / 2);
     if (last_copy_.index != 0) return;
-    LookAtDisks();
+    CheckDisks();
     AwaitClocksAfterLies();
     why.clear();
     if (IsBusy()) why = "an operator is still at work";

@@ -14,10 +14,10 @@ constexpr int64_t kBackoffUs = 150'000;
 
 }  // namespace
 
-size_t Client::submitted() const { return world_->book(log_)[source_].size(); }
+size_t Client::submitted() const { return world_->submitted_batches(log_)[source_].size(); }
 
 void Client::Submit(size_t records) {
-  std::vector<SourceBatch>& batches = world_->book(log_)[source_];
+  std::vector<SourceBatch>& batches = world_->submitted_batches(log_)[source_];
   SourceBatch batch;
   const uint64_t last = batches.empty() ? 0 : batches.back().position;
   batch.position = last + 1 + (world_->options().chance ? world_->random().Below(3) : 0);
@@ -46,7 +46,7 @@ void Client::Fill() {
 
 void Client::SendBatch(size_t batch) {
   if (target_.empty()) ChooseTarget();
-  const std::vector<SourceBatch>& batches = world_->book(log_)[source_];
+  const std::vector<SourceBatch>& batches = world_->submitted_batches(log_)[source_];
   AppendRequest request;
   request.source = source_;
   request.position = batches[batch].position;
@@ -104,8 +104,8 @@ void Client::OnFailure(const std::string& why, bool gap) {
 
 void Client::ChooseTarget() {
   const std::string reigning = world_->ReigningNode(log_);
-  const bool told = !world_->options().chance || world_->random().Percent(60);
-  if (told && !reigning.empty()) {
+  const bool reported = !world_->options().chance || world_->random().Percent(60);
+  if (reported && !reigning.empty()) {
     target_ = reigning;
     return;
   }

@@ -79,7 +79,7 @@ class Documents {
   uint64_t& LinkOf(const Site* a, const Site* b) { return links_[std::minmax(a->name, b->name)]; }
   bool Linked(const Site* a, const Site* b) { return LinkOf(a, b) != 0; }
 
-  // ---- The exchange of chunks: carried out as in node/content/runner.cc ----
+  // ---- The exchange of chunks: carried out as in node/content/exchange_runner.cc ----
 
   void Step(Site* site, blob::Event event) {
     for (blob::Action& action : site->memory->exchange.Step(std::move(event), time_.now_us())) {
@@ -104,15 +104,16 @@ class Documents {
       if (LinkOf(from, to) == link) act(to);
     });
   }
-  void Carry(Site* site, blob::Look& look) {
-    Later(site, kMs, [this, site, look = std::move(look)] {
-      blob::Looked looked{.peer = look.peer, .log = look.log};
-      looked.missing = site->Missing(look.log, look.digests, mutant_);
-      for (const Digest& digest : look.digests) {
-        const auto& missing = looked.missing;
-        if (std::count(missing.begin(), missing.end(), digest) == 0) looked.held.push_back(digest);
+  void Carry(Site* site, blob::Lookup& lookup) {
+    Later(site, kMs, [this, site, lookup = std::move(lookup)] {
+      blob::LookupDone lookup_done{.peer = lookup.peer, .log = lookup.log};
+      lookup_done.missing = site->Missing(lookup.log, lookup.digests, mutant_);
+      for (const Digest& digest : lookup.digests) {
+        const auto& missing = lookup_done.missing;
+        if (std::count(missing.begin(), missing.end(), digest) == 0)
+          lookup_done.held.push_back(digest);
       }
-      Step(site, std::move(looked));
+      Step(site, std::move(lookup_done));
     });
   }
   void Carry(Site* site, blob::Load& load) {
@@ -253,24 +254,24 @@ class Documents {
   void Say(Site* site, const std::string& log) {
     if (!IsCurrent(*site, log)) return;
     Site::Memory& memory = *site->memory;
-    const Holding holding = memory.ledgers[log].Statement(kListed);
-    if (memory.said[log] != holding) memory.said_to[log].clear();
-    memory.said[log] = holding;
+    const Holding holding = memory.ledgers[log].OwnHolding(kListed);
+    if (memory.sent[log] != holding) memory.sent_to[log].clear();
+    memory.sent[log] = holding;
     for (const auto& peer : sites_) {
       if (peer.get() == site || !Linked(site, peer.get())) continue;
-      if (!memory.said_to[log].insert(peer->name).second) continue;
+      if (!memory.sent_to[log].insert(peer->name).second) continue;
       Heard heard{time_.now_us(), site->logs.at(log).entries()};
       for (const SharedEntry& entry : heard.entries) {
         if (site->HoldsAll(log, entry->chunks)) heard.whole.insert(entry->record.index);
       }
       Deliver(site, peer.get(), 2 * kMs, [this, from = site->name, log, holding, heard](Site* to) {
         Ledger& ledger = to->memory->ledgers[log];
-        Holding said = holding;
+        Holding sent = holding;
         if (mutant_ == DocumentsMutant::kTrustAnyBranch) {
-          said.epoch =
-              ledger.position().epochs.EpochOf(std::min(said.known_to, ledger.position().index));
+          sent.epoch =
+              ledger.position().epochs.EpochOf(std::min(sent.known_to, ledger.position().index));
         }
-        ledger.Hear(from, std::move(said));
+        ledger.Hear(from, std::move(sent));
         to->memory->heard[{log, from}] = heard;
       });
     }
@@ -313,10 +314,10 @@ class Documents {
     const Ledger& ledger = site.memory->ledgers[log];
     const LogEntries& entries = site.logs.at(log).entries();
     const DocumentsHere here = ledger.Documents();
-    const Holding said = ledger.Statement(kListed);
+    const Holding sent = ledger.OwnHolding(kListed);
     for (uint64_t index = 1; index <= here.checked_to; ++index) {
       const bool whole = site.HoldsAll(log, entries[index - 1]->chunks);
-      if (whole != here.missing->contains(index) && (whole || !said.Holds(index))) continue;
+      if (whole != here.missing->contains(index) && (whole || !sent.Holds(index))) continue;
       throw Violation{
           site.name + " calls document " + std::to_string(index) + " of log " + log +
           (whole ? " incomplete, but holds all of it" : " whole, but lacks a part of it")};
@@ -354,12 +355,12 @@ class Documents {
             if (HeldAnywhere({log, digest})) return where + "it lacks what another site holds";
           }
         }
-        const Told others = ledger.Others();
+        const PeerHoldings others = ledger.Others();
         for (const auto& other : sites_) {
           if (other == site) continue;
-          const auto told = others.find(other->name);
-          const Holding truly = other->memory->ledgers[log].Statement(kListed);
-          if (told == others.end() || *told->second != truly) {
+          const auto holdings = others.find(other->name);
+          const Holding truly = other->memory->ledgers[log].OwnHolding(kListed);
+          if (holdings == others.end() || *holdings->second != truly) {
             return where + "it does not know what " + other->name + " holds";
           }
         }
@@ -463,7 +464,7 @@ class Documents {
       if (site->memory == nullptr) continue;
       up ? Step(site, blob::PeerUp{peer->name}) : Step(site, blob::PeerDown{peer->name});
       for (auto& [log, ledger] : site->memory->ledgers) {
-        site->memory->said_to[log].erase(peer->name);
+        site->memory->sent_to[log].erase(peer->name);
         if (up && mutant_ != DocumentsMutant::kTrustOldWord) ledger.Forget(peer->name);
       }
     }

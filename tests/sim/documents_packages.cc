@@ -63,10 +63,10 @@ InventoryScope ScopeOf(const Site& site, const std::string& log,
   const Ledger& ledger = site.memory->ledgers[log];
   const LogCopy& copy = site.logs.at(log);
   InventoryScope scope{log, copy.commit, {.needed = needed}, ledger.Documents()};
-  Told told = ledger.Others();
+  PeerHoldings holdings = ledger.Others();
   for (const auto& other : sites) {
     if (other.get() == &site) continue;
-    scope.others.sites.push_back({other->logs.at(log).CommonWith(copy), told[other->name]});
+    scope.others.sites.push_back({other->logs.at(log).CommonWith(copy), holdings[other->name]});
   }
   return scope;
 }

@@ -89,8 +89,8 @@ struct Site {
     blob::Exchange exchange;
     std::map<std::string, Ledger> ledgers;
     std::set<std::string> following;      // logs with a step under way
-    std::map<std::string, Holding> said;  // by log
-    std::map<std::string, std::set<std::string>> said_to;
+    std::map<std::string, Holding> sent;  // by log
+    std::map<std::string, std::set<std::string>> sent_to;
     std::map<std::pair<std::string, std::string>, Heard> heard;  // by log and site
   };
   std::unique_ptr<Memory> memory;  // null: the site is down

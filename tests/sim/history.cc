@@ -116,11 +116,13 @@ void Truth::Extend(History* history, const RecordInfo& record) const {
     Fail("P6: a batch of " + history->open_source + " is torn at record " + N(record.index));
   }
   if (record.source.empty()) return;
-  const auto book = book_->find(record.source);
-  if (book == book_->end()) Fail("P6: record " + N(record.index) + " of an unknown source");
+  const auto submitted_batches = submitted_batches_->find(record.source);
+  if (submitted_batches == submitted_batches_->end())
+    Fail("P6: record " + N(record.index) + " of an unknown source");
   SourceState& at = history->sources[record.source];
-  if (at.batch >= book->second.size()) Fail("P6: record " + N(record.index) + " was never sent");
-  const SourceBatch& expected = book->second[at.batch];
+  if (at.batch >= submitted_batches->second.size())
+    Fail("P6: record " + N(record.index) + " was never sent");
+  const SourceBatch& expected = submitted_batches->second[at.batch];
   if (record.position != expected.position) {
     Fail("P6: source " + record.source + ": position " + N(record.position) + " at record " +
          N(record.index) + " where " + N(expected.position) + " is due (doubled or skipped)");
@@ -174,7 +176,7 @@ void Truth::OnAcknowledged(const std::string& node, uint64_t epoch, const std::s
   if (record.epoch == epoch && epoch < disk.answered_epoch) {
     Fail("P2: " + node + " acknowledges after its promise");
   }
-  const SourceBatch& sent = book_->at(source)[batch];
+  const SourceBatch& sent = submitted_batches_->at(source)[batch];
   if (record.source != source || record.position != sent.position || !record.batch_end) {
     Fail("P6: " + node + " acknowledges " + what + ", where another record stands");
   }

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "tests/sim/chaos.h"
+#include "tests/sim/corruption.h"
 #include "tests/sim/documents.h"
-#include "tests/sim/release.h"
-#include "tests/sim/rot.h"
+#include "tests/sim/erasure.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/weeks.h"
@@ -30,9 +30,10 @@ constexpr char kUsage[] =
     "                                            random first seed (or from S), which is printed\n"
     "       kembar-sim --determinism N           seeds 1..N twice: the traces must be the same\n"
     "       kembar-sim --scenarios FILE… [--rewrite]\n"
-    "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see rot.h\n"
+    "       kembar-sim --rot N [BASE]            the simulation of disks that rot: see "
+    "corruption.h\n"
     "       kembar-sim --rot-regressions         its seeds that once failed\n"
-    "       kembar-sim --release N [BASE]        the simulation of releases: see release.h\n"
+    "       kembar-sim --release N [BASE]        the simulation of releases: see erasure.h\n"
     "       kembar-sim --weeks N [BASE]          the simulation of weeks: see weeks.h\n"
     "       kembar-sim --documents …             the simulation of documents: see documents.h\n";
 
@@ -118,9 +119,9 @@ int RunFresh(Options options) {
               count.c_str(), base.c_str());
   int status = RunSeeds(options);
   status |= DocumentsMain({"--documents", count, base});
-  status |= RotMain({"--rot", count, base});
+  status |= CorruptionMain({"--rot", count, base});
   status |= WeeksMain({"--weeks", count, base});
-  status |= ReleaseMain({"--release", std::to_string(options.seeds / 10 + 1), base});
+  status |= ErasureMain({"--release", std::to_string(options.seeds / 10 + 1), base});
   return status;
 }
 
@@ -204,8 +205,8 @@ bool Parse(const std::vector<std::string>& args, Options* options) {
 
 int Main(const std::vector<std::string>& args) {
   if (!args.empty() && args[0].starts_with("--documents")) return DocumentsMain(args);
-  if (!args.empty() && args[0].starts_with("--rot")) return RotMain(args);
-  if (!args.empty() && args[0].starts_with("--release")) return ReleaseMain(args);
+  if (!args.empty() && args[0].starts_with("--rot")) return CorruptionMain(args);
+  if (!args.empty() && args[0].starts_with("--release")) return ErasureMain(args);
   if (!args.empty() && args[0].starts_with("--weeks")) return WeeksMain(args);
   Options options;
   if (Parse(args, &options)) {

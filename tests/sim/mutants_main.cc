@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "tests/sim/chaos.h"
+#include "tests/sim/corruption.h"
 #include "tests/sim/documents.h"
+#include "tests/sim/erasure.h"
 #include "tests/sim/mutants.h"
-#include "tests/sim/release.h"
-#include "tests/sim/rot.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/trace.h"
 #include "tests/sim/weeks.h"
@@ -32,8 +32,8 @@ constexpr uint64_t kSeedsFirst = 20;  // most defects show in them; the stories 
 
 // Returns what the seed has found wrong, or nothing.
 std::string Try(const Mutant& mutant, uint64_t seed, Trace* trace) {
-  if (mutant.name.starts_with("rot-")) return RunRotSeed(seed, trace).failure;
-  if (mutant.name.starts_with("release-")) return RunReleaseSeed(seed, trace).failure;
+  if (mutant.name.starts_with("rot-")) return RunCorruptionSeed(seed, trace).failure;
+  if (mutant.name.starts_with("release-")) return RunErasureSeed(seed, trace).failure;
   if (mutant.name.starts_with("weeks-")) return RunWeeksSeed(seed, trace).failure;
   if (mutant.documents) return RunDocumentsSeed(seed, DocumentsMutant::kNone, trace).failure;
   const RunResult run = RunSeed(seed, trace);

@@ -54,8 +54,8 @@ void Network::Break(const std::string& a, const std::string& b) {
   link.up = false;
   link.down_us = world_->now_us();
   if (world_->saying()) world_->Say("link " + a + "-" + b + " down");
-  lines_.erase({a, b});
-  lines_.erase({b, a});
+  directions_.erase({a, b});
+  directions_.erase({b, a});
   world_->After(world_->Delay(300), [this, a, b] { world_->node(a).PostConnection(b, false); });
   world_->After(world_->Delay(300), [this, a, b] { world_->node(b).PostConnection(a, false); });
 }
@@ -70,11 +70,11 @@ void Network::OnDown(const std::string& node) {
   }
 }
 
-Network::Line& Network::LineOf(const std::string& from, const std::string& to) {
-  auto line = lines_.find({from, to});
-  if (line != lines_.end()) return line->second;
+Network::Direction& Network::DirectionOf(const std::string& from, const std::string& to) {
+  auto line = directions_.find({from, to});
+  if (line != directions_.end()) return line->second;
   const SendLimits limits{.entries_bytes = world_->options().network.queue_bytes};
-  return lines_.emplace(std::pair(from, to), Line{.queue = SendQueue<Message>(limits)})
+  return directions_.emplace(std::pair(from, to), Direction{.queue = SendQueue<Message>(limits)})
       .first->second;
 }
 
@@ -82,15 +82,15 @@ void Network::Send(const std::string& from, const std::string& to, const std::st
                    Message message) {
   if (!world_->nodes().contains(to) || !links_[PairOf(from, to)].up) return;
   auto item = SendQueue<Message>::MakeItem(log, message, message);
-  if (LineOf(from, to).queue.Add(std::move(item))) return SendWaiting(from, to);
+  if (DirectionOf(from, to).queue.Add(std::move(item))) return SendWaiting(from, to);
   world_->Mix(to);
   if (world_->saying()) world_->Say(from + " -> " + to + " drops " + Describe(message));
 }
 
 // Sends one item after the other, as fast as the link allows.
 void Network::SendWaiting(const std::string& from, const std::string& to) {
-  Line& line = LineOf(from, to);
-  const size_t speed = quiet_ ? 0 : world_->options().network.line_bytes_per_s;
+  Direction& line = DirectionOf(from, to);
+  const size_t speed = quiet_ ? 0 : world_->options().network.link_bytes_per_s;
   while (!line.planned && line.queue.Next(true) != nullptr) {
     if (const int64_t wait_us = line.free_us - world_->now_us(); speed != 0 && wait_us > 0) {
       line.planned = true;
@@ -98,7 +98,7 @@ void Network::SendWaiting(const std::string& from, const std::string& to) {
       world_->After(wait_us, [this, from, to, session] {
         const Link& link = links_[PairOf(from, to)];
         if (!link.up || link.session != session) return;
-        LineOf(from, to).planned = false;
+        DirectionOf(from, to).planned = false;
         SendWaiting(from, to);
       });
       return;

@@ -26,7 +26,7 @@ struct NetworkOptions {
   int64_t delay_us = 500;
   int64_t spike_us = 0;  // now and then a message takes up to so long
   int64_t keepalive_us = 3'000'000;
-  size_t line_bytes_per_s = 0;  // of records, each way; 0: any number
+  size_t link_bytes_per_s = 0;  // of records, each way; 0: any number
   size_t queue_bytes = SIZE_MAX;
 };
 
@@ -58,7 +58,7 @@ class Network {
     int64_t down_us = -1'000'000;
     int64_t bad_since_us = -1;  // nothing comes through since then
   };
-  struct Line {  // one direction of a link
+  struct Direction {  // one direction of a link
     SendQueue<Message> queue;
     int64_t free_us = 0;  // when the message that is being sent has left
     bool planned = false;
@@ -70,7 +70,7 @@ class Network {
   }
   void Review();
   void ReviewLink(const Pair& pair, Link* link);
-  Line& LineOf(const std::string& from, const std::string& to);
+  Direction& DirectionOf(const std::string& from, const std::string& to);
   void SendWaiting(const std::string& from, const std::string& to);
   void Transmit(const std::string& from, const std::string& to, const std::string& log,
                 Message message);
@@ -80,7 +80,7 @@ class Network {
 
   World* const world_;
   std::map<Pair, Link> links_;
-  std::map<std::pair<std::string, std::string>, Line> lines_;  // from, to
+  std::map<std::pair<std::string, std::string>, Direction> directions_;  // from, to
   std::set<std::pair<std::string, std::string>> cut_;
   std::map<std::pair<std::string, std::string>, int64_t> last_arrival_us_;
   bool quiet_ = false;

@@ -100,14 +100,14 @@ void Node::Crash(size_t keep) {
 void Node::Wipe() {
   if (world_->saying(true)) world_->Say(name_ + ": gets a new, empty disk", true);
   store_.Wipe();
-  rotten_ = false;
+  corrupt_ = false;
   for (const std::string& log : world_->options().logs) world_->truth(log).OnWiped(name_);
 }
 
 bool Node::has_documents() const { return world_->now_us() >= documents_from_us_; }
 
 void Node::SaveDisk() {
-  if (rotten_) return;
+  if (corrupt_) return;
   saved_ = store_.Save();
   saved_reigns_ = saved_alone_ = false;
   for (const std::string& log : world_->options().logs) {
@@ -159,8 +159,8 @@ void Node::PostConnection(const std::string& peer, bool connected) {
 // Every third full disk still has some spare space.
 void Node::PostDiskFull(bool full) {
   const bool has_spare = world_->now_us() / kSecond % 3 == 1;
-  const DiskSpace room{full ? "disk nearly full" : "", has_spare ? uint64_t{8} << 10 : 0};
-  Enqueue([this, room] { pump_->SetRefused(room, {}, now()); });
+  const DiskSpace space{full ? "disk nearly full" : "", has_spare ? uint64_t{8} << 10 : 0};
+  Enqueue([this, space] { pump_->SetRefused(space, {}, now()); });
 }
 
 void Node::PostQuery(std::function<void(const ReplicaStatus&)> answer, const std::string& log) {

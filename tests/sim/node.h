@@ -67,10 +67,10 @@ class Node final : public PumpOwner {
   void LoseDocuments(int64_t until_us) { documents_from_us_ = until_us; }
   bool has_documents() const;
   // A bit of a stored record flips. False: there is no such record.
-  bool Rot(const std::string& log, uint64_t index) {
+  bool CorruptRecord(const std::string& log, uint64_t index) {
     saved_ = nullptr;  // the image shares the record
-    rotten_ = store_.CorruptFrame(log, index);
-    return rotten_;
+    corrupt_ = store_.CorruptFrame(log, index);
+    return corrupt_;
   }
 
   void set_slow_disk(bool slow) { slow_disk_ = slow; }
@@ -119,7 +119,7 @@ class Node final : public PumpOwner {
   std::shared_ptr<const MemoryStore::Image> saved_;
   bool saved_reigns_ = false;
   bool saved_alone_ = false;
-  bool rotten_ = false;
+  bool corrupt_ = false;
   uint64_t incarnation_ = 0;
   std::deque<std::function<void()>> inbox_;
   bool turn_planned_ = false;

@@ -20,7 +20,7 @@ constexpr int kRunsMax = 5;
 Operator::Operator(World* world, OperatorOrder order)
     : world_(world),
       order_(std::move(order)),
-      seat_(static_cast<int64_t>(world->operators().size()) + 1) {}
+      number_(static_cast<int64_t>(world->operators().size()) + 1) {}
 
 void Operator::Say(const std::string& text) {
   if (world_->saying(true)) world_->Say(order_.name + ": " + text, true);
@@ -50,7 +50,7 @@ void Operator::AskEach(const std::vector<std::string>& nodes, const MakeEvent& m
     if (order_.unreachable.contains(name)) continue;
     const Ticket ticket = world_->NewTicket([this, replies, name](const Reply& reply) {
       (*replies)[name] = reply;
-      Look();
+      Poll();
     });
     world_->After(world_->Delay(500), [this, name, event = make(ticket)]() mutable {
       world_->node(name).Post(std::move(event), order_.log);
@@ -73,7 +73,7 @@ void Operator::AskStatus(const std::string& node, std::function<void()> then) {
           [this, name](const ReplicaStatus& status) {
             world_->After(world_->Delay(500), [this, name, status] {
               statuses_[name] = status;
-              Look();
+              Poll();
             });
           },
           order_.log);
@@ -94,10 +94,10 @@ void Operator::Await(int64_t us, std::function<bool()> ready, std::function<void
     const auto go_on = std::move(then_);
     go_on();
   });
-  Look();
+  Poll();
 }
 
-void Operator::Look() {
+void Operator::Poll() {
   if (finished_ || !ready_ || !ready_()) return;
   ready_ = nullptr;
   const uint64_t id = ++waiting_;
@@ -233,7 +233,7 @@ void Operator::GoOn(std::optional<failover::Action> action) {
   if (step_++ == order_.dies_at) return Finish(false, "the tool dies");
   // Without chance the second operator is the slower one.
   const int64_t wait_us = action->after_ms * 1'000;
-  world_->After(world_->options().chance ? world_->Delay(wait_us) : wait_us * seat_,
+  world_->After(world_->options().chance ? world_->Delay(wait_us) : wait_us * number_,
                 [this, what = std::move(action->what)] {
                   if (!finished_) std::visit([this](const auto& order) { CarryOut(order); }, what);
                 });

@@ -67,7 +67,7 @@ class Operator {
   void AskStatus(const std::string& node, std::function<void()> then);
   // Calls `then` once: after `us`, or as soon as `ready` (looked at on each answer).
   void Await(int64_t us, std::function<bool()> ready, std::function<void()> then);
-  void Look();
+  void Poll();
 
   void OnStatus();
   void BeginChange();
@@ -91,7 +91,7 @@ class Operator {
 
   World* const world_;
   const OperatorOrder order_;
-  const int64_t seat_;  // 1 for the first operator of this world
+  const int64_t number_;  // 1 for the first operator of this world
   std::map<std::string, ReplicaStatus> statuses_;
   int64_t asked_us_ = 0;  // for the statuses
   std::string primary_;

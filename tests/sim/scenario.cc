@@ -21,13 +21,14 @@ using Words = std::vector<std::string>;
 class Story {
  public:
   Story() : trace_(0) {
-    trace_.set_sink([this](const std::string& line) { told_ += line.substr(kStampWidth) + "\n"; });
+    trace_.set_sink(
+        [this](const std::string& line) { output_ += line.substr(kStampWidth) + "\n"; });
   }
 
   // Carries one command out; false if it is none.
   bool Do(const Words& words);
   // What was told since the last call.
-  std::string Told() { return std::exchange(told_, {}); }
+  std::string TakeOutput() { return std::exchange(output_, {}); }
 
  private:
   void Begin(const Words& words);
@@ -36,10 +37,10 @@ class Story {
   void Append(const Words& words);
   void Status();
   void Quarantines(const std::string& name);
-  void Say(const std::string& text) { told_ += text + "\n"; }
+  void Say(const std::string& text) { output_ += text + "\n"; }
 
   Trace trace_;
-  std::string told_;
+  std::string output_;
   std::unique_ptr<World> world_;
   int orders_ = 0;
 };
@@ -224,8 +225,8 @@ std::vector<Block> ReadBlocks(std::istream& in) {
   return blocks;
 }
 
-std::string Difference(const std::string& expected, const std::string& told) {
-  return "expected:\n" + expected + "was:\n" + told;
+std::string Difference(const std::string& expected, const std::string& output) {
+  return "expected:\n" + expected + "was:\n" + output;
 }
 
 }  // namespace
@@ -248,9 +249,9 @@ std::string RunScenario(const std::string& path, bool rewrite) {
         return "at \"" + line + "\": " + violation.what + "\n";
       }
     }
-    const std::string told = story.Told();
-    text += "----\n" + told + (&block == &blocks.back() ? "" : "\n");
-    if (told != block.expected) differences += Difference(block.expected, told);
+    const std::string output = story.TakeOutput();
+    text += "----\n" + output + (&block == &blocks.back() ? "" : "\n");
+    if (output != block.expected) differences += Difference(block.expected, output);
   }
   if (!rewrite) return differences;
   std::ofstream(path) << text;

@@ -32,7 +32,7 @@ Faults DrawFaults(Random* random, const WorldOptions& world) {
   f.wipe = Rate(random, 60, 40);
   f.old_disk = Rate(random, 30, 60);
   f.lying_disk = Rate(random, 30, 40);
-  f.rot = Rate(random, 20, 20);
+  f.corruption = Rate(random, 20, 20);
   f.documents = Rate(random, 20, 20);
   f.failover = Rate(random, 85, 70);
   f.switchover = Rate(random, 30, 20);
@@ -77,7 +77,7 @@ WorldOptions DrawWorld(Random* random) {
   if (random->Percent(40)) o.logs.emplace_back("lpse-2");
   if (random->Percent(60)) o.group_bytes_max = static_cast<size_t>(random->Between(1, 6'000));
   if (random->Percent(35)) {
-    o.network.line_bytes_per_s = static_cast<size_t>(random->Between(2'000, 200'000));
+    o.network.link_bytes_per_s = static_cast<size_t>(random->Between(2'000, 200'000));
     o.network.queue_bytes = static_cast<size_t>(random->Between(200, 20'000));
   }
   return o;

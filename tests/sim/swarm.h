@@ -16,7 +16,7 @@ struct Faults {
   // Disks: slow, full, failing, replaced by an empty one, an old one, one that had forgotten the
   // last writes; with a flipped bit; without the contents of documents.
   uint32_t slow_disk = 0, disk_full = 0, write_error = 0;
-  uint32_t wipe = 0, old_disk = 0, lying_disk = 0, rot = 0, documents = 0;
+  uint32_t wipe = 0, old_disk = 0, lying_disk = 0, corruption = 0, documents = 0;
   // People, and a peer that lies.
   uint32_t failover = 0, switchover = 0, change = 0, note = 0, repair = 0, lie = 0;
   // The worst timings.

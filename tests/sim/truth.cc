@@ -112,7 +112,7 @@ void Truth::Truncate(const std::string& node, Disk* disk, const Truncation& cut,
       const Vertex vertex = disk->log[index - 1];
       const auto quarantined = after_.find({records_[vertex].before, merkle::HashLeaf(frame)});
       const bool same = quarantined != after_.end() && quarantined->second == vertex;
-      if (!same && !disk->rotten) {
+      if (!same && !disk->corrupt) {
         Fail("P4: quarantine of " + node + " differs at record " + N(index));
       }
       ++index;

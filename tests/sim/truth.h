@@ -38,7 +38,7 @@ struct SourceBatch {
   uint64_t position = 0;
   std::vector<std::string> payloads;
 };
-using SourceBook = std::map<std::string, std::vector<SourceBatch>>;
+using SourceBatches = std::map<std::string, std::vector<SourceBatch>>;
 
 class Truth {
  public:
@@ -46,15 +46,19 @@ class Truth {
   // this run is true, nobody accepts a loss, and no disk forgets what only it holds; so nothing is
   // ever lost. `slack_us`: how old a node's knowledge may be while it still calls the log
   // protected.
-  Truth(std::string log, const SourceBook* book, const Scheduler* time, bool honest,
+  Truth(std::string log, const SourceBatches* submitted_batches, const Scheduler* time, bool honest,
         int64_t slack_us)
-      : log_(std::move(log)), book_(book), time_(time), honest_(honest), slack_us_(slack_us) {}
+      : log_(std::move(log)),
+        submitted_batches_(submitted_batches),
+        time_(time),
+        honest_(honest),
+        slack_us_(slack_us) {}
 
   // ---- Disks: told at each sync, restart and exchange ----
   void OnSynced(const std::string& node, const LogWrite& write, const Store& store);
   void OnRestart(const std::string& node, const Recovered& recovered);
   void OnWiped(const std::string& node);
-  void OnRotten(const std::string& node) { disks_[node].rotten = true; }
+  void OnCorrupt(const std::string& node) { disks_[node].corrupt = true; }
   void OnSaved(const std::string& node);     // an image of the disk was made
   void OnRestored(const std::string& node);  // and put back
 
@@ -124,7 +128,7 @@ class Truth {
     int64_t lost_us = 0;       // when the new disk first spoke: nobody could know of it before
     HardState hard;
     size_t quarantines = 0;
-    bool rotten = false;          // what is read from it may be damaged
+    bool corrupt = false;         // what is read from it may be damaged
     bool old = false;             // it was put back from a copy
     Vertex acknowledged = 0;      // the last record that this node itself acknowledged to a source
     uint64_t answered_epoch = 0;  // the highest promise that was answered
@@ -173,7 +177,7 @@ class Truth {
   void CheckProtected(const std::string& node, const ReplicaStatus& status);
 
   const std::string log_;
-  const SourceBook* const book_;
+  const SourceBatches* const submitted_batches_;
   const Scheduler* const time_;
   const bool honest_;
   const int64_t slack_us_;

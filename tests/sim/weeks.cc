@@ -10,8 +10,8 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/status.h"
 #include "replicator/health/disk_space.h"
+#include "tests/sim/erasure_truth.h"
 #include "tests/sim/random.h"
-#include "tests/sim/release_truth.h"
 #include "tests/sim/words.h"
 
 namespace kembar::sim {
@@ -35,9 +35,9 @@ struct WeeksUpload {
 };
 
 struct WeeksSite {
-  std::unique_ptr<ReleaseSite> node;
+  std::unique_ptr<ErasureSite> node;
   uint64_t quota_bytes = 0;
-  std::set<Digest> on_the_line = {};
+  std::set<Digest> in_flight = {};
   StepOfChunk brought = {};  // by a disk or by an older client
 };
 
@@ -51,7 +51,7 @@ class WeeksWorld {
   WeeksWorld(uint64_t seed, Trace* trace) : random_(seed), trace_(trace) {
     control_.log_uuid = "uuid";
     for (size_t at = 0; at < 2; ++at) {
-      sites_[at].node = std::make_unique<ReleaseSite>(at == 0 ? "tebo" : "jambi",
+      sites_[at].node = std::make_unique<ErasureSite>(at == 0 ? "tebo" : "jambi",
                                                       [this] { return step_ * 1'000; });
       if (random_.Percent(40)) sites_[at].quota_bytes = (6 + random_.Below(12)) * kChunkBytesMax;
       control_.config.members.push_back({Site(at).name, "", 0});
@@ -88,7 +88,7 @@ class WeeksWorld {
   WeeksRun result;
 
  private:
-  ReleaseSite& Site(size_t at) { return *sites_.at(at).node; }
+  ErasureSite& Site(size_t at) { return *sites_.at(at).node; }
   bool linked() const { return step_ >= cut_until_; }
   // While there are faults, things happen only now and then.
   bool Happens(uint32_t percent) { return step_ > kFaultySteps || random_.Percent(percent); }
@@ -101,7 +101,7 @@ class WeeksWorld {
   // ---- The sites ----
 
   std::string Append(Draft draft) {
-    ReleaseSite& primary = Site(primary_);
+    ErasureSite& primary = Site(primary_);
     Say("record " + N(primary.size() + 1) + ": " + draft.item);
     primary.Add(FrameOfDraft(std::move(draft), primary.size() + 1, epoch_, ++made_));
     return primary.frames.back();
@@ -122,7 +122,7 @@ class WeeksWorld {
   void Restart(size_t at) {
     Say(Site(at).name + " starts");
     CHECK(Site(at).Start().ok());
-    sites_[at].on_the_line.clear();
+    sites_[at].in_flight.clear();
     for (WeeksUpload& upload : uploads_) {
       std::erase_if(upload.asked[at],
                     [&](const auto& one) { return !Site(at).chunks.contains(one.first); });
@@ -143,34 +143,34 @@ class WeeksWorld {
     return true;
   }
   void CopyRecords() {
-    ReleaseSite &primary = Site(primary_), &mirror = Site(1 - primary_);
+    ErasureSite &primary = Site(primary_), &mirror = Site(1 - primary_);
     const auto common = static_cast<uint64_t>(
         std::ranges::mismatch(mirror.frames, primary.frames).in1 - mirror.frames.begin());
     result.quarantined += mirror.size() - common;
     if (common < mirror.size()) mirror.Cut(common);
     while (mirror.size() < primary.size()) mirror.Add(primary.frames[mirror.size()]);
-    for (ReleaseSite* const site : {&primary, &mirror}) {
+    for (ErasureSite* const site : {&primary, &mirror}) {
       site->Commit(site->size());
       site->Cosign(site->size());
     }
   }
   void CopyChunks(size_t to) {
     std::set<Digest> wanted = Site(to).Lacks();
-    wanted.insert(sites_[to].on_the_line.begin(), sites_[to].on_the_line.end());
+    wanted.insert(sites_[to].in_flight.begin(), sites_[to].in_flight.end());
     for (const Digest& chunk : wanted) {
-      if (Site(1 - to).chunks.contains(chunk)) sites_[to].on_the_line.insert(chunk);
-      if (Happens(60) && sites_[to].on_the_line.erase(chunk) > 0) Store(to, chunk);
+      if (Site(1 - to).chunks.contains(chunk)) sites_[to].in_flight.insert(chunk);
+      if (Happens(60) && sites_[to].in_flight.erase(chunk) > 0) Store(to, chunk);
     }
   }
   void SetFacts(size_t at, bool in_sync) {
-    ReleaseFacts& facts = Site(at).facts;
+    ErasureFacts& facts = Site(at).facts;
     facts.wall_s = 1'800'000'000 + step_ * 86'400 / kStepsOfDay;
     facts.status.role = at == primary_ ? Role::kPrimary : Role::kMirror;
     facts.status.state = in_sync ? LogState::kProtected : LogState::kCatchingUp;
     facts.status.epoch = epoch_;
     facts.status.primary = control_.primary;
     facts.status.control = control_;
-    facts.told[Site(1 - at).name] = std::make_shared<const Holding>();
+    facts.peer_holdings[Site(1 - at).name] = std::make_shared<const Holding>();
   }
 
   void Step() {
@@ -179,15 +179,15 @@ class WeeksWorld {
     for (size_t at = 0; at < 2; ++at) SetFacts(at, in_sync);
     if (in_sync) CopyRecords();
     if (goes_alone_) Site(primary_).Commit(Site(primary_).size());
-    TellWhatIsGivenUp();
+    SendAbandons();
     for (size_t at = 0; at < 2; ++at) {
-      ReleaseSite& site = Site(at);
+      ErasureSite& site = Site(at);
       if (linked()) CopyChunks(at);
       if (Happens(80)) site.Follow();
-      releasing_ = true;
-      if (const Status looked = site.Look(); !looked.ok())
-        Say(site.name + " fails: " + looked.ToString());
-      releasing_ = false;
+      erasing_ = true;
+      if (const Status polled = site.Poll(); !polled.ok())
+        Say(site.name + " fails: " + polled.ToString());
+      erasing_ = false;
       CHECK(site.Collect().ok());
       for (Draft& draft : std::exchange(site.outbox, {})) Append(std::move(draft));
     }
@@ -222,7 +222,7 @@ class WeeksWorld {
       if (!linked() || !is_at(primary_)) return;
       Ask(mirror, chunk, upload->by);
       upload->asked[mirror][chunk] = step_;
-      if (!is_at(mirror)) sites_[mirror].on_the_line.insert(chunk);
+      if (!is_at(mirror)) sites_[mirror].in_flight.insert(chunk);
       return;
     }
     files_.emplace_back("f/" + N(++result.files), upload->chunks);
@@ -241,32 +241,34 @@ class WeeksWorld {
     }
   }
   // It comes again and again, and an old one may come late.
-  void TellWhatIsGivenUp() {
+  void SendAbandons() {
     for (const WeeksAgent& agent : agents_) {
       if (agent.claim.round == 0 || !Happens(60)) continue;
-      told_.push_back({"log", agent.claim, agent.kept, epoch_, Site(primary_).size()});
+      abandons_.push_back({"log", agent.claim, agent.kept, epoch_, Site(primary_).size()});
       for (size_t at = 0; at < 2; ++at) {
         if (at != primary_ && !linked()) continue;
-        Site(at).uploads.Hear(Happens(90) ? told_.back() : random_.Pick(told_), Site(at).wall_us());
+        Site(at).uploads.Hear(Happens(90) ? abandons_.back() : random_.Pick(abandons_),
+                              Site(at).wall_us());
       }
     }
   }
   // A file is deleted, ordered and signed in three steps.
-  void Release() {
-    ReleaseSite& primary = Site(primary_);
+  void Erase() {
+    ErasureSite& primary = Site(primary_);
     if (const std::optional<Digest> order = std::exchange(unsigned_, std::nullopt)) {
       for (size_t at = 0; at < 2; ++at) {
         const Result<Draft> seal =
-            Site(at).keeper->Sign(ReleaseId(*order), *order, {.person = "siti"});
+            Site(at).coordinator->Sign(ErasureId(*order), *order, {.person = "siti"});
         if (seal.ok()) Append(*seal);
       }
     } else if (!deleted_.empty()) {
-      Result<ReleasePlan> plan = primary.keeper->Plan(std::exchange(deleted_, {}), 0, "mistake");
+      Result<ErasurePlan> plan =
+          primary.coordinator->Plan(std::exchange(deleted_, {}), 0, "mistake");
       if (!plan.ok()) return;
       unsigned_ = Sha256({plan->record.payload});
       Append(std::move(plan->record));
-    } else if (!files_.empty() && releases_left_ > 0 && random_.Percent(20)) {
-      --releases_left_;
+    } else if (!files_.empty() && erasures_left_ > 0 && random_.Percent(20)) {
+      --erasures_left_;
       const auto& [path, chunks] = random_.Pick(files_);
       deleted_ = path;
       ordered_.insert(ordered_.end(), chunks.begin(), chunks.end());
@@ -274,7 +276,7 @@ class WeeksWorld {
     }
   }
   void Office() {
-    Release();
+    Erase();
     if (random_.Percent(40)) {
       WeeksUpload upload{.by = random_.Below(3), .pace_percent = random_.Percent(40) ? 90U : 15U};
       for (uint64_t left = 1 + random_.Below(3); left > 0; --left)
@@ -329,16 +331,16 @@ class WeeksWorld {
   // ---- The checks ----
 
   void CheckDeletion(size_t at, const Digest& chunk) {
-    const ReleaseSite& site = Site(at);
-    const std::string what = site.name + (releasing_ ? " releases " : " collects ") + Name(chunk);
+    const ErasureSite& site = Site(at);
+    const std::string what = site.name + (erasing_ ? " releases " : " collects ") + Name(chunk);
     Say(what);
-    ++(releasing_ ? result.released : result.collected);
+    ++(erasing_ ? result.erased : result.collected);
     for (const std::string& frame : records_of_[chunk]) {
       const uint64_t index = ViewRecord(frame)->index;
       if (!Has(at, frame)) {
         if (std::ranges::count(site.quarantined, frame) > 0)
           Fail("W1: " + what + ", which a quarantined record needs");
-      } else if (site.news.released == nullptr || !site.news.released->contains(index)) {
+      } else if (site.news.erased == nullptr || !site.news.erased->contains(index)) {
         Fail("W1: " + what + ", which record " + N(index) + " needs");
       }
     }
@@ -348,7 +350,7 @@ class WeeksWorld {
     for (const WeeksUpload& upload : uploads_) {
       if (is_promised(upload.asked[at])) Fail("W2: " + what + ", for which an upload has asked");
     }
-    if (!releasing_ && is_promised(sites_[at].brought)) Fail("W3: " + what + " before its week");
+    if (!erasing_ && is_promised(sites_[at].brought)) Fail("W3: " + what + " before its week");
     sites_[at].brought.erase(chunk);
   }
 
@@ -367,13 +369,13 @@ class WeeksWorld {
   Random random_;
   Trace* const trace_;
   const bool goes_alone_ = random_.Percent(40);  // the primary commits without its mirror
-  uint64_t releases_left_ = random_.Below(4);
+  uint64_t erasures_left_ = random_.Below(4);
   std::array<WeeksSite, 2> sites_;
   std::array<WeeksAgent, 2> agents_;
   size_t primary_ = 0;
   ControlState control_;
   std::list<WeeksUpload> uploads_;  // until both sites have their records
-  std::vector<blob::Abandon> told_;
+  std::vector<blob::Abandon> abandons_;
   std::vector<std::pair<std::string, std::vector<Digest>>> files_;
   std::string deleted_;             // the file that is ordered next
   std::optional<Digest> unsigned_;  // the order that is signed next
@@ -382,7 +384,7 @@ class WeeksWorld {
   std::map<Digest, std::vector<std::string>> records_of_;
   uint64_t epoch_ = 0, made_ = 0, contents_ = 1;
   int64_t step_ = 0, cut_until_ = 0, behind_until_ = 0;
-  bool releasing_ = false;
+  bool erasing_ = false;
 };
 
 }  // namespace
@@ -411,7 +413,7 @@ int WeeksMain(const std::vector<std::string>& args) {
     const WeeksRun run = RunWeeksSeed(seed, &trace);
     sum.files += run.files;
     sum.collected += run.collected;
-    sum.released += run.released;
+    sum.erased += run.erased;
     sum.refused += run.refused;
     sum.quarantined += run.quarantined;
     if (run.failure.empty()) continue;
@@ -420,7 +422,7 @@ int WeeksMain(const std::vector<std::string>& args) {
   }
   std::puts((N(count) + " seeds of weeks from " + N(base) + ", " + N(failed) +
              " failed: " + N(sum.files) + " files, " + N(sum.collected) + " chunks collected, " +
-             N(sum.released) + " released, " + N(sum.refused) + " refused by a quota, " +
+             N(sum.erased) + " released, " + N(sum.refused) + " refused by a quota, " +
              N(sum.quarantined) + " records quarantined")
                 .c_str());
   return failed == 0 && count > 0 ? 0 : 1;

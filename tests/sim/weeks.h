@@ -23,7 +23,7 @@ namespace kembar::sim {
 
 struct WeeksRun {
   std::string failure = {};  // empty: the run has passed
-  uint64_t files = 0, collected = 0, released = 0, refused = 0, quarantined = 0;
+  uint64_t files = 0, collected = 0, erased = 0, refused = 0, quarantined = 0;
 };
 WeeksRun RunWeeksSeed(uint64_t seed, Trace* trace);
 

@@ -37,7 +37,7 @@ std::string Describe(const Message& message) {
 // "Protected" may rest on a heartbeat that was under way for a while.
 World::LogParts::LogParts(const std::string& log, const Scheduler* time,
                           const WorldOptions& options)
-    : truth(log, &book, time, options.honest,
+    : truth(log, &submitted_batches, time, options.honest,
             (options.replica.silence_ms + 1'500) * kMs + options.network.spike_us) {}
 
 World::World(uint64_t seed, WorldOptions options, Trace* trace)
@@ -121,7 +121,7 @@ void World::AnswerTicket(Node* node, const std::string& log, const Reply& reply)
   tickets_.erase(ticket);
   Mix(reply.index);
   if (!waiting.source.empty() && reply.status.ok()) {
-    const uint64_t position = book(log)[waiting.source][waiting.batch].position;
+    const uint64_t position = submitted_batches(log)[waiting.source][waiting.batch].position;
     uint64_t index = reply.index;
     if (index == 0) {
       const Result<uint64_t> found =

@@ -61,7 +61,9 @@ class World {
   const std::map<std::string, std::unique_ptr<Node>>& nodes() const { return nodes_; }
   Network& network() { return network_; }
   Truth& truth(const std::string& log = kLog) { return logs_.at(log)->truth; }
-  SourceBook& book(const std::string& log = kLog) { return logs_.at(log)->book; }
+  SourceBatches& submitted_batches(const std::string& log = kLog) {
+    return logs_.at(log)->submitted_batches;
+  }
   // Nodes that people know not to ask, in an honest run: an old disk was put back there, or
   // somebody gave his assurance on them.
   std::set<std::string>& avoided(const std::string& log = kLog) { return logs_.at(log)->avoided; }
@@ -98,7 +100,7 @@ class World {
   Random random_;
   struct LogParts {
     LogParts(const std::string& log, const Scheduler* time, const WorldOptions& options);
-    SourceBook book;  // by source; each source appends to one log
+    SourceBatches submitted_batches;  // by source; each source appends to one log
     Truth truth;
     std::set<std::string> avoided;
   };

@@ -8,8 +8,8 @@
 #include "replicator/base/escape.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
-#include "tools/agent/postgres/room_checks.h"
 #include "tools/agent/postgres/setup_checks.h"
+#include "tools/agent/postgres/space_checks.h"
 #include "tools/agent/tasks.h"
 #include "tools/common/client/failure_cause.h"
 #include "tools/common/files/tree.h"
@@ -19,7 +19,7 @@
 namespace kembar::agent {
 namespace {
 
-Status CheckLog(const AgentConfig& config) {
+Status CheckLog(const common::AgentConfig& config) {
   LogClient log(config, config.postgres ? config.postgres->Source() : "");
   RETURN_IF_ERROR(log.Connect());
   return config.postgres ? log.CheckOnlyDatabase() : Status::Ok();
@@ -35,14 +35,15 @@ Status CheckClocks(const client::Cluster& nodes, int64_t asked_us, int64_t answe
   return {};
 }
 
-Status CheckMapping(const PostgresConfig& config, postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const Inventory inventory, ReadInventory(connection, config));
+Status CheckMapping(const common::PostgresConfig& config, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const TableInventory inventory, ReadInventory(connection, config));
   return inventory.mapping_mistake;
 }
 
-void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check>* checks) {
-  const PostgresConfig& config = *agent.postgres;
-  Database database(config);
+void CheckPostgres(const common::AgentConfig& agent, bool log_answers,
+                   std::vector<CheckResult>* checks) {
+  const common::PostgresConfig& config = *agent.postgres;
+  SourceDatabase database(config);
   const Status connected = database.Connect();
   if (database.connection() == nullptr) {
     std::map<std::string, std::string> dsn = postgres::KeywordsOf(config.dsn);
@@ -54,7 +55,8 @@ void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check
     return;
   }
   const Result<postgres::PostgresFacts> facts = database.ReadAccess();
-  const Check access = facts.ok() ? database.JudgeAccess(*facts) : Check{"", facts.status()};
+  const CheckResult access =
+      facts.ok() ? database.JudgeAccess(*facts) : CheckResult{"", facts.status()};
   checks->push_back({"database", connected.ok() ? access.result : connected, access.warning});
   checks->push_back(
       {"tables", facts.ok() ? postgres::JudgeForeignTables(*facts, database.connection()->where())
@@ -62,24 +64,24 @@ void CheckPostgres(const AgentConfig& agent, bool log_answers, std::vector<Check
   if (!config.mapping_file.empty()) {
     checks->push_back({"mapping", CheckMapping(config, database.connection())});
   }
-  for (Check& check : CheckCapture(agent, &database, log_answers)) {
+  for (CheckResult& check : CheckCapture(agent, &database, log_answers)) {
     checks->push_back(std::move(check));
   }
 }
 
 // Opens each file, because access() does not count capabilities.
 Status CheckReadable(const std::string& dir) {
-  constexpr Words kByCapability(
+  constexpr MsgPattern kByCapability(
       "the agent needs the capability CAP_DAC_READ_SEARCH: name it in AmbientCapabilities= and in "
       "CapabilityBoundingSet= of its service (sudo systemctl edit kembar-agent)");
-  constexpr Words kByOwner(
+  constexpr MsgPattern kByOwner(
       "a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who "
       "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself");
-  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  const Result<files::Tree> tree = files::Tree::Open(dir);
   if (tree.status().cause() == Cause::kFilesUnreadable)
     return tree.status().WithHint(kByCapability);
   RETURN_IF_ERROR(tree.status());
-  documents::TreeScan scan = tree->Scan("", {});
+  files::TreeScan scan = tree->Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
   for (const auto& [path, facts] : scan.files) {
     const Status opened = tree->OpenFile(path).status();
@@ -88,7 +90,7 @@ Status CheckReadable(const std::string& dir) {
     scan.causes[path] = opened.cause();
   }
   if (unreadable.empty()) return {};
-  const Cause cause = documents::CauseOfUnreadable(scan.causes);
+  const Cause cause = files::CauseOfUnreadable(scan.causes);
   const Msg by_rights = scan.remote ? Msg(kByOwner) : Msg(kByCapability);
   return Status(Code::kPrecondition,
                 Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
@@ -98,13 +100,13 @@ Status CheckReadable(const std::string& dir) {
       .Because(cause);
 }
 
-Status CheckSink(const SinkConfig& config) {
+Status CheckDatabaseStandby(const common::DatabaseStandbyConfig& config) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = config.dsn}));
-  return restore::TakeSinkRole(connection.get());
+  return restore::UseReplicaRole(connection.get());
 }
 
 Status CheckStandbyDirectory(const std::string& dir) {
-  RETURN_IF_ERROR(documents::Tree::Open(dir).status());
+  RETURN_IF_ERROR(files::Tree::Open(dir).status());
   if (::access(dir.c_str(), R_OK | W_OK | X_OK) == 0) return {};
   return {Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), dir}),
           Msg("sudo chown {} {}", {UserName(), ShellWord(dir)})};
@@ -112,11 +114,11 @@ Status CheckStandbyDirectory(const std::string& dir) {
 
 }  // namespace
 
-std::vector<Check> CheckAgent(const AgentConfig& config) {
-  std::vector<Check> checks = {{"certificate", UseTls(config.tls)}};
+std::vector<CheckResult> CheckAgent(const common::AgentConfig& config) {
+  std::vector<CheckResult> checks = {{"certificate", UseTls(config.tls)}};
   client::Cluster nodes(config.nodes);
   if (checks.front().result.ok()) {
-    nodes.LookOnlyFor(config.log);
+    nodes.LimitToLog(config.log);
     const int64_t asked_us = WallUs();
     checks.push_back({"nodes", nodes.Refresh()});
     if (checks.back().result.ok()) {
@@ -132,22 +134,23 @@ std::vector<Check> CheckAgent(const AgentConfig& config) {
     checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
   }
   if (log_answers && (config.postgres || config.documents)) {
-    for (Check& check : CheckRoomAtSites(config, &nodes)) checks.push_back(std::move(check));
+    for (CheckResult& check : CheckSpaceAtSites(config, &nodes)) checks.push_back(std::move(check));
   }
   // A cause would lead to the steps for SPSE's own database or folder.
   if (config.sink)
     checks.push_back(
-        {Msg("warm database").English(), CheckSink(*config.sink).Because(Cause::kNone)});
+        {Msg("warm database").English(), CheckDatabaseStandby(*config.sink).Because(Cause::kNone)});
   if (config.documents_sink) {
     checks.push_back(
         {Msg("warm directory").English(),
          CheckStandbyDirectory(config.documents_sink->options.dir).Because(Cause::kNone)});
   }
-  for (Check& check : checks) check.result = check.result.Because(client::CauseOf(check.result));
+  for (CheckResult& check : checks)
+    check.result = check.result.Because(client::CauseOf(check.result));
   return checks;
 }
 
-Status CheckReload(const AgentConfig& running, const AgentConfig& next) {
+Status CheckReload(const common::AgentConfig& running, const common::AgentConfig& next) {
   const bool database = running.postgres && next.postgres;
   const bool files = running.documents && next.documents;
   if (!database && !files) return {};
@@ -156,10 +159,10 @@ Status CheckReload(const AgentConfig& running, const AgentConfig& next) {
     RETURN_IF_ERROR(CheckLog(next));
   }
   if (database && next.postgres->dsn != running.postgres->dsn) {
-    RETURN_IF_ERROR(Database(*next.postgres).Connect());
+    RETURN_IF_ERROR(SourceDatabase(*next.postgres).Connect());
   }
   if (!files || next.documents->options.dir == running.documents->options.dir) return {};
-  return documents::Tree::Open(next.documents->options.dir).status();
+  return files::Tree::Open(next.documents->options.dir).status();
 }
 
 }  // namespace kembar::agent

@@ -28,9 +28,9 @@ constexpr char kAcceptNewDatabase[] = "--accept-new-database";
 constexpr char kGuardOption[] = "--guard";
 constexpr char kRemovalOption[] = "--removal";
 
-Result<AgentConfig> LoadWithoutMappings(const std::string& file) {
+Result<common::AgentConfig> LoadWithoutMappings(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  return ParseConfig(text, file);
+  return common::ParseConfig(text, file);
 }
 
 class AgentDaemon final : public Daemon {
@@ -40,15 +40,15 @@ class AgentDaemon final : public Daemon {
   ~AgentDaemon() override { (void)Stop(); }
 
   Status Load(const std::string& file) override {
-    ASSIGN_OR_RETURN(config_, only_guards_ ? LoadWithoutMappings(file) : LoadConfig(file));
+    ASSIGN_OR_RETURN(config_, only_guards_ ? LoadWithoutMappings(file) : common::LoadConfig(file));
     return {};
   }
   Status Guard() const { return GuardOnce(config_); }
   Status Removal(const std::string& file, const std::string& step) const {
     return PrepareRemoval(config_, file, step);
   }
-  std::vector<ConfigTable> Tables() override { return AgentTables(&config_); }
-  std::vector<Check> Checks() override { return CheckAgent(config_); }
+  std::vector<ConfigTable> Tables() override { return common::AgentTables(&config_); }
+  std::vector<CheckResult> Checks() override { return CheckAgent(config_); }
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {
@@ -72,9 +72,9 @@ class AgentDaemon final : public Daemon {
   }
 
   Result<std::vector<std::string>> Reload(const std::string& file) override {
-    ASSIGN_OR_RETURN(AgentConfig next, LoadConfig(file));
+    ASSIGN_OR_RETURN(common::AgentConfig next, common::LoadConfig(file));
     RETURN_IF_ERROR(CheckReload(config_, next));
-    std::vector<std::string> fixed = KeepFixed(Tables(), AgentTables(&next),
+    std::vector<std::string> fixed = KeepFixed(Tables(), common::AgentTables(&next),
                                                {"agent.nodes", "agent.log", "agent.log_level",
                                                 "postgres", "documents", "sink", "documents_sink"});
     Apply(std::exchange(config_, std::move(next)), {});
@@ -98,10 +98,10 @@ class AgentDaemon final : public Daemon {
 
  private:
   // The sections of the configuration that have a component. Captures are reported first.
-  enum class Section : uint8_t { kDocuments, kPostgres, kDocumentsSink, kSink };
+  enum class Section : uint8_t { kDocuments, kPostgres, kDirectoryStandby, kDatabaseStandby };
 
   // Starts, stops or restarts the components for which config_ differs from `before`.
-  void Apply(const AgentConfig& before, FirstStart first) {
+  void Apply(const common::AgentConfig& before, FirstStart first) {
     has_one_section_ = config_.sections() == 1;
     const bool other_log = config_.nodes != before.nodes || config_.log != before.log;
     const auto apply = [&](Section section, const auto& was, const auto& now, const auto& make) {
@@ -110,12 +110,12 @@ class AgentDaemon final : public Daemon {
       if (now) Run(section, make(config_));
     };
     apply(Section::kPostgres, before.postgres, config_.postgres,
-          [&](const AgentConfig& config) { return MakePostgres(config, first); });
+          [&](const common::AgentConfig& config) { return MakePostgres(config, first); });
     apply(Section::kDocuments, before.documents, config_.documents,
-          [&](const AgentConfig& config) { return MakeDocuments(config, first); });
-    apply(Section::kSink, before.sink, config_.sink, MakeSink);
-    apply(Section::kDocumentsSink, before.documents_sink, config_.documents_sink,
-          MakeDocumentsSink);
+          [&](const common::AgentConfig& config) { return MakeDocuments(config, first); });
+    apply(Section::kDatabaseStandby, before.sink, config_.sink, MakeDatabaseStandby);
+    apply(Section::kDirectoryStandby, before.documents_sink, config_.documents_sink,
+          MakeDirectoryStandby);
     if (!other_log) return;
     reporter_ = {};  // stop the old reporter first
     reporter_ = std::jthread(ReportToLog, config_, [this] { return Reports(); });
@@ -151,14 +151,14 @@ class AgentDaemon final : public Daemon {
     return components_;
   }
 
-  std::vector<Report> Reports() const {
-    std::vector<Report> reports;
+  std::vector<ComponentReport> Reports() const {
+    std::vector<ComponentReport> reports;
     MetricsPage unused;
     for (const auto& [section, component] : Components()) {
       reports.push_back(component.report(&unused));
     }
     // The first capture's report carries the certificate alarms to all sites.
-    std::vector<Alarm> ends = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
+    std::vector<Alarm> ends = RenewalAlarms({.ca_certificates = CaExpiriesInUse()}, WallUs());
     for (Alarm& alarm : CertificateAlarms(OwnSecondsValid())) ends.push_back(std::move(alarm));
     for (Alarm& alarm : ends) {
       if (!reports.empty()) reports.front().alarms.push_back(std::move(alarm));
@@ -175,7 +175,7 @@ class AgentDaemon final : public Daemon {
   }
 
   const bool only_guards_;
-  AgentConfig config_;
+  common::AgentConfig config_;
   std::atomic<bool> has_one_section_ = false;
   std::unique_ptr<HttpServer> http_;
   mutable Mutex mutex_;

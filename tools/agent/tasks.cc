@@ -21,13 +21,13 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/reports.h"
-#include "tools/agent/base/carried.h"
-#include "tools/agent/base/deletions.h"
+#include "tools/agent/base/carried_config.h"
+#include "tools/agent/base/deletion_mailbox.h"
 #include "tools/agent/base/incident_watcher.h"
 #include "tools/agent/base/writer_watch.h"
 #include "tools/agent/documents/churn_watch.h"
 #include "tools/agent/documents/file_alarms.h"
-#include "tools/agent/postgres/room_checks.h"
+#include "tools/agent/postgres/space_checks.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/target/folder.h"
@@ -44,13 +44,13 @@ struct FoundLog {
 class LogFinder {
  public:
   // `who` names the reader in the agent's log messages.
-  LogFinder(const AgentConfig& agent, const StandbyConfig& standby, std::string who)
+  LogFinder(const common::AgentConfig& agent, const common::StandbyConfig& standby, std::string who)
       : cluster_(agent.nodes), log_(agent.log), at_(standby.at), who_(std::move(who)) {}
 
   // Asks all nodes. Chooses the node `at` if it is reachable, or else the primary or the node with
   // the longest log.
   Result<FoundLog> Find() {
-    cluster_.LookOnlyFor(log_);
+    cluster_.LimitToLog(log_);
     RETURN_IF_ERROR(cluster_.Refresh());
     ASSIGN_OR_RETURN(found_log_, cluster_.ResolveLog(log_));
     const client::NodeView* node = at_.empty() ? nullptr : cluster_.Find(at_);
@@ -82,10 +82,10 @@ class LogFinder {
   // Whether another node stands in for `at`, although `at` has all its records again. Then each
   // record would cross the link twice.
   bool IsAtBack() {
-    constexpr client::Millis kBetweenLooks{3'000};
-    if (!stands_in_ || !next_look_.expired()) return false;
-    const Status asked = cluster_.Refresh(client::kBriefLook);
-    next_look_ = client::Deadline::After(kBetweenLooks);
+    constexpr client::Millis kBetweenPolls{3'000};
+    if (!stands_in_ || !next_poll_.expired()) return false;
+    const Status asked = cluster_.Refresh(client::kBriefRefresh);
+    next_poll_ = client::Deadline::After(kBetweenPolls);
     if (!asked.ok()) return false;  // the next step of the session fails too
     const std::optional<uint64_t> own = ReadableAt(at_);
     return own && own >= ReadableAt(node_);
@@ -107,12 +107,12 @@ class LogFinder {
   std::string found_log_;
   std::string node_;        // the name of the chosen node
   bool stands_in_ = false;  // it is not `at`
-  client::Deadline next_look_ = client::Deadline::After({});
+  client::Deadline next_poll_ = client::Deadline::After({});
 };
 
 // `lag_s` is infinite until this process has seen the standby follow the log.
 std::optional<Alarm> StandbyLagAlarm(const client::StandbyStatus& status, double lag_s,
-                                     const StandbyConfig& config) {
+                                     const common::StandbyConfig& config) {
   if (status.last_good_index != 0) {
     return Alarm{Condition::kStandbyAtLastGood, {std::to_string(status.last_good_index)}};
   }
@@ -132,23 +132,23 @@ std::optional<Alarm> StandbyLagAlarm(const client::StandbyStatus& status, double
 
 // Builds the report of a standby, and adds the alarms that both kinds have: it fails, or it is too
 // far behind.
-Report StandbyReport(const std::string& name, const auto& status, double lag_s,
-                     const StandbyConfig& config, const std::vector<Alarm>& own_alarms,
-                     const SourceMetrics& out) {
+ComponentReport StandbyReport(const std::string& name, const auto& status, double lag_s,
+                              const common::StandbyConfig& config,
+                              const std::vector<Alarm>& own_alarms, const SourceMetrics& out) {
   std::vector<Alarm> alarms;
   if (status.state == "stopped" || status.state == "failing") {
-    alarms.push_back(
-        {.condition = status.state == "stopped" ? Condition::kSinkStopped : Condition::kSinkFails,
-         .values = {status.error},
-         .cause = status.cause});
+    alarms.push_back({.condition = status.state == "stopped" ? Condition::kStandbyStopped
+                                                             : Condition::kStandbyFails,
+                      .values = {status.error},
+                      .cause = status.cause});
   }
   if (const auto behind = StandbyLagAlarm(status, lag_s, config)) alarms.push_back(*behind);
   alarms.insert(alarms.end(), own_alarms.begin(), own_alarms.end());
-  Report report{.component = status.source.empty() ? name : name + " " + status.source,
-                .state = status.state,
-                .alarms = WorstFirst(std::move(alarms)),
-                .every_s = std::clamp<int64_t>(config.lag_warn_s / 2, 2, 30),
-                .standby = name == "sink" ? "database" : "documents"};
+  ComponentReport report{.component = status.source.empty() ? name : name + " " + status.source,
+                         .state = status.state,
+                         .alarms = WorstFirst(std::move(alarms)),
+                         .every_s = std::clamp<int64_t>(config.lag_warn_s / 2, 2, 30),
+                         .standby = name == "sink" ? "database" : "documents"};
   out.Health(report, {"starting", "filling", "following", "failing", "stopped"});
   out.Gauge("lag_seconds", "How far the standby is behind the log; +Inf: it was never in sync.",
             std::floor(lag_s));
@@ -171,42 +171,44 @@ void LowerPriority() {
 // a failure is a warning.
 auto LogNotesOf(const std::string& who) {
   return [who](bool good, const std::string& text) {
-    LogAt(good ? Loudness::kInfo : Loudness::kWarning, "{}: {}", who, text);
+    LogAt(good ? LogSeverity::kInfo : LogSeverity::kWarning, "{}: {}", who, text);
   };
 }
 
 // Creates the component for either kind of standby. `config` is a StandbyConfig.
-template <class Sink, class Config>
+template <class DatabaseStandby, class Config>
 Component MakeStandby(const std::string& name, const Config& config,
-                      const std::shared_ptr<LogFinder>& finder, const std::shared_ptr<Sink>& sink) {
-  sink->on_note = LogNotesOf(name);
-  sink->has_better_node = [finder] { return finder->IsAtBack(); };
-  const auto run = [sink, name](const std::stop_token& stop) {
-    if (std::is_same_v<Sink, documents::DirectorySink>) LowerPriority();
-    return sink->Run(stop).Prepend(Msg::Plain(name));
+                      const std::shared_ptr<LogFinder>& finder,
+                      const std::shared_ptr<DatabaseStandby>& standby) {
+  standby->on_note = LogNotesOf(name);
+  standby->has_better_node = [finder] { return finder->IsAtBack(); };
+  const auto run = [standby, name](const std::stop_token& stop) {
+    if (std::is_same_v<DatabaseStandby, restore::DirectoryStandby>) LowerPriority();
+    return standby->Run(stop).Prepend(Msg::Plain(name));
   };
-  return {run, [=](MetricsPage* page) { return ReportOf(sink->status(), config, WallUs(), page); }};
+  return {run,
+          [=](MetricsPage* page) { return ReportOf(standby->status(), config, WallUs(), page); }};
 }
 
-bool HasCanary(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+bool HasCanary(const documents::SourceStatus& status, const files::SourceOptions& options) {
   return options.canary_every_s > 0 && status.may_write;
 }
 
 // A canary is recorded before a backlog, so it shows progress during a long initial sync, too.
 // Without one, each recorded batch does that.
-int64_t ProgressOf(const documents::SourceStatus& status, const documents::SourceOptions& options) {
+int64_t ProgressOf(const documents::SourceStatus& status, const files::SourceOptions& options) {
   return HasCanary(status, options) ? status.canary_us
                                     : std::max(status.caught_up_us, status.recorded_us);
 }
 
 // Where events do not tell of each change, the recovery point is as old as the last scan.
 int64_t ScanSlackSeconds(const documents::SourceStatus& status,
-                         const documents::SourceOptions& options) {
+                         const files::SourceOptions& options) {
   return status.remote || status.unwatched > 0 ? options.reconcile_every_s : 0;
 }
 
 std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
-                                   const documents::SourceOptions& options, int64_t now_us) {
+                                   const files::SourceOptions& options, int64_t now_us) {
   std::vector<Alarm> alarms;
   // A time that was never set must not look healthy, so it counts as the start of this process.
   const auto or_start = [&status](int64_t us) { return us != 0 ? us : status.started_us; };
@@ -248,23 +250,23 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
 
 }  // namespace
 
-Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions& options,
-                int64_t now_us, MetricsPage* page) {
-  Report report{.component = "source " + s.source,
-                .state = s.state,
-                .alarms = DocumentsAlarms(s, options, now_us),
-                .source = s.source,
-                .progress_us = ProgressOf(s, options),
-                .every_s = options.canary_every_s,
-                .captured_us = s.captured_us,
-                .slack_s = ScanSlackSeconds(s, options),
-                .work = s.recorded - s.canaries + s.deleted,
-                .copied = s.files,
-                .to_copy = s.files + s.pending,
-                .waits_for = s.waits_for.substr(0, kReportedPathMax),
-                .departed_us = s.departed_us,
-                .backlog = s.backlog,
-                .backlog_unknown = s.measured_ns == 0};
+ComponentReport ReportOf(const documents::SourceStatus& s, const files::SourceOptions& options,
+                         int64_t now_us, MetricsPage* page) {
+  ComponentReport report{.component = "source " + s.source,
+                         .state = s.state,
+                         .alarms = DocumentsAlarms(s, options, now_us),
+                         .source = s.source,
+                         .progress_us = ProgressOf(s, options),
+                         .every_s = options.canary_every_s,
+                         .captured_us = s.captured_us,
+                         .slack_s = ScanSlackSeconds(s, options),
+                         .work = s.recorded - s.canaries + s.deleted,
+                         .copied = s.files,
+                         .to_copy = s.files + s.pending,
+                         .waits_for = s.waits_for.substr(0, kReportedPathMax),
+                         .departed_us = s.departed_us,
+                         .backlog = s.backlog,
+                         .backlog_unknown = s.measured_ns == 0};
   const SourceMetrics out{"kembar_agent_documents_", s.source, now_us, page};
   out.Health(report, {"starting", "reconciling", "watching", "waiting", "stopped"});
   out.Gauge("files", "Files in the log that are not deleted.", s.files);
@@ -305,8 +307,9 @@ Report ReportOf(const documents::SourceStatus& s, const documents::SourceOptions
   return report;
 }
 
-Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t now_us,
-                MetricsPage* page) {
+ComponentReport ReportOf(const restore::DatabaseStandbyStatus& s,
+                         const common::DatabaseStandbyConfig& config, int64_t now_us,
+                         MetricsPage* page) {
   std::vector<Alarm> alarms;
   if (s.refused > 0) {
     alarms.push_back({Condition::kStandbyLeftOut, {std::to_string(s.refused), s.why_refused}});
@@ -330,8 +333,8 @@ Report ReportOf(const restore::SinkStatus& s, const SinkConfig& config, int64_t 
   return StandbyReport("sink", s, s.LagSeconds(now_us), config, alarms, out);
 }
 
-Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& config,
-                int64_t now_us, MetricsPage* page) {
+ComponentReport ReportOf(const restore::DirectoryStandbyStatus& s,
+                         const common::StandbyConfig& config, int64_t now_us, MetricsPage* page) {
   std::vector<Alarm> alarms;
   if (s.held > 0) alarms.push_back({Condition::kStandbyHeld, {std::to_string(s.held)}});
   if (s.refused > 0) {
@@ -351,8 +354,8 @@ Report ReportOf(const documents::DirectorySinkStatus& s, const StandbyConfig& co
   return StandbyReport("documents sink", s, AgeSeconds(s.in_sync_us, now_us), config, alarms, out);
 }
 
-Component MakeDocuments(const AgentConfig& config, FirstStart first) {
-  const documents::SourceOptions& options = config.documents->options;
+Component MakeDocuments(const common::AgentConfig& config, FirstStart first) {
+  const files::SourceOptions& options = config.documents->options;
   const auto source = std::make_shared<documents::DocumentsSource>(
       options, config.nodes, config.log, config.documents->mapping);
   source->description = DescribeDocuments(config);
@@ -371,41 +374,41 @@ Component MakeDocuments(const AgentConfig& config, FirstStart first) {
                                           [source] { source->Wake(); });
   writing = WithAuditsOwed(std::move(writing), config, options.Source(), options.audit_every_s);
   writing = WithChurnWatch(std::move(writing), config, source.get());
-  source->check_room = RoomCheckForUploads(config);
-  source->desk = std::make_shared<documents::DeletionDesk>();
+  source->check_space = SpaceCheckForUploads(config);
+  source->mailbox = std::make_shared<DeletionMailbox>();
   return WithIncidents(std::move(writing), config, options.Source(), options.incidents,
-                       source->desk);
+                       source->mailbox);
 }
 
-Component MakeSink(const AgentConfig& agent) {
-  const SinkConfig& config = *agent.sink;
+Component MakeDatabaseStandby(const common::AgentConfig& agent) {
+  const common::DatabaseStandbyConfig& config = *agent.sink;
   const auto finder = std::make_shared<LogFinder>(agent, config, "sink");
   const auto open =
-      [finder](const std::stop_token& stop) -> Result<std::unique_ptr<restore::LogReader>> {
+      [finder](const std::stop_token& stop) -> Result<std::unique_ptr<history::LogReader>> {
     ASSIGN_OR_RETURN(const FoundLog found, finder->Find());
-    return std::make_unique<restore::LogReader>(found.node, found.status.log(), stop);
+    return std::make_unique<history::LogReader>(found.node, found.status.log(), stop);
   };
   return MakeStandby("sink", config, finder,
-                     std::make_shared<restore::Sink>(config.dsn, config.source, open));
+                     std::make_shared<restore::DatabaseStandby>(config.dsn, config.source, open));
 }
 
-Component MakeDocumentsSink(const AgentConfig& agent) {
-  const DocumentsSinkConfig& config = *agent.documents_sink;
+Component MakeDirectoryStandby(const common::AgentConfig& agent) {
+  const common::DirectoryStandbyConfig& config = *agent.documents_sink;
   const auto finder = std::make_shared<LogFinder>(agent, config, "documents sink");
   const auto find = [finder, source = config.source, dir = config.options.dir,
-                     looked = std::make_shared<bool>()]() -> Result<documents::FoundCapture> {
+                     checked = std::make_shared<bool>()]() -> Result<restore::FoundCapture> {
     ASSIGN_OR_RETURN(const FoundLog log, finder->Find());
-    ASSIGN_OR_RETURN(const std::string name, documents::FindCapture(log.status, source));
-    if (!*looked) {
-      restore::LogReader reader(log.node, log.status.log());
-      RETURN_IF_ERROR(admin::CheckFolderForWarmCopy(&reader, dir));
-      *looked = true;
+    ASSIGN_OR_RETURN(const std::string name, restore::FindCapture(log.status, source));
+    if (!*checked) {
+      history::LogReader reader(log.node, log.status.log());
+      RETURN_IF_ERROR(common::CheckFolderForStandby(&reader, dir));
+      *checked = true;
     }
-    return documents::FoundCapture{log.node, log.status.log(), name,
-                                   [finder] { return finder->Newest(); }};
+    return restore::FoundCapture{log.node, log.status.log(), name,
+                                 [finder] { return finder->Newest(); }};
   };
   return MakeStandby("documents sink", config, finder,
-                     std::make_shared<documents::DirectorySink>(config.options, find));
+                     std::make_shared<restore::DirectoryStandby>(config.options, find));
 }
 
 }  // namespace kembar::agent

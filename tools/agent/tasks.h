@@ -8,32 +8,33 @@
 #include "tools/agent/base/component.h"
 #include "tools/agent/documents/source.h"
 #include "tools/agent/postgres/session_start.h"
-#include "tools/restore/warm/directory_sink.h"
-#include "tools/restore/warm/sink.h"
+#include "tools/restore/warm/database_standby.h"
+#include "tools/restore/warm/directory_standby.h"
 
 namespace kembar::agent {
 
 // Each function creates a component from its section of the configuration, which must exist.
 //
 // [documents] captures a directory.
-Component MakeDocuments(const AgentConfig& config, FirstStart first);
+Component MakeDocuments(const common::AgentConfig& config, FirstStart first);
 // [sink] keeps a warm standby database, [documents_sink] a directory.
-Component MakeSink(const AgentConfig& config);
-Component MakeDocumentsSink(const AgentConfig& config);
+Component MakeDatabaseStandby(const common::AgentConfig& config);
+Component MakeDirectoryStandby(const common::AgentConfig& config);
 
 // These pure functions return the report that follows from `status`, and add its metrics to `page`.
-Report ReportOf(const documents::SourceStatus& status, const documents::SourceOptions& options,
-                int64_t now_us, MetricsPage* page);
-Report ReportOf(const restore::SinkStatus& status, const SinkConfig& config, int64_t now_us,
-                MetricsPage* page);
-Report ReportOf(const documents::DirectorySinkStatus& status, const StandbyConfig& config,
-                int64_t now_us, MetricsPage* page);
+ComponentReport ReportOf(const documents::SourceStatus& status, const files::SourceOptions& options,
+                         int64_t now_us, MetricsPage* page);
+ComponentReport ReportOf(const restore::DatabaseStandbyStatus& status,
+                         const common::DatabaseStandbyConfig& config, int64_t now_us,
+                         MetricsPage* page);
+ComponentReport ReportOf(const restore::DirectoryStandbyStatus& status,
+                         const common::StandbyConfig& config, int64_t now_us, MetricsPage* page);
 
 // Runs the tests of `kembar-agent --check`: certificate, nodes, log, clocks, database, uploads
 // directory, and the standbys. UseTls must not have been called before.
-std::vector<Check> CheckAgent(const AgentConfig& config);
+std::vector<CheckResult> CheckAgent(const common::AgentConfig& config);
 // Tests the log, the database and the directory that `next` gives to a running capture, if they
 // differ from those of `running`. After an error, the reload must be refused.
-Status CheckReload(const AgentConfig& running, const AgentConfig& next);
+Status CheckReload(const common::AgentConfig& running, const common::AgentConfig& next);
 
 }  // namespace kembar::agent

@@ -8,7 +8,7 @@
 #include "replicator/log/record.h"
 #include "tools/copies/archive/disks.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 // Returns a report whose `begun_us` is 0 if the log has none, or the archive was given up.
@@ -28,7 +28,7 @@ Result<ArchiveReport> ReadArchiveReport(const client::LogHandle& handle, const s
 }  // namespace
 
 Result<std::vector<ArchiveReport>> ReadArchiveReports(const client::LogHandle& handle,
-                                                      const archive::Setup& setup) {
+                                                      const archive::ArchiveSetup& setup) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.BestNode());
   std::set<std::string> names = {setup.name()};
   if (const v1::LogStatus* const log = node->Log(handle.log()); log != nullptr && setup.on_disk()) {
@@ -54,12 +54,12 @@ Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport&
 // One log that knows of a disk speaks for all, so that a new log is not written under it either.
 Result<ArchivePlace> OpenArchivePlace(
     const std::function<client::LogHandle(const std::string& log)>& handle_of,
-    const archive::Setup& setup, const std::string& config_file,
+    const archive::ArchiveSetup& setup, const std::string& config_file,
     const std::vector<std::string>& logs) {
   ASSIGN_OR_RETURN(auto store, setup.OpenStore());
   if (!setup.on_disk()) return ArchivePlace{std::move(store)};
-  ASSIGN_OR_RETURN(const archive::DirectoryFacts now,
-                   archive::LookAtDirectory(store.get(), config_file));
+  ASSIGN_OR_RETURN(const archive::ArchiveDirectoryFacts now,
+                   archive::InspectArchiveDirectory(store.get(), config_file));
   for (const std::string& log : logs) {
     // The round of this log tells it, if its reports cannot be read.
     const auto reports = ReadArchiveReports(handle_of(log), setup);
@@ -69,7 +69,7 @@ Result<ArchivePlace> OpenArchivePlace(
   return ArchivePlace{std::move(store), std::move(label), now.mount_point};
 }
 
-Status ReportArchiveDamage(const client::LogHandle& handle, const archive::Setup& setup,
+Status ReportArchiveDamage(const client::LogHandle& handle, const archive::ArchiveSetup& setup,
                            ObjectStore* store, const Status& damage, uint64_t step) {
   ASSIGN_OR_RETURN(const std::vector<ArchiveReport> known, ReadArchiveReports(handle, setup));
   if (known.empty()) return {};
@@ -86,4 +86,4 @@ Status ReportArchiveDamage(const client::LogHandle& handle, const archive::Setup
   return RecordArchiveReport(handle, report);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

@@ -14,14 +14,14 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/copies/archive/config.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 // The report of a bucket, or those of all disks that take turns. None was given up.
 Result<std::vector<ArchiveReport>> ReadArchiveReports(const client::LogHandle& handle,
-                                                      const archive::Setup& setup);
+                                                      const archive::ArchiveSetup& setup);
 Status RecordArchiveReport(const client::LogHandle& handle, const ArchiveReport& report);
 // Does nothing if the log does not know this archive.
-Status ReportArchiveDamage(const client::LogHandle& handle, const archive::Setup& setup,
+Status ReportArchiveDamage(const client::LogHandle& handle, const archive::ArchiveSetup& setup,
                            ObjectStore* store, const Status& damage, uint64_t step);
 
 // Where a run writes.
@@ -32,7 +32,7 @@ struct ArchivePlace {
 // kPrecondition: the archive was on a mounted disk, and none is there. A new disk gets its label.
 Result<ArchivePlace> OpenArchivePlace(
     const std::function<client::LogHandle(const std::string& log)>& handle_of,
-    const archive::Setup& setup, const std::string& config_file,
+    const archive::ArchiveSetup& setup, const std::string& config_file,
     const std::vector<std::string>& logs);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

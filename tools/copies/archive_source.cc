@@ -8,15 +8,15 @@
 #include <vector>
 
 #include "replicator/log/items.h"
+#include "tools/common/client/erased_contents.h"
 #include "tools/common/client/fetcher.h"
-#include "tools/common/client/released.h"
-#include "tools/common/past/frames.h"
+#include "tools/common/history/frames.h"
 #include "tools/copies/archive/format.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
-class NodeArchiveSource final : public archive::Source {
+class NodeArchiveSource final : public archive::ArchiveSource {
  public:
   NodeArchiveSource(const client::LogHandle& handle, const client::NodeView& node, bool past_damage)
       : handle_(handle),
@@ -64,7 +64,7 @@ class NodeArchiveSource final : public archive::Source {
   }
 
   Status Read(uint64_t from, uint64_t to, const std::function<bool(Entry)>& each) override {
-    const Status read = restore::ReadFrames(
+    const Status read = history::ReadFrames(
         node_.get(), log(), {from, to, past_damage_},
         [&each](v1::Record& record) { return each({.frame = std::move(*record.mutable_frame())}); },
         [&each](const v1::LostRecords& lost) {
@@ -114,8 +114,8 @@ class NodeArchiveSource final : public archive::Source {
     return uses;
   }
 
-  Result<ReleasedContents> ReadReleased() override {
-    return client::ReadReleasedContents(handle_.cluster()->Holders(log(), node_), log())
+  Result<ErasedContents> ReadErased() override {
+    return client::ReadErasedContents(handle_.cluster()->Holders(log(), node_), log())
         .Prepend(Msg::Plain(site_));
   }
 
@@ -185,9 +185,9 @@ class NodeArchiveSource final : public archive::Source {
 
 }  // namespace
 
-Result<std::unique_ptr<archive::Source>> OpenArchiveSource(const client::LogHandle& handle,
-                                                           const std::string& own_site,
-                                                           bool past_damage) {
+Result<std::unique_ptr<archive::ArchiveSource>> OpenArchiveSource(const client::LogHandle& handle,
+                                                                  const std::string& own_site,
+                                                                  bool past_damage) {
   ASSIGN_OR_RETURN(const client::NodeView* node, handle.BestNode());
   const client::NodeView* const here = handle.cluster()->Find(own_site);
   if (!handle.at().empty()) {
@@ -195,8 +195,8 @@ Result<std::unique_ptr<archive::Source>> OpenArchiveSource(const client::LogHand
   } else if (here != nullptr && here->Log(handle.log()) != nullptr) {
     node = here;
   }
-  return std::unique_ptr<archive::Source>(
+  return std::unique_ptr<archive::ArchiveSource>(
       std::make_unique<NodeArchiveSource>(handle, *node, past_damage));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

@@ -9,13 +9,13 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/copies/archive/source.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 // Reads from the site of handle.at(), or else from `own_site`, so that nothing
 // crosses the link twice. Only documents that this node lacks come from other sites. With
 // `past_damage`, records that the node cannot read become gaps.
-Result<std::unique_ptr<archive::Source>> OpenArchiveSource(const client::LogHandle& handle,
-                                                           const std::string& own_site,
-                                                           bool past_damage);
+Result<std::unique_ptr<archive::ArchiveSource>> OpenArchiveSource(const client::LogHandle& handle,
+                                                                  const std::string& own_site,
+                                                                  bool past_damage);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

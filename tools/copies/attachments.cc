@@ -17,34 +17,34 @@
 #include "tools/common/mapping/path_pattern.h"
 #include "tools/copies/import/text.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 // Reads the attachment `name` of a row. The imported file comes from somebody else, and an
 // attachment stays in the log for ever. So only files beside the imported file are read, and no
 // symbolic link is followed.
 Result<Document> ReadAttachment(const std::string& folder, const import::RowDraft& row,
-                                const std::string& name, const documents::ChunkFn& each) {
-  const std::optional<std::string> file = capture::CleanPath(name, "");
+                                const std::string& name, const files::ChunkFn& each) {
+  const std::optional<std::string> file = mapping::CleanPath(name, "");
   const auto wrong = [&name](const Msg& why) {
-    return Status(Code::kInvalid, Msg("{}{}", {import::Shown(name, 200), why}));
+    return Status(Code::kInvalid, Msg("{}{}", {import::QuotedExcerpt(name, 200), why}));
   };
-  constexpr Words kNotThere(" is not a file in the folder of the imported file");
+  constexpr MsgPattern kNotThere(" is not a file in the folder of the imported file");
   if (!file || name.starts_with('/')) return wrong(kNotThere);
   const std::string path = "manual/" + row.package + "/" +
                            row.item.substr(std::string_view(kManualPrefix).size()) + "/" +
-                           documents::FileName(*file);
+                           files::FileName(*file);
   if (!IsPlainPath(path))
     return wrong(Msg(" gives no valid path together with this package and contract"));
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder));
-  const Result<documents::FileFacts> facts = tree.Stat(*file);
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(folder));
+  const Result<files::FileFacts> facts = tree.Stat(*file);
   if (facts.status().code() == Code::kInvalid) {
     return wrong(Msg(" is not an ordinary file (symbolic links are not followed)"));
   }
   if (facts.status().code() == Code::kNotFound) return wrong(kNotThere);
   RETURN_IF_ERROR(facts.status());
   Document document;
-  RETURN_IF_ERROR(documents::ReadContent(tree, *file, each, &document).Prepend(Msg::Plain(*file)));
+  RETURN_IF_ERROR(files::ReadContent(tree, *file, each, &document).Prepend(Msg::Plain(*file)));
   document.path = path;
   document.source = std::string(kImportSources) + "manual";
   return document;
@@ -56,7 +56,7 @@ std::string NameInFolder(const std::string& folder, const std::string& typed) {
   std::error_code error;
   std::string slashed = typed;
   std::ranges::replace(slashed, '\\', '/');
-  const std::optional<std::string> clean = capture::CleanPath(slashed, "");
+  const std::optional<std::string> clean = mapping::CleanPath(slashed, "");
   if (!clean || slashed.starts_with('/') || std::filesystem::exists(folder + "/" + typed, error)) {
     return typed;
   }
@@ -81,18 +81,18 @@ std::string NameInFolder(const std::string& folder, const std::string& typed) {
 }  // namespace
 
 Result<std::string> DescribeRow(const import::ImportFile& file, const import::RowDraft& row,
-                                const documents::ChunkFn& each, std::vector<v1::Draft>* drafts) {
+                                const files::ChunkFn& each, std::vector<v1::Draft>* drafts) {
   const std::string parent = std::filesystem::path(file.path).parent_path();
   const std::string folder = parent.empty() ? "." : parent;
-  Json payload = ParseJson<Json>(row.payload);
-  payload["attachments"] = Json::array();
+  common::Json payload = ParseJson<common::Json>(row.payload);
+  payload["attachments"] = common::Json::array();
   std::set<std::string> paths;
   for (const std::string& typed : row.attachments) {
     const std::string name = NameInFolder(folder, typed);
     ASSIGN_OR_RETURN(const Document document, ReadAttachment(folder, row, name, each));
     if (!paths.insert(document.path).second) {
-      return Status(Code::kInvalid,
-                    Msg("{} has the same name as another attachment", {import::Shown(name, 200)}));
+      return Status(Code::kInvalid, Msg("{} has the same name as another attachment",
+                                        {import::QuotedExcerpt(name, 200)}));
     }
     payload["attachments"].push_back({{"name", name},
                                       {"path", EncodePath(document.path)},
@@ -103,7 +103,7 @@ Result<std::string> DescribeRow(const import::ImportFile& file, const import::Ro
                                         DocumentItem(EncodePath(document.path)),
                                         EncodeDocument(document)));
   }
-  return Dump(payload);
+  return common::Dump(payload);
 }
 
 void DescribeAttachments(import::ImportFile* file) {
@@ -124,4 +124,4 @@ void DescribeAttachments(import::ImportFile* file) {
   file->sha256_hex = ToHex(Sha256({described}));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

@@ -10,15 +10,15 @@
 #include "tools/common/files/tree.h"
 #include "tools/copies/import/import.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 // Returns the row's payload with a description of its attachments. Passes their contents to `each`,
 // and adds their records to `drafts` (may be null).
 Result<std::string> DescribeRow(const import::ImportFile& file, const import::RowDraft& row,
-                                const documents::ChunkFn& each, std::vector<v1::Draft>* drafts);
+                                const files::ChunkFn& each, std::vector<v1::Draft>* drafts);
 
 // Reads the attachments of all rows and adds their descriptions to the payloads. A row whose
 // attachments cannot be read is rejected. The file's hash then covers the attachments.
 void DescribeAttachments(import::ImportFile* file);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

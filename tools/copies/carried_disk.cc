@@ -10,7 +10,7 @@
 #include "replicator/schema/limits.h"
 #include "tools/common/files/copy_order.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 std::string WithoutEnding(const std::string& path) { return path.substr(0, path.rfind('.')); }
@@ -19,8 +19,8 @@ std::string WithoutEnding(const std::string& path) { return path.substr(0, path.
 
 Result<CarriedDisk> CarriedDisk::Open(const std::string& dir, const std::string& log,
                                       const std::vector<std::string>& exclude) {
-  ASSIGN_OR_RETURN(capture::Exclusion exclusion, capture::Exclusion::Parse(exclude));
-  ASSIGN_OR_RETURN(documents::Tree tree, documents::Tree::Open(dir));
+  ASSIGN_OR_RETURN(mapping::Exclusion exclusion, mapping::Exclusion::Parse(exclude));
+  ASSIGN_OR_RETURN(files::Tree tree, files::Tree::Open(dir));
   CarriedDisk disk(std::move(tree), std::move(exclusion), !exclude.empty());
   disk.List(log);
   if (!disk.files_.empty()) return disk;
@@ -29,34 +29,34 @@ Result<CarriedDisk> CarriedDisk::Open(const std::string& dir, const std::string&
 }
 
 void CarriedDisk::List(const std::string& log) {
-  const documents::TreeScan scan =
+  const files::TreeScan scan =
       tree_.Scan("", {.skip = [this](const std::string& path) { return exclude_.Covers(path); }});
   unread_ = scan.unreadable;
   unread_.insert(unread_.end(), scan.linked.begin(), scan.linked.end());
   std::set<std::string> exports, logs;
   for (const auto& [path, facts] : scan.files) {
     if (path.ends_with(".chunks") && scan.files.contains(WithoutEnding(path) + ".records")) {
-      logs.insert(documents::FileName(*exports.insert(WithoutEnding(path)).first));
+      logs.insert(files::FileName(*exports.insert(WithoutEnding(path)).first));
     }
   }
   std::vector<File> files;
-  std::vector<documents::FileToCopy> sizes;
+  std::vector<files::FileToCopy> sizes;
   for (const auto& [path, facts] : scan.files) {
     const std::string stem = WithoutEnding(path);
     const bool is_export = exports.contains(stem);
-    const bool of_other_log = logs.size() > 1 && documents::FileName(stem) != log;
+    const bool of_other_log = logs.size() > 1 && files::FileName(stem) != log;
     if (is_export && (of_other_log || !path.ends_with(".chunks"))) continue;
     files.push_back({path, facts.size, is_export});
     sizes.push_back({facts.size, facts.mtime_ns});
   }
-  for (const size_t number : documents::CopyOrder(sizes, WallNs())) {
+  for (const size_t number : files::CopyOrder(sizes, WallNs())) {
     files_.push_back(std::move(files[number]));
   }
 }
 
 Status CarriedDisk::Read(const File& file, const EachChunk& each) const {
   if (file.is_export) return ReadExport(file.path, each);
-  documents::ContentReader reader(tree_, file.path);
+  files::ContentReader reader(tree_, file.path);
   while (true) {
     ASSIGN_OR_RETURN(const std::string chunk, reader.Next());
     if (chunk.empty()) return {};
@@ -95,4 +95,4 @@ Status CarriedDisk::ReadExport(const std::string& path, const EachChunk& each) c
   });
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

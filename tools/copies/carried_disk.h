@@ -18,7 +18,7 @@
 #include "tools/common/files/tree.h"
 #include "tools/common/mapping/path_pattern.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 class CarriedDisk {
  public:
@@ -41,18 +41,18 @@ class CarriedDisk {
   Status Read(const File& file, const EachChunk& each) const;
 
  private:
-  CarriedDisk(documents::Tree tree, capture::Exclusion exclude, bool excludes)
+  CarriedDisk(files::Tree tree, mapping::Exclusion exclude, bool excludes)
       : tree_(std::move(tree)), exclude_(std::move(exclude)), excludes_(excludes) {}
 
   void List(const std::string& log);
   Result<std::set<Digest>> ChunksNotExcluded(const std::string& records) const;
   Status ReadExport(const std::string& path, const EachChunk& each) const;
 
-  documents::Tree tree_;
-  capture::Exclusion exclude_;
+  files::Tree tree_;
+  mapping::Exclusion exclude_;
   bool excludes_;  // there is a pattern
   std::vector<File> files_;
   std::vector<std::string> unread_;
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

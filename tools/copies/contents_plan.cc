@@ -5,12 +5,12 @@
 
 #include "replicator/schema/items.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
-void NamedContents::Add(const Document& document, bool released) {
+void NamedContents::Add(const Document& document, bool erased) {
   for (size_t number = 0; number < document.chunks.size(); ++number) {
     Chunk& chunk = chunks_[document.chunks[number]];
-    if (released || chunk.use != ChunkUse::kReleased) continue;
+    if (erased || chunk.use != ChunkUse::kErased) continue;
     chunk = {ChunkUse::kLacking, static_cast<uint32_t>(document.ChunkBytes(number))};
     lacking_bytes_ += chunk.bytes;
   }
@@ -35,7 +35,7 @@ std::vector<Digest> NamedContents::Lacking() const {
   return lacking;
 }
 
-bool AwaitsFirstCopyOfFiles(const v1::LogStatus& log) {
+bool AwaitsInitialSyncOfFiles(const v1::LogStatus& log) {
   for (const v1::LogProof::Part& capture : log.proof().captures()) {
     if (capture.name().starts_with(kDocumentsSources) && capture.time_us() == 0) return true;
   }
@@ -44,11 +44,11 @@ bool AwaitsFirstCopyOfFiles(const v1::LogStatus& log) {
   });
 }
 
-uint64_t RoomForUnnamed(const v1::StatusResponse& node, const v1::LogStatus& log) {
+uint64_t SpaceForUnnamed(const v1::StatusResponse& node, const v1::LogStatus& log) {
   constexpr uint64_t kKeptOfDiskMax = uint64_t{10} << 30;
-  uint64_t room = UINT64_MAX;
-  const auto limit = [&room](uint64_t all, uint64_t taken) {
-    room = std::min(room, all - std::min(all, taken));
+  uint64_t space = UINT64_MAX;
+  const auto limit = [&space](uint64_t all, uint64_t taken) {
+    space = std::min(space, all - std::min(all, taken));
   };
   // `stored_bytes` is measured only now and then.
   if (const uint64_t quota = log.quota_bytes(); quota != 0) {
@@ -58,7 +58,7 @@ uint64_t RoomForUnnamed(const v1::StatusResponse& node, const v1::LogStatus& log
     const uint64_t kept = std::min((disk.used_bytes() + disk.free_bytes()) / 10, kKeptOfDiskMax);
     limit(disk.free_bytes(), node.room_needed_bytes() + kept);
   }
-  return room;
+  return space;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

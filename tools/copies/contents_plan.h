@@ -12,11 +12,11 @@
 #include "replicator/base/digest.h"
 #include "replicator/schema/document.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 enum class ChunkUse : uint8_t {
-  kUnnamed,   // no record names it
-  kReleased,  // only records of an erasure name it
+  kUnnamed,  // no record names it
+  kErased,   // only records of an erasure name it
   kLacking,
   kHeld,
 };
@@ -25,7 +25,7 @@ enum class ChunkUse : uint8_t {
 class NamedContents {
  public:
   // Its chunks count as lacking until NoteHeld.
-  void Add(const Document& document, bool released);
+  void Add(const Document& document, bool erased);
   void NoteHeld(const Digest& digest);
 
   ChunkUse UseOf(const Digest& digest) const;
@@ -34,7 +34,7 @@ class NamedContents {
 
  private:
   struct Chunk {
-    ChunkUse use = ChunkUse::kReleased;
+    ChunkUse use = ChunkUse::kErased;
     uint32_t bytes = 0;
   };
   std::map<Digest, Chunk> chunks_;
@@ -42,10 +42,10 @@ class NamedContents {
 };
 
 // Whether the initial sync of the uploads is unfinished, or has not begun.
-bool AwaitsFirstCopyOfFiles(const v1::LogStatus& log);
+bool AwaitsInitialSyncOfFiles(const v1::LogStatus& log);
 
 // How much a site may take that no record names. A tenth of the log's quota stays free for rows and
 // bids. So does a tenth of the disk, up to 10 GiB.
-uint64_t RoomForUnnamed(const v1::StatusResponse& node, const v1::LogStatus& log);
+uint64_t SpaceForUnnamed(const v1::StatusResponse& node, const v1::LogStatus& log);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

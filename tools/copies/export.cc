@@ -10,14 +10,14 @@
 #include "replicator/base/bytes.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
+#include "tools/common/client/erased_contents.h"
 #include "tools/common/client/fetcher.h"
 #include "tools/common/client/losses.h"
-#include "tools/common/client/released.h"
-#include "tools/common/past/frames.h"
+#include "tools/common/history/frames.h"
 #include "tools/common/target/folder.h"
 #include "tools/office/switching/quarantine.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 // True: the copy's records were damaged, and all must be copied again.
@@ -31,7 +31,7 @@ Result<bool> CheckRecords(client::NodeStubs* node, const std::string& log, LogCo
   });
 }
 
-Status AddLost(const v1::LostRecords& lost, client::Losses* losses, LogCopy* copy) {
+Status AddLost(const v1::LostRecords& lost, client::DamageLosses* losses, LogCopy* copy) {
   if (lost.first_index() <= copy->records()) {
     return {Code::kCorrupt,
             Msg("the node cannot read record {}, with which the copy ends, so the two cannot be "
@@ -46,11 +46,11 @@ Status AddLost(const v1::LostRecords& lost, client::Losses* losses, LogCopy* cop
 // Begins with the last record that the copy has already. The node has a different one if a failover
 // or a repair has replaced committed records since the last export. With `losses`, records that the
 // node cannot read become gaps.
-Status CopyRecords(client::NodeStubs* node, const std::string& log, client::Losses* losses,
+Status CopyRecords(client::NodeStubs* node, const std::string& log, client::DamageLosses* losses,
                    LogCopy* copy) {
   Status added;
   // Without any record from the node, the two histories cannot be compared.
-  if (copy->records() > 0) added = MoreThanTheNode();
+  if (copy->records() > 0) added = CopyAheadOfNode();
   const auto add_lost = [&](const v1::LostRecords& lost) {
     added = AddLost(lost, losses, copy);
     return added.ok();
@@ -61,7 +61,7 @@ Status CopyRecords(client::NodeStubs* node, const std::string& log, client::Loss
     return added.ok();
   };
   RETURN_IF_ERROR(
-      restore::ReadFrames(node, log, {copy->records(), 0, losses != nullptr}, add, add_lost));
+      history::ReadFrames(node, log, {copy->records(), 0, losses != nullptr}, add, add_lost));
   return added;
 }
 
@@ -84,7 +84,7 @@ Result<bool> FillsGaps(client::NodeStubs* node, const std::string& log, const Lo
 Result<bool> UpdateRecords(const client::LogHandle& handle, client::NodeStubs* node,
                            LogCopy* copy) {
   const std::string& log = handle.log();
-  ASSIGN_OR_RETURN(const bool mended, CheckRecords(node, log, copy));
+  ASSIGN_OR_RETURN(const bool repaired, CheckRecords(node, log, copy));
   ASSIGN_OR_RETURN(bool fills, FillsGaps(node, log, *copy));
   if (fills) {
     ASSIGN_OR_RETURN(fills, copy->BeginWithoutGaps());
@@ -95,15 +95,15 @@ Result<bool> UpdateRecords(const client::LogHandle& handle, client::NodeStubs* n
     earlier.set_last_index(last);
     if (handle.losses()) handle.losses()->Add(earlier);
   }
-  RETURN_IF_ERROR(CopyRecords(node, log, mended || fills ? nullptr : node->losses.get(), copy));
-  return mended;
+  RETURN_IF_ERROR(CopyRecords(node, log, repaired || fills ? nullptr : node->losses.get(), copy));
+  return repaired;
 }
 
 // Adds those of these chunks that the copy lacks, and that any site can give.
-Status CopyChunks(const client::Fetcher& fetcher, std::vector<Digest> wanted, Audience* audience,
-                  LogCopy* copy) {
+Status CopyChunks(const client::Fetcher& fetcher, std::vector<Digest> wanted,
+                  client::Audience* audience, LogCopy* copy) {
   std::erase_if(wanted, [copy](const Digest& chunk) { return copy->Holds(chunk); });
-  const ProgressFn progress = audience->Progress(Msg("documents"));
+  const client::ProgressFn progress = audience->Progress(Msg("documents"));
   uint64_t done = 0;
   return fetcher.FetchAll(wanted, [&](const Digest& digest, const std::string& bytes) {
     progress(++done, wanted.size());
@@ -111,10 +111,10 @@ Status CopyChunks(const client::Fetcher& fetcher, std::vector<Digest> wanted, Au
   });
 }
 
-std::vector<Document> DocumentsIn(const std::vector<SetAside>& asides) {
+std::vector<Document> DocumentsIn(const std::vector<office::QuarantinedRecords>& quarantines) {
   std::vector<Document> documents;
-  for (const SetAside& aside : asides) {
-    for (const v1::Record& record : aside.records) {
+  for (const office::QuarantinedRecords& quarantine : quarantines) {
+    for (const v1::Record& record : quarantine.records) {
       if (record.kind() != v1::RECORD_KIND_PUT || !IsDocument(record.item())) continue;
       Result<Document> document = DecodeDocument(record.payload());
       if (document.ok()) documents.push_back(*std::move(document));
@@ -130,15 +130,15 @@ bool IsWholeIn(const LogCopy& copy, const Document& document) {
 
 // Notes the documents of which the copy lacks chunks. It does not count those that another site may
 // have erased already.
-Status NoteLostDocuments(const ReleasedPuts& released, client::Losses* losses, LogCopy* copy,
-                         Exported* exported) {
+Status NoteLostDocuments(const ErasedPuts& erased, client::DamageLosses* losses, LogCopy* copy,
+                         ExportResult* exported) {
   if (copy->Missing().empty()) return {};
   std::set<Digest> missing;
   RETURN_IF_ERROR(copy->ForEachRecord([&](std::string_view frame) -> Status {
     ASSIGN_OR_RETURN(const RecordView record, ViewRecord(frame));
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return {};
     const Result<Document> document = DecodeDocument(record.payload);
-    if (!document.ok() || released.contains(record.index) || IsWholeIn(*copy, *document)) return {};
+    if (!document.ok() || erased.contains(record.index) || IsWholeIn(*copy, *document)) return {};
     for (const Digest& chunk : document->chunks) {
       if (!copy->Holds(chunk)) missing.insert(chunk);
     }
@@ -151,9 +151,9 @@ Status NoteLostDocuments(const ReleasedPuts& released, client::Losses* losses, L
 }
 
 // A copy that went on would keep for ever what the sites have agreed to erase.
-Status LeaveOutOfExport(const ReleasedPuts& released, const std::string& dir, LogCopy* copy) {
-  RETURN_IF_ERROR(copy->LeaveOut(released));
-  if (copy->held_released().empty()) return {};
+Status LeaveOutOfExport(const ErasedPuts& erased, const std::string& dir, LogCopy* copy) {
+  RETURN_IF_ERROR(copy->LeaveOut(erased));
+  if (copy->held_erased().empty()) return {};
   return {
       Code::kPrecondition, Msg("{} holds contents that the sites have released since", {dir}),
       Msg("export into an empty directory, and then delete this copy; see kembarctl release list")};
@@ -171,7 +171,7 @@ Status CopyCheckpoints(const client::LogHandle& handle, client::NodeStubs* node,
   return answer->kept().empty() ? Status() : WriteFile(path, answer->kept());
 }
 
-Status OrderRemoval(const client::LogHandle& handle, const Exported& exported) {
+Status OrderRemoval(const client::LogHandle& handle, const ExportResult& exported) {
   auto request = client::RequestFor<v1::RemoveLogRequest>(handle.log());
   request.set_records(exported.records);
   request.set_root(std::string(AsBytes(exported.root)));
@@ -186,7 +186,7 @@ Status OrderRemoval(const client::LogHandle& handle, const Exported& exported) {
 }
 
 // Names what the copy lacks.
-Msg LacksOf(const Exported& exported) {
+Msg LacksOf(const ExportResult& exported) {
   constexpr size_t kLacksNamed = 5;
   std::vector<Msg> lacks;
   lacks.reserve(exported.gaps.size());
@@ -204,62 +204,63 @@ Msg LacksOf(const Exported& exported) {
 
 }  // namespace
 
-Result<Exported> ExportLog(const client::LogHandle& handle, const std::string& dir,
-                           bool read_whole) {
+Result<ExportResult> ExportLog(const client::LogHandle& handle, const std::string& dir,
+                               bool read_whole) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
   const std::string& log = handle.log();
   // An export that is there already goes on, because the agent may leave its folder out.
   if (std::error_code error; !std::filesystem::exists(dir + "/" + log + ".records", error)) {
-    restore::LogReader reader(node, log);
-    RETURN_IF_ERROR(CheckFolderIsUnused(&reader, dir));
+    history::LogReader reader(node, log);
+    RETURN_IF_ERROR(common::CheckFolderIsUnused(&reader, dir));
   }
   ASSIGN_OR_RETURN(LogCopy copy, read_whole ? LogCopy::Open(dir, log, /*write=*/true)
                                             : LogCopy::Resume(dir, log, WallUs()));
   ASSIGN_OR_RETURN(
-      const bool mended,
+      const bool repaired,
       UpdateRecords(handle, node.get(), &copy).Prepend(Msg("copy the records of log {}", {log})));
   const client::Nodes holders = handle.cluster()->Holders(log, node);
-  ASSIGN_OR_RETURN(const ReleasedContents released, client::ReadReleasedContents(holders, log));
+  ASSIGN_OR_RETURN(const ErasedContents erased, client::ReadErasedContents(holders, log));
   // The node may have carried out an order that is newer than the records which were just copied.
-  if (released.shown_at > copy.records()) {
+  if (erased.shown_at > copy.records()) {
     RETURN_IF_ERROR(CopyRecords(node.get(), log, node->losses.get(), &copy));
   }
-  RETURN_IF_ERROR(LeaveOutOfExport(released.here, dir, &copy));
+  RETURN_IF_ERROR(LeaveOutOfExport(erased.here, dir, &copy));
   const client::Fetcher fetcher(log, holders);
   const Msg copying = Msg("copy the documents of log {}", {log});
   // The log comes first, because its quarantine may be unreadable.
   RETURN_IF_ERROR(CopyChunks(fetcher, copy.Missing(), handle.audience(), &copy).Prepend(copying));
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, {.node = handle.at()}));
-  const std::vector<Document> set_aside = DocumentsIn(asides);
+  ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
+                   office::ReadQuarantines(handle, {.node = handle.at()}));
+  const std::vector<Document> quarantined = DocumentsIn(quarantines);
   std::vector<Digest> wanted;
-  for (const Document& one : set_aside)
+  for (const Document& one : quarantined)
     wanted.insert(wanted.end(), one.chunks.begin(), one.chunks.end());
   RETURN_IF_ERROR(
       CopyChunks(fetcher, std::move(wanted), handle.audience(), &copy).Prepend(copying));
-  if (const std::string lines = QuarantineLines(asides); !lines.empty()) {
+  if (const std::string lines = office::QuarantineLines(quarantines); !lines.empty()) {
     RETURN_IF_ERROR(WriteFile(dir + "/" + log + ".quarantine.jsonl", lines));
   }
-  RETURN_IF_ERROR(copy.NoteReleased(released.anywhere));
+  RETURN_IF_ERROR(copy.NoteErased(erased.anywhere));
   RETURN_IF_ERROR(copy.Sync());
   RETURN_IF_ERROR(CopyCheckpoints(handle, node.get(), dir + "/" + log + ".checkpoints"));
   const int64_t now_us = WallUs();
   RETURN_IF_ERROR(copy.ReadBack(now_us));
-  Exported exported{log, dir, copy.records(), copy.bytes(), copy.root(), mended, copy.gaps()};
-  exported.released = released.here.size();
+  ExportResult exported{log, dir, copy.records(), copy.bytes(), copy.root(), repaired, copy.gaps()};
+  exported.erased = erased.here.size();
   exported.read_whole = !copy.read_whole_us();
   exported.read_whole_us = copy.read_whole_us().value_or(now_us);
-  RETURN_IF_ERROR(NoteLostDocuments(released.anywhere, handle.losses().get(), &copy, &exported));
-  for (const Document& one : set_aside) {
+  RETURN_IF_ERROR(NoteLostDocuments(erased.anywhere, handle.losses().get(), &copy, &exported));
+  for (const Document& one : quarantined) {
     if (!IsWholeIn(copy, one)) exported.lost_in_quarantine.insert(one.path);
   }
   return exported;
 }
 
-Result<Exported> RemoveLog(const client::LogHandle& handle, const std::string& dir,
-                           bool incomplete) {
+Result<ExportResult> RemoveLog(const client::LogHandle& handle, const std::string& dir,
+                               bool incomplete) {
   const client::LogHandle reading =
-      handle.PastDamage(std::make_shared<client::Losses>());  // so that all lacks are named
-  ASSIGN_OR_RETURN(Exported exported, ExportLog(reading, dir, /*read_whole=*/true));
+      handle.PastDamage(std::make_shared<client::DamageLosses>());  // so that all lacks are named
+  ASSIGN_OR_RETURN(ExportResult exported, ExportLog(reading, dir, /*read_whole=*/true));
   if (exported.lacks_something() && !incomplete) {
     return Status(Code::kCorrupt,
                   Msg("nothing was deleted, because the copy lacks {}", {LacksOf(exported)}),
@@ -282,4 +283,4 @@ Result<Exported> RemoveLog(const client::LogHandle& handle, const std::string& d
   return exported;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

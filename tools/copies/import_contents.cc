@@ -9,21 +9,21 @@
 #include <utility>
 
 #include "proto/wire/limits.h"
-#include "replicator/log/release_book.h"
+#include "replicator/log/erasure_orders.h"
 #include "replicator/schema/carrier.h"
 #include "replicator/schema/limits.h"
 #include "replicator/text/texts.h"
 #include "tools/copies/carried_disk.h"
 #include "tools/copies/contents_plan.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 constexpr size_t kCarriedChunksInCall = 4'096;
 constexpr uint32_t kNeedsProtocol = 5;  // a node with this one has Blob.Needs
 constexpr uint64_t kUnreadNamedMax = 20;
 constexpr client::Millis kCarriedShownEvery{250};
-constexpr client::Millis kCarriedRoomAskedEvery{5'000};
+constexpr client::Millis kFreeSpacePollInterval{5'000};
 
 class ContentsImporter {
  public:
@@ -45,7 +45,7 @@ class ContentsImporter {
           {site_.name}));
     }
     RETURN_IF_ERROR(MissingOf({}).status());  // so that a missing right is told at once
-    done_.first_copy = AwaitsFirstCopyOfFiles(status());
+    done_.initial_sync = AwaitsInitialSyncOfFiles(status());
     uint64_t unrecorded = 0;
     for (const auto& capture : status().proof().captures()) unrecorded += capture.left_bytes();
     const Status named = ReadNamed();
@@ -63,13 +63,13 @@ class ContentsImporter {
       NoteUnread(path, Msg("it cannot be opened, or it is a symbolic link"));
     }
     for (const CarriedDisk::File& file : disk_.files()) {
-      if (may_read_ && !done_.first_copy && LackingBytes() == 0) break;
+      if (may_read_ && !done_.initial_sync && LackingBytes() == 0) break;
       RETURN_IF_ERROR(TakeFile(file));
     }
     RETURN_IF_ERROR(Flush());
     RETURN_IF_ERROR(FindHeld());  // the link has worked meanwhile
     const bool knows_rest = may_read_ || LackingBytes() != 0 || status().documents().missing() == 0;
-    if (knows_rest && (!done_.first_copy || unrecorded != 0)) {
+    if (knows_rest && (!done_.initial_sync || unrecorded != 0)) {
       const uint64_t spared = FeedsPrimary() ? 0 : std::min(unrecorded, done_.unnamed_bytes);
       done_.left_bytes = LackingBytes() + unrecorded - spared;
     }
@@ -82,7 +82,7 @@ class ContentsImporter {
 
  private:
   const v1::LogStatus& status() const { return *site_.Log(handle_.log()); }
-  bool FeedsPrimary() const { return done_.first_copy && status().role() == v1::ROLE_PRIMARY; }
+  bool FeedsPrimary() const { return done_.initial_sync && status().role() == v1::ROLE_PRIMARY; }
 
   void Show(const Msg& line) {
     shows_ = true;
@@ -108,8 +108,8 @@ class ContentsImporter {
               Msg("see kembarctl status")};
     }
     site_ = std::move(now);
-    room_ = std::min(room_, RoomForUnnamed(site_.status, status()));
-    next_asked_ = client::Deadline::After(kCarriedRoomAskedEvery);
+    space_ = std::min(space_, SpaceForUnnamed(site_.status, status()));
+    next_asked_ = client::Deadline::After(kFreeSpacePollInterval);
     return {};
   }
 
@@ -144,7 +144,7 @@ class ContentsImporter {
       wanted = std::max(wanted, status().primary_last_index());
     }
     client::Deadline stuck = handle_.deadline();
-    for (uint64_t reached = 0, looks = 0;; ++looks) {
+    for (uint64_t reached = 0, polls = 0;; ++polls) {
       const uint64_t held = status().durable_index(), read = status().documents().checked_to();
       // A site without a primary commits nothing more.
       const bool alone = status().state() == v1::LOG_STATE_NO_PRIMARY && held >= wanted;
@@ -158,7 +158,7 @@ class ContentsImporter {
         return {Code::kUnavailable, Msg("{}, and gets no more", {has}),
                 Msg("see kembarctl status")};
       }
-      if (looks > 1) Show(Msg("The records are sent over the network first: {}", {has}));
+      if (polls > 1) Show(Msg("The records are sent over the network first: {}", {has}));
       client::WaitUnlessStopped({}, client::Deadline::After(kCarriedShownEvery).when());
       RETURN_IF_ERROR(AskSite());
     }
@@ -187,22 +187,22 @@ class ContentsImporter {
 
   Status ReadNamed() {
     // In an initial sync, a damaged record would make erased contents look like new files.
-    const bool past_damage = !done_.first_copy;
+    const bool past_damage = !done_.initial_sync;
     std::map<uint64_t, std::string> frames;
-    RETURN_IF_ERROR(ListRecords(kNoPackage, kReleaseItems, /*past_damage=*/false,
+    RETURN_IF_ERROR(ListRecords(kNoPackage, kErasureItems, /*past_damage=*/false,
                                 [&frames](const RecordView& record, const std::string& frame) {
                                   frames[record.index] = frame;
                                 })
                         .Prepend(Msg("list the releases")));
-    ReleaseBook book(std::vector<NoteKey>(), status().control().log_uuid());
-    for (const auto& [index, frame] : frames) book.Take(*ViewRecord(frame));
-    const ReleasedPuts released = book.Ordered();
+    ErasureOrders orders(std::vector<NoteKey>(), status().control().log_uuid());
+    for (const auto& [index, frame] : frames) orders.Take(*ViewRecord(frame));
+    const ErasedPuts erased = orders.Ordered();
     return ListRecords("", kDocumentPrefix, past_damage,
                        [&](const RecordView& record, const std::string&) {
                          // A deletion names no chunk, and neither does a record that is no
                          // document.
                          const Result<Document> document = DecodeDocument(record.payload);
-                         if (document.ok()) named_.Add(*document, released.contains(record.index));
+                         if (document.ok()) named_.Add(*document, erased.contains(record.index));
                        });
   }
 
@@ -234,7 +234,7 @@ class ContentsImporter {
                      client::Call(node_->blob.get(), &v1::Blob::Stub::Needs, request,
                                   handle_.timeout(), Msg("ask what is missing")));
     if (!answer.needed().empty()) return ChunkUse::kLacking;  // Flush asks whether it is held
-    return answer.released().empty() ? ChunkUse::kUnnamed : ChunkUse::kReleased;
+    return answer.released().empty() ? ChunkUse::kUnnamed : ChunkUse::kErased;
   }
   uint64_t LackingBytes() const {
     return may_read_ ? named_.lacking_bytes() : status().documents().left_bytes();
@@ -253,7 +253,7 @@ class ContentsImporter {
   // ---- Taking chunks ---------------------------------------------------------------------------
 
   // The chunks that records name have the first right to the disk space.
-  bool Fits(uint64_t bytes) const { return bytes + LackingBytes() <= room_; }
+  bool Fits(uint64_t bytes) const { return bytes + LackingBytes() <= space_; }
 
   // False: the disk has failed. An error is one of `each`.
   Result<bool> ReadCarried(const CarriedDisk::File& file, const CarriedDisk::EachChunk& each) {
@@ -269,7 +269,7 @@ class ContentsImporter {
   // Half a file is of no use, and half a dump would take the space of all bids.
   Status TakeFile(const CarriedDisk::File& file) {
     std::set<Digest> too_much;
-    if (done_.first_copy && !file.is_export && !Fits(waiting_bytes_ + file.bytes)) {
+    if (done_.initial_sync && !file.is_export && !Fits(waiting_bytes_ + file.bytes)) {
       RETURN_IF_ERROR(Flush());
       std::vector<Digest> unnamed;
       const auto list = [&](const Digest& digest, std::string_view) {
@@ -290,7 +290,7 @@ class ContentsImporter {
             {BytesMsg(done_.read_bytes), BytesMsg(total_bytes_), BytesMsg(done_.stored_bytes)}));
       }
       if (!too_much.contains(digest)) return TakeChunk(digest, bytes);
-      done_.no_room_bytes += bytes.size();
+      done_.no_space_bytes += bytes.size();
       return Status();
     };
     return ReadCarried(file, take).status();
@@ -303,9 +303,9 @@ class ContentsImporter {
       RETURN_IF_ERROR(Flush());
     }
     ASSIGN_OR_RETURN(const ChunkUse use, UseOf(digest));
-    if (use == ChunkUse::kReleased) {
-      done_.released_bytes += bytes.size();
-    } else if (use == ChunkUse::kUnnamed && !done_.first_copy) {
+    if (use == ChunkUse::kErased) {
+      done_.erased_bytes += bytes.size();
+    } else if (use == ChunkUse::kUnnamed && !done_.initial_sync) {
       done_.foreign_bytes += bytes.size();
     } else if (use != ChunkUse::kHeld) {
       waiting_bytes_ += waiting_.emplace_back(digest, bytes).second.size();
@@ -315,7 +315,7 @@ class ContentsImporter {
 
   Status Flush() {
     if (waiting_.empty()) return {};
-    if (done_.first_copy && next_asked_.expired()) RETURN_IF_ERROR(AskSite());
+    if (done_.initial_sync && next_asked_.expired()) RETURN_IF_ERROR(AskSite());
     std::vector<Digest> digests;
     digests.reserve(waiting_.size());
     for (const auto& [digest, bytes] : waiting_) digests.push_back(digest);
@@ -328,13 +328,13 @@ class ContentsImporter {
       if (use != ChunkUse::kUnnamed) {
         named_.NoteHeld(digest);
       } else if (missing.contains(digest) && !Fits(bytes.size())) {
-        done_.no_room_bytes += bytes.size();
+        done_.no_space_bytes += bytes.size();
         continue;
       } else {
         done_.unnamed_bytes += bytes.size();
       }
       if (missing.erase(digest) == 0) continue;
-      room_ -= std::min<uint64_t>(room_, bytes.size());
+      space_ -= std::min<uint64_t>(space_, bytes.size());
       done_.stored_bytes += bytes.size();
       request.add_chunks(std::move(bytes));
     }
@@ -365,7 +365,7 @@ class ContentsImporter {
   ImportedContents done_;
   bool may_read_ = true;  // false: `named_` lacks the records
   NamedContents named_;
-  uint64_t room_ = UINT64_MAX;  // what is left of RoomForUnnamed
+  uint64_t space_ = UINT64_MAX;  // what is left of SpaceForUnnamed
   uint64_t total_bytes_ = 0;
   std::vector<std::pair<Digest, std::string>> waiting_;  // the chunks for the next call
   uint64_t waiting_bytes_ = 0;
@@ -387,4 +387,4 @@ Result<ImportedContents> ImportContents(const client::LogHandle& handle, const s
   return done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

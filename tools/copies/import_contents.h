@@ -12,16 +12,16 @@
 
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 struct ImportedContents {
   std::string site;
-  bool first_copy = false;  // it has also taken what no record names
+  bool initial_sync = false;  // it has also taken what no record names
   uint64_t read_bytes = 0;
   uint64_t stored_bytes = 0;
   uint64_t unnamed_bytes = 0;  // of the disk: the site holds them, and no record names them yet
   // These three were left out.
-  uint64_t foreign_bytes = 0, released_bytes = 0, no_room_bytes = 0;
+  uint64_t foreign_bytes = 0, erased_bytes = 0, no_space_bytes = 0;
   uint64_t unread = 0;  // files and folders
   // What must still cross the link. In an initial sync it is at least so much. Nothing: the agent
   // has not said how much it has to send, or the site is still counting.
@@ -32,4 +32,4 @@ struct ImportedContents {
 Result<ImportedContents> ImportContents(const client::LogHandle& handle, const std::string& dir,
                                         const std::vector<std::string>& exclude);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

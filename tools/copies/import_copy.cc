@@ -11,7 +11,7 @@
 #include "tools/common/files/upload.h"
 #include "tools/copies/import_plan.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 // Finds out which records of the copy the log lacks.
@@ -37,8 +37,7 @@ Result<CopyPlan> PlanCopy(const client::LogHandle& handle, LogCopy* copy) {
 }
 
 // Uploads a document's chunks. Chunks that the copy lacks are shown as missing in the log.
-Status UploadDocument(const LogCopy& copy, std::string_view payload,
-                      documents::Uploader* uploader) {
+Status UploadDocument(const LogCopy& copy, std::string_view payload, files::Uploader* uploader) {
   const Result<Document> document = DecodeDocument(payload);
   if (!document.ok()) return {};
   for (const Digest& digest : document->chunks) {
@@ -55,7 +54,7 @@ Status UploadDocument(const LogCopy& copy, std::string_view payload,
 Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy* copy,
                   ImportedCopy* done) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, handle.Follower());
-  documents::Uploader uploader(follower, {.timeout = handle.timeout()}, /*stop=*/{});
+  files::Uploader uploader(follower, {.timeout = handle.timeout()}, /*stop=*/{});
   std::unique_ptr<client::Appender> appender;
   std::string source;  // the source whose records the appender takes
   std::vector<v1::Draft> batch;
@@ -95,7 +94,7 @@ Status AppendCopy(const client::LogHandle& handle, const CopyPlan& plan, LogCopy
         // in.
         record.set_kind(v1::RECORD_KIND_DELETE);
         record.clear_payload();
-        ++done->released;
+        ++done->erased;
       } else if (is_put && IsDocument(view.item)) {
         RETURN_IF_ERROR(UploadDocument(*copy, view.payload, &uploader));
       }
@@ -126,17 +125,17 @@ Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::stri
                       {copy.gaps().begin()->first}),
                   Msg("to import what is left: --incomplete"));
   }
-  RETURN_IF_ERROR(copy.LeaveOutReleased());
+  RETURN_IF_ERROR(copy.LeaveOutErased());
   ASSIGN_OR_RETURN(const CopyPlan plan, PlanCopy(handle, &copy));
   // No record ever leaves a log again. In doubt, a typed --from is the order.
-  const TargetOffice target_office = plan.OfficeOfCopy();
-  if (target_office == TargetOffice::kAnotherOffice ||
-      (target_office == TargetOffice::kUnknown && name.empty())) {
+  const common::TargetOffice target_office = plan.OfficeOfCopy();
+  if (target_office == common::TargetOffice::kAnotherOffice ||
+      (target_office == common::TargetOffice::kUnknown && name.empty())) {
     return Status(Code::kPrecondition,
                   Msg("nothing was imported: {} has other tenders than this log, so it may be the "
                       "export of another office",
                       {dir}),
-                  target_office == TargetOffice::kUnknown
+                  target_office == common::TargetOffice::kUnknown
                       ? Msg("only if it is this office's, add --from {}", {from})
                       : Msg("import it into a new log"));
   }
@@ -148,4 +147,4 @@ Result<ImportedCopy> ImportCopy(const client::LogHandle& handle, const std::stri
   return done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

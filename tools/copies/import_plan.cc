@@ -5,7 +5,7 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 // A hash of the record that stays the same when the record is imported into another log.
@@ -55,21 +55,21 @@ Status CopyPlan::AddCopied(std::string_view frame) {
   return {};
 }
 
-TargetOffice CopyPlan::OfficeOfCopy() const {
+common::TargetOffice CopyPlan::OfficeOfCopy() const {
   uint64_t captured = 0, met = 0, alike = 0;
   for (const auto& [name, newest] : items_) {
     // Only these two have something that no other office has by chance: a time, or a server's id.
     if (newest.copied && (IsDocument(name.second) ? newest.content.has_value()
                                                   : name.second.starts_with(kIdentityPrefix)))
-      return TargetOffice::kThisOffice;
+      return common::TargetOffice::kThisOffice;
     if (!newest.content) continue;
     ++captured;
     met += newest.met;
     alike += newest.alike;
   }
-  if (captured == 0 || !copy_is_captured_) return TargetOffice::kThisOffice;
-  if (2 * alike < met) return TargetOffice::kAnotherOffice;
-  return 4 * alike >= captured ? TargetOffice::kThisOffice : TargetOffice::kUnknown;
+  if (captured == 0 || !copy_is_captured_) return common::TargetOffice::kThisOffice;
+  if (2 * alike < met) return common::TargetOffice::kAnotherOffice;
+  return 4 * alike >= captured ? common::TargetOffice::kThisOffice : common::TargetOffice::kUnknown;
 }
 
 std::string SourceOfImported(const std::string& source) {
@@ -85,4 +85,4 @@ std::string ImportSource(const std::string& format, const import::ImportFile& fi
   return std::string(kImportSources) + format + "/" + file.sha256_hex.substr(0, 32);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

@@ -17,7 +17,7 @@
 #include "tools/common/target/signs.h"
 #include "tools/copies/import/import.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 
 // The source under which an import appends the records that `source` wrote. People may append only
 // in their own name, so the import renames the sources of people.
@@ -36,7 +36,7 @@ class CopyPlan {
   bool Lacks(const RecordView& record) const;
   // Whose the copy is, by the captured rows of packages and the files that both have. It counts as
   // this office's if one of the two has none.
-  TargetOffice OfficeOfCopy() const;
+  common::TargetOffice OfficeOfCopy() const;
 
  private:
   struct Newest {
@@ -54,4 +54,4 @@ class CopyPlan {
 // Returns "import/FORMAT/HASH", so that the same file is always imported as the same source.
 std::string ImportSource(const std::string& format, const import::ImportFile& file);
 
-}  // namespace kembar::admin
+}  // namespace kembar::copies

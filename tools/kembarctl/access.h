@@ -7,7 +7,7 @@
 
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 AddCommands AddAccessCommand;
 
@@ -17,4 +17,4 @@ Result<Answer> ListPageAccounts(const client::LogHandle& handle);
 // Runs `kembarctl --certificates WORDS` (certificate_steps.cc), and returns the exit code.
 int RunCertificateStep(const std::vector<std::string>& words);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

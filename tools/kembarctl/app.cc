@@ -7,7 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
-#include "node/service/fold_text.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/join.h"
@@ -22,29 +22,29 @@
 #include "tools/kembarctl/status_text.h"
 #include "tools/kembarctl/terminal/screen.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-constexpr Words kFooter(
+constexpr MsgPattern kFooter(
     "Exit codes: 0 done, 1 failed, 2 wrong usage; `check`: 0 OK, 1 WARNING, 2 CRITICAL, 3 "
     "UNKNOWN.\n"
     "Data goes to standard output, everything else to standard error.");
 
 // The groups of the help, with their commands in order. Each command is in one of them.
 struct CommandGroup {
-  Words heading;
+  MsgPattern heading;
   std::string_view names;
 };
 constexpr CommandGroup kCommandGroups[] = {
-    {Words("Set up:"), "init invite protect unprotect doctor access mapping completion"},
-    {Words("Every day:"),
+    {MsgPattern("Set up:"), "init invite protect unprotect doctor access mapping completion"},
+    {MsgPattern("Every day:"),
      "status report account package page check space audit verify acknowledge"},
-    {Words("A bad day:"),
+    {MsgPattern("A bad day:"),
      "takeover restore incident change support cut compare manual failover approve repair "
      "quarantine"},
-    {Words("Copies and proofs:"),
+    {MsgPattern("Copies and proofs:"),
      "export archive drill prove verify-proof checkpoint recovery sink"},
-    {Words("Logs and sites:"),
+    {MsgPattern("Logs and sites:"),
      "log source config member switchover hub rotate-keys import append release"}};
 
 // Other names for commands: each alias, and the words that it stands for.
@@ -90,7 +90,7 @@ std::vector<std::string> WithoutAlias(const CLI::App& app, std::vector<std::stri
 }
 
 // Global options may come before or after the command. The help of a command does not repeat them.
-void AddGlobals(Globals* globals, CommandLine* line) {
+void AddGlobals(GlobalOptions* globals, CommandLine* line) {
   line->Option("--node", &globals->node,
                Msg("Addresses of nodes, HOST:PORT[,HOST:PORT...]; one reachable node is enough"),
                {.variable = "KEMBAR_NODE"})
@@ -158,7 +158,7 @@ Status NoSuchCommand(const CLI::App* command, const CommandLine& line, const std
   }
   const bool is_program = command->get_parent() == nullptr;
   if (is_program) {
-    if (word == PatternIn(Language::kIndonesian, Words("package"))) meant = "package";
+    if (word == PatternIn(Language::kIndonesian, MsgPattern("package"))) meant = "package";
     for (const auto& alias : kAliases) known.emplace_back(alias.first);
   }
   if (known.empty()) {
@@ -191,7 +191,7 @@ Status Explain(const CLI::App& app, const CommandLine& line, const CLI::ParseErr
 
 // Prints an error and returns the exit code, which is usually `code`. For a monitoring system, 1
 // and 2 would mean WARNING and CRITICAL. So `check` reports its own errors as UNKNOWN.
-int Fail(const Traits& traits, const Status& status, int code) {
+int Fail(const CommandTraits& traits, const Status& status, int code) {
   if (traits.plugin) {
     Print(PluginLine(Severity::kUnknown, status.ToString(), "") + "\n");
     return static_cast<int>(Severity::kUnknown);
@@ -201,10 +201,11 @@ int Fail(const Traits& traits, const Status& status, int code) {
 }
 
 // Prints an answer in the format that --output chooses, and then its error. Returns the exit code.
-int Show(const Traits& traits, const Context& context, const Result<Answer>& answer) {
+int Show(const CommandTraits& traits, const Context& context, const Result<Answer>& answer) {
   if (answer.ok() && !answer->json.is_null()) {
     const bool as_json = context.globals.output == "json";
-    const std::string text = as_json ? Dump(answer->json) + "\n" : answer->layout(answer->json);
+    const std::string text =
+        as_json ? common::Dump(answer->json) + "\n" : answer->layout(answer->json);
 
     Print(as_json || traits.verbatim ? text : ForScreen(text, STDOUT_FILENO));
   }
@@ -213,8 +214,9 @@ int Show(const Traits& traits, const Context& context, const Result<Answer>& ans
   return Fail(traits, trouble, trouble.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
 }
 
-Result<Answer> RunCommand(const CommandLine::Run& run, const Traits& traits, Context* context) {
-  const auto losses = std::make_shared<client::Losses>();
+Result<Answer> RunCommand(const CommandLine::Run& run, const CommandTraits& traits,
+                          Context* context) {
+  const auto losses = std::make_shared<client::DamageLosses>();
   const auto ignored = std::make_shared<client::IgnoredRecords>();
   if (traits.past_damage) context->handle = context->handle.PastDamage(losses);
   if (traits.restores) context->handle = context->handle.NotingIgnored(ignored);
@@ -224,9 +226,10 @@ Result<Answer> RunCommand(const CommandLine::Run& run, const Traits& traits, Con
 }
 
 // Fills what the command line leaves open from this server's settings, and loads the certificate.
-Status CompleteGlobals(const Traits& traits, Globals* globals) {
-  ASSIGN_OR_RETURN(const SavedSites saved,
-                   traits.offline ? SavedSites() : ReadSavedSites(kConfigDir));
+Status CompleteGlobals(const CommandTraits& traits, GlobalOptions* globals) {
+  ASSIGN_OR_RETURN(
+      const common::SavedSites saved,
+      traits.offline ? common::SavedSites() : common::ReadSavedSites(common::kConfigDir));
   UseSavedSites(saved, traits.unattended, globals);
   return UseTls(globals->tls);
 }
@@ -277,8 +280,8 @@ std::string HelpOf(CLI::App* command, size_t columns) {
   std::string help = GroupingFormatter().make_help(command, path, CLI::AppFormatMode::Normal);
   help.erase(help.find_last_not_of('\n') + 1);
   absl::StrReplaceAll({{" TEXT:{", " {"}}, &help);  // a list of choices must fit into one line
-  for (const Words heading :
-       {Words("Usage:"), Words("Positionals:"), Words("Options:"), Words("Subcommands:")}) {
+  for (const MsgPattern heading : {MsgPattern("Usage:"), MsgPattern("Positionals:"),
+                                   MsgPattern("Options:"), MsgPattern("Subcommands:")}) {
     const size_t at = help.find("\n" + std::string(heading.english));
     if (at != help.npos) help.replace(at + 1, heading.english.size(), Say(heading));
   }
@@ -287,8 +290,8 @@ std::string HelpOf(CLI::App* command, size_t columns) {
   for (const std::string& example : ExamplesOf(blank == path.npos ? "" : path.substr(blank + 1))) {
     examples += "  " + example + "\n";
   }
-  if (!examples.empty()) examples = "\n" + Say("Example:") + "\n" + FoldText(examples, columns);
-  return FoldHelp(help + "\n", columns) + examples;
+  if (!examples.empty()) examples = "\n" + Say("Example:") + "\n" + WrapText(examples, columns);
+  return WrapHelp(help + "\n", columns) + examples;
 }
 
 // The help of the program, with only the commands that most people need.
@@ -325,7 +328,7 @@ int ShowHelp(CLI::App* command, const CommandLine& line, const std::vector<std::
       return sub->get_name() == word;
     };
     const std::vector<CLI::App*> named = command->get_subcommands(is_named);
-    if (named.empty()) return Fail(Traits(), NoSuchCommand(command, line, word), kExitUsage);
+    if (named.empty()) return Fail(CommandTraits(), NoSuchCommand(command, line, word), kExitUsage);
     command = named.front();
   }
   Print(command->get_parent() == nullptr ? HelpInGroups(command, line)
@@ -483,14 +486,14 @@ CommandLine& CommandLine::Shared(const std::vector<std::string>& names) {
   return *this;
 }
 
-CommandLine& CommandLine::Is(const Traits& traits) {
+CommandLine& CommandLine::Is(const CommandTraits& traits) {
   traits_[last_] = traits;
   return *this;
 }
 
-Traits CommandLine::TraitsOf(const CLI::App* command) const {
+CommandTraits CommandLine::TraitsOf(const CLI::App* command) const {
   const auto found = traits_.find(command);
-  return found == traits_.end() ? Traits() : found->second;
+  return found == traits_.end() ? CommandTraits() : found->second;
 }
 
 void CommandLine::Footer(const Msg& text) { last_->footer(HelpText(text)); }
@@ -503,8 +506,8 @@ int Main(int argc, char** argv) {
   if (argc > 2 && std::string_view(argv[1]) == "--certificates")
     return RunCertificateStep(std::vector<std::string>(argv + 2, argv + argc));
   // SIGPIPE keeps its default action, so `kembarctl … | head` ends quietly.
-  Globals globals;
-  Selection selected;
+  GlobalOptions globals;
+  SharedOptions selected;
   CLI::App app(Say("Kembar's tool for operators"), "kembarctl");
   app.set_help_flag("-h,--help", Say("Show this help"));
 
@@ -555,7 +558,7 @@ int Main(int argc, char** argv) {
     return Fail(line.TraitsOf(Chosen(&app)), Explain(app, line, e), kExitUsage);
   }
   const CLI::App* const command = Chosen(&app);
-  const Traits traits = line.TraitsOf(command);
+  const CommandTraits traits = line.TraitsOf(command);
   const Status settled = CompleteGlobals(traits, &globals);
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
@@ -566,4 +569,4 @@ int Main(int argc, char** argv) {
   return code == kExitOk ? kExitFailed : code;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -18,7 +18,7 @@
 #include "tools/copies/archive_reports.h"
 #include "tools/copies/archive_source.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // Two runs at once do no harm, but would send everything twice.
@@ -53,7 +53,8 @@ client::LogHandle HandleAmongOthers(const Context& context, const std::string& l
 }
 
 // Without --log: those that the configuration names, or all that this server's node holds.
-Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::Config& config) {
+Result<std::vector<std::string>> LogsToArchive(Context* context,
+                                               const archive::ArchiveConfig& config) {
   if (context->globals.log.empty() && !config.logs.empty()) return config.logs;
   ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
   const client::NodeView* const node = ArchivingNode(*context, *cluster);
@@ -69,18 +70,19 @@ Result<std::vector<std::string>> LogsToArchive(Context* context, const archive::
 // What all rounds of one pass share.
 struct ArchiveRunning {
   const ArchiveOptions& options;
-  const archive::Setup& setup;
-  Result<ArchivePlace> place;
+  const archive::ArchiveSetup& setup;
+  Result<copies::ArchivePlace> place;
   int64_t renew_for_us;  // for each log
   int64_t turn_us;
   bool others_wait;  // there are several logs
 };
 
-archive::Round TryRound(const Context& context, const client::LogHandle& handle,
-                        const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
-  const auto source = OpenArchiveSource(handle, context.globals.here, run.options.past_damage);
+archive::ArchiveRoundResult TryRound(const Context& context, const client::LogHandle& handle,
+                                     const ArchiveRunning& run, bool keeps, ArchiveReport* report) {
+  const auto source =
+      copies::OpenArchiveSource(handle, context.globals.here, run.options.past_damage);
   if (!run.place.ok() || !source.ok()) {
-    archive::Round round;
+    archive::ArchiveRoundResult round;
     round.failure = run.place.ok() ? source.status() : run.place.status();
     report->failure = round.failure.message();
     return round;
@@ -96,7 +98,7 @@ archive::Round TryRound(const Context& context, const client::LogHandle& handle,
       // Each attempt may wait long, so none follows a failure. The last report tells the error.
       .keep =
           [&](const ArchiveReport& so_far) {
-            return keeps = keeps && RecordArchiveReport(handle, so_far).ok();
+            return keeps = keeps && copies::RecordArchiveReport(handle, so_far).ok();
           },
       .renew_for_us = run.renew_for_us};
   return archive::RunRound(run.place->store.get(), run.setup.key, handle.log(), source->get(),
@@ -104,8 +106,8 @@ archive::Round TryRound(const Context& context, const client::LogHandle& handle,
 }
 
 // A log has one entry, however many turns it had.
-void AddRoundToAnswer(Json round, Json* logs) {
-  for (Json& earlier : *logs) {
+void AddRoundToAnswer(common::Json round, common::Json* logs) {
+  for (common::Json& earlier : *logs) {
     if (earlier["log"] != round["log"]) continue;
     for (const char* sum : {"new_records", "steps", "bytes", "sampled_steps"}) {
       round[sum] = round[sum].get<uint64_t>() + earlier[sum].get<uint64_t>();
@@ -119,10 +121,10 @@ void AddRoundToAnswer(Json round, Json* logs) {
 
 // Adds an entry to `logs` if the records were written.
 Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
-                     const ArchiveRunning& run, Json* logs, bool* paused) {
+                     const ArchiveRunning& run, common::Json* logs, bool* paused) {
   RETURN_IF_ERROR(handle.Open());
   // A log that cannot give or take a report needs its archive most, so the round runs anyway.
-  const Result<std::vector<ArchiveReport>> read = ReadArchiveReports(handle, run.setup);
+  const Result<std::vector<ArchiveReport>> read = copies::ReadArchiveReports(handle, run.setup);
   const std::vector<ArchiveReport> known = read.ok() ? *read : std::vector<ArchiveReport>();
   const std::string label = run.place.ok() ? run.place->label : "";
   ArchiveReport report = archive::ReportOfDisk(known, run.setup.name(), label);
@@ -144,16 +146,16 @@ Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
   if (report.begun_us == 0 && recorded.ok()) {
     // The first round may take days, or may never end.
     report.begun_us = WallUs();
-    recorded = RecordArchiveReport(handle, report);
+    recorded = copies::RecordArchiveReport(handle, report);
   }
-  const archive::Round round = TryRound(context, handle, run, recorded.ok(), &report);
+  const archive::ArchiveRoundResult round = TryRound(context, handle, run, recorded.ok(), &report);
   *paused = round.written.paused;
-  if (recorded.ok()) recorded = RecordArchiveReport(handle, report);
+  if (recorded.ok()) recorded = copies::RecordArchiveReport(handle, report);
   for (const ArchiveReport& other : archive::WaitingTheirTurn(known, report)) {
     if (recorded.ok() && round.failure.ok() && !*paused)
-      recorded = RecordArchiveReport(handle, other);
+      recorded = copies::RecordArchiveReport(handle, other);
   }
-  if (const std::optional<archive::End>& end = round.written.end) {
+  if (const std::optional<archive::HistoryEnd>& end = round.written.end) {
     AddRoundToAnswer({{"log", handle.log()},
                       {"history", end->ShortId()},
                       {"records", end->records()},
@@ -164,11 +166,11 @@ Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
                       {"new_records", round.new_records},
                       {"steps", round.written.steps},
                       {"bytes", round.written.bytes},
-                      {"locked_until", TimeOrNull(end->head.locked_until_us)},
+                      {"locked_until", common::TimeOrNull(end->head.locked_until_us)},
                       {"renewed", round.renewed},
                       {"steps_to_renew", round.steps_to_renew},
                       {"left_steps_not_renewed", round.left_not_renewed},
-                      {"disk", label.empty() ? Json() : Json(report.name)},
+                      {"disk", label.empty() ? common::Json() : common::Json(report.name)},
                       {"sampled_steps", round.sampled_steps}},
                      logs);
   }
@@ -178,8 +180,9 @@ Status ArchiveOneLog(const Context& context, const client::LogHandle& handle,
 }
 
 // An archive that is there already goes on, because the agent may leave its folder out.
-Status CheckArchiveFolder(const archive::Setup& setup) {
-  Status unused = setup.on_disk() ? CheckFolderIsUnused(nullptr, setup.config.directory) : Status();
+Status CheckArchiveFolder(const archive::ArchiveSetup& setup) {
+  Status unused =
+      setup.on_disk() ? common::CheckFolderIsUnused(nullptr, setup.config.directory) : Status();
   if (unused.ok()) return {};
   const auto store = setup.OpenStore();
   if (!store.ok()) return unused;
@@ -189,7 +192,8 @@ Status CheckArchiveFolder(const archive::Setup& setup) {
 
 // Gives a turn to each log that is due. Returns whether one of them has more to write.
 Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
-                            const archive::Setup& setup, archive::LogTurns* turns, Answer* answer) {
+                            const archive::ArchiveSetup& setup, archive::LogTurns* turns,
+                            Answer* answer) {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, LogsToArchive(context, setup.config));
   const bool several = logs.size() > 1;
   if (several && (options.orders.new_history || options.orders.from_step != 0)) {
@@ -205,7 +209,7 @@ Result<bool> RunArchivePass(Context* context, const ArchiveOptions& options,
   const auto reader_of = [&](const std::string& log) { return handle_of(log, /*alone=*/true); };
   const ArchiveRunning run{options,
                            setup,
-                           OpenArchivePlace(reader_of, setup, options.config, logs),
+                           copies::OpenArchivePlace(reader_of, setup, options.config, logs),
                            kRenewingUs / std::ssize(logs),
                            turns->TurnUs(std::ssize(logs)),
                            several};
@@ -232,7 +236,7 @@ void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answe
 }
 
 Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
-  ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
+  ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   RETURN_IF_ERROR(CheckArchiveFolder(setup));
   ASSIGN_OR_RETURN(const Fd alone, WaitForOtherRun(options.config));
   const Layout one =
@@ -250,7 +254,7 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
                 Line("warning: no checkpoint signs the last {unsigned_records} {record|records}.")),
              If("missing_chunks",
                 Line("warning: no site could give {missing_chunks} {part|parts} of documents."))});
-  Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
+  Answer answer{{{"archive", setup.name()}, {"logs", common::Json::array()}}, Each("logs", one)};
   archive::LogTurns turns(setup.config.overdue_s);
   for (bool paused = true; paused;) {
     const Result<bool> pass = RunArchivePass(context, options, setup, &turns, &answer);
@@ -262,4 +266,4 @@ Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options) {
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -8,12 +8,12 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 inline constexpr char kArchiveFile[] = "/archive.toml";
 
 struct ArchiveOptions {
-  std::string config = std::string(kConfigDir) + kArchiveFile;
+  std::string config = std::string(common::kConfigDir) + kArchiveFile;
   std::string to;
   std::string history;
   std::string name;
@@ -26,4 +26,4 @@ void AddTroubleOfLog(const std::string& log, const Status& status, Answer* answe
 
 Result<Answer> RunArchiveRun(Context* context, const ArchiveOptions& options);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -17,7 +17,7 @@
 #include "tools/office/propose/proposal_text.h"
 #include "tools/office/site/mappings.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr client::Millis kExampleWait{60'000};
@@ -50,7 +50,7 @@ std::optional<size_t> ChooseExampleTable(const Terminal& terminal,
 // The rules of `now` stay if its packages are right. The example may still show a way to more
 // files.
 Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* survey,
-                                                            const capture::Mapping& now,
+                                                            const mapping::Mapping& now,
                                                             const std::string& text,
                                                             propose::Proposal proposal) {
   const propose::ExampleFit fit = proposal.example.value_or(propose::ExampleFit());
@@ -71,14 +71,14 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
       if (!fit.code || std::ranges::count(CodeColumnsOf(now.text()), *fit.code) > 0)
         return std::optional<MappingByExample>();
       ASSIGN_OR_RETURN(
-          capture::Mapping with_code,
-          capture::Mapping::Parse(now.text() + CodeColumnLines({*fit.code}), "the proposal"));
+          mapping::Mapping with_code,
+          mapping::Mapping::Parse(now.text() + CodeColumnLines({*fit.code}), "the proposal"));
       return std::optional(MappingByExample{std::move(with_code), ""});
     }
   }
-  Note(ProposalSummary(proposal));
-  ASSIGN_OR_RETURN(capture::Mapping mapping,
-                   capture::Mapping::Parse(proposal.text, "the proposal"));
+  Note(office::ProposalSummary(proposal));
+  ASSIGN_OR_RETURN(mapping::Mapping mapping,
+                   mapping::Mapping::Parse(proposal.text, "the proposal"));
   const std::vector<std::string_view> key(fit.key.begin(), fit.key.end());
   std::string package =
       FittingName(mapping.FindPackage(fit.table)->prefix, ParseItem(RowItem(fit.table, key)).key);
@@ -87,7 +87,7 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
 
 Result<uint64_t> CountAssignedFiles(propose::Survey* survey, const std::string& text,
                                     const std::vector<std::string>& paths) {
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(text, "the proposal"));
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(text, "the proposal"));
   ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
   std::set<std::string_view> assigned;
   for (const propose::PreviewPackage& package : trial.packages) {
@@ -99,7 +99,7 @@ Result<uint64_t> CountAssignedFiles(propose::Survey* survey, const std::string& 
 
 }  // namespace
 
-Msg ExampleEffect::Told() const {
+Msg ExampleEffect::ToMsg() const {
   return Msg(
       "With this example, the mapping assigns only {} of {} {file|files} to packages. Without it, "
       "it assigns {} of {}.",
@@ -123,7 +123,7 @@ bool AgreesToFewerFiles(const Terminal& terminal) {
 }
 
 Result<ComparedProposal> CompareWithoutExample(propose::Survey* survey,
-                                               const capture::Mapping& given,
+                                               const mapping::Mapping& given,
                                                propose::Proposal with) {
   ComparedProposal compared{.without = {}, .with = std::move(with), .effect = {}};
   // No mapping can assign more than all files.
@@ -136,7 +136,7 @@ Result<ComparedProposal> CompareWithoutExample(propose::Survey* survey,
 }
 
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
-                                           const capture::Mapping& given, const std::string& text,
+                                           const mapping::Mapping& given, const std::string& text,
                                            bool* unchosen) {
   *unchosen = false;
   const auto choose = [&](const auto& fits) {
@@ -153,7 +153,7 @@ Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Su
 
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
                                                       propose::Survey* survey,
-                                                      const capture::Mapping& now) {
+                                                      const mapping::Mapping& now) {
   Note(Msg("One example shows Kembar which table has the tenders."));
   for (int attempt = 0; attempt < kExampleAttempts; ++attempt) {
     const Result<std::string> typed = terminal.Ask(
@@ -173,4 +173,4 @@ Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
   return std::optional<MappingByExample>();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,12 +11,12 @@
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/propose/propose.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Proposes a mapping. If several tables have the example, the person at a terminal chooses one.
 // If nobody does, it takes the first one, and sets `unchosen`.
 Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Survey* survey,
-                                           const capture::Mapping& given, const std::string& text,
+                                           const mapping::Mapping& given, const std::string& text,
                                            bool* unchosen);
 
 // How many files a mapping assigns to packages, without an example and with it.
@@ -24,7 +24,7 @@ struct ExampleEffect {
   uint64_t without = 0, with = 0, all = 0;
 
   bool LosesFiles() const { return with < without; }
-  Msg Told() const;
+  Msg ToMsg() const;
 };
 // Both mappings are tried on one list of files, so an upload in between makes no difference.
 Result<ExampleEffect> MeasureExample(propose::Survey* survey, const std::string& without,
@@ -38,16 +38,16 @@ struct ComparedProposal {
 };
 // Proposes again without the example. `without` and `effect` count only if the example loses files.
 Result<ComparedProposal> CompareWithoutExample(propose::Survey* survey,
-                                               const capture::Mapping& given,
+                                               const mapping::Mapping& given,
                                                propose::Proposal with);
 
 struct MappingByExample {
-  capture::Mapping mapping;
+  mapping::Mapping mapping;
   std::string package;  // the tender that was named; empty: the rules stay the same
 };
 // Returns nothing after silence or an empty answer, and if the example changes nothing in `now`.
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
                                                       propose::Survey* survey,
-                                                      const capture::Mapping& now);
+                                                      const mapping::Mapping& now);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

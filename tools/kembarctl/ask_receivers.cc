@@ -16,7 +16,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // A script may not know the first question. Whoever answers it is a person, who may have to ask a
@@ -26,14 +26,14 @@ constexpr client::Millis kMailDetailsWait = std::chrono::minutes(10);
 constexpr int kMailAttempts = 5;
 
 Status CheckTypedAddresses(const std::string& typed) {
-  const std::optional<std::string> wrong = WrongMailAddress({.to = {typed}});
+  const std::optional<std::string> wrong = office::WrongMailAddress({.to = {typed}});
   if (!wrong) return {};
   return {Code::kInvalid, Msg("{} is not an email address", {Quoted(*wrong)}),
           Msg("separate several addresses with commas")};
 }
 
 Status CheckTypedMailServer(const std::string& typed) {
-  if (IsMailServer(typed)) return {};
+  if (office::IsMailServer(typed)) return {};
   return {Code::kInvalid, Msg("{} is not HOST:PORT", {Quoted(typed)})};
 }
 
@@ -55,8 +55,8 @@ bool AskUntilValid(const Terminal& terminal, const Msg& question, client::Millis
 }
 
 // On an installed server it runs as the service does, which shows that this can read its files.
-std::vector<std::string> TestMailWords(const std::string& dir, const std::string& notifier) {
-  if (dir == kConfigDir && ServiceUser())
+std::vector<std::string> TestMailArguments(const std::string& dir, const std::string& notifier) {
+  if (dir == common::kConfigDir && ServiceUser())
     return {"runuser", "-u", kServiceUserName, "--", notifier, "--test"};
   return {notifier, "--config", dir + "/notify.toml", "--test"};
 }
@@ -65,7 +65,7 @@ std::vector<std::string> TestMailWords(const std::string& dir, const std::string
 bool SendTestMail(const std::string& dir) {
   Note(Msg("Sending a test email. It lists the open alarms, of which a new site has some."));
   const Result<pid_t> notifier =
-      StartProgram({.words = TestMailWords(dir, InstalledProgram("kembar-notify"))});
+      StartProgram({.argv = TestMailArguments(dir, InstalledProgram("kembar-notify"))});
   if (!notifier.ok()) PrintError(notifier.status());
   return notifier.ok() && WaitForProgram(*notifier).empty();
 }
@@ -83,8 +83,8 @@ bool WantsAnotherTestMail(const Terminal& terminal) {
   return answer == "yes" || answer == "ya";
 }
 
-void TellHowToTestMail(const std::string& dir) {
-  std::vector<std::string> words = TestMailWords(dir, "kembar-notify");
+void ShowHowToTestMail(const std::string& dir) {
+  std::vector<std::string> words = TestMailArguments(dir, "kembar-notify");
   for (std::string& word : words) word = ShellWord(word);
   Note(
       Msg("Warning: no test email has reached all receivers. Check {}, where you can also enter a "
@@ -95,8 +95,9 @@ void TellHowToTestMail(const std::string& dir) {
 
 }  // namespace
 
-void AskForReceivers(const Terminal& terminal, const NewSite& given, const v1::Site& other) {
-  NewSite site = given;
+void AskForReceivers(const Terminal& terminal, const office::NewSite& given,
+                     const v1::Site& other) {
+  office::NewSite site = given;
   const std::string file = site.dir + "/notify.toml";
   if (std::error_code error; !terminal.CanAsk() || std::filesystem::exists(file, error)) return;
   Note(Msg("Kembar sends this site's alarms by email. Who should get them?"));
@@ -111,7 +112,7 @@ void AskForReceivers(const Terminal& terminal, const NewSite& given, const v1::S
     const bool has_server =
         AskUntilValid(terminal, Msg("Mail server (HOST:PORT)"), kMailDetailsWait,
                       CheckTypedMailServer, &site.mail.server);
-    if (const Status written = WriteReceivers(site, other, site.dir); !written.ok())
+    if (const Status written = office::WriteReceivers(site, other, site.dir); !written.ok())
       return PrintError(written);
     Note(Msg("The receivers are saved in {}.", {file}));
     if (!has_server) break;
@@ -120,7 +121,7 @@ void AskForReceivers(const Terminal& terminal, const NewSite& given, const v1::S
   } while (WantsAnotherTestMail(terminal) &&
            AskUntilValid(terminal, Msg("Email addresses"), kMailDetailsWait, CheckTypedAddresses,
                          &addresses));
-  TellHowToTestMail(site.dir);
+  ShowHowToTestMail(site.dir);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

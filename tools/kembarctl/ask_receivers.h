@@ -7,11 +7,11 @@
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // It asks only at a terminal, and only if the server has no notify.toml. It writes that file before
 // the test, so a failed test loses no answer. The server is set up in any case, so each failure is
 // only shown.
-void AskForReceivers(const Terminal& terminal, const NewSite& given, const v1::Site& other);
+void AskForReceivers(const Terminal& terminal, const office::NewSite& given, const v1::Site& other);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

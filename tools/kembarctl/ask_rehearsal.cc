@@ -15,7 +15,7 @@
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/leftovers/rehearsal_state.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // All that a signal handler uses. The texts are set before the handler is.
@@ -31,24 +31,25 @@ RehearsalSignals& SignalsOfRehearsal() {
 
 void OnRehearsalSignal(int number) {
   RehearsalSignals& signals = SignalsOfRehearsal();
-  if (number != kTakeoverSignal && signals.asking) {
+  if (number != office::kTakeoverSignal && signals.asking) {
     signals.given_up = true;
     return;
   }
   if (number == SIGHUP && signals.ending) return;  // a closed terminal sends several
-  const std::string& text = number == kTakeoverSignal ? signals.taken_over : signals.interrupted;
+  const std::string& text =
+      number == office::kTakeoverSignal ? signals.taken_over : signals.interrupted;
   [[maybe_unused]] const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
   ::_exit(1);
 }
 
 // Any thread may get a signal, so this one looks for it from time to time.
 std::optional<std::string> ReadRehearsalLine() {
-  constexpr int kLookEveryMs = 200;
+  constexpr int kSignalPollMs = 200;
   constexpr size_t kLineBytes = 100;
   std::string line;
   while (!SignalsOfRehearsal().given_up) {
     pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-    if (::poll(&input, 1, kLookEveryMs) != 1) continue;
+    if (::poll(&input, 1, kSignalPollMs) != 1) continue;
     char c = 0;
     const ssize_t got = TEMP_FAILURE_RETRY(::read(STDIN_FILENO, &c, 1));
     if (got != 1 && line.empty()) break;
@@ -67,7 +68,7 @@ void CatchRehearsalSignals() {
   signals.interrupted =
       "\n" + Say("The rehearsal was interrupted. The same command removes what it has left.") +
       "\n";
-  std::signal(kTakeoverSignal, OnRehearsalSignal);
+  std::signal(office::kTakeoverSignal, OnRehearsalSignal);
   for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
     if (std::signal(number, OnRehearsalSignal) == SIG_IGN) std::signal(number, SIG_IGN);
   }
@@ -94,4 +95,4 @@ std::optional<bool> AskWhetherSpseWorked() {
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

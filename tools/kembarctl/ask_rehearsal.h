@@ -6,11 +6,11 @@
 
 #include <optional>
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // From now on, a takeover or Ctrl-C ends this program with a line that says so.
 void CatchRehearsalSignals();
 // Waits for yes or no, also without a terminal. nullopt: the input has ended, or Ctrl-C was typed.
 std::optional<bool> AskWhetherSpseWorked();
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

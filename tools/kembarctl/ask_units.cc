@@ -10,7 +10,7 @@
 #include "replicator/base/join.h"
 #include "tools/office/propose/work_units.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // The agent has not started yet, and a script may not know this question.
@@ -30,7 +30,7 @@ void ShowUnitCandidate(size_t number, const propose::UnitCandidate& candidate) {
 }  // namespace
 
 Result<std::string> AskForUnits(const Terminal& terminal, propose::Survey* survey,
-                                const capture::Mapping& mapping) {
+                                const mapping::Mapping& mapping) {
   ASSIGN_OR_RETURN(const auto candidates, propose::FindUnitCandidates(survey, mapping));
   if (candidates.empty()) return std::string();
   Note(
@@ -50,4 +50,4 @@ Result<std::string> AskForUnits(const Terminal& terminal, propose::Survey* surve
   return std::string();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

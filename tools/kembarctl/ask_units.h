@@ -10,11 +10,11 @@
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/propose/survey.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Returns the text of the mapping with the work units. Empty: there was nothing to ask, or the
 // person has chosen none.
 Result<std::string> AskForUnits(const Terminal& terminal, propose::Survey* survey,
-                                const capture::Mapping& mapping);
+                                const mapping::Mapping& mapping);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -12,39 +12,39 @@
 #include "tools/kembarctl/access.h"
 #include "tools/office/site/site_access.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-std::string EffectOnCertificate(const std::string& certificate, const std::string& authorities) {
+std::string EffectOnCertificate(const std::string& certificate, const std::string& ca_bundle) {
   if (certificate.empty()) return "unknown\n";
-  return kembar::Identify(certificate, authorities).ok() ? "accepted\n" : "refused\n";
+  return kembar::Identify(certificate, ca_bundle).ok() ? "accepted\n" : "refused\n";
 }
 
-Result<std::string> EffectOnMembers(const SiteAccess& site, const std::string& institution,
+Result<std::string> EffectOnMembers(const office::SiteAccess& site, const std::string& institution,
                                     const std::string& file) {
-  ASSIGN_OR_RETURN(const std::string authorities, ReadFile(file));
+  ASSIGN_OR_RETURN(const std::string ca_bundle, ReadFile(file));
   const Status tls = UseTls(site.saved.certificate.empty()
                                 ? site.node.tls
                                 : TlsFiles{site.saved.certificate, "", site.node.tls.authorities});
-  const MemberSites members = FindMemberSites(site, institution);
+  const office::MemberSites members = office::FindMemberSites(site, institution);
   if (const Status& doubt = tls.ok() ? members.doubt : tls; !doubt.ok()) {
     Note(Msg("Warning: {}.",
              {doubt.Prepend(Msg("the node could not be asked, so each peer counts as a member"))
                   .what()}));
   }
   std::string lines;
-  for (const MemberSite& member : members.sites) {
+  for (const office::MemberSite& member : members.sites) {
     if (member.name == site.node.name) continue;
     lines += member.name + "|" + member.institution + "|" +
-             EffectOnCertificate(member.certificate, authorities);
+             EffectOnCertificate(member.certificate, ca_bundle);
   }
   return lines;
 }
 
-Result<std::string> RightsWithout(const SiteAccess& site, const std::string& institution) {
+Result<std::string> RightsWithout(const office::SiteAccess& site, const std::string& institution) {
   RETURN_IF_ERROR(site.rules.status());
   ASSIGN_OR_RETURN(const std::string before, ReadConfigFile(site.node.access));
-  std::string after = WithoutAccess(before, institution);
+  std::string after = common::WithoutAccess(before, institution);
   const Result<AccessRules> rules = AccessRules::Parse(after, site.node.access);
   if (rules.ok() && !rules->NamesInstitution(institution)) return after;
   return Status(Code::kInvalid,
@@ -58,14 +58,14 @@ Result<std::string> OutputOfCertificateStep(const std::vector<std::string>& word
     return words.size() == values + 1 && words[0] == step;
   };
   if (is("accepts", 2)) {
-    ASSIGN_OR_RETURN(const std::string authorities, ReadFile(words[1]));
+    ASSIGN_OR_RETURN(const std::string ca_bundle, ReadFile(words[1]));
     ASSIGN_OR_RETURN(const std::string certificate, ReadFile(words[2]));
-    return EffectOnCertificate(certificate, authorities);
+    return EffectOnCertificate(certificate, ca_bundle);
   }
   if (!is("files", 1) && !is("members", 3) && !is("without-rights", 2))
     return Status(Code::kInvalid,
                   Msg("kembar-certificates and kembarctl are of different releases"));
-  ASSIGN_OR_RETURN(const SiteAccess site, ReadSiteAccess(words[1]));
+  ASSIGN_OR_RETURN(const office::SiteAccess site, office::ReadSiteAccess(words[1]));
   if (is("files", 1)) return site.node.tls.authorities + "\n" + site.node.access + "\n";
   return is("members", 3) ? EffectOnMembers(site, words[2], words[3])
                           : RightsWithout(site, words[2]);
@@ -84,4 +84,4 @@ int RunCertificateStep(const std::vector<std::string>& words) {
   return written ? kExitOk : kExitFailed;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

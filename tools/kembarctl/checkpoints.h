@@ -7,9 +7,9 @@
 
 #include "tools/kembarctl/context.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Ends an alarm whose key begins with kSignedAlarmKeys, at the node with this address.
 Status AcknowledgeAtNode(Context* context, const std::string& address, const std::string& key);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

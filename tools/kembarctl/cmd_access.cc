@@ -4,31 +4,32 @@
 #include "tools/kembarctl/access.h"
 #include "tools/office/site/site_access.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct AccessOptions {
-  std::string dir = kConfigDir;
+  std::string dir = common::kConfigDir;
 };
 
-Json CaUseJson(const CaUse& use) {
+common::Json CaUseJson(const office::CaUse& use) {
   return {{"institution", use.ca.institution},
           {"key_id", use.ca.key_id},
           {"created", JsonTime(use.ca.created_us)},
           {"expires", JsonTime(use.ca.expires_us)},
           {"used_by", use.used_by},
           {"perhaps_used_by", use.perhaps_used_by},
-          {"command", OrNull(!use.distrust_command.empty(), use.distrust_command)}};
+          {"command", common::OrNull(!use.distrust_command.empty(), use.distrust_command)}};
 }
 
-Json RevocationJson(const Revocation& one) {
+common::Json RevocationJson(const Revocation& one) {
   return {{"who", one.who},
-          {"serial", OrNull(!one.serial.empty(), one.serial)},
-          {"issued_until", TimeOrNull(one.issued_until_us)}};
+          {"serial", common::OrNull(!one.serial.empty(), one.serial)},
+          {"issued_until", common::TimeOrNull(one.issued_until_us)}};
 }
 
-Json EffectiveRightsJson(const SiteAccess& site, const std::set<std::string>& institutions) {
-  Json rights = Json::array();
+common::Json EffectiveRightsJson(const office::SiteAccess& site,
+                                 const std::set<std::string>& institutions) {
+  common::Json rights = common::Json::array();
   for (const std::string& institution : institutions) {
     for (const EffectiveRights& one : site.rules->RightsOf(institution, site.institution, WallUs()))
       rights.push_back({{"who", one.who}, {"log", one.log}, {"may", one.may}});
@@ -37,15 +38,15 @@ Json EffectiveRightsJson(const SiteAccess& site, const std::set<std::string>& in
 }
 
 // The accounts are items of the logs, so only a running node can tell them.
-Result<Json> AccountsOfAllLogs(const Context& context, const MemberSites& members) {
+Result<common::Json> AccountsOfAllLogs(const Context& context, const office::MemberSites& members) {
   RETURN_IF_ERROR(members.doubt);
-  const MemberSite& self = members.sites.front();
-  Json accounts = Json::array();
+  const office::MemberSite& self = members.sites.front();
+  common::Json accounts = common::Json::array();
   for (const std::string& log : self.logs) {
     ASSIGN_OR_RETURN(Answer listed,
                      ListPageAccounts(context.handle.OfLog(log).OfOnlyNode(self.address)));
     RETURN_IF_ERROR(listed.trouble);
-    for (Json& account : listed.json) {
+    for (common::Json& account : listed.json) {
       account["log"] = log;
       accounts.push_back(std::move(account));
     }
@@ -54,11 +55,11 @@ Result<Json> AccountsOfAllLogs(const Context& context, const MemberSites& member
 }
 
 // A table would be cut to the terminal's width, and hide a right or a part of a key ID.
-std::string AccessText(Json json) {
-  for (Json& right : json["rights"]) {
+std::string AccessText(common::Json json) {
+  for (common::Json& right : json["rights"]) {
     if (right["may"].empty()) right["may"] = Say("no rights");
   }
-  for (Json& account : json["accounts"]) {
+  for (common::Json& account : json["accounts"]) {
     if (account["all"] == true) account["units"] = Say("all packages");
   }
   const auto section = [&json](const Layout& title, const char* key, const Layout& item) {
@@ -85,19 +86,19 @@ std::string AccessText(Json json) {
 }
 
 Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
-  ASSIGN_OR_RETURN(const SiteAccess site, ReadSiteAccess(options.dir));
-  Json warnings = Json::array();
+  ASSIGN_OR_RETURN(const office::SiteAccess site, office::ReadSiteAccess(options.dir));
+  common::Json warnings = common::Json::array();
   const auto warn = [&warnings](const Status& found) {
     if (!found.ok()) warnings.push_back({{"warning", found.what()}});
   };
-  if (OwnIdentity() == nullptr || options.dir != kConfigDir)
+  if (OwnIdentity() == nullptr || options.dir != common::kConfigDir)
     warn(UseTls({site.saved.certificate, "", site.saved.authorities}));
   std::set<std::string> institutions;
   for (const TrustedCa& ca : site.cas) institutions.insert(ca.institution);
-  const Revocations revoked(site.authorities, institutions);
-  const MemberSites members = FindMemberSites(site);
-  const Result<Json> accounts = AccountsOfAllLogs(*context, members);
-  if (IssuerKeyId(members.sites.front().certificate, site.authorities).empty()) {
+  const Revocations revoked(site.ca_bundle, institutions);
+  const office::MemberSites members = office::FindMemberSites(site);
+  const Result<common::Json> accounts = AccountsOfAllLogs(*context, members);
+  if (IssuerKeyId(members.sites.front().certificate, site.ca_bundle).empty()) {
     warn({Code::kInvalid,
           Msg("{} lacks the node's own CA, so a running node still trusts the earlier CAs",
               {site.node.tls.authorities})});
@@ -110,10 +111,10 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
   return Answer{
       {{"site", site.node.name},
        {"institution", site.institution},
-       {"authorities", ListOf(UsesOfCas(site.cas, members.sites), CaUseJson)},
-       {"rights", site.rules.ok() ? EffectiveRightsJson(site, institutions) : Json()},
-       {"revoked", ListOf(revoked.list(), RevocationJson)},
-       {"accounts", accounts.ok() ? *accounts : Json()},
+       {"authorities", common::ListOf(office::UsesOfCas(site.cas, members.sites), CaUseJson)},
+       {"rights", site.rules.ok() ? EffectiveRightsJson(site, institutions) : common::Json()},
+       {"revoked", common::ListOf(revoked.list(), RevocationJson)},
+       {"accounts", accounts.ok() ? *accounts : common::Json()},
        {"warnings", warnings}},
       AccessText,
       kExitOk,
@@ -131,4 +132,4 @@ void AddAccessCommand(CommandLine* line) {
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -13,16 +13,16 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
-#include "replicator/schema/facts.h"
-#include "tools/common/past/log_reader.h"
-#include "tools/copies/import/mailed.h"
+#include "replicator/schema/database_items.h"
+#include "tools/common/history/log_reader.h"
+#include "tools/copies/import/mailed_text.h"
 #include "tools/copies/import/text.h"
 #include "tools/kembarctl/access.h"
-#include "tools/kembarctl/page.h"
+#include "tools/kembarctl/page_commands.h"
 #include "tools/office/site/this_server.h"
 #include "tools/restore/plan/cut.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // The newest version that a person has appended of each item with this prefix, unless it is a
@@ -105,7 +105,7 @@ Result<std::string> ReadPassword(const std::string& file) {
 
 // Counts the packages that the account allows, and warns of a work unit that has none.
 Result<uint64_t> CountSeenPackages(Context* context, const Account& account) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   ASSIGN_OR_RETURN(const std::vector<v1::Package> packages, log->Packages({}));
   std::set<std::string_view> known;
   uint64_t seen = 0;
@@ -149,15 +149,15 @@ Result<Answer> RunAccountAdd(Context* context, const AccountOptions& options) {
   const std::string payload = EncodeAccount(account);
   RETURN_IF_ERROR(DecodeAccount(account.name, payload).status());
   RETURN_IF_ERROR(context->handle.Put(kNoPackage, item, payload).status());
-  const std::string address = PageAddressIn(kConfigDir);
+  const std::string address = office::PageAddressIn(common::kConfigDir);
   return Answer{
       {{"name", account.name},
        {"log", context->handle.log()},
        {"all", account.all},
        {"units", account.units},
        {"packages", packages},
-       {"password", OrNull(made, password)},
-       {"page", OrNull(!address.empty(), address)}},
+       {"password", common::OrNull(made, password)},
+       {"page", common::OrNull(!address.empty(), address)}},
       Stack({Line("{name} can log in at every site, and sees {packages} {package|packages}."),
              If("page", Line("The committee's page: {page}")),
              If("password", Line("The password, which is shown only now: {password}"))})};
@@ -237,9 +237,9 @@ Status RequireTablesOfPage(Context* context, const PageSettings& given) {
 }
 
 Answer AnswerOfPage(const PageSettings& settings) {
-  const std::string address = PageAddressIn(kConfigDir);
+  const std::string address = office::PageAddressIn(common::kConfigDir);
   return {
-      {{"page", OrNull(!address.empty(), address)},
+      {{"page", common::OrNull(!address.empty(), address)},
        {"office", settings.office},
        {"calls", settings.calls},
        {"tenders", settings.tenders},
@@ -292,7 +292,7 @@ Result<Answer> RunPageSet(Context* context, const PageOptions& options) {
 Result<Answer> ListPageAccounts(const client::LogHandle& handle) {
   RETURN_IF_ERROR(handle.Open());
   ASSIGN_OR_RETURN(const auto items, ItemsOfPersons(handle, kAccountPrefix));
-  Json list = Json::array();
+  common::Json list = common::Json::array();
   Status trouble;
   for (const auto& [item, record] : items) {
     const auto account = DecodeAccount(item.substr(sizeof kAccountPrefix - 1), record.payload);
@@ -306,8 +306,8 @@ Result<Answer> ListPageAccounts(const client::LogHandle& handle) {
                     {"time", JsonTime(RecordTime(record))},
                     {"by", record.source.substr(sizeof kPersonSource - 1)}});
   }
-  const Layout table = [](Json accounts) {
-    for (Json& account : accounts) {
+  const Layout table = [](common::Json accounts) {
+    for (common::Json& account : accounts) {
       if (account["all"] == true) account["units"] = Say("all packages");
     }
     return Rows("ACCOUNT {name} | SEES {units} | MADE {time:time}")(accounts);
@@ -318,7 +318,7 @@ Result<Answer> ListPageAccounts(const client::LogHandle& handle) {
 void AddAccountCommands(CommandLine* line) {
   const auto a = std::make_shared<AccountOptions>();
   line->Add("account", Msg("Who may log in to the committee's page"))
-      .Is({.brief = Words("Who may log in to the committee's page")});
+      .Is({.brief = MsgPattern("Who may log in to the committee's page")});
   line->Add("account add", Msg("Let a person see all packages, or those of some work units"),
             RunAccountAdd, a)
       .Option("name", &a->name, Msg("The name with which the person logs in, such as siti"),
@@ -359,4 +359,4 @@ void AddAccountCommands(CommandLine* line) {
               Msg("Begin with the usual settings, and not with the present ones"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

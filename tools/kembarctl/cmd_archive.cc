@@ -10,21 +10,21 @@
 #include "tools/copies/archive/config.h"
 #include "tools/copies/archive/disks.h"
 #include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/history_reader.h"
 #include "tools/copies/archive/locks.h"
-#include "tools/copies/archive/reader.h"
 #include "tools/copies/archive/round.h"
 #include "tools/copies/archive_reports.h"
 #include "tools/kembarctl/archive_run.h"
 #include "tools/office/site/service_folders.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // ---- archive key -------------------------------------------------------------------------------
 
 Result<Answer> RunArchiveKey(Context*, const ArchiveOptions& options) {
-  ASSIGN_OR_RETURN(const archive::Key key, archive::MakeKeyFile(options.to));
+  ASSIGN_OR_RETURN(const archive::ArchiveKey key, archive::MakeKeyFile(options.to));
   return Answer{{{"file", options.to}, {"fingerprint", key.Fingerprint()}},
                 Stack({Line("{file} holds a new key with the fingerprint {fingerprint}."),
                        Line("Print the file twice, and lock the papers away in two other "
@@ -33,7 +33,8 @@ Result<Answer> RunArchiveKey(Context*, const ArchiveOptions& options) {
 
 // ---- archive verify, archive restore -----------------------------------------------------------
 
-Status NoArchivedLog(ObjectStore* store, const archive::Key& key, const std::string& wanted) {
+Status NoArchivedLog(ObjectStore* store, const archive::ArchiveKey& key,
+                     const std::string& wanted) {
   ASSIGN_OR_RETURN(const std::vector<std::string> logs, archive::FindLogs(store, key));
   if (logs.empty()) {
     return {Code::kNotFound,
@@ -49,14 +50,14 @@ Status NoArchivedLog(ObjectStore* store, const archive::Key& key, const std::str
 }
 
 Result<std::vector<std::string>> ArchivedLogs(const Context& context, ObjectStore* store,
-                                              const archive::Key& key) {
+                                              const archive::ArchiveKey& key) {
   if (!context.globals.log.empty()) return std::vector{context.globals.log};
   ASSIGN_OR_RETURN(std::vector<std::string> logs, archive::FindLogs(store, key));
   if (logs.empty()) return NoArchivedLog(store, key, "");
   return logs;
 }
 
-Result<archive::ArchiveReader> OpenWholeArchive(ObjectStore* store, const archive::Key& key,
+Result<archive::ArchiveReader> OpenWholeArchive(ObjectStore* store, const archive::ArchiveKey& key,
                                                 const std::string& log, bool past_damage) {
   ASSIGN_OR_RETURN(archive::ArchiveReader archive_reader,
                    archive::ArchiveReader::Open(store, &key, log));
@@ -67,23 +68,25 @@ Result<archive::ArchiveReader> OpenWholeArchive(ObjectStore* store, const archiv
 }
 
 // The end of another history that says that this one was left; null: none does.
-const archive::End* WhoHasLeft(const std::vector<archive::End>& ends, const archive::End& end) {
-  const auto found = std::ranges::find_if(ends, [&end](const archive::End& other) {
+const archive::HistoryEnd* WhoHasLeft(const std::vector<archive::HistoryEnd>& ends,
+                                      const archive::HistoryEnd& end) {
+  const auto found = std::ranges::find_if(ends, [&end](const archive::HistoryEnd& other) {
     return std::ranges::count(other.head.left, end.name.id) != 0;
   });
   return found == ends.end() ? nullptr : &*found;
 }
 
-Json HistoriesJson(const archive::ArchiveReader& archive_reader,
-                   const std::vector<archive::End>& ends) {
-  return ListOf(ends, [&](const archive::End& end) -> Json {
-    const archive::End* const later = WhoHasLeft(ends, end);
-    return {{"history", end.ShortId()},
-            {"records", end.records()},
-            {"root", ToHex(end.head.after.Root())},
-            {"last_record", TimeOrNull(end.head.last_record_us)},
-            {"stored", TimeOrNull(archive_reader.StoredUs(end.name))},
-            {"left_because", later == nullptr ? Json() : Json(later->head.left_why)}};
+common::Json HistoriesJson(const archive::ArchiveReader& archive_reader,
+                           const std::vector<archive::HistoryEnd>& ends) {
+  return common::ListOf(ends, [&](const archive::HistoryEnd& end) -> common::Json {
+    const archive::HistoryEnd* const later = WhoHasLeft(ends, end);
+    return {
+        {"history", end.ShortId()},
+        {"records", end.records()},
+        {"root", ToHex(end.head.after.Root())},
+        {"last_record", common::TimeOrNull(end.head.last_record_us)},
+        {"stored", common::TimeOrNull(archive_reader.StoredUs(end.name))},
+        {"left_because", later == nullptr ? common::Json() : common::Json(later->head.left_why)}};
   });
 }
 
@@ -95,22 +98,23 @@ Layout ShowHistories() {
              If("left_because", Line("  Another history claims to replace it: {left_because}"))}));
 }
 
-Json ReadingJson(const std::string& log, const archive::End& end, const archive::Reading& read) {
+common::Json ReadingJson(const std::string& log, const archive::HistoryEnd& end,
+                         const archive::ArchiveReadResult& read) {
   return {{"log", log},
           {"history", end.ShortId()},
           {"records", read.records},
           {"root", ToHex(read.root)},
-          {"last_record", TimeOrNull(end.head.last_record_us)},
+          {"last_record", common::TimeOrNull(end.head.last_record_us)},
           {"signed_records", read.signed_records},
           {"steps", read.steps},
           {"bytes", read.bytes},
           {"gaps", read.gaps},
           {"missing_chunks", read.missing_chunks},
-          {"damaged_step", OrNull(read.damaged_step != 0, read.damaged_step)}};
+          {"damaged_step", common::OrNull(read.damaged_step != 0, read.damaged_step)}};
 }
 
 // Why the steps that were read are not the whole log, although none is damaged; OK: they are.
-Status LackOfReading(const archive::End& end, const archive::Reading& read) {
+Status LackOfReading(const archive::HistoryEnd& end, const archive::ArchiveReadResult& read) {
   if (read.gaps != 0 || read.records != end.records()) {
     return {Code::kCorrupt, Msg("the archive lacks records that the site had lost")};
   }
@@ -121,18 +125,18 @@ Status LackOfReading(const archive::End& end, const archive::Reading& read) {
 }
 
 // Reads each history that no other one has left.
-Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
-                         const archive::ArchiveReader& archive_reader, Json* logs) {
-  ASSIGN_OR_RETURN(const archive::Histories found, archive::FindHistories(archive_reader));
-  const Json histories =
-      found.best.size() > 1 ? HistoriesJson(archive_reader, found.best) : Json::array();
+Status VerifyArchivedLog(const Context& context, const archive::ArchiveSetup& setup,
+                         const archive::ArchiveReader& archive_reader, common::Json* logs) {
+  ASSIGN_OR_RETURN(const archive::ArchiveHistories found, archive::FindHistories(archive_reader));
+  const common::Json histories =
+      found.best.size() > 1 ? HistoriesJson(archive_reader, found.best) : common::Json::array();
   Status damage = found.doubt, lack;
   uint64_t step = 0;
   size_t current = 0;
-  for (const archive::End& end : found.best) {
+  for (const archive::HistoryEnd& end : found.best) {
     if (WhoHasLeft(found.best, end) != nullptr) continue;
     ASSIGN_OR_RETURN(
-        const archive::Reading read,
+        const archive::ArchiveReadResult read,
         archive::VerifyHistory(archive_reader, end, ShowProgress(Msg("Archive, in steps"))));
     Status checked = archive::WithRewriteHint(read.damage, read.damaged_step);
     uint64_t at = read.damaged_step;
@@ -143,12 +147,12 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
                                     until_us, &at);
       if (checked.code() != Code::kCorrupt) RETURN_IF_ERROR(checked);
     }
-    Json& entry = logs->emplace_back(ReadingJson(archive_reader.log(), end, read));
+    common::Json& entry = logs->emplace_back(ReadingJson(archive_reader.log(), end, read));
     entry["intact"] = checked.ok() && found.doubt.ok();
     if (lack.ok()) lack = LackOfReading(end, read);
     entry["complete"] = checked.ok() && found.doubt.ok() && lack.ok();
-    entry["locked_until"] = TimeOrNull(checked.ok() ? end.head.locked_until_us : 0);
-    entry["histories"] = current++ == 0 ? histories : Json::array();
+    entry["locked_until"] = common::TimeOrNull(checked.ok() ? end.head.locked_until_us : 0);
+    entry["histories"] = current++ == 0 ? histories : common::Json::array();
     if (!checked.ok()) damage = checked;
     if (!checked.ok()) step = at;
   }
@@ -160,14 +164,14 @@ Status VerifyArchivedLog(const Context& context, const archive::Setup& setup,
   if (damage.ok()) return lack;
   // The verdict must learn of damage, if this server knows a node.
   if (context.globals.node.empty()) return damage;
-  const Status told = ReportArchiveDamage(context.handle.OfLog(archive_reader.log()), setup,
-                                          archive_reader.store(), damage, step);
-  if (!told.ok()) PrintError(told);
+  const Status reported = copies::ReportArchiveDamage(context.handle.OfLog(archive_reader.log()),
+                                                      setup, archive_reader.store(), damage, step);
+  if (!reported.ok()) PrintError(reported);
   return damage;
 }
 
 Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options) {
-  ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
+  ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));
   const Layout one = Stack(
@@ -179,7 +183,7 @@ Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options)
        If("gaps", Line("warning: it has {gaps} {gap|gaps}, where records are lost.")),
        If("missing_chunks",
           Line("warning: {missing_chunks} {part|parts} of documents {is|are} missing."))});
-  Answer answer{{{"archive", setup.name()}, {"logs", Json::array()}}, Each("logs", one)};
+  Answer answer{{{"archive", setup.name()}, {"logs", common::Json::array()}}, Each("logs", one)};
   for (const std::string& log : logs) {
     const auto archive_reader = OpenWholeArchive(store.get(), setup.key, log, options.past_damage);
     AddTroubleOfLog(log,
@@ -192,7 +196,7 @@ Result<Answer> RunArchiveVerify(Context* context, const ArchiveOptions& options)
 }
 
 // Why a restored copy is not the whole log; OK: it is.
-Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
+Status LackOfRestore(const archive::HistoryEnd& end, const archive::ArchiveReadResult& read) {
   if (!read.damage.ok()) {
     if (read.intact_to.empty()) return read.damage;
     return read.damage.WithHint(
@@ -208,14 +212,14 @@ Status LackOfRestore(const archive::End& end, const archive::Reading& read) {
 }
 
 Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options) {
-  RETURN_IF_ERROR(CheckFolderIsUnused(nullptr, options.to));
-  ASSIGN_OR_RETURN(const archive::Setup setup, archive::ReadSetup(options.config));
+  RETURN_IF_ERROR(common::CheckFolderIsUnused(nullptr, options.to));
+  ASSIGN_OR_RETURN(const archive::ArchiveSetup setup, archive::ReadSetup(options.config));
   ASSIGN_OR_RETURN(const auto store, setup.OpenStore());
   ASSIGN_OR_RETURN(const auto logs, ArchivedLogs(*context, store.get(), setup.key));
   if (logs.size() > 1) return NoArchivedLog(store.get(), setup.key, "");
   ASSIGN_OR_RETURN(const archive::ArchiveReader archive_reader,
                    OpenWholeArchive(store.get(), setup.key, logs.front(), options.past_damage));
-  archive::Histories found;
+  archive::ArchiveHistories found;
   if (options.history.empty()) {
     ASSIGN_OR_RETURN(found, archive::FindHistories(archive_reader));
     if (found.best.empty()) return found.doubt;
@@ -233,8 +237,8 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
          Msg("nothing was restored: the archive holds histories that contradict each other"),
          Msg("the newer one may be forged; choose one with --history ID")}};
   }
-  const archive::End& end = found.best.front();
-  ASSIGN_OR_RETURN(const archive::Reading read,
+  const archive::HistoryEnd& end = found.best.front();
+  ASSIGN_OR_RETURN(const archive::ArchiveReadResult read,
                    archive::RestoreHistory(archive_reader, end, options.to,
                                            ShowProgress(Msg("Archive, in steps"))));
   Status lack = LackOfRestore(end, read);
@@ -244,10 +248,11 @@ Result<Answer> RunArchiveRestore(Context* context, const ArchiveOptions& options
     lack = archive::WithNextHint(
         lack, Msg("try the other histories, each with --history ID and an empty directory"));
   }
-  Json json = ReadingJson(archive_reader.log(), end, read);
+  common::Json json = ReadingJson(archive_reader.log(), end, read);
   json["dir"] = options.to;
   json["complete"] = lack.ok();
-  json["histories"] = has_choice ? HistoriesJson(archive_reader, found.ends) : Json::array();
+  json["histories"] =
+      has_choice ? HistoriesJson(archive_reader, found.ends) : common::Json::array();
   const Layout whole =
       Stack({Line("{dir} has all {records} records of log {log} and their documents. The last "
                   "record is of {last_record:time}."),
@@ -279,7 +284,7 @@ Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options)
       context->terminal.Confirm(Msg("Type the name of the archive to give it up:"), report.name));
   report.given_up = true;
   report.failure = context->ReasonOr("given up");
-  RETURN_IF_ERROR(RecordArchiveReport(context->handle, report));
+  RETURN_IF_ERROR(copies::RecordArchiveReport(context->handle, report));
   return Answer{{{"archive", report.name}, {"log", context->handle.log()}, {"given_up", true}},
                 Line("The archive {archive} is given up. Remove its configuration, or the next run "
                      "sets it up again.")};
@@ -288,7 +293,7 @@ Result<Answer> RunArchiveGiveUp(Context* context, const ArchiveOptions& options)
 // ---- doctor ------------------------------------------------------------------------------------
 
 // Sets `warning` if a person should know something about the archive in this store.
-Status CheckArchiveStore(ObjectStore* store, const archive::Setup& setup, Status* warning) {
+Status CheckArchiveStore(ObjectStore* store, const archive::ArchiveSetup& setup, Status* warning) {
   std::map<std::string, uint8_t> formats;  // the newest one, by the digits of the log
   RETURN_IF_ERROR(archive::ListHeads(store, setup.key,
                                      [&formats](const archive::StepName& step, const ObjectInfo&) {
@@ -316,8 +321,8 @@ Status CheckArchiveStore(ObjectStore* store, const archive::Setup& setup, Status
 
 }  // namespace
 
-std::vector<Check> ArchiveChecks(const std::string& dir) {
-  std::vector<Check> checks;
+std::vector<CheckResult> ArchiveChecks(const std::string& dir) {
+  std::vector<CheckResult> checks;
   std::error_code error;
   if (!std::filesystem::exists(dir + kArchiveFile, error)) return checks;
   const auto add = [&checks](const std::string& what, const Status& result) {
@@ -325,10 +330,10 @@ std::vector<Check> ArchiveChecks(const std::string& dir) {
         {.what = what, .result = result.Prepend(Msg("archive")), .program = "archive"});
     return result.ok();
   };
-  const Result<archive::Setup> setup = archive::ReadSetup(dir + kArchiveFile);
+  const Result<archive::ArchiveSetup> setup = archive::ReadSetup(dir + kArchiveFile);
   if (!add(Msg("configuration and key").English(), setup.status())) return checks;
-  if (dir == kConfigDir && !setup->config.directory.empty())
-    add("service", CheckServiceReaches("kembar-archive", setup->config.directory));
+  if (dir == common::kConfigDir && !setup->config.directory.empty())
+    add("service", office::CheckServiceReaches("kembar-archive", setup->config.directory));
   const auto store = setup->OpenStore();
   Status warning;
   if (!add("store",
@@ -342,10 +347,10 @@ std::vector<Check> ArchiveChecks(const std::string& dir) {
 
 void AddArchiveCommands(CommandLine* line) {
   const auto o = std::make_shared<ArchiveOptions>();
-  const Msg about_config = Words("The file that names the bucket and the key");
-  const Msg about_errors = Words("Take an object for which the server gives an error as lost");
+  const Msg about_config = MsgPattern("The file that names the bucket and the key");
+  const Msg about_errors = MsgPattern("Take an object for which the server gives an error as lost");
   line->Add("archive", Msg("An encrypted third copy, in S3 or on a disk"))
-      .Is({.brief = Words("The encrypted third copy")});
+      .Is({.brief = MsgPattern("The encrypted third copy")});
   line->Add("archive key", Msg("Make the key of an archive, to be printed on paper"), RunArchiveKey,
             o)
       .Option("--to", &o->to, Msg("The file for the key; it must not exist"), kRequired);
@@ -387,4 +392,4 @@ void AddArchiveCommands(CommandLine* line) {
       .Shared({"--reason"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -4,15 +4,15 @@
 
 #include <string>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 AddCommands AddArchiveCommands;
 
 // Tests the archive that `dir`/archive.toml sets up, and returns checks as CheckDaemons does. There
 // are none without that file.
-std::vector<Check> ArchiveChecks(const std::string& dir);
+std::vector<CheckResult> ArchiveChecks(const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -8,8 +8,8 @@
 #include "replicator/base/json.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/audit_report.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/mapping/path_pattern.h"
-#include "tools/common/past/log_reader.h"
 #include "tools/common/status/audits.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/target/database.h"
@@ -17,7 +17,7 @@
 #include "tools/restore/files/restore.h"
 #include "tools/restore/plan/cut.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct AuditOptions {
@@ -29,7 +29,9 @@ struct AuditOptions {
 
 // The results of audits, and the problems that they show.
 struct AuditFindings {
-  Json json = {{"tables", Json::array()}, {"files", Json::object()}, {"sources", Json::array()}};
+  common::Json json = {{"tables", common::Json::array()},
+                       {"files", common::Json::object()},
+                       {"sources", common::Json::array()}};
   std::vector<Status> troubles;
 
   void Add(const std::string& source, uint64_t index, int64_t time_us, const std::string& text,
@@ -45,14 +47,14 @@ struct AuditFindings {
                                 {source, DurationMsg(static_cast<int64_t>(age_s * 1000))}));
     }
     // The answer shows all keys as they were recorded, also those of a later release.
-    const Json payload = ParseJson<Json>(text, kOwnJson);
+    const common::Json payload = ParseJson<common::Json>(text, kOwnJson);
     const auto tables = payload.find("tables");
     if (tables != payload.end() && tables->is_array()) {
-      for (const Json& table : *tables) json["tables"].push_back(table);
+      for (const common::Json& table : *tables) json["tables"].push_back(table);
     }
     const auto files = payload.find("files");
-    if (files != payload.end() && files->is_object()) MergeFiles(*files, &json["files"]);
-    for (Status& trouble : TroublesOf(source, DecodeAuditResult(source, text)))
+    if (files != payload.end() && files->is_object()) common::MergeFiles(*files, &json["files"]);
+    for (Status& trouble : common::TroublesOf(source, DecodeAuditResult(source, text)))
       troubles.push_back(std::move(trouble));
   }
 
@@ -92,9 +94,9 @@ Answer ToAnswer(AuditFindings findings) {
 Result<std::set<std::string>> CapturedDirectories(Context* context) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const auto list,
-                   documents::ListDocuments(node.get(), context->handle.log(), {}, {}));
+                   files::ListDocuments(node.get(), context->handle.log(), {}, {}));
   std::set<std::string> sources;
-  for (const documents::PlacedDocument& placed : list) {
+  for (const files::PlacedDocument& placed : list) {
     const std::string& source = placed.document.source;
     if (source.starts_with(kDocumentsSources)) sources.insert(source);
   }
@@ -103,19 +105,19 @@ Result<std::set<std::string>> CapturedDirectories(Context* context) {
 
 Result<Answer> ShowRecorded(Context* context, const AuditOptions& options) {
   const std::string& only = context->selected.source;
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
-  ASSIGN_OR_RETURN(const auto audits, restore::ReadItems(log.get(), kAuditPrefix, {}));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto audits, history::ReadItems(log.get(), kAuditPrefix, {}));
   // Each capture needs an audit, whether the records or the nodes' status name it.
   ASSIGN_OR_RETURN(std::set<std::string> unaudited, CapturedDirectories(context));
-  ASSIGN_OR_RETURN(const auto markers, restore::ReadItems(log.get(), kTransactionPrefix, {}));
-  for (const restore::Version& marker : markers) unaudited.insert(ParseItem(marker.item).key);
+  ASSIGN_OR_RETURN(const auto markers, history::ReadItems(log.get(), kTransactionPrefix, {}));
+  for (const history::Version& marker : markers) unaudited.insert(ParseItem(marker.item).key);
   std::set<std::string> retired;
   for (const auto& source :
-       MakeLogView(context->handle.cluster()->nodes(), context->handle.log()).sources) {
+       common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log()).sources) {
     (source.retired() ? retired : unaudited).insert(source.source());
   }
   AuditFindings findings;
-  for (const restore::Version& audit : audits) {
+  for (const history::Version& audit : audits) {
     const std::string source = ParseItem(audit.item).key;
     unaudited.erase(source);
     if (only.empty() ? retired.contains(source) : source != only) continue;
@@ -149,8 +151,8 @@ Result<std::string> ChosenDirectory(Context* context) {
 // A file that has just changed may still wait for the agent.
 constexpr int64_t kSettleNs = 5'000'000'000;
 
-void Judge(const documents::FileFinding& finding, documents::AuditReport* report) {
-  using documents::FileState;
+void Judge(const restore::FileFinding& finding, files::AuditReport* report) {
+  using restore::FileState;
   if (finding.state != FileState::kMissing) ++report->files;
   if (finding.state == FileState::kIdentical) return;
   if (WallUs() * 1'000 - finding.changed_ns < kSettleNs) {
@@ -159,50 +161,55 @@ void Judge(const documents::FileFinding& finding, documents::AuditReport* report
   }
   std::string what = finding.what;
   // An extra file in the directory is a missing file in the log, and the other way round.
-  if (finding.state == FileState::kExtra) what = documents::kMissingInLog;
-  if (finding.state == FileState::kMissing) what = documents::kExtraInLog;
+  if (finding.state == FileState::kExtra) what = files::kMissingInLog;
+  if (finding.state == FileState::kMissing) what = files::kExtraInLog;
   report->troubles.push_back({finding.package, finding.path, std::move(what)});
 }
 
 // Compares every file of the directory with the log. The result has the form that an agent records.
 // Its index is that of the newest record of a document.
 Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindings* findings) {
-  ASSIGN_OR_RETURN(const auto exclude, capture::Exclusion::Parse(options.exclude));
+  ASSIGN_OR_RETURN(const auto exclude, mapping::Exclusion::Parse(options.exclude));
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
-  documents::AuditReport report{.time_us = WallUs()};
-  ASSIGN_OR_RETURN(const auto listed, documents::ListDocuments(node.get(), context->handle.log(),
-                                                               {}, {.source = source}));
+  files::AuditReport report{.time_us = WallUs()};
+  ASSIGN_OR_RETURN(const auto listed,
+                   files::ListDocuments(node.get(), context->handle.log(), {}, {.source = source}));
   uint64_t index = 0;
   for (const auto& placed : listed) index = std::max(index, placed.index);
   ASSIGN_OR_RETURN(
       const auto files,
-      documents::CompareDocuments(listed, options.dir, true, ShowProgress(Msg("audit documents"))));
-  for (const documents::FileFinding& file : files) {
+      restore::CompareDocuments(listed, options.dir, true, ShowProgress(Msg("audit documents"))));
+  for (const restore::FileFinding& file : files) {
     if (!exclude.Covers(file.path)) Judge(file, &report);
   }
-  findings->Add(source, index, report.time_us, EncodeAudit(report, SIZE_MAX), options.max_age_h);
+  findings->Add(source, index, report.time_us, files::EncodeAudit(report, SIZE_MAX),
+                options.max_age_h);
   return {};
 }
 
 Status AuditDatabase(Context* context, const AuditOptions& options, AuditFindings* findings) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   const std::string& chosen = context->selected.source;
   const std::string source = chosen.starts_with(kDocumentsSources) ? "" : chosen;
-  RETURN_IF_ERROR(CheckDatabaseToRepair(log.get(), options.dsn));  // an audit writes a canary
+  RETURN_IF_ERROR(
+      common::CheckDatabaseToRepair(log.get(), options.dsn));  // an audit writes a canary
   ASSIGN_OR_RETURN(const auto audit,
                    restore::AuditSource(log.get(), options.dsn, source, context->handle.timeout(),
                                         ShowProgress(Msg("audit"))));
-  const restore::Boundary& boundary = audit.report.boundary;
+  const history::TransactionBoundary& boundary = audit.report.boundary;
   findings->json = WithBoundary(boundary, findings->json);
   findings->json["lsn"] = capture::FormatLsn(audit.lsn);
-  findings->json["tables_not_in_log"] = ListOf(audit.report.tables_not_in_log, &TableName::Display);
-  Json tables = ListOf(audit.report.tables, [](const restore::TableFinding& table) -> Json {
-    return {{"name", table.name.Display()}, {"rows", table.rows},   {"equal", table.Equal()},
-            {"missing", table.missing},     {"extra", table.extra}, {"differing", table.differing}};
-  });
-  findings->Add(boundary.source, boundary.index, WallUs(), Dump({{"tables", std::move(tables)}}),
-                options.max_age_h);
+  findings->json["tables_not_in_log"] =
+      common::ListOf(audit.report.tables_not_in_log, &TableName::Display);
+  common::Json tables =
+      common::ListOf(audit.report.tables, [](const restore::TableFinding& table) -> common::Json {
+        return {{"name", table.name.Display()}, {"rows", table.rows},
+                {"equal", table.Equal()},       {"missing", table.missing},
+                {"extra", table.extra},         {"differing", table.differing}};
+      });
+  findings->Add(boundary.source, boundary.index, WallUs(),
+                common::Dump({{"tables", std::move(tables)}}), options.max_age_h);
   return Status::Ok();
 }
 
@@ -238,4 +245,4 @@ void AddAuditCommands(CommandLine* line) {
                   "after the last one in the log;\nSIGUSR1 asks it for one now."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -16,9 +16,9 @@
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/restore/changes/change_list.h"
 #include "tools/restore/changes/undo.h"
-#include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/restore_target.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct ChangeOptions {
@@ -39,9 +39,9 @@ std::string FirstCharactersOf(std::string_view text, size_t count) {
 // ---- change list -------------------------------------------------------------------------------
 
 // Returns the last record before the span. Here a day means its beginning.
-Result<uint64_t> RecordBeforeSpan(restore::LogReader* log, const std::string& since) {
+Result<uint64_t> RecordBeforeSpan(history::LogReader* log, const std::string& since) {
   const int64_t now_us = WallUs();
-  Result<v1::AsOf> start = ParseAsOf(IsDate(since) ? since + " 00:00" : since, now_us);
+  Result<v1::AsOf> start = restore::ParseAsOf(IsDate(since) ? since + " 00:00" : since, now_us);
   if (start.ok() && start->has_index()) return start->index() - 1;
   if (const std::optional<int64_t> seconds = ParseSeconds(since)) {
     start = v1::AsOf();
@@ -51,13 +51,13 @@ Result<uint64_t> RecordBeforeSpan(restore::LogReader* log, const std::string& si
     return WrongUsage(Msg("--since {} is not a time in the past", {since}),
                       Msg("--since 30d, --since 2026-12-16 or --since \"2026-12-16 14:30\""));
   }
-  const Result<restore::Boundary> before = restore::FindBoundary(log, *start, "");
+  const Result<history::TransactionBoundary> before = history::FindBoundary(log, *start, "");
   if (before.status().code() == Code::kNotFound) return uint64_t{0};
   RETURN_IF_ERROR(before.status());
   return before->index;
 }
 
-Json ListedChangeJson(const changes::ListedChange& change) {
+common::Json ListedChangeJson(const changes::ListedChange& change) {
   std::vector<std::string> tables, columns;
   changes::TableChange all;
   for (const auto& [name, table] : change.tables) {
@@ -103,7 +103,7 @@ std::string ListedChangeText(const changes::ListedChange& change,
   for (const auto& table : by_rows) tables += (tables.empty() ? "" : "; ") + table.second;
   std::string heading =
       Say("Change {} at {}: {} {row|rows}",
-          {change.end.index, MomentMsg(change.end.time_us), CountMsg(change.rows)});
+          {change.end.index, TimestampMsg(change.end.time_us), CountMsg(change.rows)});
   // A row outside the packages may still lead one to its file, so "in 0 packages" could be false.
   if (change.packages.size() == 1) heading += ", " + Printable(*change.packages.begin());
   if (change.packages.size() > 1)
@@ -116,7 +116,7 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   if (!options.table.empty()) {
     ASSIGN_OR_RETURN(query.table, ParseTableName(options.table));
   }
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   ASSIGN_OR_RETURN(query.after, RecordBeforeSpan(log.get(), options.since));
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   query.packages = {packages.begin(), packages.end()};
@@ -135,7 +135,7 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
                 "further back.") +
             "\n";
   text += Say("The log knows the database up to {}. If that is too early, see kembarctl status.",
-              {MomentMsg(list.known_until_us)}) +
+              {TimestampMsg(list.known_until_us)}) +
           "\n";
   // Kembar cannot know which change was a mistake. An undo looks the same, and is newer.
   const std::string table = options.table.empty() ? "TABLE" : ShellWord(options.table);
@@ -147,7 +147,7 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
                                                        " --as-of TIME")})
           : Msg("undo the wrong change, with its number for N: {}",
                 {"sudo " + CommandForLog(*context, "change undo N")});
-  return Answer{{{"changes", ListOf(list.largest, ListedChangeJson)},
+  return Answer{{{"changes", common::ListOf(list.largest, ListedChangeJson)},
                  {"found", list.found},
                  {"known_until", JsonTime(list.known_until_us)}},
                 Stack({Fixed(text), NextLine(next)})};
@@ -155,19 +155,20 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
 
 // ---- change undo -------------------------------------------------------------------------------
 
-Json NamedRowJson(const changes::NamedRow& row) {
-  Json json = {{"package", row.package}, {"table", row.table.Display()}, {"key", row.key}};
+common::Json NamedRowJson(const changes::NamedRow& row) {
+  common::Json json = {{"package", row.package}, {"table", row.table.Display()}, {"key", row.key}};
   if (!row.columns.empty()) json["columns"] = row.columns;
   return json;
 }
 
 // Its name in JSON, and its words.
-std::pair<const char*, Msg> DescribeObstacle(const changes::Obstacle& obstacle) {
-  using Kind = changes::Obstacle::Kind;
+std::pair<const char*, Msg> DescribeObstacle(const changes::UndoObstacle& obstacle) {
+  using Kind = changes::UndoObstacle::Kind;
   const std::string& what = obstacle.what;
   switch (obstacle.kind) {
     case Kind::kKeyTaken: return {"key-taken", Msg("a newer row has its key")};
-    case Kind::kFileTaken: return {"file-taken", Msg("another file is at {}", {JsonPath(what)})};
+    case Kind::kFileTaken:
+      return {"file-taken", Msg("another file is at {}", {common::JsonPath(what)})};
     case Kind::kParentTaken: return {"parent-taken", Msg("its parent in {} was replaced", {what})};
     case Kind::kParentMissing:
       return {"parent-missing", Msg("its parent in {} was deleted", {what})};
@@ -176,8 +177,8 @@ std::pair<const char*, Msg> DescribeObstacle(const changes::Obstacle& obstacle) 
   return {"parent-held", Msg("its parent in {} is held back", {what})};
 }
 
-Json HeldRowJson(const changes::HeldRow& row) {
-  Json json = NamedRowJson(row);
+common::Json HeldRowJson(const changes::HeldRow& row) {
+  common::Json json = NamedRowJson(row);
   const auto [cause, why] = DescribeObstacle(row.obstacle);
   json["cause"] = cause;
   json["why"] = why;
@@ -185,44 +186,46 @@ Json HeldRowJson(const changes::HeldRow& row) {
 }
 
 // The later change that wrote most of the staying values.
-Json OvertakenJson(const std::map<uint64_t, uint64_t>& rows) {
+common::Json OvertakenJson(const std::map<uint64_t, uint64_t>& rows) {
   const auto most = std::ranges::max_element(rows, {}, [](const auto& one) { return one.second; });
-  return most == rows.end() ? Json() : Json{{"change", most->first}, {"rows", most->second}};
+  return most == rows.end() ? common::Json()
+                            : common::Json{{"change", most->first}, {"rows", most->second}};
 }
 
-Json UndoJson(const changes::UndoReport& report) {
+common::Json UndoJson(const changes::UndoReport& report) {
   changes::TableUndo all;
-  const Json tables = ListOf(report.tables, [&all](const auto& one) -> Json {
-    all.updated += one.second.updated;
-    all.values += one.second.values;
-    all.returned += one.second.returned;
-    return {{"name", one.first.Display()},
-            {"updated", one.second.updated},
-            {"values", one.second.values},
-            {"returned", one.second.returned}};
-  });
-  return {
-      {"updated", all.updated},
-      {"values", all.values},
-      {"returned", all.returned},
-      {"tables", tables},
-      {"staying", ListOf(report.staying, NamedRowJson)},
-      {"overtaken_by", OvertakenJson(report.overtaken)},
-      {"held_back", ListOf(report.held_back, HeldRowJson)},
-      {"files", ListOf(report.files.brought, JsonPath)},
-      {"missing_files",
-       ListOf(report.files.missing,
-              [](const documents::Trouble& one) -> Json {
-                return {{"package", one.package}, {"path", JsonPath(one.path)}, {"why", one.why}};
-              })},
-      {"unchecked_files", report.files.unchecked},
-      {"deleted_later", ListOf(report.deleted_later, NamedRowJson)},
-      {"inserted", ListOf(report.inserted, NamedRowJson)},
-      {"reinserted", ListOf(report.reinserted, NamedRowJson)},
-      {"dropped_columns", report.dropped},
-      {"lacking_objects", report.lacking_objects},
-      {"raised_sequences", RaisedSequencesJson(report.sequences)},
-      {"locked_seconds", report.locked_s}};
+  const common::Json tables =
+      common::ListOf(report.tables, [&all](const auto& one) -> common::Json {
+        all.updated += one.second.updated;
+        all.values += one.second.values;
+        all.returned += one.second.returned;
+        return {{"name", one.first.Display()},
+                {"updated", one.second.updated},
+                {"values", one.second.values},
+                {"returned", one.second.returned}};
+      });
+  return {{"updated", all.updated},
+          {"values", all.values},
+          {"returned", all.returned},
+          {"tables", tables},
+          {"staying", common::ListOf(report.staying, NamedRowJson)},
+          {"overtaken_by", OvertakenJson(report.overtaken)},
+          {"held_back", common::ListOf(report.held_back, HeldRowJson)},
+          {"files", common::ListOf(report.files.brought, common::JsonPath)},
+          {"missing_files", common::ListOf(report.files.missing,
+                                           [](const files::DocumentTrouble& one) -> common::Json {
+                                             return {{"package", one.package},
+                                                     {"path", common::JsonPath(one.path)},
+                                                     {"why", one.why}};
+                                           })},
+          {"unchecked_files", report.files.unchecked},
+          {"deleted_later", common::ListOf(report.deleted_later, NamedRowJson)},
+          {"inserted", common::ListOf(report.inserted, NamedRowJson)},
+          {"reinserted", common::ListOf(report.reinserted, NamedRowJson)},
+          {"dropped_columns", report.dropped},
+          {"lacking_objects", report.lacking_objects},
+          {"raised_sequences", RaisedSequencesJson(report.sequences)},
+          {"locked_seconds", report.locked_s}};
 }
 
 Layout ShowUndoPlan(const changes::UndoReport& report) {
@@ -311,21 +314,23 @@ std::string CommandForFiles(const Context& context, const changes::UndoOptions& 
 }
 
 // With --as-of, `restore package` brings only what the rows name then, and no withdrawn bid.
-Json IncompleteJson(const Context& context, const changes::UndoReport& report,
-                    const std::string& dir) {
+common::Json IncompleteJson(const Context& context, const changes::UndoReport& report,
+                            const std::string& dir) {
   if (!report.incomplete.ok()) return {};
-  return ListOf(*report.incomplete, [&](const auto& one) -> Json {
+  return common::ListOf(*report.incomplete, [&](const auto& one) -> common::Json {
     const auto& [package, lacks] = one;
     const std::string& log = context.handle.options().log;
-    std::string command = ApplicationCommand("restore package " + ShellWord(package) + " --as-of " +
-                                             std::to_string(report.checked_at) + " --keep-newer") +
-                          (log.empty() ? "" : " --log " + ShellWord(log));
+    std::string command =
+        common::ApplicationCommand("restore package " + ShellWord(package) + " --as-of " +
+                                   std::to_string(report.checked_at) + " --keep-newer") +
+        (log.empty() ? "" : " --log " + ShellWord(log));
     if (!lacks.differing.empty())
       command = CommandForLog(context, "package show " + ShellWord(package));
     if (package == kNoPackage) command = RestoreFilesCommand(context, lacks.missing, 0, dir);
     std::set<std::string> files = lacks.numbers;
     for (const auto* items : {&lacks.missing, &lacks.differing}) {
-      for (const std::string& item : *items) files.insert(JsonPath(documents::PathOfItem(item)));
+      for (const std::string& item : *items)
+        files.insert(common::JsonPath(files::PathOfItem(item)));
     }
     return {{"package", package}, {"files", files}, {"command", command}};
   });
@@ -338,11 +343,12 @@ Layout ShowIncomplete(const changes::UndoReport& report) {
                      {report.incomplete.status().what()}) +
                  "\n");
   }
-  const Layout package = [](const Json& one) {
+  const Layout package = [](const common::Json& one) {
     std::vector<std::string> names;
-    for (const Json& file : one["files"]) names.push_back(PercentToBytes(file.get<std::string>()));
+    for (const common::Json& file : one["files"])
+      names.push_back(PercentToBytes(file.get<std::string>()));
     const Msg line =
-        one["package"] == Json(kNoPackage)
+        one["package"] == common::Json(kNoPackage)
             ? Msg("Warning: rows outside the packages name missing files: {}", {Join(names, ", ")})
             : Msg("Warning: {} is incomplete now. It lacks: {}",
                   {one["package"].get<std::string>(), Join(names, ", ")});
@@ -355,7 +361,7 @@ Layout ShowIncomplete(const changes::UndoReport& report) {
 Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
                      const changes::UndoReport& report) {
   Msg hints;
-  if (const Json most = OvertakenJson(report.overtaken); !most.is_null()) {
+  if (const common::Json most = OvertakenJson(report.overtaken); !most.is_null()) {
     const auto change = most.at("change").get<uint64_t>();
     std::set<uint64_t> all = undo.changes;
     all.insert(change);
@@ -364,17 +370,17 @@ Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
                  {change, CountMsg(report.overtaken.at(change)), UndoCommand(context, all)}) +
              "\n";
   }
-  const auto first = [&report](changes::Obstacle::Kind kind) {
+  const auto first = [&report](changes::UndoObstacle::Kind kind) {
     return std::ranges::find(report.held_back, kind,
                              [](const changes::HeldRow& one) { return one.obstacle.kind; });
   };
-  if (const auto row = first(changes::Obstacle::Kind::kParentMissing);
+  if (const auto row = first(changes::UndoObstacle::Kind::kParentMissing);
       row != report.held_back.end()) {
     hints += Msg("If a parent was deleted by mistake, name that change too. To find it: {}",
                  {CommandForLog(context, "change list --table " + ShellWord(row->obstacle.what))}) +
              "\n";
   }
-  if (first(changes::Obstacle::Kind::kFileTaken) != report.held_back.end())
+  if (first(changes::UndoObstacle::Kind::kFileTaken) != report.held_back.end())
     hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
   return Stack(
       {Fixed(hints),
@@ -422,7 +428,7 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
     undo.changes.insert(index);
   }
   // With --dsn, the undo needs no right to read the agent's configuration.
-  const Result<Application> found = CompleteApplication({options.dsn, options.dir});
+  const Result<common::Application> found = common::CompleteApplication({options.dsn, options.dir});
   if (options.dsn.empty()) RETURN_IF_ERROR(found.status());
   if (found.ok()) undo.dsn = found->dsn;
   undo.uploads = {.dir = found.ok() ? found->dir : options.dir,
@@ -431,14 +437,14 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
   if (undo.dsn.empty()) return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
   undo.confirm = [context](const changes::UndoReport& plan) { return ConfirmUndo(context, plan); };
   ASSIGN_OR_RETURN(const changes::UndoReport report, changes::Undo(context->handle, undo));
-  Json json = UndoJson(report);
+  common::Json json = UndoJson(report);
   json["changes"] = undo.changes;
   json["incomplete"] =
-      options.dry_run ? Json() : IncompleteJson(*context, report, undo.uploads.dir);
+      options.dry_run ? common::Json() : IncompleteJson(*context, report, undo.uploads.dir);
   json["dry_run"] = options.dry_run;
   json["seconds"] = SecondsSince(start_ns);
   const std::string for_files = CommandForFiles(*context, undo, report.files);
-  json["files_command"] = OrNull(!for_files.empty(), for_files);
+  json["files_command"] = common::OrNull(!for_files.empty(), for_files);
   return Answer{std::move(json),
                 ShowUndo(report, options.dry_run, ShowUndoHints(*context, undo, report))};
 }
@@ -448,7 +454,7 @@ Result<Answer> RunChangeUndo(Context* context, const ChangeOptions& options) {
 void AddChangeCommands(CommandLine* line) {
   const auto o = std::make_shared<ChangeOptions>();
   line->Add("change", Msg("Find a wrong UPDATE or DELETE, and undo it"))
-      .Is({.brief = Words("Find a wrong UPDATE or DELETE, and undo it")});
+      .Is({.brief = MsgPattern("Find a wrong UPDATE or DELETE, and undo it")});
   line->Add("change list",
             Msg("List the transactions that have overwritten or deleted the most rows"),
             RunChangeList, o)
@@ -466,4 +472,4 @@ void AddChangeCommands(CommandLine* line) {
                   "files.\nIt deletes no row, and overwrites no file."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,7 +9,7 @@
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct CheckpointOptions {
@@ -80,7 +80,7 @@ Result<std::vector<NoteKey>> KeysOfAnswer(const v1::CheckpointsResponse& answer)
 // own site has not listed.
 Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
                                   const std::vector<v1::CheckpointsResponse>& answers) {
-  std::map<std::string, Json> found;                                   // by line
+  std::map<std::string, common::Json> found;                           // by line
   std::map<std::string, std::pair<std::string, std::string>> hearsay;  // its name, and who lists it
   for (const v1::CheckpointsResponse& answer : answers) {
     ASSIGN_OR_RETURN(const std::vector<NoteKey> keys, KeysOfAnswer(answer));
@@ -95,31 +95,32 @@ Result<Answer> ShowCheckpointKeys(const client::Cluster& cluster,
       if (found.contains(line) && !own) continue;
       hearsay[line] = {key.name, handed.contains(line) ? handed.at(line) : answer.node()};
       if (own) hearsay.erase(line);
-      found[line] = {{"key", line},
-                     {"site", key.Site()},
-                     {"institution", OrNull(!key.Institution().empty(), key.Institution())},
-                     {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
-                     {"listed_by", answer.node()},
-                     {"handed_by", handed.contains(line) ? Json(handed.at(line)) : Json()}};
+      found[line] = {
+          {"key", line},
+          {"site", key.Site()},
+          {"institution", common::OrNull(!key.Institution().empty(), key.Institution())},
+          {"use", key.type == NoteKeyType::kSigning ? "signing" : "cosigning"},
+          {"listed_by", answer.node()},
+          {"handed_by", handed.contains(line) ? common::Json(handed.at(line)) : common::Json()}};
     }
   }
   std::string text;
-  Json list = Json::array();
+  common::Json list = common::Json::array();
   for (const auto& [line, key] : found) {
     text += line + "\n";
     list.push_back(key);
   }
-  std::set<std::pair<std::string, std::string>> told;
-  for (const auto& [line, said] : hearsay) {
-    if (!told.insert(said).second) continue;
-    Note(Msg("note: keys of {} are listed on the word of {}", {said.first, said.second}));
+  std::set<std::pair<std::string, std::string>> noted;
+  for (const auto& [line, claim] : hearsay) {
+    if (!noted.insert(claim).second) continue;
+    Note(Msg("note: keys of {} are listed on the word of {}", {claim.first, claim.second}));
   }
   return Answer{std::move(list), Fixed(text)};
 }
 
 Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers) {
   std::string text;
-  Json list = Json::array();
+  common::Json list = common::Json::array();
   for (const v1::CheckpointsResponse& answer : answers) {
     for (const v1::TwoHistories& one : answer.evidence()) {
       for (const std::string* note : {&one.first(), &one.second()}) {
@@ -127,7 +128,7 @@ Result<Answer> ShowEvidence(const std::vector<v1::CheckpointsResponse>& answers)
         text += (text.empty() ? "" : "\n") + *note;
       }
       Note(Msg("At {}, {} found that {} has signed two diverging histories.",
-               {MomentMsg(one.found_us()), answer.node(), one.primary()}));
+               {TimestampMsg(one.found_us()), answer.node(), one.primary()}));
       list.push_back({{"found_by", answer.node()},
                       {"primary", one.primary()},
                       {"time", JsonTime(one.found_us())},
@@ -145,19 +146,19 @@ Result<Answer> ShowCheckpointNote(const v1::CheckpointsResponse& answer, const s
   ASSIGN_OR_RETURN(
       const VerifiedCheckpoint verified,
       VerifyCheckpoint(text, keys).Prepend(Msg("the checkpoint of {}", {answer.node()})));
-  const auto describe = [](const GoodSignature& one) -> Json {
+  const auto describe = [](const GoodSignature& one) -> common::Json {
     const bool has_time = one.key.type == NoteKeyType::kCosigning;
     const int64_t time_s = std::min<int64_t>(one.time_s, INT64_MAX / 1'000'000);
     return {{"site", one.key.Site()},
             {"key", FormatNoteKey(one.key)},
-            {"time", OrNull(has_time, JsonTime(time_s * 1'000'000))}};
+            {"time", common::OrNull(has_time, JsonTime(time_s * 1'000'000))}};
   };
   return Answer{{{"log", answer.log()},
                  {"node", answer.node()},
                  {"origin", verified.checkpoint.origin},
                  {"size", verified.checkpoint.size},
                  {"root", ToHex(verified.checkpoint.root)},
-                 {"signatures", ListOf(verified.signatures, describe)},
+                 {"signatures", common::ListOf(verified.signatures, describe)},
                  {"note", text}},
                 Fixed(text)};
 }
@@ -242,4 +243,4 @@ void AddCheckpointCommands(CommandLine* line) {
       .Option("node", &o->node, Msg("The node of your site"), kRequired);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

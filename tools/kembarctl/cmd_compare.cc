@@ -7,14 +7,14 @@
 #include "replicator/base/decimal.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/restore/files/restore.h"
-#include "tools/restore/plan/ask.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/remote_plan.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct CompareOptions {
@@ -29,7 +29,7 @@ using restore::PackageFinding;
 // A table shows at most this many kinds of differences for one package. JSON is not cut.
 constexpr size_t kGroupsShown = 6;
 
-Json RowJson(const restore::RowFinding& row) {
+common::Json RowJson(const restore::RowFinding& row) {
   static constexpr const char* kStates[] = {"differs", "missing", "extra"};  // as RowState
   return {{"table", row.table.Display()},
           {"key", row.key},
@@ -37,15 +37,15 @@ Json RowJson(const restore::RowFinding& row) {
           {"columns", row.columns}};
 }
 
-Json FindingJson(const PackageFinding& package) {
+common::Json FindingJson(const PackageFinding& package) {
   return {{"package", package.package},
           {"title", package.title},
           {"value", package.value},
-          {"rows", ListOf(package.rows, RowJson)},
+          {"rows", common::ListOf(package.rows, RowJson)},
           {"rows_total", package.rows_total}};
 }
 
-Json TableJson(const restore::TableFinding& table) {
+common::Json TableJson(const restore::TableFinding& table) {
   return {{"name", table.name.Display()},
           {"rows", table.rows},
           {"identical", table.identical},
@@ -58,19 +58,19 @@ Json TableJson(const restore::TableFinding& table) {
 }
 
 // Sums up the values of the missing packages, by whether the thresholds of `date` demand a tender.
-Json SplitMissing(const restore::CompareReport& report, const restore::Thresholds& thresholds,
-                  const std::string& date) {
-  const Json nothing = {{"count", 0}, {"value", "0"}};
-  Json missing = {{"total", "0"},
-                  {"tender_needed", nothing},
-                  {"direct_procurement_possible", nothing},
-                  {"unknown", nothing}};
+common::Json SplitMissing(const restore::CompareReport& report,
+                          const restore::Thresholds& thresholds, const std::string& date) {
+  const common::Json nothing = {{"count", 0}, {"value", "0"}};
+  common::Json missing = {{"total", "0"},
+                          {"tender_needed", nothing},
+                          {"direct_procurement_possible", nothing},
+                          {"unknown", nothing}};
   for (const PackageFinding& package : report.missing) {
     static constexpr const char* kShares[] = {
         "unknown", "tender_needed", "direct_procurement_possible"};  // as ProcurementMethod
     const std::string share =
         kShares[static_cast<size_t>(thresholds.Judge(package.value, package.category, date))];
-    for (Json* sum : {&missing["total"], &missing[share]["value"]}) {
+    for (common::Json* sum : {&missing["total"], &missing[share]["value"]}) {
       if (IsDecimal(package.value)) *sum = AddDecimals(sum->get<std::string>(), package.value);
     }
     missing[share]["count"] = missing[share]["count"].get<uint64_t>() + 1;
@@ -79,14 +79,14 @@ Json SplitMissing(const restore::CompareReport& report, const restore::Threshold
 }
 
 // Groups the rows of a table that differ in the same way: "jadwal 3 rows: dtj_tglakhir".
-std::string WhatOf(const Json& package) {
+std::string WhatOf(const common::Json& package) {
   if (package["rows"].is_number()) return Line("{rows} {row|rows}")(package);
-  Json groups = Json::object();  // "TABLE\nHOW" to the rows' keys
-  for (const Json& row : package["rows"]) {
+  common::Json groups = common::Json::object();  // "TABLE\nHOW" to the rows' keys
+  for (const common::Json& row : package["rows"]) {
     const std::string table = row["table"].get<std::string>();
     const std::string state = row["state"].get<std::string>();
     std::string how = state == "differs" ? "" : " " + state;
-    for (const Json& column : row["columns"]) {
+    for (const common::Json& column : row["columns"]) {
       how += (how.find(':') == how.npos ? ": " : ", ") + column.get<std::string>();
     }
     groups[table.substr(table.find('.') + 1) + "\n" + how].push_back(row["key"]);
@@ -119,7 +119,7 @@ Result<Answer> RunComparePostgres(Context* context, const CompareOptions& option
   }
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   const restore::CompareOptions comparing{options.dsn, as_of, context->selected.source, packages};
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   ASSIGN_OR_RETURN(
       const restore::CompareReport report,
       restore::Compare(log.get(), comparing, ShowProgress(Msg("compare"))).Prepend(Msg("compare")));
@@ -129,8 +129,8 @@ Result<Answer> RunComparePostgres(Context* context, const CompareOptions& option
 
 // ---- compare documents -------------------------------------------------------------------------
 
-using documents::FileFinding;
-using documents::FileState;
+using restore::FileFinding;
+using restore::FileState;
 
 // The JSON key for the files or packages in this state.
 std::string GroupOf(FileState state) {
@@ -147,7 +147,8 @@ FileState StateOf(const std::set<FileState>& files) {
 }
 
 // The packages under which a file is reported: its own, and those whose rows lead to it.
-std::set<std::string> PackagesOfFile(const FileFinding& file, const Referenced& led) {
+std::set<std::string> PackagesOfFile(const FileFinding& file,
+                                     const restore::ReferencedDocuments& led) {
   std::set<std::string> packages;
   if (IsPlainPath(file.path)) {
     const auto found = led.packages.find(IdOfName(DocumentItem(EncodePath(file.path))));
@@ -157,22 +158,24 @@ std::set<std::string> PackagesOfFile(const FileFinding& file, const Referenced& 
   return packages;
 }
 
-Json FindingsJson(const std::vector<FileFinding>& findings, const Referenced& led) {
+common::Json FindingsJson(const std::vector<FileFinding>& findings,
+                          const restore::ReferencedDocuments& led) {
   std::map<std::string, std::set<FileState>> states;  // package -> its files' states
-  std::map<std::string, Json> files;                  // those that are not identical
-  Json json = {{"identical", 0},
-               {"differing", Json::array()},
-               {"missing", Json::array()},
-               {"extra", Json::array()},
-               {"documents", {{"identical", 0}, {"differing", 0}, {"missing", 0}, {"extra", 0}}}};
-  const auto count = [](Json* number) { *number = number->get<uint64_t>() + 1; };
+  std::map<std::string, common::Json> files;          // those that are not identical
+  common::Json json = {
+      {"identical", 0},
+      {"differing", common::Json::array()},
+      {"missing", common::Json::array()},
+      {"extra", common::Json::array()},
+      {"documents", {{"identical", 0}, {"differing", 0}, {"missing", 0}, {"extra", 0}}}};
+  const auto count = [](common::Json* number) { *number = number->get<uint64_t>() + 1; };
   for (const FileFinding& file : findings) {
     const std::string state = GroupOf(file.state);
     count(&json["documents"][state]);
     for (const std::string& package : PackagesOfFile(file, led)) {
       states[package].insert(file.state);
       if (file.state == FileState::kIdentical) continue;
-      files[package].push_back({{"path", JsonPath(file.path)},
+      files[package].push_back({{"path", common::JsonPath(file.path)},
                                 {"state", state == "differing" ? "differs" : state},
                                 {"what", file.what}});
     }
@@ -190,32 +193,32 @@ Json FindingsJson(const std::vector<FileFinding>& findings, const Referenced& le
 
 // Documents that are listed only because a row refers to them may be absent. A file whose record
 // cannot be read counts neither as equal nor as extra.
-void Judge(const DocumentsOfMoment& found, std::vector<FileFinding>* findings) {
+void Judge(const restore::DocumentSnapshot& found, std::vector<FileFinding>* findings) {
   std::set<std::string> may_lack;
   std::set<std::string> unreadable;
   for (const auto& placed : found.referenced.documents) may_lack.insert(placed.document.path);
-  for (const documents::Trouble& trouble : found.unreadable) unreadable.insert(trouble.path);
+  for (const files::DocumentTrouble& trouble : found.unreadable) unreadable.insert(trouble.path);
   std::erase_if(*findings, [&](const FileFinding& finding) {
     return (finding.state == FileState::kMissing && may_lack.contains(finding.path)) ||
            (finding.state == FileState::kExtra && unreadable.contains(finding.path));
   });
-  for (const documents::Trouble& trouble : found.unreadable) {
+  for (const files::DocumentTrouble& trouble : found.unreadable) {
     findings->push_back(
         {trouble.package, trouble.path, FileState::kMissing, trouble.why.English()});
   }
 }
 
 // A restored folder has the version that fits the row. SPSE's own folder has the newest one.
-Result<DocumentsOfMoment> DocumentsToCompare(Context* context, const std::string& dir) {
+Result<restore::DocumentSnapshot> DocumentsToCompare(Context* context, const std::string& dir) {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   const bool of_files = context->restore_target.IsLastGoodFiles();
   ASSIGN_OR_RETURN(const v1::AsOf as_of, of_files ? Result<v1::AsOf>(v1::AsOf()) : context->AsOf());
-  ASSIGN_OR_RETURN(const uint64_t good_files,
-                   of_files ? FindLastGoodFiles(context->handle) : Result<uint64_t>(uint64_t{0}));
-  ASSIGN_OR_RETURN(DocumentsOfMoment found,
-                   ListFilesOfPlan(context->handle, as_of, packages,
-                                   context->restore_target.IsLastGood(), good_files));
-  Referenced& referenced = found.referenced;
+  ASSIGN_OR_RETURN(const uint64_t good_files, of_files ? restore::FindLastGoodFiles(context->handle)
+                                                       : Result<uint64_t>(uint64_t{0}));
+  ASSIGN_OR_RETURN(restore::DocumentSnapshot found,
+                   restore::ListFilesOfPlan(context->handle, as_of, packages,
+                                            context->restore_target.IsLastGood(), good_files));
+  restore::ReferencedDocuments& referenced = found.referenced;
   if (const size_t in_vain = referenced.dangling.size() + referenced.differing.size();
       in_vain > 0) {
     Note(
@@ -224,29 +227,29 @@ Result<DocumentsOfMoment> DocumentsToCompare(Context* context, const std::string
             {CountMsg(in_vain)}));
   }
   if (referenced.passed_over.empty()) return found;
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
-  std::map<std::string, const documents::PlacedDocument*> living;
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir));
+  std::map<std::string, const files::PlacedDocument*> living;
   for (const auto& one : referenced.passed_over) living[one.document.path] = &one;
   std::erase_if(referenced.documents,
                 [&](const auto& one) { return living.contains(one.document.path); });
-  for (documents::PlacedDocument& placed : found.documents) {
+  for (files::PlacedDocument& placed : found.documents) {
     if (!living.contains(placed.document.path)) continue;
-    const Result<documents::FileFacts> facts = tree.Stat(placed.document.path);
-    if (!facts.ok() || !documents::LooksRestored(*facts, placed.document))
+    const Result<files::FileFacts> facts = tree.Stat(placed.document.path);
+    if (!facts.ok() || !restore::LooksRestored(*facts, placed.document))
       placed = *living.at(placed.document.path);
   }
   return found;
 }
 
 Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& options) {
-  ASSIGN_OR_RETURN(const DocumentsOfMoment found, DocumentsToCompare(context, options.dir));
+  ASSIGN_OR_RETURN(const restore::DocumentSnapshot found, DocumentsToCompare(context, options.dir));
   ASSIGN_OR_RETURN(
       std::vector<FileFinding> findings,
-      documents::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),
-                                  ShowProgress(Msg("compare documents")))
+      restore::CompareDocuments(found.documents, options.dir, context->selected.packages.empty(),
+                                ShowProgress(Msg("compare documents")))
           .Prepend(Msg("compare documents")));
   Judge(found, &findings);
-  Json json = FindingsJson(findings, found.referenced);
+  common::Json json = FindingsJson(findings, found.referenced);
   const bool same = json["documents"]["identical"] == findings.size();
   const Layout package = Stack(
       {Line("{package}"), Rows("documents", "  DOCUMENT {path} | STATE {state} | WHAT {what}")});
@@ -264,44 +267,45 @@ Layout NotInLog() {
             Line("not compared, because the log does not have them: {tables_not_in_log}"));
 }
 
-Json CompareJson(const restore::CompareReport& report, const restore::Thresholds& thresholds,
-                 const std::string& date) {
+common::Json CompareJson(const restore::CompareReport& report,
+                         const restore::Thresholds& thresholds, const std::string& date) {
   const auto rows = [&report](uint64_t restore::TableFinding::*count) {
     uint64_t sum = 0;
     for (const restore::TableFinding& table : report.tables) sum += table.*count;
     return sum;
   };
-  const auto missing = [](const PackageFinding& package) -> Json {
+  const auto missing = [](const PackageFinding& package) -> common::Json {
     return {{"package", package.package},   {"title", package.title},     {"value", package.value},
             {"category", package.category}, {"rows", package.rows_total}, {"whole", true}};
   };
-  const auto sequence = [](const restore::LowSequence& low) -> Json {
+  const auto sequence = [](const restore::LowSequence& low) -> common::Json {
     return {{"name", low.name.Display()},
             {"needed", low.needed},
             {"database", low.database},
             {"log", low.log}};
   };
-  return WithBoundary(report.boundary,
-                      {{"identical", report.identical},
-                       {"differing", ListOf(report.differing, FindingJson)},
-                       {"missing", ListOf(report.missing, missing)},
-                       {"extra", ListOf(report.extra, FindingJson)},
-                       {"tables", ListOf(report.tables, TableJson)},
-                       {"tables_not_in_log", ListOf(report.tables_not_in_log, &TableName::Display)},
-                       {"sequences_behind", ListOf(report.sequences_behind, sequence)},
-                       {"rows",
-                        {{"compared", rows(&restore::TableFinding::rows)},
-                         {"identical", rows(&restore::TableFinding::identical)},
-                         {"differing", rows(&restore::TableFinding::differing)},
-                         {"missing", rows(&restore::TableFinding::missing)},
-                         {"extra", rows(&restore::TableFinding::extra)}}},
-                       {"missing_value", SplitMissing(report, thresholds, date)}});
+  return WithBoundary(
+      report.boundary,
+      {{"identical", report.identical},
+       {"differing", common::ListOf(report.differing, FindingJson)},
+       {"missing", common::ListOf(report.missing, missing)},
+       {"extra", common::ListOf(report.extra, FindingJson)},
+       {"tables", common::ListOf(report.tables, TableJson)},
+       {"tables_not_in_log", common::ListOf(report.tables_not_in_log, &TableName::Display)},
+       {"sequences_behind", common::ListOf(report.sequences_behind, sequence)},
+       {"rows",
+        {{"compared", rows(&restore::TableFinding::rows)},
+         {"identical", rows(&restore::TableFinding::identical)},
+         {"differing", rows(&restore::TableFinding::differing)},
+         {"missing", rows(&restore::TableFinding::missing)},
+         {"extra", rows(&restore::TableFinding::extra)}}},
+       {"missing_value", SplitMissing(report, thresholds, date)}});
 }
 
-std::string CompareText(const Json& json) {
-  Json packages = Json::array();
+std::string CompareText(const common::Json& json) {
+  common::Json packages = common::Json::array();
   for (const char* state : {"missing", "differing", "extra"}) {
-    for (const Json& package : json[state]) {
+    for (const common::Json& package : json[state]) {
       packages.emplace_back(package).update({{"state", state}, {"what", WhatOf(package)}});
     }
   }
@@ -354,4 +358,4 @@ void AddCompareCommands(CommandLine* line) {
       .Shared({"--package", "--as-of", "--source", "--at"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -3,14 +3,15 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/restore/plan/cut.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 Result<Answer> RunCutList(Context* context, const uint64_t& last) {
-  ASSIGN_OR_RETURN(const std::vector<Cut> cuts,
-                   last == 0 ? FindCuts(context->handle, context->selected.source)
-                             : NewestCuts(context->handle, context->selected.source, last));
-  Json list = ListOf(cuts, [](const Cut& cut) -> Json {
+  ASSIGN_OR_RETURN(const std::vector<restore::Cut> cuts,
+                   last == 0
+                       ? restore::FindCuts(context->handle, context->selected.source)
+                       : restore::NewestCuts(context->handle, context->selected.source, last));
+  common::Json list = common::ListOf(cuts, [](const restore::Cut& cut) -> common::Json {
     return {{"index", cut.boundary.index},
             {"time", JsonTime(cut.boundary.time_us)},
             {"lsn", capture::FormatLsn(cut.boundary.marker.lsn)},
@@ -36,4 +37,4 @@ void AddCutCommands(CommandLine* line) {
       .Shared({"--source", "--at"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,7 +9,7 @@
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/running_site.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct CopyOptions {
@@ -20,7 +20,7 @@ struct CopyOptions {
   std::vector<std::string> exclude;
 };
 
-Answer AnswerOf(const Exported& exported) {
+Answer AnswerOf(const copies::ExportResult& exported) {
   const Layout whole =
       exported.read_whole
           ? Line(
@@ -41,12 +41,12 @@ Answer AnswerOf(const Exported& exported) {
        {"records", exported.records},
        {"root", ToHex(exported.root)},
        {"bytes", exported.bytes},
-       {"mended", exported.mended},
-       {"released", exported.released},
+       {"mended", exported.repaired},
+       {"released", exported.erased},
        {"read_whole", JsonTime(exported.read_whole_us)},
        {"gaps", exported.gaps.size()},
        {"missing_chunks", exported.missing_chunks},
-       {"missing_in_quarantine", ListOf(exported.lost_in_quarantine, JsonPath)}},
+       {"missing_in_quarantine", common::ListOf(exported.lost_in_quarantine, common::JsonPath)}},
       Stack({done,
              If("released", Line("The sites have erased the contents of {released} old "
                                  "{version|versions} of documents.")),
@@ -59,8 +59,8 @@ Answer AnswerOf(const Exported& exported) {
 }
 
 Result<Answer> RunExport(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(const Exported exported,
-                   ExportLog(context->handle, options.dir, options.check_all));
+  ASSIGN_OR_RETURN(const copies::ExportResult exported,
+                   copies::ExportLog(context->handle, options.dir, options.check_all));
   return AnswerOf(exported);
 }
 
@@ -69,16 +69,18 @@ Result<std::vector<std::string>> SitesPartedByRemoval(const Context& context) {
   ASSIGN_OR_RETURN(const client::NodeView* const at, context.handle.Site(context.selected.at));
   const v1::LogStatus* const log = at->Log(context.handle.log());
   if (log == nullptr || at->name != context.globals.here) return std::vector{at->name};
-  std::vector<std::string> others = SitesOf(*log);
+  std::vector<std::string> others = office::SitesOf(*log);
   std::erase(others, at->name);
   return others;
 }
 
 Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<std::string> parted, SitesPartedByRemoval(*context));
-  ASSIGN_OR_RETURN(const Exported exported,
-                   RemoveLog(context->handle, options.dir, options.incomplete));
-  for (const Msg& line : AdviceAfterRemoval(kConfigDir, context->handle.log(), parted)) Note(line);
+  ASSIGN_OR_RETURN(const copies::ExportResult exported,
+                   copies::RemoveLog(context->handle, options.dir, options.incomplete));
+  for (const Msg& line :
+       office::AdviceAfterRemoval(common::kConfigDir, context->handle.log(), parted))
+    Note(line);
   Answer answer = AnswerOf(exported);
   answer.json["removed_from"] = context->selected.at;
   answer.layout = Stack({answer.layout, Line("Log {log} is deleted from {removed_from}.")});
@@ -86,8 +88,9 @@ Result<Answer> RunRemoveLog(Context* context, const CopyOptions& options) {
 }
 
 Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
-  ASSIGN_OR_RETURN(const ImportedCopy done,
-                   ImportCopy(context->handle, options.dir, options.from, options.incomplete));
+  ASSIGN_OR_RETURN(
+      const copies::ImportedCopy done,
+      copies::ImportCopy(context->handle, options.dir, options.from, options.incomplete));
   const auto [read, appended, missing, left_out, released] = done;
   return Answer{
       {{"read", read},
@@ -107,15 +110,15 @@ Result<Answer> RunImportCopy(Context* context, const CopyOptions& options) {
       missing == 0 ? kExitOk : kExitFailed};
 }
 
-Layout LeftForTheLine(const ImportedContents& done) {
-  if (!done.left_bytes && !done.first_copy)
+Layout LeftForTheLine(const copies::ImportedContents& done) {
+  if (!done.left_bytes && !done.initial_sync)
     return Line("kembarctl status says how much must still be sent over the network.");
   if (!done.left_bytes) {
     return Line(
         "Only what the disk lacks must still be sent over the network. The agent has not said yet "
         "how much it has to send.");
   }
-  if (done.first_copy) {
+  if (done.initial_sync) {
     return Line(
         "About {left_bytes:bytes} must still be sent over the network, or more if the disk has "
         "outdated or foreign files.");
@@ -132,20 +135,20 @@ Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
             "that, type the command at {}.",
             {here, site}));
   }
-  ASSIGN_OR_RETURN(const ImportedContents done,
-                   ImportContents(context->handle, options.dir, options.exclude));
+  ASSIGN_OR_RETURN(const copies::ImportedContents done,
+                   copies::ImportContents(context->handle, options.dir, options.exclude));
   return Answer{
       {{"log", context->handle.log()},
        {"site", done.site},
-       {"first_copy", done.first_copy},
+       {"first_copy", done.initial_sync},
        {"read_bytes", done.read_bytes},
        {"stored_bytes", done.stored_bytes},
        {"unnamed_bytes", done.unnamed_bytes},
        {"foreign_bytes", done.foreign_bytes},
-       {"released_bytes", done.released_bytes},
-       {"no_room_bytes", done.no_room_bytes},
+       {"released_bytes", done.erased_bytes},
+       {"no_room_bytes", done.no_space_bytes},
        {"unread", done.unread},
-       {"left_bytes", OrNull(done.left_bytes)}},
+       {"left_bytes", common::OrNull(done.left_bytes)}},
       Stack(
           {Line("{site} has taken {stored_bytes:bytes} from the disk."),
            If("foreign_bytes",
@@ -161,7 +164,7 @@ Result<Answer> RunImportContents(Context* context, const CopyOptions& options) {
               Line("The initial sync is not finished. What no record names within a week is "
                    "deleted again. It is deleted earlier if needed data lacks disk space.")),
            LeftForTheLine(done)}),
-      done.no_room_bytes == 0 ? kExitOk : kExitFailed};
+      done.no_space_bytes == 0 ? kExitOk : kExitFailed};
 }
 
 }  // namespace
@@ -170,7 +173,7 @@ void AddExportCommands(CommandLine* line) {
   const auto o = std::make_shared<CopyOptions>();
   line->Add("export", Msg("Copy a log with its documents into files, and check the copy"),
             RunExport, o)
-      .Is({.brief = Words("Copy a log into plain files"), .past_damage = true})
+      .Is({.brief = MsgPattern("Copy a log into plain files"), .past_damage = true})
       .Option("--to", &o->dir, Msg("A directory; a second export adds what is new"), kRequired)
       .Option("--check-all", &o->check_all,
               Msg("Read the whole copy from the disk; without this, that happens every 30 days"))
@@ -197,4 +200,4 @@ void AddExportCommands(CommandLine* line) {
               Msg("Delete it although the copy lacks what no site has any more"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,7 +11,7 @@
 #include "tools/office/switching/failover.h"
 #include "tools/office/takeover/takeover.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct FailoverOptions {
@@ -23,7 +23,7 @@ struct FailoverOptions {
 };
 
 Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {
-  RETURN_IF_ERROR(Approve(context->handle, options.to, /*ask=*/false, options.remove));
+  RETURN_IF_ERROR(office::Approve(context->handle, options.to, /*ask=*/false, options.remove));
   return Answer{
       {{"node", options.to}, {"log", context->handle.log()}},
       options.remove
@@ -44,11 +44,12 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
     request.without.insert(context->handle.cluster()->NameOf(typed));
   }
   const std::string to = request.to;
-  ASSIGN_OR_RETURN(const FailedOver done, FailOver(context->handle, std::move(request)));
+  ASSIGN_OR_RETURN(const office::FailoverOutcome done,
+                   office::FailOver(context->handle, std::move(request)));
   const Msg loss = !done.assurance.empty() ? Msg("nothing, on your word")
                    : done.lossless         ? Msg("none")
                                            : Msg("unknown");
-  const auto source = [](const AwaitedSource& one) -> Json {
+  const auto source = [](const common::AwaitedSource& one) -> common::Json {
     return {{"source", one.source}, {"why", one.why_not}};
   };
   return Answer{
@@ -57,9 +58,9 @@ Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
        {"from_index", done.from_index},
        {"lost", done.lossless ? "none" : "unknown"},
        {"assurance", done.assurance},
-       {"safe_until", TimeOrNull(done.safe_until_us)},
+       {"safe_until", common::TimeOrNull(done.safe_until_us)},
        {"seconds", done.seconds},
-       {"not_waited_for", ListOf(done.not_waited_for, source)}},
+       {"not_waited_for", common::ListOf(done.not_waited_for, source)}},
       Stack({Each("not_waited_for",
                   Line("Warning: the newest data of {source} may not be in the log: {why}.")),
              Fixed(Msg("{} is primary of log {} now, after {} s, lost: {}",
@@ -116,7 +117,8 @@ void PrintAccount(client::Cluster* cluster, const std::string& log, const client
     const uint64_t to = side->Log(log)->commit_index();
     if (from == 0 || from > to) continue;
     Note(Msg("  Records {} to {} of {} concern these packages:", {from, to, SiteName(side->name)}));
-    for (const auto& package : PackagesOf(cluster->Stubs(side->address).get(), log, from, to)) {
+    for (const auto& package :
+         office::PackagesOf(cluster->Stubs(side->address).get(), log, from, to)) {
       Note(Msg("    {}", {package}));
     }
   }
@@ -132,7 +134,7 @@ Result<Answer> RunRepair(Context* context, const FailoverOptions& options) {
   PrintAccount(cluster, log, *node, *primary);
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("type the name of the site to repair:"), name));
   ASSIGN_OR_RETURN(const v1::OrderResponse done,
-                   RepairSite(context->handle, name, context->selected.reason));
+                   office::RepairSite(context->handle, name, context->selected.reason));
   return Answer{{{"node", name},
                  {"log", log},
                  {"quarantined", done.quarantined()},
@@ -184,4 +186,4 @@ void AddFailoverCommands(CommandLine* line) {
                   "the runbook."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

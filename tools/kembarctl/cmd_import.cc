@@ -20,16 +20,16 @@
 #include "tools/copies/import_plan.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // ---- import ------------------------------------------------------------------------------------
 
 struct ImportOptions {
-  import::Format format = import::Format::kRup;
+  import::ImportFormat format = import::ImportFormat::kRup;
   std::string name;  // the format's name
   std::vector<std::string> files;
-  bool manual() const { return format == import::Format::kManual; }
+  bool manual() const { return format == import::ImportFormat::kManual; }
 };
 
 constexpr size_t kRejectsListed = 10;  // of the rows with one fault
@@ -52,13 +52,13 @@ class Importer {
       RETURN_IF_ERROR(ReadKnown());
       for (import::ImportFile& file : files_) {
         KeepItemsOfContracts(&file);
-        DescribeAttachments(&file);
+        copies::DescribeAttachments(&file);
       }
     }
     // The positions are read before the items. So if the same import runs twice at once, both send
     // the same positions, and the log takes each row once.
     for (const import::ImportFile& file : files_) {
-      const std::string source = ImportSource(options_.name, file);
+      const std::string source = copies::ImportSource(options_.name, file);
       ASSIGN_OR_RETURN(const auto appender, context_->handle.StartAppender(source, nullptr));
       positions_[source] = appender->last_position();
     }
@@ -68,13 +68,13 @@ class Importer {
     return options_.manual() ? ReadKnownOtherwise() : StatePackages();
   }
 
-  Status Append(const import::ImportFile& file, const ProgressFn& progress) {
+  Status Append(const import::ImportFile& file, const client::ProgressFn& progress) {
     ASSIGN_OR_RETURN(client::PrimaryFollower * follower, context_->handle.Follower());
-    documents::Uploader uploader(follower, {.timeout = context_->handle.timeout()}, /*stop=*/{});
+    files::Uploader uploader(follower, {.timeout = context_->handle.timeout()}, /*stop=*/{});
     const auto upload = [&uploader](const Digest& digest, std::string bytes) {
       return uploader.Add(digest, std::move(bytes));
     };
-    const std::string source = ImportSource(options_.name, file);
+    const std::string source = copies::ImportSource(options_.name, file);
     const auto count = [this](const v1::AppendResponse&) { ++appended_; };
     ASSIGN_OR_RETURN(const auto appender, context_->handle.StartAppender(source, count));
     for (const import::RowDraft& row : file.drafts) {
@@ -82,7 +82,8 @@ class Importer {
       if (!plan_.contains(&row) || position <= appender->last_position()) continue;
       std::vector<v1::Draft> drafts;
       if (!row.attachments.empty()) {
-        ASSIGN_OR_RETURN(const std::string payload, DescribeRow(file, row, upload, &drafts));
+        ASSIGN_OR_RETURN(const std::string payload,
+                         copies::DescribeRow(file, row, upload, &drafts));
         if (payload != row.payload) {
           return {Code::kUnavailable, Msg("an attachment changed while it was read")};
         }
@@ -156,7 +157,7 @@ class Importer {
     std::vector<import::RowDraft> releases;
     const auto add = [&releases](const v1::ItemVersion& version) {
       Result<import::MappedRow> mapped =
-          import::MapRow(import::Format::kOcds, version.payload(), {.compiled = true});
+          import::MapRow(import::ImportFormat::kOcds, version.payload(), {.compiled = true});
       if (!mapped.ok()) return Status();  // somebody has appended something else under this name
       mapped->draft.payload.clear();
       mapped->draft.row = version.index();
@@ -172,7 +173,7 @@ class Importer {
   // Makes sure that each package ends with the right title, value and unit. A log may hold a row
   // whose amount or order was once read in another way. Such a row is appended again.
   Status StatePackages() {
-    const bool ocds = options_.format == import::Format::kOcds;
+    const bool ocds = options_.format == import::ImportFormat::kOcds;
     std::map<std::string, std::vector<import::RowDraft*>> stating;
     for (import::ImportFile& file : files_) {
       for (import::RowDraft& row : file.drafts) {
@@ -192,7 +193,7 @@ class Importer {
       if (first != known_.end() && first->first.first == package) {
         ASSIGN_OR_RETURN(held, ReadReleases(package));
       }
-      const import::Plan last = {rows.back()};
+      const import::ImportPlan last = {rows.back()};
       import::MergeReleases(held, rows, planned ? plan_ : last);
     }
     if (doubtful.empty()) return {};
@@ -230,9 +231,9 @@ class Importer {
   v1::Draft ToDraft(const import::RowDraft& row) const {
     std::string payload = row.payload;
     if (options_.manual()) {
-      Json json = ParseJson<Json>(payload);
+      common::Json json = ParseJson<common::Json>(payload);
       json["recorded_by"] = client::Actor();
-      payload = Dump(json);
+      payload = common::Dump(json);
     }
     v1::Draft draft =
         client::MakeDraft(v1::RECORD_KIND_PUT, row.package, row.item, std::move(payload));
@@ -252,7 +253,7 @@ class Importer {
   import::KnownVersions known_;
   std::map<std::string, bool> known_otherwise_;  // by package
   std::map<std::string, uint64_t> positions_;    // source -> the position before its first row
-  import::Plan plan_;
+  import::ImportPlan plan_;
   uint64_t appended_ = 0;
   uint64_t documents_ = 0;
 };
@@ -263,7 +264,7 @@ void PrintReasons(const std::vector<import::ImportFile>& files,
                   size_t each_max) {
   std::vector<Cells> table = {{Say("FILE"), Say("ROW"), Say(heading)}};
   for (const import::ImportFile& file : files) {
-    for (import::ReasonLine& line : import::SumUp(file.*list, each_max)) {
+    for (import::ReasonLine& line : import::SummarizeReasons(file.*list, each_max)) {
       table.push_back({file.path, std::move(line.rows), Say(line.text)});
     }
   }
@@ -281,7 +282,7 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   }
   Importer importer(context, options, &files);
   RETURN_IF_ERROR(importer.Prepare());
-  ProgressFn progress = ShowProgress(Msg("import"));
+  client::ProgressFn progress = ShowProgress(Msg("import"));
   uint64_t rows = 0;  // those that were not rejected
   for (const import::ImportFile& file : files) {
     rows += file.drafts.size();
@@ -293,7 +294,7 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   progress = nullptr;  // erases its line
   PrintReasons(files, &import::ImportFile::notes, Msg("NOTE"), kNotesListed);
   PrintReasons(files, &import::ImportFile::rejected, Msg("REJECTED BECAUSE"), kRejectsListed);
-  Json rejected = Json::array();
+  common::Json rejected = common::Json::array();
   for (const import::ImportFile& file : files) {
     for (const import::Reject& one : file.rejected) {
       rejected.push_back({{"file", file.path}, {"row", one.row}, {"reason", one.reason}});
@@ -301,7 +302,8 @@ Result<Answer> RunImport(Context* context, const ImportOptions& options) try {
   }
   const size_t bad = rejected.size();
   const uint64_t appended = importer.appended();
-  Json json = {{"read", rows + bad}, {"appended", appended}, {"unchanged", rows - appended}};
+  common::Json json = {
+      {"read", rows + bad}, {"appended", appended}, {"unchanged", rows - appended}};
   json["rejected"] = std::move(rejected);
   if (options.manual()) json["documents"] = importer.documents();
 
@@ -351,16 +353,17 @@ Result<Contracts> ReadContracts(client::NodeStubs* node, const std::string& log,
   return contracts;
 }
 
-Json ContractJson(const Contract& contract) {
+common::Json ContractJson(const Contract& contract) {
   const v1::ItemVersion& record = contract.record;
-  Json json = {{"package", record.package()}};
-  json.update(ParseJson<Json>(record.payload()));
+  common::Json json = {{"package", record.package()}};
+  json.update(ParseJson<common::Json>(record.payload()));
   json["index"] = record.index();
   json["recorded"] = JsonTime(record.time_us());
   json["entered"] = contract.is_entered();
-  const Json entered = ParseJson<Json>(contract.entered.payload());
+  const common::Json entered = ParseJson<common::Json>(contract.entered.payload());
   for (const char* key : {"entered_by", "entered_at", "spse_code"}) {
-    json[key] = contract.is_entered() && entered.contains(key) ? entered[key] : Json(nullptr);
+    json[key] =
+        contract.is_entered() && entered.contains(key) ? entered[key] : common::Json(nullptr);
   }
   return json;
 }
@@ -368,10 +371,10 @@ Json ContractJson(const Contract& contract) {
 Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts(node.get(), context->handle.log(), ""));
-  Json rows = Json::array();
+  common::Json rows = common::Json::array();
   for (const auto& [key, contract] : contracts) {
     const v1::ItemVersion& record = contract.record;
-    if (!ParseJson<Json>(record.payload()).is_object()) {
+    if (!ParseJson<common::Json>(record.payload()).is_object()) {
       Note(
           Msg("warning: item {} of package {} is not the record of a contract; see kembarctl "
               "package history",
@@ -400,15 +403,16 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
         Msg("no contract {} is recorded in package {}", {options.contract, options.package}),
         Msg("see kembarctl manual list --all"));
   }
-  Json json = ParseJson<Json>(found->second.entered.payload());
+  common::Json json = ParseJson<common::Json>(found->second.entered.payload());
   if (!json.is_object()) json = {{"spse_code", ""}};  // it was never entered
-  const Json code = options.spse_code.empty() ? json["spse_code"] : Json(options.spse_code);
+  const common::Json code =
+      options.spse_code.empty() ? json["spse_code"] : common::Json(options.spse_code);
   const bool changed = !found->second.is_entered() || json["spse_code"] != code;
   if (changed) {
     json = {
         {"entered_by", client::Actor()}, {"entered_at", JsonTime(WallUs())}, {"spse_code", code}};
     RETURN_IF_ERROR(
-        context->handle.Put(options.package, kEnteredPrefix + key, Dump(json)).status());
+        context->handle.Put(options.package, kEnteredPrefix + key, common::Dump(json)).status());
   }
   json.update({{"package", options.package},
                {"contract_number", options.contract},
@@ -421,7 +425,7 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
 }  // namespace
 
 void AddImportCommands(CommandLine* line) {
-  const auto add = [line](const std::string& name, import::Format format, Words about) {
+  const auto add = [line](const std::string& name, import::ImportFormat format, MsgPattern about) {
     const auto options = std::make_shared<ImportOptions>(ImportOptions{format, name});
     line->Add("import " + name, about, RunImport, options)
         .Option("files", &options->files, Msg("Files to import"), kRequired);
@@ -432,12 +436,13 @@ void AddImportCommands(CommandLine* line) {
           "All files are read and checked before anything is appended. A broken row is "
           "rejected,\nthe rest goes in, and the exit code is then 1. The same import, run again, "
           "appends\nnothing. If two files differ, the one that is imported last counts."));
-  add("rup", import::Format::kRup, Words("SiRUP procurement plans: JSON, CSV or .xlsx"));
-  add("ocds", import::Format::kOcds, Words("OCDS 1.1 releases and records: JSON"));
-  add("isb", import::Format::kIsb, Words("LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx"));
-  add("manual", import::Format::kManual,
-      Words("Procurement done by hand during an outage: CSV or .xlsx, see "
-            "docs/more/manual-procurement.md"));
+  add("rup", import::ImportFormat::kRup, MsgPattern("SiRUP procurement plans: JSON, CSV or .xlsx"));
+  add("ocds", import::ImportFormat::kOcds, MsgPattern("OCDS 1.1 releases and records: JSON"));
+  add("isb", import::ImportFormat::kIsb,
+      MsgPattern("LKPP's ISB exports of an SPSE: JSON, CSV or .xlsx"));
+  add("manual", import::ImportFormat::kManual,
+      MsgPattern("Procurement done by hand during an outage: CSV or .xlsx, see "
+                 "docs/more/manual-procurement.md"));
   line->Add("manual", Msg("Procurement done by hand during an outage (import manual)"));
   line->Add("manual list", Msg("List contracts that are not yet entered in SPSE"), RunManualList, o)
       .Option("--all", &o->all, Msg("Also list contracts that are already entered"))
@@ -448,4 +453,4 @@ void AddImportCommands(CommandLine* line) {
       .Option("--spse-code", &o->spse_code, Msg("The code that SPSE gave it"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -10,14 +10,14 @@
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/client/incident_book.h"
-#include "tools/common/past/folder_cover.h"
+#include "tools/common/client/read_incidents.h"
+#include "tools/common/history/folder_cover.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/restore/plan/incidents.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct IncidentOptions {
@@ -25,7 +25,7 @@ struct IncidentOptions {
   bool undo = false;
 };
 
-Json JsonOfIncident(const Incident& incident) {
+common::Json JsonOfIncident(const Incident& incident) {
   const IncidentEnd end = incident.end.value_or(IncidentEnd());
   return {{"id", incident.id},
           {"source", incident.source},
@@ -39,9 +39,9 @@ Json JsonOfIncident(const Incident& incident) {
           {"lost", incident.lost},
           {"examples", incident.examples},
           {"tables", incident.tables},
-          {"closed_time", TimeOrNull(end.time_us)},
-          {"closed_by", OrNull(!end.by.empty(), end.by)},
-          {"reason", OrNull(incident.end.has_value(), end.reason)}};
+          {"closed_time", common::TimeOrNull(end.time_us)},
+          {"closed_by", common::OrNull(!end.by.empty(), end.by)},
+          {"reason", common::OrNull(incident.end.has_value(), end.reason)}};
 }
 
 std::string TextOfIncident(const Incident& incident) {
@@ -60,7 +60,7 @@ std::string TextOfIncident(const Incident& incident) {
   }
   if (!incident.end) return text + "  " + Say("It is open.") + "\n";
   const IncidentEnd& end = *incident.end;
-  const std::string when = FormatMoment(end.time_us);
+  const std::string when = FormatTimestamp(end.time_us);
   return text + "  " +
          (end.by.empty() ? Say("It ended at {}, because nothing was missing any more.", {when})
                          : Say("It was closed at {} by {}: {}", {when, end.by, end.reason})) +
@@ -71,9 +71,10 @@ std::string TextOfIncident(const Incident& incident) {
 Result<std::string> RoutinesText(const client::LogHandle& handle,
                                  const std::vector<Incident>& all) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  ASSIGN_OR_RETURN(const IncidentRegistry registry,
+                   client::ReadIncidentRegistry(node.get(), handle.log(), {}));
   std::string text;
-  for (const std::string& place : book.routines()) {
+  for (const std::string& place : registry.routines()) {
     text += Say("The clean-ups of {} are accepted for good.", {Printable(PercentToBytes(place))}) +
             "\n";
   }
@@ -100,7 +101,7 @@ Result<std::string> RoutinesText(const client::LogHandle& handle,
 // again. So a loss without an incident is listed only if no agent can have written one in time.
 Result<Answer> RunIncidentList(Context* context) {
   constexpr int64_t kAgentNeedsUs = 90'000'000;
-  ASSIGN_OR_RETURN(std::vector<Incident> all, AllIncidents(context->handle));
+  ASSIGN_OR_RETURN(std::vector<Incident> all, restore::AllIncidents(context->handle));
   const bool has_primary = context->handle.cluster()->Primary(context->handle.log()) != nullptr;
   std::erase_if(all, [has_primary](const Incident& incident) {
     return incident.index == 0 && has_primary &&
@@ -115,18 +116,20 @@ Result<Answer> RunIncidentList(Context* context) {
   ASSIGN_OR_RETURN(const std::string routines, RoutinesText(context->handle, all));
   text += routines;
   // A node may not raise the alarm of a very new incident yet.
-  LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
+  common::LogView view =
+      common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
   view.names_log = !context->globals.log.empty();
-  std::erase_if(view.alarms,
-                [](const AlarmRow& row) { return row.alarm && IsAboutIncident(*row.alarm); });
+  std::erase_if(view.alarms, [](const common::AlarmRow& row) {
+    return row.alarm && IsAboutIncident(*row.alarm);
+  });
   const size_t others = view.alarms.size();
   for (const Incident& one : all) {
     if (!one.end && !one.expiry) view.alarms.push_back({.alarm = IncidentAlarm(one)});
   }
-  for (const Situation& one : SituationsIn(view)) {
-    if (std::ranges::max(one.alarms) >= others) text += Say(StepsText(one.steps));
+  for (const Situation& one : common::SituationsIn(view)) {
+    if (std::ranges::max(one.alarms) >= others) text += Say(common::StepsText(one.steps));
   }
-  return Answer{ListOf(all, JsonOfIncident), Fixed(text)};
+  return Answer{common::ListOf(all, JsonOfIncident), Fixed(text)};
 }
 
 Status EndExpiriesOf(const std::set<std::string>& tables, const std::vector<Incident>& all,
@@ -134,7 +137,7 @@ Status EndExpiriesOf(const std::set<std::string>& tables, const std::vector<Inci
   const auto is_meant = [&tables](const std::string& table) { return tables.contains(table); };
   for (const Incident& one : all) {
     if (!one.expiry || one.end || !std::ranges::all_of(one.tables, is_meant)) continue;
-    RETURN_IF_ERROR(EndIncident(context.handle, one, context.selected.reason));
+    RETURN_IF_ERROR(restore::EndIncident(context.handle, one, context.selected.reason));
   }
   return {};
 }
@@ -145,7 +148,7 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
     return WrongUsage(Msg("an incident is closed only with a reason"),
                       Msg("say why the loss was intended: --reason TEXT"));
   }
-  ASSIGN_OR_RETURN(const std::vector<Incident> all, AllIncidents(context->handle));
+  ASSIGN_OR_RETURN(const std::vector<Incident> all, restore::AllIncidents(context->handle));
   std::vector<Incident> found = all;
   std::erase_if(found, [&](const Incident& incident) { return incident.id != options.id; });
   if (found.empty()) {
@@ -153,7 +156,7 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
                   Msg("kembarctl incident list"));
   }
   std::erase_if(found, [](const Incident& incident) { return incident.end.has_value(); });
-  const Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
+  const common::Json answer = {{"id", options.id}, {"open", false}, {"closed_now", !found.empty()}};
   if (found.empty()) return Answer{answer, Line("Incident {id} was closed already.")};
   const Layout closed =
       Stack({Line("Incident {id} is closed. The log keeps its history."), NextIsStatus(*context)});
@@ -167,13 +170,13 @@ Result<Answer> RunIncidentClose(Context* context, const IncidentOptions& options
       Msg("The warm standbys will then lose the same data. Type the id {} to go on:", {options.id}),
       options.id));
   for (const Incident& incident : found)
-    RETURN_IF_ERROR(EndIncident(context->handle, incident, reason));
+    RETURN_IF_ERROR(restore::EndIncident(context->handle, incident, reason));
   return Answer{answer, closed};
 }
 
 // The table or the folder as RoutineItem takes it. The log must have had it.
 Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const IncidentOptions& options,
-                                   const IncidentBook& book) {
+                                   const IncidentRegistry& registry) {
   std::string place;
   std::vector<std::string> prefixes;
   if (options.table.empty()) {
@@ -188,10 +191,10 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
   } else {
     ASSIGN_OR_RETURN(const TableName table, ParseTableName(options.table));
     place = table.Encoded();
-    if (options.undo && book.routines().contains(place)) return place;
-    ASSIGN_OR_RETURN(const bool is_member, IsAcceptableMember(handle, options.table));
+    if (options.undo && registry.routines().contains(place)) return place;
+    ASSIGN_OR_RETURN(const bool is_member, restore::IsAcceptableMember(handle, options.table));
     if (is_member) return place;
-    ASSIGN_OR_RETURN(prefixes, RowPrefixesOf(handle, table));
+    ASSIGN_OR_RETURN(prefixes, restore::RowPrefixesOf(handle, table));
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   bool found = false;
@@ -212,34 +215,34 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
 
 // Counts the files of an accepted folder, for itself and for each folder directly in it. The
 // fullest ones come first.
-Result<Json> CountCoveredFiles(const client::LogHandle& handle, const std::string& place) {
+Result<common::Json> CountCoveredFiles(const client::LogHandle& handle, const std::string& place) {
   struct Counts {
     uint64_t covered = 0, needed = 0;
   };
   const std::string prefix = kDocumentPrefix + place;
   const auto is_in_it = [&prefix](const std::string& item) { return item.starts_with(prefix); };
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  ASSIGN_OR_RETURN(const restore::FileCovers files,
-                   restore::FindCover(log.get(), {}, {place}, is_in_it));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  ASSIGN_OR_RETURN(const history::FileCovers files,
+                   history::FindCover(log.get(), {}, {place}, is_in_it));
   std::map<std::string, Counts> by_name;
   for (const auto& [item, cover] : files) {
     const std::string rest = item.substr(prefix.size());
     Counts& counts = by_name[place + rest.substr(0, rest.find('/') + 1)];
-    ++(cover == restore::FileCover::kNeeded ? counts.needed : counts.covered);
+    ++(cover == history::FileCover::kNeeded ? counts.needed : counts.covered);
   }
   std::vector<std::pair<std::string, Counts>> folders(by_name.begin(), by_name.end());
   std::ranges::stable_sort(folders, std::greater(),
                            [](const auto& one) { return one.second.covered + one.second.needed; });
-  return ListOf(folders, [](const auto& one) {
-    return Json{
+  return common::ListOf(folders, [](const auto& one) {
+    return common::Json{
         {"name", one.first}, {"covered", one.second.covered}, {"needed", one.second.needed}};
   });
 }
 
-std::string CoveredFilesText(const Json& answer) {
+std::string CoveredFilesText(const common::Json& answer) {
   constexpr size_t kShownMax = 20;
-  const Json& all = answer.at("folders");
-  Json shown = Json::array();
+  const common::Json& all = answer.at("folders");
+  common::Json shown = common::Json::array();
   for (size_t i = 0; i < std::min(all.size(), kShownMax); ++i) shown.push_back(all[i]);
   std::string text = Rows("FOLDER {name} | MAY BE LOST {covered} | STILL WATCHED {needed}")(shown);
   if (all.size() > kShownMax)
@@ -255,17 +258,18 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
   }
   const client::LogHandle& handle = context->handle;
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
-  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options, book));
+  ASSIGN_OR_RETURN(const IncidentRegistry registry,
+                   client::ReadIncidentRegistry(node.get(), handle.log(), {}));
+  ASSIGN_OR_RETURN(const std::string place, PlaceOfRoutine(handle, options, registry));
   RETURN_IF_ERROR(
       handle.Put(kNoPackage, RoutineItem(place), EncodeRoutine(!options.undo, reason)).status());
-  Json answer = {{"name", place}, {"accepted", !options.undo}};
+  common::Json answer = {{"name", place}, {"accepted", !options.undo}};
   if (options.undo) return Answer{answer, Line("The clean-ups of {name} are told again.")};
-  std::set<std::string> accepted = book.routines();
+  std::set<std::string> accepted = registry.routines();
   accepted.insert(place);
-  std::vector<Incident> told = book.Expiries();
-  std::erase_if(told, [](const Incident& one) { return one.routine; });
-  RETURN_IF_ERROR(EndExpiriesOf(accepted, told, *context));
+  std::vector<Incident> reported = registry.Expiries();
+  std::erase_if(reported, [](const Incident& one) { return one.routine; });
+  RETURN_IF_ERROR(EndExpiriesOf(accepted, reported, *context));
   std::vector<Layout> lines = {
       options.table.empty()
           ? Line("From now on, nobody is told when {name} loses files that no package needs and no "
@@ -274,14 +278,14 @@ Result<Answer> RunIncidentAccept(Context* context, const IncidentOptions& option
                  "nothing refers to it.")};
   if (options.table.empty()) {
     // The acceptance holds without the counts, because each loss is judged again.
-    if (const Result<Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
+    if (const Result<common::Json> folders = CountCoveredFiles(handle, place); folders.ok()) {
       answer["folders"] = *folders;
       lines.emplace(lines.begin(), CoveredFilesText);
     } else {
       Note(Msg("Its files could not be counted: {}", {folders.status().what()}));
     }
   }
-  for (const Incident& open : book.Open()) {
+  for (const Incident& open : registry.Open()) {
     lines.push_back(
         Fixed(Say("Incident {} stays open. See: kembarctl incident list", {open.id}) + "\n"));
   }
@@ -305,9 +309,9 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
   }
   const std::string payload = EncodeExpectation(*for_s, client::Actor(), context->selected.reason);
   RETURN_IF_ERROR(context->handle.Put("-", ExpectationItem(source), payload).status());
-  const Json answer = {{"source", OrNull(!source.empty(), source)},
-                       {"seconds", *for_s},
-                       {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
+  const common::Json answer = {{"source", common::OrNull(!source.empty(), source)},
+                               {"seconds", *for_s},
+                               {"until", JsonTime(WallUs() + *for_s * 1'000'000)}};
   return Answer{answer, *for_s == 0 ? Line("No loss is expected any more.")
                                     : Line("Losses until {until:time} raise no incident.")};
 }
@@ -317,7 +321,7 @@ Result<Answer> RunIncidentExpect(Context* context, const IncidentOptions& option
 void AddIncidentCommands(CommandLine* line) {
   const auto o = std::make_shared<IncidentOptions>();
   line->Add("incident", Msg("A source has lost much at once"))
-      .Is({.brief = Words("Large losses that Kembar has noticed")})
+      .Is({.brief = MsgPattern("Large losses that Kembar has noticed")})
       .Footer(Msg(
           "While an incident is open, the warm standbys stay at its last good recovery point."));
   line->Add("incident list",
@@ -344,4 +348,4 @@ void AddIncidentCommands(CommandLine* line) {
       .Shared({"--source", "--reason"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -17,16 +17,16 @@
 #include "replicator/base/config_text.h"
 #include "tools/kembarctl/access.h"
 #include "tools/kembarctl/ask_receivers.h"
-#include "tools/kembarctl/page.h"
+#include "tools/kembarctl/page_commands.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/office/site/join.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/set_up.h"
-#include "tools/office/site/site_look.h"
+#include "tools/office/site/site_identity.h"
 #include "tools/office/takeover/readiness.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 namespace fs = std::filesystem;
@@ -36,7 +36,7 @@ constexpr uint16_t kPort = 7401;
 // A script at a terminal knows only the questions about the site. It must not wait for ever.
 constexpr client::Millis kAnswerWait = std::chrono::minutes(2);
 
-struct InitOptions : SetUp {
+struct InitOptions : office::SiteSetup {
   bool answered = false;  // somebody has answered a question
 };
 
@@ -77,9 +77,9 @@ Status AskCode(const Context& context, InitOptions* site) {
     RETURN_IF_ERROR(AskFor(context, Msg("Code that the other site shows"), "--code", "",
                            &site->code, &site->answered));
   } else if (site->code.empty()) {
-    site->code = NewJoinCode();
+    site->code = office::NewJoinCode();
   }
-  ASSIGN_OR_RETURN(site->code, ParseJoinCode(site->code));
+  ASSIGN_OR_RETURN(site->code, office::ParseJoinCode(site->code));
   return {};
 }
 
@@ -126,12 +126,14 @@ Status AskAll(Context* context, InitOptions* site) {
 // Goes on with `protect`. The sites are joined in any case, so it is not a failure of `init` if
 // nobody agrees to the plan.
 Answer ProtectAfterJoin(Context* context, const InitOptions& given, const std::string& address,
-                        Json json, const std::function<void()>& ask_receivers) {
+                        common::Json json, const std::function<void()>& ask_receivers) {
   const client::LogHandle handle = context->handle.OfNodes(address);
-  const Recorded named{given.recorded.database, given.recorded.documents, /*port=*/""};
-  const Result<Protection> agreed = AgreeOnProtection(context, handle, named, kAnswerWait);
+  const office::RecordedSources named{given.recorded.database, given.recorded.documents,
+                                      /*port=*/""};
+  const Result<office::ProtectionPlan> agreed =
+      AgreeOnProtection(context, handle, named, kAnswerWait);
   if (!agreed.ok()) {
-    Note(agreed.status().Told());
+    Note(agreed.status().ToMsg());
     ask_receivers();
     return {json, Stack({Line("Warning: SPSE is not protected yet."),
                          Fixed(NextText("sudo kembarctl protect"))})};
@@ -152,9 +154,9 @@ Status CheckInitOptions(const InitOptions& given) {
   const Msg help = Msg("see {}", {"kembarctl init --help"});
   if (given.alone && (given.hub || !given.recorded.empty()))
     return WrongUsage(Msg("--alone excludes --hub, --database and --documents"), help);
-  if (const Status mail = CheckMailReceivers(given.mail); !mail.ok())
+  if (const Status mail = office::CheckMailReceivers(given.mail); !mail.ok())
     return WrongUsage(mail.what(), help);
-  if (given.mail.to.empty() || given.join.empty() || !IsConfigured(given.dir)) return {};
+  if (given.mail.to.empty() || given.join.empty() || !office::IsConfigured(given.dir)) return {};
   return WrongUsage(
       Msg("this server is set up, and --mail-to is only for a new one"),
       Msg("leave it out, and write the receivers into {}", {given.dir + "/notify.toml"}));
@@ -178,20 +180,21 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
   site.dir = fs::absolute(site.dir, error).string();
   fs::create_directories(site.dir, error);
   if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
-  if (IsConfigured(site.dir) && !site.join.empty()) {
+  if (office::IsConfigured(site.dir) && !site.join.empty()) {
     RETURN_IF_ERROR(AskCode(*context, &site));
     return JoinFromRunningSite(context, site.dir, site.join, site.code, site.allowed);
   }
   // SetUpSite refuses a server that is set up, whatever the answers would be.
-  if (!IsConfigured(site.dir)) RETURN_IF_ERROR(AskAll(context, &site));
+  if (!office::IsConfigured(site.dir)) RETURN_IF_ERROR(AskAll(context, &site));
   site.is_hub = [context, access_file = site.dir + "/access.toml"](const std::string& name) {
     return AskWhetherHub(*context, name, access_file);
   };
   v1::Site other;
-  ASSIGN_OR_RETURN(const bool leads, SetUpSite(context->handle, &site, &other));
-  if (!leads && !site.hub) PrepareTakeover(site.dir, site.log, &context->terminal);
-  const bool may_protect = leads && site.dir == kConfigDir && CanProtect().ok() &&
-                           (!LocalPostgresPorts().empty() || !site.recorded.documents.empty());
+  ASSIGN_OR_RETURN(const bool leads, office::SetUpSite(context->handle, &site, &other));
+  if (!leads && !site.hub) office::PrepareTakeover(site.dir, site.log, &context->terminal);
+  const bool may_protect =
+      leads && site.dir == common::kConfigDir && office::CanProtect().ok() &&
+      (!office::LocalPostgresPorts().empty() || !site.recorded.documents.empty());
   const bool protects = may_protect && site.answered;
   // This is the last question, because scripts answer the others in their order.
   const auto ask_receivers = [&] { AskForReceivers(context->terminal, site, other); };
@@ -209,9 +212,9 @@ Result<Answer> RunInit(Context* context, const InitOptions& given) {
                          Fixed(NextText("sudo kembarctl archive restore --help"))})};
   }
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
-  const Json json = {
+  const common::Json json = {
       {"site", site.site}, {"other", other.name()}, {"other_institution", institution},
-      {"log", site.log},   {"dir", site.dir},       {"page", PageAddressIn(site.dir)}};
+      {"log", site.log},   {"dir", site.dir},       {"page", office::PageAddressIn(site.dir)}};
   const Layout joined =
       Stack({Line("{site} and {other} are joined, for the log {log}."),
              Line("{other} belongs to the institution {other_institution}."),
@@ -250,7 +253,7 @@ bool AskWhetherHub(const Context& context, const std::string& site,
 void AddInitCommands(CommandLine* line) {
   const auto o = std::make_shared<InitOptions>();
   line->Add("init", Msg("Set up this server: the first site, or one that joins it"), RunInit, o)
-      .Is({.brief = Words("Set up this server, and join the other site")})
+      .Is({.brief = MsgPattern("Set up this server, and join the other site")})
       .Option("--join", &o->join,
               Msg("The address that `init` or `invite` shows at the other site"))
       .Option("--hub", &o->hub, Msg("Set up a hub, which has no log until it invites an office"),
@@ -282,4 +285,4 @@ void AddInitCommands(CommandLine* line) {
   AddSupportCommand(line);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -19,18 +19,20 @@
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/shared_trust.h"
-#include "tools/office/site/site_look.h"
+#include "tools/office/site/site_identity.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
+
+using office::Admission, office::Invitation, office::ReloadNode;
 
 constexpr uint16_t kInvitePortsTried = 20;
 
-struct InviteOptions : Invited {
+struct InviteOptions : office::InviteRequest {
   std::string code, allowed;
-  std::string dir = kConfigDir;
+  std::string dir = common::kConfigDir;
   uint64_t port = 0;
-  MailReceivers mail;
+  office::MailReceivers mail;
 };
 
 // The node has its own port, so the invitation takes the next free one.
@@ -46,7 +48,7 @@ Result<uint16_t> InvitePort(const HostPort& node, uint64_t chosen) {
 }
 
 // Each institution decides by itself whom it trusts.
-void TellOtherSitesToInvite(const std::vector<std::string>& sites, const std::string& newcomer) {
+void ShowOtherSitesToInvite(const std::vector<std::string>& sites, const std::string& newcomer) {
   for (const std::string& site : sites) {
     Note(Msg("{} must trust {}, too. Until then it raises an alarm. Ask its staff to type:",
              {SiteName(site), SiteName(newcomer)}));
@@ -54,17 +56,17 @@ void TellOtherSitesToInvite(const std::vector<std::string>& sites, const std::st
   }
 }
 
-void TellOfKnownName(const client::LogHandle& own, const v1::StatusResponse& here,
-                     const SiteFiles& site, const Invitation& plan) {
-  if (!site.peers.contains(plan.name) && LogsOfSite(here, plan.name).empty()) return;
-  if (plan.replaces) return NameHandedPackages(own, here, plan.name);
+void ReportKnownName(const client::LogHandle& own, const v1::StatusResponse& here,
+                     const office::SiteFiles& site, const Invitation& plan) {
+  if (!site.peers.contains(plan.name) && office::LogsOfSite(here, plan.name).empty()) return;
+  if (plan.replaces) return office::NameHandedPackages(own, here, plan.name);
   Note(
       Msg("Warning: this site knows {} already, and will refuse any other server of that name. For "
           "another office, press Ctrl-C, and choose another name.",
           {plan.name}));
 }
 
-void ShowInvitation(const Context& context, const SiteFiles& site, const Invitation& plan,
+void ShowInvitation(const Context& context, const office::SiteFiles& site, const Invitation& plan,
                     const std::string& address, const std::string& code) {
   std::string command = "sudo kembarctl init --join " + address + " --site " + plan.name;
   const auto peer = site.peers.find(plan.name);
@@ -72,8 +74,8 @@ void ShowInvitation(const Context& context, const SiteFiles& site, const Invitat
     command += " --institution " + peer->second.institution;
   }
   const bool office = plan.kind == v1::Welcome::KIND_OFFICE;
-  const Json json = {{"site", plan.name},  {"office", office},   {"logs", plan.logs},
-                     {"address", address}, {"command", command}, {"code", code}};
+  const common::Json json = {{"site", plan.name},  {"office", office},   {"logs", plan.logs},
+                             {"address", address}, {"command", command}, {"code", code}};
   Layout becomes = office
                        ? Line("{site} brings a log of its own, and this site keeps a copy of it.")
                        : Line("{site} becomes a site of the log {logs}, and gets all its data.");
@@ -81,7 +83,7 @@ void ShowInvitation(const Context& context, const SiteFiles& site, const Invitat
     becomes = Line("{site} may join again, for the log {logs}.");
   const Layout layout = Stack({becomes, Line("At {site}, within an hour:"), Line("  {command}"),
                                Line("It asks for this code:  {code}")});
-  Print(context.globals.output == "json" ? Dump(json) + "\n" : layout(json));
+  Print(context.globals.output == "json" ? common::Dump(json) + "\n" : layout(json));
   Note(Msg("Waiting for {}. The port of {} must be open for it.", {plan.name, address}));
 }
 
@@ -89,7 +91,7 @@ void AdviseDiskIfSlow(const v1::StatusResponse& here, const Invitation& plan,
                       const std::string& dir) {
   for (const v1::LogStatus& log : here.logs()) {
     if (std::ranges::count(plan.logs, log.log()) == 0) continue;
-    if (const auto advice = DiskAdviceForInvite(log, dir, plan.name)) Note(*advice);
+    if (const auto advice = office::DiskAdviceForInvite(log, dir, plan.name)) Note(*advice);
   }
 }
 
@@ -98,38 +100,40 @@ Status EnterNewcomer(const client::LogHandle& own, const Invitation& settled, co
                      const std::set<std::string>& leads) {
   if (settled.kind == v1::Welcome::KIND_OFFICE) return {};  // the office leads its log
   for (const std::string& log : settled.logs) {
-    if (!leads.contains(log)) RETURN_IF_ERROR(PutMember(own, log, other));
+    if (!leads.contains(log)) RETURN_IF_ERROR(office::PutMember(own, log, other));
   }
   return {};
 }
 
-void TellOfNewcomer(const client::LogHandle& own, const v1::StatusResponse& here,
+void ReportNewcomer(const client::LogHandle& own, const v1::StatusResponse& here,
                     const Invitation& settled, const v1::Site& other) {
   Note(Msg("{} of {} has joined, for the log {}.",
            {SiteName(other.name()), *InstitutionOf(other.authority()),
             absl::StrJoin(settled.logs, ", ")}));
   if (settled.kind != v1::Welcome::KIND_KNOWN_SITE) {
-    TellOtherSitesToInvite(OtherSitesOf(here, settled.logs.front(), other.name()), other.name());
+    ShowOtherSitesToInvite(office::OtherSitesOf(here, settled.logs.front(), other.name()),
+                           other.name());
   }
-  if (const Status dialled = DialNewcomer(own, other); !dialled.ok()) {
+  if (const Status dialled = office::DialNewcomer(own, other); !dialled.ok()) {
     Note(Msg("Warning: {}.", {dialled.what()}));
     Note(Msg("hint: {}", {dialled.advice()}));
   }
 }
 
 // `before` has the files as they were before `other` joined.
-void TellOfOldAccess(const std::string& dir, const SiteFiles& before, const v1::Site& other,
+void ReportOldAccess(const std::string& dir, const office::SiteFiles& before, const v1::Site& other,
                      bool is_new_server) {
   const auto peer = before.peers.find(other.name());
   if (peer == before.peers.end()) return;
   const std::string& institution = peer->second.institution;
-  for (const Msg& line : AdviceAfterReplacement(dir, other.name(), other.authority(), institution))
+  for (const Msg& line :
+       office::AdviceAfterReplacement(dir, other.name(), other.authority(), institution))
     Note(line);
   const auto is_kept = [&other](const std::string& ca) {
     return HaveSameKey(ca, other.authority());
   };
   if (!is_new_server ||
-      std::ranges::none_of(AuthoritiesOf(before.authorities, institution), is_kept))
+      std::ranges::none_of(common::CaCertificatesOf(before.ca_bundle, institution), is_kept))
     return;
   Note(
       Msg("Warning: {} has kept its CA, so the keys of its old server still work. To revoke them, "
@@ -139,16 +143,18 @@ void TellOfOldAccess(const std::string& dir, const SiteFiles& before, const v1::
 }
 
 // A new server may keep the CA of its predecessor, and then needs that CA's revocations too.
-v1::Site DescribeToInvited(const SiteFiles& site, const std::string& name) {
+v1::Site DescribeToInvited(const office::SiteFiles& site, const std::string& name) {
   v1::Site self = site.Describe(site.name);
   const auto peer = site.peers.find(name);
   if (peer != site.peers.end() && peer->second.institution != site.institution)
-    *self.mutable_authority() += RevocationLinesOf(site.authorities, peer->second.institution);
+    *self.mutable_authority() +=
+        office::RevocationLinesOf(site.ca_bundle, peer->second.institution);
   return self;
 }
 
 Status CheckInviteOptions(const InviteOptions& options) {
-  for (const Status& checked : {kValidName.check(options.name), CheckMailReceivers(options.mail)}) {
+  for (const Status& checked :
+       {kValidName.check(options.name), office::CheckMailReceivers(options.mail)}) {
     if (!checked.ok()) return WrongUsage(checked.what(), checked.advice());
   }
   return {};
@@ -170,35 +176,38 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   InviteOptions options = given;
   options.log = context->globals.log;
   RETURN_IF_ERROR(CheckInviteOptions(options));
-  ASSIGN_OR_RETURN(const std::string code,
-                   ParseJoinCode(options.code.empty() ? NewJoinCode() : options.code));
-  ASSIGN_OR_RETURN(const client::LogHandle own, OpenSite(context->handle, options.dir));
-  ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(options.dir));
-  RETURN_IF_ERROR(SiteChanges().AddReceivers(options.dir, options.mail, options.name));  // a trial
+  ASSIGN_OR_RETURN(
+      const std::string code,
+      office::ParseJoinCode(options.code.empty() ? office::NewJoinCode() : options.code));
+  ASSIGN_OR_RETURN(const client::LogHandle own, office::OpenSite(context->handle, options.dir));
+  ASSIGN_OR_RETURN(const v1::StatusResponse here, office::AskOwnNode(own));
+  ASSIGN_OR_RETURN(const office::SiteFiles site, office::ReadSiteFiles(options.dir));
+  RETURN_IF_ERROR(
+      office::SiteChanges().AddReceivers(options.dir, options.mail, options.name));  // a trial
   options.at_hub = site.hub;
-  ASSIGN_OR_RETURN(const Invitation plan, PlanInvitation(here, options));
+  ASSIGN_OR_RETURN(const Invitation plan, office::PlanInvitation(here, options));
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
   ASSIGN_OR_RETURN(const uint16_t port, InvitePort(listen, options.port));
-  TellOfKnownName(own, here, site, plan);
-  Succession succession(own, plan, context->globals.yes);
-  RETURN_IF_ERROR(succession.Agree());
+  ReportKnownName(own, here, site, plan);
+  office::ServerReplacement replacement(own, plan, context->globals.yes);
+  RETURN_IF_ERROR(replacement.Agree());
   Invitation settled;
   std::set<std::string> office_leads;
   bool is_new_server = false;
-  JoinHost host{.self = DescribeToInvited(site, plan.name), .code = code};
+  office::JoinHost host{.self = DescribeToInvited(site, plan.name), .code = code};
   host.on_listening = [&] {
     ShowInvitation(*context, site, plan, JoinHostPort(reached.host, port), code);
     AdviseDiskIfSlow(here, plan, options.dir);
   };
   const auto take_in = [&](const v1::Site& other, const v1::Candidacy& candidacy, bool binding,
                            v1::Welcome* welcome) -> Result<Invitation> {
-    ASSIGN_OR_RETURN(Admission admission, PrepareAdmission(own, options.dir, options.allowed, plan,
-                                                           other, candidacy, welcome));
+    ASSIGN_OR_RETURN(Admission admission,
+                     office::PrepareAdmission(own, options.dir, options.allowed, plan, other,
+                                              candidacy, welcome));
     RETURN_IF_ERROR(PrepareRoleAndReceivers(options, here, &admission));
     if (!binding) return admission.settled;
-    RETURN_IF_ERROR(succession.MakeWay(other, candidacy));
+    RETURN_IF_ERROR(replacement.FailOverForNewServer(other, candidacy));
     RETURN_IF_ERROR(admission.changes.Write([&options] { return ReloadNode(options.dir); }));
     return admission.settled;
   };
@@ -214,9 +223,9 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
       office_leads = {candidacy.logs().begin(), candidacy.logs().end()};
     return settled.logs.front();
   };
-  ASSIGN_OR_RETURN(const v1::Site other,
-                   WaitForSite(JoinHostPort(listen.host, port), host, std::chrono::hours(1)));
-  const Msg& by_hand = succession.left_to_do();
+  ASSIGN_OR_RETURN(const v1::Site other, office::WaitForSite(JoinHostPort(listen.host, port), host,
+                                                             std::chrono::hours(1)));
+  const Msg& by_hand = replacement.left_to_do();
   if (!by_hand.empty()) {
     Note(Msg("Warning: {}.", {Msg("{} gets nothing, because the log has no primary site",
                                   {SiteName(other.name())})}));
@@ -224,9 +233,9 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   }
   const Status entered = EnterNewcomer(own, settled, other, office_leads);
   RETURN_IF_ERROR(by_hand.empty() ? entered : entered.WithHint(by_hand + "; " + entered.advice()));
-  TellOfNewcomer(own, here, settled, other);
-  TellOfOldAccess(options.dir, site, other, is_new_server);
-  if (succession.failed_over()) {
+  ReportNewcomer(own, here, settled, other);
+  ReportOldAccess(options.dir, site, other, is_new_server);
+  if (replacement.failed_over()) {
     Note(Msg("Next, at the new server: sudo kembarctl takeover --to {}", {other.name()}));
     return Answer{};
   }
@@ -236,21 +245,23 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
 
 // The new server of a lost site may be the one that invites. But it would not offer a log that has
 // never had this site.
-Result<Occupant> LookAtHost(const SiteFiles& site, const v1::StatusResponse& here,
-                            const Joined& offer, const std::string& allowed) {
+Result<common::Occupant> InspectJoinHost(const office::SiteFiles& site,
+                                         const v1::StatusResponse& here,
+                                         const office::JoinResult& offer,
+                                         const std::string& allowed) {
   v1::Candidacy host;
   host.set_set_up(true);
   ASSIGN_OR_RETURN(const std::string its, InstitutionOf(offer.site.authority()));
   const bool replace = offer.welcome.kind() != v1::Welcome::KIND_FURTHER_SITE || its == allowed;
-  return LookAtNewcomer(site, here, offer.site, host, {replace, allowed});
+  return office::InspectNewcomer(site, here, offer.site, host, {replace, allowed});
 }
 
 // Rights that access.toml has already stay as they are.
-Result<bool> AreRightsUndecided(const SiteFiles& site, const Joined& joined) {
+Result<bool> AreRightsUndecided(const office::SiteFiles& site, const office::JoinResult& joined) {
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(site.access_file));
   return institution != site.institution &&
-         WithAccess(text, institution, joined.log, /*administer=*/true) != text;
+         common::WithAccess(text, institution, joined.log, /*administer=*/true) != text;
 }
 
 }  // namespace
@@ -258,9 +269,9 @@ Result<bool> AreRightsUndecided(const SiteFiles& site, const Joined& joined) {
 Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
                                    const std::string& address, const std::string& code,
                                    const std::string& allowed) {
-  ASSIGN_OR_RETURN(const client::LogHandle own, OpenSite(context->handle, dir));
-  ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
-  ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
+  ASSIGN_OR_RETURN(const client::LogHandle own, office::OpenSite(context->handle, dir));
+  ASSIGN_OR_RETURN(const v1::StatusResponse here, office::AskOwnNode(own));
+  ASSIGN_OR_RETURN(const office::SiteFiles site, office::ReadSiteFiles(dir));
   v1::Candidacy candidacy;
   candidacy.set_set_up(true);
   candidacy.set_hub(site.hub);
@@ -268,22 +279,24 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
     const bool chosen = context->globals.log.empty() || context->globals.log == log.log();
     if (chosen && log.role() == v1::ROLE_PRIMARY) candidacy.add_logs(log.log());
   }
-  Occupant replaced = Occupant::kNone;
-  JoinGuest guest{.self = site.Describe(site.name), .code = code, .candidacy = candidacy};
-  guest.agree = [&](const Joined& offer) -> Status {
-    RETURN_IF_ERROR(CheckWelcome(here, candidacy, offer));
-    ASSIGN_OR_RETURN(replaced, LookAtHost(site, here, offer, allowed));
-    return SiteChanges().Trust(dir, offer.site, {.log = offer.log});  // whether the files allow it
+  common::Occupant replaced = common::Occupant::kNone;
+  office::JoinGuest guest{.self = site.Describe(site.name), .code = code, .candidacy = candidacy};
+  guest.agree = [&](const office::JoinResult& offer) -> Status {
+    RETURN_IF_ERROR(office::CheckWelcome(here, candidacy, offer));
+    ASSIGN_OR_RETURN(replaced, InspectJoinHost(site, here, offer, allowed));
+    return office::SiteChanges().Trust(dir, offer.site,
+                                       {.log = offer.log});  // whether the files allow it
   };
-  ASSIGN_OR_RETURN(const Joined joined, JoinSite(address, &guest));
-  if (replaced == Occupant::kEarlier) NameHandedPackages(own, here, joined.site.name());
-  ASSIGN_OR_RETURN(const bool hub, IsHubOf(dir, here, joined.site.name()));
+  ASSIGN_OR_RETURN(const office::JoinResult joined, office::JoinSite(address, &guest));
+  if (replaced == common::Occupant::kEarlier)
+    office::NameHandedPackages(own, here, joined.site.name());
+  ASSIGN_OR_RETURN(const bool hub, office::IsHubOf(dir, here, joined.site.name()));
   ASSIGN_OR_RETURN(const bool undecided, AreRightsUndecided(site, joined));
-  const bool joins_hub = undecided && MayBeUntoldHub(joined.welcome)
+  const bool joins_hub = undecided && office::MayBeUndeclaredHub(joined.welcome)
                              ? AskWhetherHub(*context, joined.site.name(), site.access_file)
                              : joined.welcome.hub();
   const bool is_its_hub = joined.welcome.guest_is_hub();
-  SiteChanges changes;
+  office::SiteChanges changes;
   RETURN_IF_ERROR(
       changes.Trust(dir, joined.site,
                     {.log = joined.log, .administer = !joins_hub, .ask_it = !hub && !is_its_hub}));
@@ -292,15 +305,15 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
   RETURN_IF_ERROR(ReloadNode(dir));
   const std::string& other = joined.site.name();
   if (joined.welcome.kind() == v1::Welcome::KIND_OFFICE) {
-    RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
-    TellOtherSitesToInvite(OtherSitesOf(here, joined.log, other), other);
+    RETURN_IF_ERROR(office::PutMember(own, joined.log, joined.site));
+    ShowOtherSitesToInvite(office::OtherSitesOf(here, joined.log, other), other);
   } else if (joined.welcome.kind() == v1::Welcome::KIND_KNOWN_SITE &&
              std::ranges::count(candidacy.logs(), joined.log) != 0) {
     // Either address may have changed.
-    RETURN_IF_ERROR(PutMember(own, joined.log, site.Describe(site.name)));
-    RETURN_IF_ERROR(PutMember(own, joined.log, joined.site));
+    RETURN_IF_ERROR(office::PutMember(own, joined.log, site.Describe(site.name)));
+    RETURN_IF_ERROR(office::PutMember(own, joined.log, joined.site));
   }
-  TellOfOldAccess(dir, site, joined.site, /*is_new_server=*/false);
+  ReportOldAccess(dir, site, joined.site, /*is_new_server=*/false);
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
   return Answer{{{"site", site.name},
                  {"other", other},
@@ -316,7 +329,7 @@ void AddInviteCommand(CommandLine* line) {
   const auto o = std::make_shared<InviteOptions>();
   line->Add("invite", Msg("Show a code with which another server joins this site, and wait for it"),
             RunInvite, o)
-      .Is({.brief = Words("Let another server join this site")})
+      .Is({.brief = MsgPattern("Let another server join this site")})
       .Option("name", &o->name, Msg("The site that joins, such as tebo"), kRequired)
       .Option("--office", &o->office, Msg("It brings a log of its own, and this site keeps a copy"))
       .Option("--mail-to", &o->mail.to,
@@ -334,4 +347,4 @@ void AddInviteCommand(CommandLine* line) {
                   "At a site that only keeps copies, it is an office with a log of its own."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -13,7 +13,7 @@
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/members.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // ---- log create, config set, member add|remove: nodes and protection ---------------------------
@@ -42,17 +42,18 @@ Status Apply(const ConfigOptions& options, Config* config) {
 
 Result<Answer> RunCreate(Context* context, const ConfigOptions& options) {
   Config config;
-  ASSIGN_OR_RETURN(config.members.emplace_back(), ParseMember(options.primary));
+  ASSIGN_OR_RETURN(config.members.emplace_back(), office::ParseMember(options.primary));
   for (const std::string& text : options.mirrors) {
-    ASSIGN_OR_RETURN(const Member mirror, ParseMember(text));
+    ASSIGN_OR_RETURN(const Member mirror, office::ParseMember(text));
     if (config.Find(mirror.name) != nullptr) {
       return Status(Code::kInvalid, Msg("node {} is named twice", {mirror.name}));
     }
     config.members.push_back(mirror);
   }
   RETURN_IF_ERROR(Apply(options, &config));
-  ASSIGN_OR_RETURN(const v1::OrderResponse created,
-                   CreateLog(context->handle, options.log, context->ReasonOr("created"), &config));
+  ASSIGN_OR_RETURN(
+      const v1::OrderResponse created,
+      office::CreateLog(context->handle, options.log, context->ReasonOr("created"), &config));
   return Answer{{{"log", options.log},
                  {"primary", config.members.front().name},
                  {"epoch", EpochNumber(created.epoch())},
@@ -86,7 +87,7 @@ Result<Answer> Change(Context* context, const Config& config, const std::string&
                  {"mode", ModeName(config.mode)},
                  {"sync_mirrors", config.sync_mirrors},
                  {"solo_after_seconds", config.solo_after_ms / 1000.0},
-                 {"members", ListOf(config.members, &Member::name)}},
+                 {"members", common::ListOf(config.members, &Member::name)}},
                 Line("changed by record {index}: members {members}, mode {mode}, {sync_mirrors} "
                      "sync mirror(s)")};
 }
@@ -109,7 +110,7 @@ Result<Answer> RunSet(Context* context, const ConfigOptions& options) {
 }
 
 Result<Answer> RunAddMember(Context* context, const ConfigOptions& options) {
-  ASSIGN_OR_RETURN(Member member, ParseMember(options.member));
+  ASSIGN_OR_RETURN(Member member, office::ParseMember(options.member));
   ASSIGN_OR_RETURN(Config config, PresentConfig(context));
   member.name = context->handle.cluster()->NameOf(member.name);
   if (config.HasMember(member.name)) {
@@ -130,7 +131,7 @@ Config WithoutSite(Config config, const std::string& name) {
 
 Status WarnBeforeRemoval(const client::LogHandle& handle, const Config& staying,
                          const std::string& name) {
-  ASSIGN_OR_RETURN(const std::vector<Msg> lacks, FindLacksOfStayingSites(handle, staying));
+  ASSIGN_OR_RETURN(const std::vector<Msg> lacks, common::FindLacksOfStayingSites(handle, staying));
   for (const Msg& lack : lacks) Note(Msg("Warning: {}.", {lack}));
   if (!lacks.empty()) {
     Note(
@@ -157,7 +158,9 @@ Result<Answer> RunRemoveMember(Context* context, const ConfigOptions& options) {
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type the name of the site to remove:"), name));
   ASSIGN_OR_RETURN(config, PresentConfig(context));  // a new site may have begun to count meanwhile
   ASSIGN_OR_RETURN(Answer answer, Change(context, WithoutSite(config, name), "remove " + name));
-  for (const Msg& line : AdviceAfterRemoval(kConfigDir, context->handle.log(), {name})) Note(line);
+  for (const Msg& line :
+       office::AdviceAfterRemoval(common::kConfigDir, context->handle.log(), {name}))
+    Note(line);
   return answer;
 }
 
@@ -211,8 +214,8 @@ Result<Answer> RunRead(Context* context, const RecordOptions& options) {
   client::Backoff backoff;
   client::Deadline give_up = context->handle.deadline();
   const auto take = [&](const v1::Record& record) {
-    const Json json = RecordJson(record);
-    Print(context->globals.output == "table" ? line(json) : Dump(json) + "\n");
+    const common::Json json = common::RecordJson(record);
+    Print(context->globals.output == "table" ? line(json) : common::Dump(json) + "\n");
     if (options.follow) std::fflush(stdout);
     request.set_from(record.index() + 1);
     give_up = context->handle.deadline();
@@ -290,4 +293,4 @@ void AddLogCommands(CommandLine* line) {
       .Shared({"--reason"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

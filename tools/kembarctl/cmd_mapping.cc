@@ -17,41 +17,42 @@
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-struct MappingOptions : Application {
+struct MappingOptions : common::Application {
   std::string file, example;
 };
 
-Result<Application> ApplicationOf(const MappingOptions& options) {
-  ASSIGN_OR_RETURN(Application found, CompleteApplication({options.dsn, options.dir}));
+Result<common::Application> ApplicationOf(const MappingOptions& options) {
+  ASSIGN_OR_RETURN(common::Application found,
+                   common::CompleteApplication({options.dsn, options.dir}));
   if (!found.dsn.empty()) return found;
   return WrongUsage(Msg("--dsn is missing"), Msg("name SPSE's database"));
 }
 
-Json ProposalJson(const propose::Proposal& proposal) {
-  const auto rule = [](const propose::ProposedRule& one) -> Json {
+common::Json ProposalJson(const propose::Proposal& proposal) {
+  const auto rule = [](const propose::ProposedRule& one) -> common::Json {
     return {{"kind", one.kind}, {"table", one.table}, {"evidence", one.evidence}};
   };
-  const auto table = [](const propose::UnassignedTable& one) -> Json {
+  const auto table = [](const propose::UnassignedTable& one) -> common::Json {
     return {{"table", one.table}, {"rows", one.rows}, {"why", one.why}};
   };
-  const auto folder = [](const propose::UnassignedFiles& one) -> Json {
+  const auto folder = [](const propose::UnassignedFiles& one) -> common::Json {
     return {{"folder", one.folder},
             {"files", one.files},
             {"named", one.named},
             {"examples", one.examples}};
   };
   return {{"mapping", proposal.text},
-          {"rules", ListOf(proposal.rules, rule)},
-          {"doubtful_rules", ListOf(proposal.doubtful, rule)},
+          {"rules", common::ListOf(proposal.rules, rule)},
+          {"doubtful_rules", common::ListOf(proposal.doubtful, rule)},
           {"notes", proposal.notes},
           {"tables", proposal.tables_in_all},
           {"files", proposal.files_in_all},
           {"files_assigned", proposal.files_assigned},
-          {"unassigned_tables", ListOf(proposal.tables, table)},
-          {"unassigned_files", ListOf(proposal.folders, folder)}};
+          {"unassigned_tables", common::ListOf(proposal.tables, table)},
+          {"unassigned_files", common::ListOf(proposal.folders, folder)}};
 }
 
 // The command only prints, and scripts name examples. So where nobody can be asked, the example
@@ -61,24 +62,25 @@ Result<propose::Proposal> ChooseProposal(const Context& context, ComparedProposa
   if (!effect.LosesFiles()) return std::move(compared.with);
   if (!context.terminal.CanAsk() && !context.globals.yes && effect.with == 0 &&
       compared.with.text.find(kDoubtfulFiles) == std::string::npos) {
-    Note(effect.Told());
+    Note(effect.ToMsg());
     return Status(Code::kPrecondition, Msg("this example leaves all packages without files"),
                   Msg("name another tender, or add --yes to use this one anyway"));
   }
-  Note(Msg("Warning: {}", {effect.Told()}));
+  Note(Msg("Warning: {}", {effect.ToMsg()}));
   if (context.terminal.CanAsk() && !AgreesToFewerFiles(context.terminal)) {
     Note(Msg("The example is not used."));
     return std::move(compared.without);
   }
-  compared.with.notes.push_back(effect.Told().English());
+  compared.with.notes.push_back(effect.ToMsg().English());
   return std::move(compared.with);
 }
 
 Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options) {
   const int64_t start_ns = MonoNs();
-  ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
-  ASSIGN_OR_RETURN(const capture::Mapping given, ReadMappingFile(options.file));
-  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(given)));
+  ASSIGN_OR_RETURN(const common::Application application, ApplicationOf(options));
+  ASSIGN_OR_RETURN(const mapping::Mapping given, office::ReadMappingFile(options.file));
+  ASSIGN_OR_RETURN(const auto survey,
+                   office::OpenSurvey(application, propose::TablesOfMapping(given)));
   bool unchosen = false;
   ASSIGN_OR_RETURN(propose::Proposal named, ProposeByExample(context->terminal, survey.get(), given,
                                                              options.example, &unchosen));
@@ -86,14 +88,14 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   ASSIGN_OR_RETURN(ComparedProposal compared,
                    CompareWithoutExample(survey.get(), given, std::move(named)));
   ASSIGN_OR_RETURN(const propose::Proposal proposal, ChooseProposal(*context, std::move(compared)));
-  if (const Status names = CheckColumnNames(*survey, given); !names.ok()) {
-    Note(Msg("warning: {}", {names.Told()}));
+  if (const Status names = office::CheckColumnNames(*survey, given); !names.ok()) {
+    Note(Msg("warning: {}", {names.ToMsg()}));
   }
   const auto unread = [](const propose::SurveyedTable& table) { return !table.unread.empty(); };
   if (const auto count = std::ranges::count_if(survey->tables(), unread); count > 0) {
     Note(Msg("Warning: this role may not read {} {table|tables}.", {count}));
   }
-  Note(ProposalSummary(proposal));
+  Note(office::ProposalSummary(proposal));
   if (proposal.has_packages && proposal.files_in_all > 0 && proposal.files_assigned == 0 &&
       !proposal.example) {
     Note(Msg("If these packages are no tenders, name one tender with --example."));
@@ -112,58 +114,59 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   return answer;
 }
 
-bool IsFaultOfMapping(const Check& one) { return !one.result.ok(); }
+bool IsFaultOfMapping(const CheckResult& one) { return !one.result.ok(); }
 
-Result<std::vector<Check>> FindingsOfMapping(propose::Survey* survey,
-                                             const capture::Mapping& mapping, bool has_uploads,
-                                             propose::MappingGap* gap) {
-  ASSIGN_OR_RETURN(std::vector<Check> findings,
+Result<std::vector<CheckResult>> FindingsOfMapping(propose::Survey* survey,
+                                                   const mapping::Mapping& mapping,
+                                                   bool has_uploads, propose::MappingGap* gap) {
+  ASSIGN_OR_RETURN(std::vector<CheckResult> findings,
                    propose::CheckMapping(survey, mapping, has_uploads));
   if (std::ranges::any_of(findings, IsFaultOfMapping)) return findings;
   ASSIGN_OR_RETURN(std::vector<Msg> doubts, propose::DoubtMapping(survey, mapping));
   ASSIGN_OR_RETURN(*gap, propose::FindMappingGap(survey, mapping));
-  if (!gap->files.empty()) doubts.push_back(gap->Told());
+  if (!gap->files.empty()) doubts.push_back(gap->ToMsg());
   for (const Msg& doubt : doubts) findings.push_back({"mapping", {}, {Code::kInvalid, doubt}});
   return findings;
 }
 
 Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) {
-  ASSIGN_OR_RETURN(const Application application, ApplicationOf(options));
-  ASSIGN_OR_RETURN(const capture::Mapping mapping, ReadMappingFile(options.file));
-  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application, propose::TablesOfMapping(mapping)));
-  RETURN_IF_ERROR(CheckColumnNames(*survey, mapping));
+  ASSIGN_OR_RETURN(const common::Application application, ApplicationOf(options));
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(options.file));
+  ASSIGN_OR_RETURN(const auto survey,
+                   office::OpenSurvey(application, propose::TablesOfMapping(mapping)));
+  RETURN_IF_ERROR(office::CheckColumnNames(*survey, mapping));
   const bool has_uploads = !application.dir.empty();
   propose::MappingGap gap;
-  ASSIGN_OR_RETURN(std::vector<Check> findings,
+  ASSIGN_OR_RETURN(std::vector<CheckResult> findings,
                    FindingsOfMapping(survey.get(), mapping, has_uploads, &gap));
   if (std::ranges::none_of(findings, IsFaultOfMapping) && context->terminal.CanAsk()) {
-    if (!gap.files.empty()) Note(Msg("warning: {}", {gap.Told()}));
+    if (!gap.files.empty()) Note(Msg("warning: {}", {gap.ToMsg()}));
     ASSIGN_OR_RETURN(
-        const capture::Mapping offered,
-        capture::Mapping::Parse(gap.files.empty() ? mapping.text() : gap.text, options.file));
+        const mapping::Mapping offered,
+        mapping::Mapping::Parse(gap.files.empty() ? mapping.text() : gap.text, options.file));
     ASSIGN_OR_RETURN(const MappingAnswer answer,
                      AskAboutPackages(context->terminal, survey.get(), offered, gap.packages));
     if (!answer.text.empty()) {
       RETURN_IF_ERROR(ReplaceMapping(options.file, answer.text));
-      ASSIGN_OR_RETURN(const capture::Mapping written, ReadMappingFile(options.file));
+      ASSIGN_OR_RETURN(const mapping::Mapping written, office::ReadMappingFile(options.file));
       ASSIGN_OR_RETURN(findings, FindingsOfMapping(survey.get(), written, has_uploads, &gap));
     }
-    if (answer.said == Likeness::kDifferent) {
+    if (answer.verdict == MappingVerdict::kDifferent) {
       findings.push_back({"mapping", {Code::kInvalid, Msg("the application shows other files")}});
     }
   } else if (!gap.files.empty()) {
     Note(Msg("At a terminal, and without --yes, this command offers the missing rules."));
   }
-  const Json listed = ListOf(findings, [](const Check& one) -> Json {
+  const common::Json listed = common::ListOf(findings, [](const CheckResult& one) -> common::Json {
     return {{"fault", !one.result.ok()},
             {"text", (one.result.ok() ? one.warning : one.result).what()}};
   });
-  const Json json = {{"findings", listed}};
+  const common::Json json = {{"findings", listed}};
   if (findings.empty()) return Answer{json, Line("The mapping fits the database and the files.")};
   const bool fault = std::ranges::any_of(findings, IsFaultOfMapping);
   return Answer{json,
                 Stack({Each("findings", Line("Warning: the mapping does not fit: {text}.")),
-                       Fixed(NextText(Say(HowToReplaceMapping(options.file))))}),
+                       Fixed(NextText(Say(office::HowToReplaceMapping(options.file))))}),
                 fault ? kExitFailed : kExitOk};
 }
 
@@ -171,8 +174,8 @@ Result<Answer> RunMappingCheck(Context* context, const MappingOptions& options) 
 
 void AddMappingCommands(CommandLine* line) {
   const auto o = std::make_shared<MappingOptions>();
-  constexpr Words kDsnHelp("SPSE's database (default: that of this server's agent)");
-  constexpr Words kDirHelp("The folder with SPSE's uploads (default: that of the agent)");
+  constexpr MsgPattern kDsnHelp("SPSE's database (default: that of this server's agent)");
+  constexpr MsgPattern kDirHelp("The folder with SPSE's uploads (default: that of the agent)");
   line->Add("mapping", Msg("The rules that say which rows and files belong to which package"));
   line->Add("mapping propose",
             Msg("Read the database and the uploads, and print a mapping for them"),
@@ -191,4 +194,4 @@ void AddMappingCommands(CommandLine* line) {
       .Option("--dir", &o->dir, kDirHelp);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

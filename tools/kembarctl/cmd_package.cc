@@ -19,7 +19,7 @@
 #include "replicator/text/package_texts.h"
 #include "tools/common/client/needs.h"
 #include "tools/common/files/fetch.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
@@ -30,9 +30,9 @@
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
 #include "tools/restore/repair/package_history.h"
-#include "tools/restore/repair/package_past.h"
+#include "tools/restore/repair/wanted_package.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 std::string PackageStateText(const v1::Package& package) {
@@ -52,33 +52,34 @@ std::string PackageStateText(const v1::Package& package) {
   }
 }
 
-Json PackageJson(const v1::Package& package) {
-  return Json{{"package", package.package()},
-              {"title", package.title()},
-              {"value", package.value()},
-              {"unit", package.unit()},
-              {"items", package.items()},
-              {"documents", package.documents()},
-              {"missing_documents", package.missing_documents()},
-              {"arriving_documents", package.arriving_documents()},
-              {"last_index", package.last_index()},
-              {"last_time", JsonTime(package.last_time_us())},
-              {"state", PackageStateText(package)},
-              {"assignment", package.assignment() == v1::ASSIGNMENT_UNSPECIFIED
-                                 ? Json()
-                                 : Json(AssignmentName(client::AssignmentOf(package)))}};
+common::Json PackageJson(const v1::Package& package) {
+  return common::Json{
+      {"package", package.package()},
+      {"title", package.title()},
+      {"value", package.value()},
+      {"unit", package.unit()},
+      {"items", package.items()},
+      {"documents", package.documents()},
+      {"missing_documents", package.missing_documents()},
+      {"arriving_documents", package.arriving_documents()},
+      {"last_index", package.last_index()},
+      {"last_time", JsonTime(package.last_time_us())},
+      {"state", PackageStateText(package)},
+      {"assignment", package.assignment() == v1::ASSIGNMENT_UNSPECIFIED
+                         ? common::Json()
+                         : common::Json(AssignmentName(client::AssignmentOf(package)))}};
 }
 
-Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
-  Json json{{"item", item.item()},
-            {"versions", item.versions()},
-            {"index", item.index()},
-            {"time", JsonTime(item.time_us())},
-            {"kind", KindText(item.kind())},
-            {"bytes", item.payload_bytes()},
-            {"sha256", ToHex(item.payload_sha256())},
-            {"missing", item.missing_size() > 0}};
-  if (with_payload) SetPayload(item.payload(), &json);
+common::Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
+  common::Json json{{"item", item.item()},
+                    {"versions", item.versions()},
+                    {"index", item.index()},
+                    {"time", JsonTime(item.time_us())},
+                    {"kind", KindText(item.kind())},
+                    {"bytes", item.payload_bytes()},
+                    {"sha256", ToHex(item.payload_sha256())},
+                    {"missing", item.missing_size() > 0}};
+  if (with_payload) common::SetPayload(item.payload(), &json);
   return json;
 }
 
@@ -86,7 +87,7 @@ Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
 Result<v1::ShowPackageRequest> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->handle.Open());
   auto request = client::RequestFor<v1::ShowPackageRequest>(context->handle.log());
-  ASSIGN_OR_RETURN(*request.mutable_package(), FindPackageToShow(context->handle, typed));
+  ASSIGN_OR_RETURN(*request.mutable_package(), restore::FindPackageToShow(context->handle, typed));
   ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   return request;
 }
@@ -101,22 +102,22 @@ std::string PackageWord(const std::string& package) {
 Answer ListAnswer(const std::vector<v1::Package>& packages) {
   const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
-  const Layout table = [](Json list) {
-    for (Json& one : list) {
+  const Layout table = [](common::Json list) {
+    for (common::Json& one : list) {
       if (one["state"] == "at-risk") one["state"] = Msg("perhaps at one site only").English();
     }
     return Rows(
         "CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
         "MISSING {missing_documents} | STATE {state:word}")(list);
   };
-  return Answer{ListOf(packages, PackageJson),
+  return Answer{common::ListOf(packages, PackageJson),
                 Stack({table, Line("{:size} {package|packages}"), If("", next)})};
 }
 
 // `find`: the node searches for the filter's text as the page does.
 Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFilter& filter,
                                               bool find) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(context->handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(context->handle));
   v1::ListPackagesRequest search;
   search.set_with_arriving(true);
   search.set_find(find);
@@ -235,8 +236,8 @@ Result<v1::ShowPackageResponse> ReadPackage(const client::NodeStubs& node,
 }
 
 // The state of the package at one node, with the documents that are missing there.
-Json AskSite(client::Cluster* cluster, const client::NodeView& view,
-             const v1::ShowPackageRequest& request) {
+common::Json AskSite(client::Cluster* cluster, const client::NodeView& view,
+                     const v1::ShowPackageRequest& request) {
   const auto read =
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
   const auto& shown = read.ok() ? *read : v1::ShowPackageResponse::default_instance();
@@ -253,33 +254,33 @@ struct ShowOptions {
 };
 
 // The names of the sites that have this document.
-Json StoredIn(const Json& sites, const std::string& document) {
-  Json names = Json::array();
-  for (const Json& site : sites) {
-    const Json& missing = site["missing"];
+common::Json StoredIn(const common::Json& sites, const std::string& document) {
+  common::Json names = common::Json::array();
+  for (const common::Json& site : sites) {
+    const common::Json& missing = site["missing"];
     const bool lacks = std::find(missing.begin(), missing.end(), document) != missing.end();
-    if (site["error"] == Json("") && !lacks) names.push_back(site["name"]);
+    if (site["error"] == common::Json("") && !lacks) names.push_back(site["name"]);
   }
   return names;
 }
 
 // Adds the details of each document's file (not of its record), and the sites that store it.
-Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* json) {
+Status AddFiles(Context* context, const v1::ShowPackageRequest& request, common::Json* json) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  std::vector<documents::Trouble> unreadable;  // the package's state already shows them
+  std::vector<files::DocumentTrouble> unreadable;  // the package's state already shows them
   ASSIGN_OR_RETURN(const auto placed,
-                   documents::ListDocuments(node.get(), request.log(), request.as_of(),
-                                            {{request.package()}}, &unreadable));
-  std::map<std::string, const documents::PlacedDocument*> files;
-  for (const documents::PlacedDocument& file : placed) {
+                   files::ListDocuments(node.get(), request.log(), request.as_of(),
+                                        {{request.package()}}, &unreadable));
+  std::map<std::string, const files::PlacedDocument*> files;
+  for (const files::PlacedDocument& file : placed) {
     files[DocumentItem(EncodePath(file.document.path))] = &file;
   }
   std::set<std::string> absent;
-  for (const Json& site : (*json)["sites"]) {
+  for (const common::Json& site : (*json)["sites"]) {
     for (const std::string document : site["missing"]) absent.insert(document);
   }
-  Json& items = (*json)["items"];
-  for (Json& item : items) {
+  common::Json& items = (*json)["items"];
+  for (common::Json& item : items) {
     const std::string name = item["item"];
     if (item.contains("needed_by")) item["stored_in"] = StoredIn((*json)["sites"], name);
     if (files.contains(name)) {
@@ -296,17 +297,17 @@ Status AddFiles(Context* context, const v1::ShowPackageRequest& request, Json* j
   }
   // Documents that a row refers to and that never arrived become items of their own.
   for (const std::string& document : absent) {
-    items.push_back({{"item", document}, {"missing", true}, {"stored_in", Json::array()}});
+    items.push_back({{"item", document}, {"missing", true}, {"stored_in", common::Json::array()}});
   }
   return Status::Ok();
 }
 
-void AddOwnNames(const v1::ShowPackageResponse& shown, Json* json) {
+void AddOwnNames(const v1::ShowPackageResponse& shown, common::Json* json) {
   std::map<std::string, std::string> names;
   for (const v1::NeededDocument& one : shown.documents()) {
     if (!one.name().empty()) names[one.item()] = one.name();
   }
-  for (Json& item : (*json)["items"]) {
+  for (common::Json& item : (*json)["items"]) {
     const auto own = names.find(item["item"]);
     if (own != names.end()) item["name"] = own->second;
   }
@@ -314,8 +315,8 @@ void AddOwnNames(const v1::ShowPackageResponse& shown, Json* json) {
 
 UploadsState UploadsStateOf(const client::LogHandle& handle) {
   using enum Condition;
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  const auto is_unrecorded = [](const AlarmRow& row) {
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
+  const auto is_unrecorded = [](const common::AlarmRow& row) {
     constexpr Condition kSigns[] = {kSourceInDoubt, kCaptureBlocked, kCaptureFails, kWriterRefused,
                                     kDirectoryHidden};
     return row.alarm && row.alarm->source.starts_with(kDocumentsSources) &&
@@ -334,10 +335,10 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(
       const auto shown,
       ReadPackage(*node, request).Prepend(Msg("show package {}", {request.package()})));
-  Json json = PackageJson(shown.package());
-  json["items"] =
-      ListOf(shown.items(), [&](const auto& item) { return ItemJson(item, options.payload); });
-  json.update({{"rows", shown.package().items()}, {"sites", Json::array()}});
+  common::Json json = PackageJson(shown.package());
+  json["items"] = common::ListOf(shown.items(),
+                                 [&](const auto& item) { return ItemJson(item, options.payload); });
+  json.update({{"rows", shown.package().items()}, {"sites", common::Json::array()}});
   request.set_with_payload(false);
   request.set_living(true);
   for (const client::NodeView& view :
@@ -347,24 +348,26 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
   AddOwnNames(shown, &json);
-  const Result<Json> deleted = DeletionJson(context->handle, request.package(), request.as_of());
+  const Result<common::Json> deleted =
+      restore::DeletionJson(context->handle, request.package(), request.as_of());
   if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
-  json["deleted"] = deleted.ok() ? *deleted : Json();
+  json["deleted"] = deleted.ok() ? *deleted : common::Json();
   const bool lacks = shown.package().missing_documents() > 0;
-  json["earlier"] = lacks ? EarlierJson(*context, request.package(), request.as_of()) : Json();
+  json["earlier"] =
+      lacks ? EarlierJson(*context, request.package(), request.as_of()) : common::Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
   AddFormerDocuments(*context, request.package(), request.as_of(), &json);
   const UploadsState uploads = UploadsStateOf(context->handle);
-  json["backlog"] = BacklogJson(uploads.backlog);
+  json["backlog"] = common::BacklogJson(uploads.backlog);
   return Answer{std::move(json),
                 PackageLayout(CaveatOf(shown.package()), FlawLines(shown), uploads)};
 }
 
 // ---- package history ---------------------------------------------------------------------------
 
-std::string PackageHistoryText(Json records) {
+std::string PackageHistoryText(common::Json records) {
   bool any_ignored = false, any_rewrite = false;
-  for (Json& record : records) {
+  for (common::Json& record : records) {
     if (record["rewrite"] == true) {
       any_rewrite = true;
       record["kind"] = Say("rewrite");
@@ -393,14 +396,15 @@ std::string PackageHistoryText(Json records) {
 Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
   RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(const auto history, ReadPackageHistory(context->handle, options.package, as_of));
-  const auto marked = [](const RecordOfHistory& one) {
-    Json json = RecordJson(one.record);
+  ASSIGN_OR_RETURN(const auto history,
+                   restore::ReadPackageHistory(context->handle, options.package, as_of));
+  const auto marked = [](const restore::RecordOfHistory& one) {
+    common::Json json = common::RecordJson(one.record);
     json["ignored"] = one.ignored;
     json["rewrite"] = one.rewrite;
     return json;
   };
-  return Answer{ListOf(history, marked), PackageHistoryText};
+  return Answer{common::ListOf(history, marked), PackageHistoryText};
 }
 
 }  // namespace
@@ -426,9 +430,9 @@ Result<Answer> ShowPackage(Context* context, const std::string& package) {
 void AddPackageCommands(CommandLine* line) {
   const auto filter = std::make_shared<PackageFilter>();
   const auto o = std::make_shared<ShowOptions>();
-  constexpr Words kCodeHelp("Its code, such as 10074391000 or paket/10074391000");
+  constexpr MsgPattern kCodeHelp("Its code, such as 10074391000 or paket/10074391000");
   line->Add("package", Msg("Show tender packages, now or at an earlier time"))
-      .Is({.brief = Words("Is a package complete?")});
+      .Is({.brief = MsgPattern("Is a package complete?")});
   line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)
       .Option("--state", &filter->states, Msg("Only packages in this state; may be repeated"),
               {.choices = {"complete", "incomplete", "at-risk", "unproven", "arriving", "deleted",
@@ -456,4 +460,4 @@ void AddPackageCommands(CommandLine* line) {
       .Shared({"--as-of", "--at"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

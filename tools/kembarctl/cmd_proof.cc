@@ -13,14 +13,14 @@
 #include "replicator/base/utf8.h"
 #include "tools/common/target/file.h"
 #include "tools/copies/import/import.h"
-#include "tools/copies/import/mailed.h"
+#include "tools/copies/import/mailed_text.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/proof_view.h"
 #include "tools/office/site/this_server.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kProofKeysBytesMax = size_t{16} << 20;
@@ -94,10 +94,11 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
   if (options.to.empty() || (exists(target) && !is_regular_file(target))) {
     return WrongUsage(Msg("--to must name an ordinary file"), Msg("--to paket.proof"));
   }
-  RETURN_IF_ERROR(CheckFileIsFree(
+  RETURN_IF_ERROR(common::CheckFileIsFree(
       options.to, [](std::string_view start) { return start.starts_with(proof::kProofStart); }));
   RETURN_IF_ERROR(context->handle.Open());
-  ASSIGN_OR_RETURN(const std::string package, CompletePackage(context->handle, options.package));
+  ASSIGN_OR_RETURN(const std::string package,
+                   restore::CompletePackage(context->handle, options.package));
   auto request = client::RequestFor<v1::ProveRequest>(context->handle.log());
   request.set_package(ReadableText(package));
   request.set_with_shared(options.with_shared);
@@ -161,7 +162,7 @@ Result<Answer> RunVerifyProof(Context* /*context*/, const VerifyProofOptions& op
   Answer answer{ProofJson(*verified), ProofText};
   if (options.files.empty()) return answer;
   ASSIGN_OR_RETURN(const Digest sha256, HashOfProvenFile(options.files.front()));
-  Json file = FileInProof(answer.json, options.files.front(), sha256);
+  common::Json file = FileInProof(answer.json, options.files.front(), sha256);
   if (file["belonged"] == false) {
     answer.trouble = {Code::kNotFound, Msg("the proof does not show that this file belonged to {}",
                                            {verified->file->package})};
@@ -176,7 +177,7 @@ void AddProofCommands(CommandLine* line) {
   const auto p = std::make_shared<ProveOptions>();
   line->Add("prove", Msg("Write the proof of a package's documents and rows, for an auditor"),
             RunProve, p)
-      .Is({.brief = Words("Write the proof of a package")})
+      .Is({.brief = MsgPattern("Write the proof of a package")})
       .Option("--package", &p->package, Msg("The package, or its code"), kRequired)
       .Option("--to", &p->to, Msg("The file to write"), kRequired)
       .Option("--with-shared", &p->with_shared,
@@ -187,7 +188,7 @@ void AddProofCommands(CommandLine* line) {
   const auto v = std::make_shared<VerifyProofOptions>();
   line->Add("verify-proof", Msg("Check a proof with the public keys alone; it needs no node"),
             RunVerifyProof, v)
-      .Is({.brief = Words("Check such a proof, without any node"), .offline = true})
+      .Is({.brief = MsgPattern("Check such a proof, without any node"), .offline = true})
       .Option("proof", &v->proof, Msg("The file that `prove` has written"), kRequired)
       .Option("--keys", &v->keys, Msg("The public keys of the institutions, one on each line"),
               kRequired)
@@ -195,4 +196,4 @@ void AddProofCommands(CommandLine* line) {
               {.one_value = true});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

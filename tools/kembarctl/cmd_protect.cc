@@ -16,12 +16,12 @@
 #include "tools/kembarctl/doctor_text.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/spse_is_here.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/takeover/unprotect.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // Asks the person at the terminal. With --yes, each proposal counts as the answer.
@@ -54,44 +54,45 @@ struct Questions {
 };
 
 // `before` is what agent.toml has now.
-Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& given,
-                                 const Recorded& before) {
-  Recorded recorded;
+Result<office::RecordedSources> AskWhatToRecord(const Questions& questions,
+                                                const office::RecordedSources& given,
+                                                const office::RecordedSources& before) {
+  office::RecordedSources recorded;
   const bool any_port = given.port.empty();
-  std::vector<FoundDatabase> found;
-  if (given.database != kNothingOfIt) {
-    ASSIGN_OR_RETURN(found, ListDatabases(any_port ? LocalPostgresPorts()
-                                                   : std::vector<std::string>{given.port}));
+  std::vector<office::FoundDatabase> found;
+  if (given.database != office::kNoSourceAnswer) {
+    ASSIGN_OR_RETURN(found, office::ListDatabases(any_port ? office::LocalPostgresPorts()
+                                                           : std::vector<std::string>{given.port}));
   }
   const auto take_database = [&](const std::string& name) -> Status {
-    if (name == kNothingOfIt) return {};
-    const Result<FoundDatabase> only = ChooseDatabase(found, name);
+    if (name == office::kNoSourceAnswer) return {};
+    const Result<office::FoundDatabase> only = office::ChooseDatabase(found, name);
     if (only.status().code() == Code::kInvalid && !questions.port_hint.empty())
       return {Code::kInvalid, only.status().what(), questions.port_hint};
     RETURN_IF_ERROR(only.status());
-    const FoundDatabase& chosen = *only;
+    const office::FoundDatabase& chosen = *only;
     recorded.database = chosen.name;
     recorded.port = chosen.port;
-    recorded.socket_dir = SocketDirOf(chosen.port);
+    recorded.socket_dir = office::SocketDirOf(chosen.port);
     return {};
   };
-  for (const FoundDatabase& one : found) {
+  for (const office::FoundDatabase& one : found) {
     if (given.database.empty()) Note(Msg("Found the database {} at port {}", {one.name, one.port}));
   }
-  const bool still_there = ChooseDatabase(found, before.database).ok();
+  const bool still_there = office::ChooseDatabase(found, before.database).ok();
   RETURN_IF_ERROR(questions.Settle(
       Msg("SPSE's database, or - for none"), questions.database_option, given.database,
-      still_there ? before.database : ProposedDatabase(found), take_database));
+      still_there ? before.database : office::ProposedDatabase(found), take_database));
   const auto take_folder = [&recorded](const std::string& folder) -> Status {
-    if (folder == kNothingOfIt) return {};
+    if (folder == office::kNoSourceAnswer) return {};
     if (!folder.starts_with('/'))
       return {Code::kInvalid, Msg("{} does not begin with /", {folder})};
-    RETURN_IF_ERROR(documents::Tree::Open(folder).status());
+    RETURN_IF_ERROR(files::Tree::Open(folder).status());
     recorded.documents = folder;
     return {};
   };
   std::string proposal;
-  for (const char* folder : {"/home/file_prod", kUsualUploads, before.documents.c_str()}) {
+  for (const char* folder : {"/home/file_prod", office::kUsualUploads, before.documents.c_str()}) {
     std::error_code error;
     if (std::filesystem::is_directory(folder, error)) proposal = folder;
   }
@@ -104,19 +105,19 @@ Result<Recorded> AskWhatToRecord(const Questions& questions, const Recorded& giv
 
 // Decides what is recorded, and whether agent.toml must be written for that.
 Status ChooseRecorded(const client::LogHandle& handle, const Questions& questions,
-                      const Recorded& given, Protection* protection) {
-  Recorded before;
-  if (std::error_code error; std::filesystem::exists(AgentFilePath(), error)) {
-    ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(AgentFilePath()));
-    const std::optional<Recorded> unedited = RecordedIfUnedited(file);
-    bool keep = !unedited || DaemonRuns("kembar-agent", AgentFilePath());
+                      const office::RecordedSources& given, office::ProtectionPlan* protection) {
+  office::RecordedSources before;
+  if (std::error_code error; std::filesystem::exists(common::AgentFilePath(), error)) {
+    ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(common::AgentFilePath()));
+    const std::optional<office::RecordedSources> unedited = office::RecordedIfUnedited(file);
+    bool keep = !unedited || office::DaemonRuns("kembar-agent", common::AgentFilePath());
     if (!keep) {
       // The file says whose it is. --log may name the empty log of another office.
       const std::string& its = file.config.log;
-      ASSIGN_OR_RETURN(keep, LogHasSources(its.empty() ? handle : handle.OfLog(its)));
+      ASSIGN_OR_RETURN(keep, office::LogHasSources(its.empty() ? handle : handle.OfLog(its)));
     }
     if (keep) {
-      ASSIGN_OR_RETURN(protection->recorded, KeepAgentFile(file, given));
+      ASSIGN_OR_RETURN(protection->recorded, office::KeepAgentFile(file, given));
       return {};
     }
     before = unedited.value_or(before);
@@ -127,14 +128,14 @@ Status ChooseRecorded(const client::LogHandle& handle, const Questions& question
 }
 
 struct ProtectOptions {
-  Recorded given = {.port = ""};
+  office::RecordedSources given = {.port = ""};
   bool spse_is_here = false, dry_run = false;
   std::string dsn = {};
 };
 
 Result<Answer> RunProtect(Context* context, const ProtectOptions& options) {
-  const Recorded& given = options.given;
-  RETURN_IF_ERROR(CanProtect());
+  const office::RecordedSources& given = options.given;
+  RETURN_IF_ERROR(office::CanProtect());
   if (options.spse_is_here) {
     return RunSpseIsHere(
         context,
@@ -142,32 +143,35 @@ Result<Answer> RunProtect(Context* context, const ProtectOptions& options) {
         options.dry_run);
   }
   if (std::error_code error;
-      !std::filesystem::exists(std::string(kConfigDir) + "/" + kSavedSitesFile, error) &&
-      !std::filesystem::exists(AgentFilePath(), error)) {
+      !std::filesystem::exists(std::string(common::kConfigDir) + "/" + common::kSavedSitesFile,
+                               error) &&
+      !std::filesystem::exists(common::AgentFilePath(), error)) {
     return Status(Code::kNotFound, Msg("Kembar is not set up on this server"),
                   Msg("sudo kembarctl init"));
   }
   ASSIGN_OR_RETURN(
-      const Protection agreed,
+      const office::ProtectionPlan agreed,
       AgreeOnProtection(context, context->handle, given, client::Deadline::Never().remaining()));
   return ProtectAndCheck(context, agreed);
 }
 
 Result<Answer> RunUnprotect(Context* context, const std::string& config_dir) {
-  ASSIGN_OR_RETURN(const Unprotected done, Unprotect(context->handle, config_dir));
-  const auto kept = [](const UnprotectPlan::Kept& one) -> Json {
+  ASSIGN_OR_RETURN(const office::UnprotectResult done,
+                   office::Unprotect(context->handle, config_dir));
+  const auto kept = [](const office::UnprotectPlan::Kept& one) -> common::Json {
     return {{"what", one.what},
             {"why", one.why},
-            {"statement", OrNull(!one.statement.empty(), one.statement)}};
+            {"statement", common::OrNull(!one.statement.empty(), one.statement)}};
   };
   std::string next;
   for (const std::string& source : done.sources)
     next += "  kembarctl source retire " + Printable(source) + "\n";
   return Answer{
-      {{"database", OrNull(!done.database.empty(), done.database)},
+      {{"database", common::OrNull(!done.database.empty(), done.database)},
        {"sources", done.sources},
-       {"undone", ListOf(ChangesOf(done.plan), [](const Msg& change) { return Json(change); })},
-       {"left", ListOf(done.plan.kept, kept)},
+       {"undone", common::ListOf(office::ChangesOf(done.plan),
+                                 [](const Msg& change) { return common::Json(change); })},
+       {"left", common::ListOf(done.plan.kept, kept)},
        {"after_restart", done.plan.after_restart}},
       Stack({Line("This server records nothing any more."), If("left", Line("This stays:")),
              Each("left", Stack({Line("  {what}: {why}"),
@@ -179,7 +183,8 @@ Result<Answer> RunUnprotect(Context* context, const std::string& config_dir) {
 
 }  // namespace
 
-Result<Recorded> AskWhatToTry(const Terminal& terminal, const Recorded& given) {
+Result<office::RecordedSources> AskWhatToTry(const Terminal& terminal,
+                                             const office::RecordedSources& given) {
   return AskWhatToRecord(
       {.terminal = &terminal,
        .wait = client::Deadline::Never().remaining(),
@@ -189,30 +194,32 @@ Result<Recorded> AskWhatToTry(const Terminal& terminal, const Recorded& given) {
       given, {});
 }
 
-Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& handle,
-                                     const Recorded& given, client::Millis wait) {
+Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client::LogHandle& handle,
+                                                 const office::RecordedSources& given,
+                                                 client::Millis wait) {
   const Questions questions{&context->terminal, context->globals.yes, wait};
   if (!questions.yes && !context->terminal.CanAsk()) {
     return Status(Code::kCancelled, Msg("there is no terminal to ask at; nothing was changed"),
                   Msg("with --yes, it changes and restarts PostgreSQL without a question"));
   }
-  Protection protection;
+  office::ProtectionPlan protection;
   RETURN_IF_ERROR(ChooseRecorded(handle, questions, given, &protection));
-  const Recorded& recorded = protection.recorded;
+  const office::RecordedSources& recorded = protection.recorded;
   if (!recorded.database.empty()) {
-    ASSIGN_OR_RETURN(protection.postgres, ReadFactsForProtection(handle, recorded));
+    ASSIGN_OR_RETURN(protection.postgres, office::ReadFactsForProtection(handle, recorded));
   }
-  RETURN_IF_ERROR(CheckRoomForProtection(handle, &protection));
+  RETURN_IF_ERROR(office::CheckSpaceForProtection(handle, &protection));
   if (protection.postgres) {
-    ASSIGN_OR_RETURN(protection.plan, PlanPostgres(*protection.postgres));
+    ASSIGN_OR_RETURN(protection.plan, office::PlanPostgres(*protection.postgres));
   }
-  if (protection.plan.empty() && DaemonRuns("kembar-agent", AgentFilePath())) return protection;
-  if (protection.postgres) Note(PlanText(*protection.postgres, protection.plan));
+  if (protection.plan.empty() && office::DaemonRuns("kembar-agent", common::AgentFilePath()))
+    return protection;
+  if (protection.postgres) Note(office::PlanText(*protection.postgres, protection.plan));
   if (!recorded.documents.empty()) {
     Note(Msg("The agent reads {}. No permission there is changed.", {recorded.documents}));
   }
   protection.proposes_mapping =
-      protection.postgres && OfferProposal(AgentFilePath(), &context->terminal);
+      protection.postgres && office::OfferProposal(common::AgentFilePath(), &context->terminal);
   if (questions.yes) return protection;
   ASSIGN_OR_RETURN(const std::string answer,
                    questions.Ask(Msg("Do this now, and start the agent? Type yes or no"), ""));
@@ -221,21 +228,22 @@ Result<Protection> AgreeOnProtection(Context* context, const client::LogHandle& 
   return Status(Code::kCancelled, Msg("not confirmed; nothing was changed"));
 }
 
-Result<Answer> ProtectAndCheck(Context* context, const Protection& protection,
+Result<Answer> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
                                const std::function<void()>& started) {
-  RETURN_IF_ERROR(PrepareProtection(protection, &context->terminal));
+  RETURN_IF_ERROR(office::PrepareProtection(protection, &context->terminal));
   if (protection.proposes_mapping) {
     // The office is protected also without an answer.
     if (const Status asked = ConfirmProposal(context->terminal); !asked.ok())
       context->terminal.Warn(asked);
   }
-  RETURN_IF_ERROR(StartProtection(protection, &context->terminal, started));
-  const Recorded& recorded = protection.recorded;
-  ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(kConfigDir));
+  RETURN_IF_ERROR(office::StartProtection(protection, &context->terminal, started));
+  const office::RecordedSources& recorded = protection.recorded;
+  ASSIGN_OR_RETURN(const std::vector<CheckResult> checks, office::CheckDaemons(common::kConfigDir));
   Answer answer = FaultsOf(checks);
-  answer.json.update({{"database", OrNull(!recorded.database.empty(), recorded.database)},
-                      {"documents", OrNull(!recorded.documents.empty(), recorded.documents)},
-                      {"restarted", protection.plan.restart}});
+  answer.json.update(
+      {{"database", common::OrNull(!recorded.database.empty(), recorded.database)},
+       {"documents", common::OrNull(!recorded.documents.empty(), recorded.documents)},
+       {"restarted", protection.plan.restart}});
   answer.layout =
       Stack({Line("The initial sync is finished. The agent records each change."),
              answer.code == kExitOk ? Fixed(NextText("kembarctl status")) : answer.layout});
@@ -246,7 +254,7 @@ void AddProtectCommand(CommandLine* line) {
   const auto o = std::make_shared<ProtectOptions>();
   line->Add("protect", Msg("Prepare PostgreSQL, start the agent, and show the initial sync"),
             RunProtect, o)
-      .Is({.brief = Words("Begin to record the database and the uploads")})
+      .Is({.brief = MsgPattern("Begin to record the database and the uploads")})
       .Option("--database", &o->given.database, Msg("SPSE's database on this server; - for none"))
       .Option("--port", &o->given.port,
               Msg("The port of its PostgreSQL, if this server has several"))
@@ -264,14 +272,14 @@ void AddProtectCommand(CommandLine* line) {
           "\n" +
           Msg("Only --spse-is-here moves a source. On the old server after a takeover, it takes "
               "that takeover back."));
-  const auto config_dir = std::make_shared<std::string>(kConfigDir);
+  const auto config_dir = std::make_shared<std::string>(common::kConfigDir);
   line->Add("unprotect", Msg("End the agent, and take back what Kembar has changed in PostgreSQL"),
             RunUnprotect, config_dir)
-      .Is({.brief = Words("Stop recording, and leave PostgreSQL as it was"),
+      .Is({.brief = MsgPattern("Stop recording, and leave PostgreSQL as it was"),
            .despite_settings = true})
       .Option("--config-dir", config_dir.get(), Msg("Where the configuration is stored"))
       .Footer(Msg("It shows each change, and asks. It leaves and names what others use, and what "
                   "it cannot prove to be Kembar's. It does not restart PostgreSQL."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

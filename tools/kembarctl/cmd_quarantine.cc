@@ -16,9 +16,9 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/office/switching/late_list.h"
+#include "tools/office/switching/late_data.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // A person ends the warning of each site that has one.
@@ -43,33 +43,36 @@ Layout AfterQuarantineList(const Context& context) {
       commands);
 }
 
-Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context->handle, options));
+Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
+                   office::ReadQuarantines(context->handle, options));
   // If there is no primary, compare with the node that has the longest log.
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, context->handle.Reader());
-  ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(context->handle, asides, node.get()));
-  ASSIGN_OR_RETURN(TakeoverBook book, ReadTakeoverBook(context->handle));
-  for (const LateFind& find : FindsOfQuarantines(asides, items)) book.finds[find.Item()] = find;
-  const Msg unfinished = UnfinishedListText(context->handle, book);
-  Json list = Json::array();
-  for (const SetAside& aside : asides) {
-    std::map<Standing, uint64_t> records;
+  ASSIGN_OR_RETURN(const office::NewestItems items,
+                   office::JudgeQuarantine(context->handle, quarantines, node.get()));
+  ASSIGN_OR_RETURN(TakeoverHistory history, office::ReadTakeoverHistory(context->handle));
+  for (const LateFind& find : office::FindsOfQuarantines(quarantines, items))
+    history.finds[find.Item()] = find;
+  const Msg unfinished = office::UnfinishedListText(context->handle, history);
+  common::Json list = common::Json::array();
+  for (const office::QuarantinedRecords& quarantine : quarantines) {
+    std::map<office::QuarantineStanding, uint64_t> records;
     std::set<std::string> packages;
-    for (const v1::Record& record : aside.records) {
-      ++records[StandingOfRecord(record, items)];
+    for (const v1::Record& record : quarantine.records) {
+      ++records[office::StandingOfRecord(record, items)];
       packages.insert(record.package());
     }
-    list.push_back({{"node", aside.node},
-                    {"id", aside.entry.id()},
-                    {"origin", aside.entry.origin()},
-                    {"time", JsonTime(aside.entry.time_us())},
-                    {"first_index", aside.entry.first_index()},
-                    {"last_index", aside.entry.last_index()},
-                    {"acknowledged_to", aside.entry.acknowledged_to()},
-                    {"records", aside.records.size()},
-                    {"resubmitted", records[Standing::kPresent]},
-                    {"superseded", records[Standing::kSuperseded]},
-                    {"missing", records[Standing::kMissing]},
+    list.push_back({{"node", quarantine.node},
+                    {"id", quarantine.entry.id()},
+                    {"origin", quarantine.entry.origin()},
+                    {"time", JsonTime(quarantine.entry.time_us())},
+                    {"first_index", quarantine.entry.first_index()},
+                    {"last_index", quarantine.entry.last_index()},
+                    {"acknowledged_to", quarantine.entry.acknowledged_to()},
+                    {"records", quarantine.records.size()},
+                    {"resubmitted", records[office::QuarantineStanding::kPresent]},
+                    {"superseded", records[office::QuarantineStanding::kSuperseded]},
+                    {"missing", records[office::QuarantineStanding::kMissing]},
                     {"packages", packages}});
   }
   return Answer{
@@ -78,21 +81,23 @@ Result<Answer> RunQuarantineList(Context* context, const QuarantineOptions& opti
           {Rows(
                "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Fixed(LateText(book, options.package)), Line("{:size} in quarantine"),
-           Fixed(options.package.empty() ? LateAboveText(book) : Msg()),
+           Fixed(office::LateText(history, options.package)), Line("{:size} in quarantine"),
+           Fixed(options.package.empty() ? office::LateAboveText(history) : Msg()),
            unfinished.empty() ? AfterQuarantineList(*context) : Fixed(unfinished)})};
 }
 
-Result<Answer> RunQuarantineShow(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context->handle, options));
-  return Answer{RecordsInQuarantine(asides),
+Result<Answer> RunQuarantineShow(Context* context, const office::QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
+                   office::ReadQuarantines(context->handle, options));
+  return Answer{office::RecordsInQuarantine(quarantines),
                 Rows("SITE {node} | ID {quarantine} | RECORD {index} | TIME {time:time} | KIND "
                      "{kind} | PACKAGE {package} | ITEM {item}")};
 }
 
-Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(context->handle, options));
-  const std::string lines = QuarantineLines(asides);
+Result<Answer> RunQuarantineExport(Context* context, const office::QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<office::QuarantinedRecords> quarantines,
+                   office::ReadQuarantines(context->handle, options));
+  const std::string lines = office::QuarantineLines(quarantines);
   if (options.file.empty()) {
     Print(lines);
     return Answer{};
@@ -104,9 +109,9 @@ Result<Answer> RunQuarantineExport(Context* context, const QuarantineOptions& op
   return Answer{};
 }
 
-Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const Resubmitted done, Resubmit(context->handle, options));
-  if (!done.missing.empty()) RecordQuarantines(context->handle, options.node);
+Result<Answer> RunResubmit(Context* context, const office::QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const office::ResubmitResult done, office::Resubmit(context->handle, options));
+  if (!done.missing.empty()) office::RecordQuarantines(context->handle, options.node);
   return Answer{
       {{"resubmitted", done.appended},
        {"already_present", done.present},
@@ -133,20 +138,21 @@ Result<Answer> RunResubmit(Context* context, const QuarantineOptions& options) {
 
 void AddQuarantineCommands(CommandLine* line) {
   line->Add("quarantine", Msg("Records that a failover removed from a log and kept"));
-  const auto o = std::make_shared<QuarantineOptions>();
-  const auto add = [line, o](const std::string& name, Words about, auto run) {
+  const auto o = std::make_shared<office::QuarantineOptions>();
+  const auto add = [line, o](const std::string& name, MsgPattern about, auto run) {
     line->Add("quarantine " + name, about, run, o)
         .Option("--of", &o->node, Msg("The site that keeps them (default: all)"))
         .Option("--id", &o->id, Msg("The quarantine's number there (default: all)"))
         .Option("--package", &o->package, Msg("Only records of this package"));
   };
-  add("list", Words("List the quarantines, and the data that came too late for a takeover"),
+  add("list", MsgPattern("List the quarantines, and the data that came too late for a takeover"),
       RunQuarantineList);
-  add("show", Words("List the records, with package and origin"), RunQuarantineShow);
-  add("export", Words("Print the records with their contents, as JSON lines"), RunQuarantineExport);
+  add("show", MsgPattern("List the records, with package and origin"), RunQuarantineShow);
+  add("export", MsgPattern("Print the records with their contents, as JSON lines"),
+      RunQuarantineExport);
   line->Option("--file", &o->file, Msg("A new file to write to (default: standard output)"));
-  add("resubmit", Words("Append the records again, once, unless the log has newer data"),
+  add("resubmit", MsgPattern("Append the records again, once, unless the log has newer data"),
       RunResubmit);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -4,66 +4,69 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
-#include "replicator/schema/release_order.h"
+#include "replicator/schema/erasure_order.h"
 #include "replicator/text/texts.h"
-#include "tools/copies/release.h"
+#include "tools/copies/erasure.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-constexpr size_t kReleaseRowsShown = 20;
+constexpr size_t kErasureRowsShown = 20;
 
 struct ReleaseOptions {
   std::string id, path, older_than;
 };
 
-Msg ReleaseStateMsg(v1::ReleaseState state) {
+Msg ErasureStateMsg(v1::ReleaseState state) {
   if (state == v1::RELEASE_STATE_WAITING) return Msg("waiting");
   if (state == v1::RELEASE_STATE_DONE) return Msg("done");
   return state == v1::RELEASE_STATE_CANCELLED ? Msg("cancelled") : Msg("ordered");
 }
 
-Json ReleaseSummaryJson(const v1::ReleaseInfo& release) {
+common::Json ErasureSummaryJson(const v1::ReleaseInfo& erasure) {
   using Signature = v1::ReleaseInfo::Signature;
   return {
-      {"id", release.id()},
-      {"state", ReleaseStateMsg(release.state())},
-      {"bytes", release.bytes()},
-      {"signed_by", ListOf(release.signed_by(), [](const Signature& one) { return one.site(); })},
-      {"signatures", ListOf(release.signed_by(),
-                            [](const Signature& one) -> Json {
-                              return {{"site", one.site()}, {"person", one.person()}};
-                            })},
-      {"reason", OrNull(!release.reason().empty(), release.reason())},
-      {"ordered_by", OrNull(!release.ordered_by().empty(), release.ordered_by())},
-      {"ordered", TimeOrNull(release.ordered_us())},
-      {"cancelled_by", OrNull(!release.cancelled_by().empty(), release.cancelled_by())}};
+      {"id", erasure.id()},
+      {"state", ErasureStateMsg(erasure.state())},
+      {"bytes", erasure.bytes()},
+      {"signed_by",
+       common::ListOf(erasure.signed_by(), [](const Signature& one) { return one.site(); })},
+      {"signatures", common::ListOf(erasure.signed_by(),
+                                    [](const Signature& one) -> common::Json {
+                                      return {{"site", one.site()}, {"person", one.person()}};
+                                    })},
+      {"reason", common::OrNull(!erasure.reason().empty(), erasure.reason())},
+      {"ordered_by", common::OrNull(!erasure.ordered_by().empty(), erasure.ordered_by())},
+      {"ordered", common::TimeOrNull(erasure.ordered_us())},
+      {"cancelled_by", common::OrNull(!erasure.cancelled_by().empty(), erasure.cancelled_by())}};
 }
 
-Json ReleaseFilesJson(const v1::ReleaseInfo& release) {
+common::Json ErasureFilesJson(const v1::ReleaseInfo& erasure) {
   using Details = v1::ReleaseDetails;
-  const Details& details = release.details();
-  Json json = ReleaseSummaryJson(release);
-  json["paths"] = ListOf(details.files(), [](const Details::File& file) { return file.path(); });
-  json["files"] = ListOf(details.files(), [](const Details::File& file) -> Json {
+  const Details& details = erasure.details();
+  common::Json json = ErasureSummaryJson(erasure);
+  json["paths"] =
+      common::ListOf(details.files(), [](const Details::File& file) { return file.path(); });
+  json["files"] = common::ListOf(details.files(), [](const Details::File& file) -> common::Json {
     return {{"path", file.path()}, {"versions", file.versions()}, {"bytes", file.bytes()}};
   });
-  json["staying"] = ListOf(details.staying(), [](const Details::Staying& one) -> Json {
-    return {{"path", one.path()}, {"versions", one.versions()}, {"why", one.why()}};
-  });
+  json["staying"] =
+      common::ListOf(details.staying(), [](const Details::Staying& one) -> common::Json {
+        return {{"path", one.path()}, {"versions", one.versions()}, {"why", one.why()}};
+      });
   return json;
 }
 
 // Shortens a list for people. The key `more` gets the number of rows that are left out.
-void CutReleaseRows(const char* list, const char* more, size_t shown, Json* json) {
-  Json& all = (*json)[list];
+void CutErasureRows(const char* list, const char* more, size_t shown, common::Json* json) {
+  common::Json& all = (*json)[list];
   const size_t hidden = all.size() - std::min(all.size(), shown);
   all.erase(all.end() - static_cast<ptrdiff_t>(hidden), all.end());
   (*json)[more] = hidden;
 }
 
-Layout ReleasedFilesLayout() {
+Layout ErasedFilesLayout() {
   return Each("files", Line("  {path}: {versions} {version|versions}, {bytes:bytes}"));
 }
 
@@ -72,35 +75,38 @@ Layout StayingVersionsLayout() {
               Line("  NOT released: {versions} {version|versions} of {path}: {why:word}"));
 }
 
-Json ReleaseDetailsJson(const v1::ReleaseInfo& release) {
-  const v1::ReleaseDetails& details = release.details();
-  Json json = ReleaseFilesJson(release);
-  json["packages"] = ListOf(details.packages(), [](const v1::ReleaseDetails::Package& one) -> Json {
-    return {{"package", one.package()},
-            {"title", one.title()},
-            {"last_change", TimeOrNull(one.last_time_us())}};
-  });
-  json["other_paths"] = ListOf(details.other_paths(), [](const std::string& path) { return path; });
+common::Json ErasureDetailsJson(const v1::ReleaseInfo& erasure) {
+  const v1::ReleaseDetails& details = erasure.details();
+  common::Json json = ErasureFilesJson(erasure);
+  json["packages"] = common::ListOf(
+      details.packages(), [](const v1::ReleaseDetails::Package& one) -> common::Json {
+        return {{"package", one.package()},
+                {"title", one.title()},
+                {"last_change", common::TimeOrNull(one.last_time_us())}};
+      });
+  json["other_paths"] =
+      common::ListOf(details.other_paths(), [](const std::string& path) { return path; });
   json["shared_bytes"] = details.shared_bytes();
   return json;
 }
 
 // The person who orders and each signer read this before they confirm. No package is left out, and
 // no file either if the order concerns a package.
-void ShowWhatIsReleased(Json json) {
-  CutReleaseRows("files", "more_files", json["packages"].empty() ? kReleaseRowsShown : SIZE_MAX,
+void ShowWhatIsErased(common::Json json) {
+  CutErasureRows("files", "more_files", json["packages"].empty() ? kErasureRowsShown : SIZE_MAX,
                  &json);
-  CutReleaseRows("other_paths", "more_paths", kReleaseRowsShown, &json);
-  CutReleaseRows("staying", "more_staying", kReleaseRowsShown, &json);
-  json["other_paths"] = ListOf(json["other_paths"], [](const Json& path) -> Json {
-    return {{"path", path}};
-  });
+  CutErasureRows("other_paths", "more_paths", kErasureRowsShown, &json);
+  CutErasureRows("staying", "more_staying", kErasureRowsShown, &json);
+  json["other_paths"] =
+      common::ListOf(json["other_paths"], [](const common::Json& path) -> common::Json {
+        return {{"path", path}};
+      });
   json["no_package"] = json["packages"].empty();
   NoteText(Stack(
       {Line("The order {id} erases these contents for good, and frees {bytes:bytes} at each "
             "site."),
        Line("Reason: {reason}"), If("ordered_by", Line("Ordered by: {ordered_by}")),
-       ReleasedFilesLayout(), If("more_files", Line("  and {more_files} more {file|files}")),
+       ErasedFilesLayout(), If("more_files", Line("  and {more_files} more {file|files}")),
        If("no_package", Line("They have never belonged to a package.")),
        If("packages",
           Stack(
@@ -124,7 +130,7 @@ void ShowWhatIsReleased(Json json) {
 }
 
 // A bare number means days, because an age that is too short would erase more than was meant.
-Result<int64_t> ParseReleaseAge(const std::string& typed) {
+Result<int64_t> ParseErasureAge(const std::string& typed) {
   if (typed.empty()) return int64_t{0};
   const bool bare = typed.find_first_not_of("0123456789") == std::string::npos;
   if (const std::optional<int64_t> seconds = ParseSeconds(bare ? typed + "d" : typed))
@@ -133,13 +139,13 @@ Result<int64_t> ParseReleaseAge(const std::string& typed) {
                     Msg("write for example --older-than 90d"));
 }
 
-Status CheckReleaseId(const std::string& id) {
-  if (IsReleaseId(id)) return {};
+Status CheckErasureId(const std::string& id) {
+  if (IsErasureId(id)) return {};
   return {Code::kNotFound, Msg("there is no order {}", {id}), Msg("kembarctl release list")};
 }
 
 Result<Answer> RunReleaseOrder(Context* context, const ReleaseOptions& options) {
-  ReleaseWish wish{.path = options.path, .reason = context->selected.reason};
+  copies::ErasureRequest wish{.path = options.path, .reason = context->selected.reason};
   if (wish.reason.find_first_not_of(" \t") == std::string::npos || !IsUtf8(wish.reason)) {
     return WrongUsage(Msg("contents are released only with a reason"),
                       Msg("say why, for the other site and the auditor: --reason TEXT"));
@@ -148,16 +154,16 @@ Result<Answer> RunReleaseOrder(Context* context, const ReleaseOptions& options) 
     return WrongUsage(Msg("--path must name a file or a folder, in UTF-8"),
                       Msg("give the path below the uploads folder, such as 2026/07/bid.pdf"));
   }
-  ASSIGN_OR_RETURN(wish.older_than_s, ParseReleaseAge(options.older_than));
+  ASSIGN_OR_RETURN(wish.older_than_s, ParseErasureAge(options.older_than));
   const client::LogHandle& handle = context->handle;
   ASSIGN_OR_RETURN(const client::NodeView* const site, handle.BestNode());
-  ASSIGN_OR_RETURN(const v1::PlanReleaseResponse plan, PlanRelease(handle, *site, wish));
-  Json json = ReleaseDetailsJson(plan.release());
+  ASSIGN_OR_RETURN(const v1::PlanReleaseResponse plan, copies::PreviewErasure(handle, *site, wish));
+  common::Json json = ErasureDetailsJson(plan.release());
   json["left_over"] = plan.left_over();
-  ShowWhatIsReleased(json);
+  ShowWhatIsErased(json);
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the log to order this:"), handle.log()));
-  RETURN_IF_ERROR(AppendReleaseRecord(handle, plan.record()));
+  RETURN_IF_ERROR(copies::AppendErasureRecord(handle, plan.record()));
   std::string next = NextText(Say("one person of each site signs on his own server:"));
   for (const std::string& name : plan.release().unsigned_sites()) {
     next += "  kembarctl release sign " + plan.release().id() + " --at " +
@@ -170,7 +176,7 @@ Result<Answer> RunReleaseOrder(Context* context, const ReleaseOptions& options) 
 }
 
 Result<Answer> RunReleaseSign(Context* context, const ReleaseOptions& options) {
-  RETURN_IF_ERROR(CheckReleaseId(options.id));
+  RETURN_IF_ERROR(CheckErasureId(options.id));
   const std::string at =
       context->selected.at.empty() ? context->globals.here : context->selected.at;
   if (at.empty()) return WrongUsage(Msg("--at is missing"), Msg("name your own site"));
@@ -178,16 +184,17 @@ Result<Answer> RunReleaseSign(Context* context, const ReleaseOptions& options) {
   ASSIGN_OR_RETURN(const client::NodeView* const found, handle.Site(at));
   const client::NodeView site = *found;  // an append may refresh the cluster
   ASSIGN_OR_RETURN(const v1::ListReleasesResponse before,
-                   DescribeRelease(handle, site, options.id));
-  ShowWhatIsReleased(ReleaseDetailsJson(before.releases(0)));
+                   copies::FetchErasureDetails(handle, site, options.id));
+  ShowWhatIsErased(ErasureDetailsJson(before.releases(0)));
   RETURN_IF_ERROR(context->terminal.Confirm(
       Msg("Type the id {} to agree for {}:", {options.id, site.name}), options.id));
-  RETURN_IF_ERROR(SignRelease(handle, site, before.releases(0)));
-  ASSIGN_OR_RETURN(const v1::ListReleasesResponse after, DescribeRelease(handle, site, options.id));
-  Json json = ReleaseDetailsJson(after.releases(0));
+  RETURN_IF_ERROR(copies::SignErasureOrder(handle, site, before.releases(0)));
+  ASSIGN_OR_RETURN(const v1::ListReleasesResponse after,
+                   copies::FetchErasureDetails(handle, site, options.id));
+  common::Json json = ErasureDetailsJson(after.releases(0));
   json["site"] = site.name;
   json["wait_s"] = after.wait_s();
-  json["unsigned"] = Json::array();
+  json["unsigned"] = common::Json::array();
   for (const std::string& name : after.releases(0).unsigned_sites()) {
     if (name != site.name) json["unsigned"].push_back(name);
   }
@@ -203,10 +210,10 @@ Result<Answer> RunReleaseSign(Context* context, const ReleaseOptions& options) {
 }
 
 Result<Answer> RunReleaseCancel(Context* context, const ReleaseOptions& options) {
-  RETURN_IF_ERROR(CheckReleaseId(options.id));
-  ASSIGN_OR_RETURN(
-      const CancelledRelease cancelled,
-      CancelRelease(context->handle, options.id, ReadableText(context->selected.reason)));
+  RETURN_IF_ERROR(CheckErasureId(options.id));
+  ASSIGN_OR_RETURN(const copies::CancelledErasure cancelled,
+                   copies::CancelErasureOrder(context->handle, options.id,
+                                              ReadableText(context->selected.reason)));
   return Answer{{{"id", options.id}, {"state", "cancelled"}, {"sites", cancelled.sites}},
                 Line("The order {id} is cancelled. The contents stay at {sites}."),
                 kExitOk,
@@ -214,28 +221,29 @@ Result<Answer> RunReleaseCancel(Context* context, const ReleaseOptions& options)
 }
 
 Result<Answer> RunReleaseList(Context* context) {
-  ASSIGN_OR_RETURN(const auto answers, AskForReleases(context->handle));
-  const Json json = ListOf(JoinReleases(answers), [](const ReleaseOfSites& release) {
-    Json one = ReleaseFilesJson(release.all);
-    one["sites"] = ListOf(release.sites, [](const auto& site) -> Json {
-      const v1::ReleaseInfo& there = site.second;
-      const bool waits = there.state() == v1::RELEASE_STATE_WAITING;
-      return {{"name", site.first},
-              {"state", ReleaseStateMsg(there.state())},
-              {"wait_left_s", OrNull(waits, there.wait_left_s())},
-              {"wait_left",
-               OrNull(waits && there.wait_left_s() > 0, DurationMsg(there.wait_left_s() * 1'000))},
-              {"why", OrNull(!there.why().empty(), there.why())}};
-    });
-    return one;
-  });
+  ASSIGN_OR_RETURN(const auto answers, copies::AskForErasures(context->handle));
+  const common::Json json =
+      common::ListOf(copies::JoinErasures(answers), [](const copies::ErasureAtSites& erasure) {
+        common::Json one = ErasureFilesJson(erasure.all);
+        one["sites"] = common::ListOf(erasure.sites, [](const auto& site) -> common::Json {
+          const v1::ReleaseInfo& there = site.second;
+          const bool waits = there.state() == v1::RELEASE_STATE_WAITING;
+          return {{"name", site.first},
+                  {"state", ErasureStateMsg(there.state())},
+                  {"wait_left_s", common::OrNull(waits, there.wait_left_s())},
+                  {"wait_left", common::OrNull(waits && there.wait_left_s() > 0,
+                                               DurationMsg(there.wait_left_s() * 1'000))},
+                  {"why", common::OrNull(!there.why().empty(), there.why())}};
+        });
+        return one;
+      });
   if (json.empty()) return Answer{json, Line("No release has been ordered in this log.")};
   const Layout site =
       Stack({Line("  {name}: {state}"), If("wait_left", Line("    It waits {wait_left} more.")),
              If("why", Line("    {why:word}"))});
   return Answer{json, Each("", Stack({Line("Order {id}: {state}, {bytes:bytes}"),
-                                      If("reason", Line("  Reason: {reason}")),
-                                      ReleasedFilesLayout(), StayingVersionsLayout(),
+                                      If("reason", Line("  Reason: {reason}")), ErasedFilesLayout(),
+                                      StayingVersionsLayout(),
                                       Each("signatures", Line("  Signed at {site} by {person}")),
                                       If("cancelled_by", Line("  Cancelled by {cancelled_by}")),
                                       Each("sites", site)}))};
@@ -245,7 +253,7 @@ Result<Answer> RunReleaseList(Context* context) {
 
 void AddReleaseCommands(CommandLine* line) {
   const auto o = std::make_shared<ReleaseOptions>();
-  const Msg about_id = Words("The order, as `release list` names it");
+  const Msg about_id = MsgPattern("The order, as `release list` names it");
   std::string* const at = &line->selected()->at;
   line->Add("release", Msg("Delete the contents of old files, if all sites agree"))
       .Footer(Msg("The file must be gone from SPSE. Its records stay, and all proofs still hold."));
@@ -271,4 +279,4 @@ void AddReleaseCommands(CommandLine* line) {
       .Option("--at", at, Msg("Ask only this site"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

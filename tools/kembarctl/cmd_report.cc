@@ -7,9 +7,9 @@
 #include "replicator/base/json.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
-#include "tools/kembarctl/page.h"
+#include "tools/kembarctl/page_commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct ReportOptions {
@@ -38,7 +38,7 @@ Result<Answer> DescribeLog(Context* context) {
                                 {"actor", control.actor()},
                                 {"reason", control.reason()},
                                 {"word", control.assurance()},
-                                {"time", TimeOrNull(time_us)}};
+                                {"time", common::TimeOrNull(time_us)}};
   status.layout = Stack({status.layout,
                          Line("\n{last_change.primary} is the primary site since "
                               "{last_change.time:time}: {last_change.reason}"),
@@ -60,8 +60,8 @@ Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
   ASSIGN_OR_RETURN(Answer answer, FactsOfReport(context, options.package));
   const std::string title =
       Say(options.package.empty() ? Msg("Outage report") : Msg("Statement about a tender package"));
-  answer.layout = [title, facts = answer.layout](const Json& json) {
-    return "# " + title + "\n\n" + Say("as of {}", {MomentText(WallUs(), 0, ReaderLanguage())}) +
+  answer.layout = [title, facts = answer.layout](const common::Json& json) {
+    return "# " + title + "\n\n" + Say("as of {}", {TimestampText(WallUs(), 0, ReaderLanguage())}) +
            "\n\n" + MarkdownBlock(facts(json)) + "\n" + Say("Place and date:") +
            " ____________\n\n" + Say("Name, office and signature:") + " ____________\n";
   };
@@ -108,7 +108,7 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
     }
     return Answer{};
   }
-  const Json stated = ParseJson<Json>(facts, kOwnJson);
+  const common::Json stated = ParseJson<common::Json>(facts, kOwnJson);
   const bool named =
       options.package.empty() || (stated.contains("package") && stated["package"].is_string());
   if (!stated.is_object() || !named) {
@@ -125,7 +125,7 @@ void AddReportCommand(CommandLine* line) {
   const auto o = std::make_shared<ReportOptions>();
   line->Add("report", Msg("A statement to sign: about the latest outage, or about a package"),
             RunReport, o)
-      .Is({.brief = Words("Write a statement to print and sign"), .verbatim = true})
+      .Is({.brief = MsgPattern("Write a statement to print and sign"), .verbatim = true})
       .Option("package", &o->package, Msg("Its code, or that of its tender (default: the outage)"))
       .Option("--format", &o->format, Msg("HTML prints well from a browser"),
               {.choices = {"markdown", "html"}})
@@ -136,4 +136,4 @@ void AddReportCommand(CommandLine* line) {
       .Shared({"--at"});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -13,62 +13,62 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/settings/application.h"
-#include "tools/common/target/aside.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/folder.h"
+#include "tools/common/target/foreign_files.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/package_needs.h"
-#include "tools/kembarctl/planned.h"
 #include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/repair_notes.h"
 #include "tools/kembarctl/replaced_files.h"
-#include "tools/restore/files/staged.h"
+#include "tools/kembarctl/restore_planning.h"
+#include "tools/restore/files/staged_files.h"
 #include "tools/restore/plan/package_names.h"
-#include "tools/restore/repair/package_past.h"
 #include "tools/restore/repair/repair_plan.h"
-#include "tools/restore/repair/replaced.h"
+#include "tools/restore/repair/replaced_work.h"
+#include "tools/restore/repair/wanted_package.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-struct PackageRestoreOptions : Application {
+struct PackageRestoreOptions : common::Application {
   std::string package, owner;
   std::vector<std::string> also, keep, given;
   bool dry_run = false, overwrite = false, keep_newer = false;
 };
 
 struct PackageFiles {
-  std::vector<documents::PlacedDocument> write;
-  std::vector<const documents::PlacedDocument*> replacing;  // those that take another file's place
-  Json listed = Json::array();                              // those of `write`
-  Json newer = Json::array(), taken = Json::array();
+  std::vector<files::PlacedDocument> write;
+  std::vector<const files::PlacedDocument*> replacing;  // those that take another file's place
+  common::Json listed = common::Json::array();          // those of `write`
+  common::Json newer = common::Json::array(), taken = common::Json::array();
   uint64_t bytes = 0, there = 0;
 };
 
-std::set<std::string> PathsOf(const WantedPackage& package) {
+std::set<std::string> PathsOf(const restore::WantedPackage& package) {
   std::set<std::string> paths;
-  const DocumentsOfMoment& found = package.plan.files.found;
-  for (const documents::PlacedDocument& one : found.documents) paths.insert(one.document.path);
-  for (const documents::Trouble& one : found.referenced.dangling) paths.insert(one.path);
-  for (const ReleasedDocument& one : found.released) paths.insert(one.placed.document.path);
+  const restore::DocumentSnapshot& found = package.plan.files.found;
+  for (const files::PlacedDocument& one : found.documents) paths.insert(one.document.path);
+  for (const files::DocumentTrouble& one : found.referenced.dangling) paths.insert(one.path);
+  for (const restore::ErasedDocument& one : found.erased) paths.insert(one.placed.document.path);
   return paths;
 }
 
 // The newest come first.
-Json RekeyedRowsJson(const WantedPackage& wanted) {
-  std::multimap<uint64_t, Json, std::greater<>> rows;
+common::Json RekeyedRowsJson(const restore::WantedPackage& wanted) {
+  std::multimap<uint64_t, common::Json, std::greater<>> rows;
   for (const auto& [item, next] : wanted.rekeyed) {
-    rows.emplace(next.as_of, Json{{"table", ParseItem(item).table.Display()},
-                                  {"key", ParseItem(item).key},
-                                  {"new_key", ParseItem(next.item).key},
-                                  {"as_of", next.as_of}});
+    rows.emplace(next.as_of, common::Json{{"table", ParseItem(item).table.Display()},
+                                          {"key", ParseItem(item).key},
+                                          {"new_key", ParseItem(next.item).key},
+                                          {"as_of", next.as_of}});
   }
-  return ListOf(rows, [](const auto& one) -> Json { return one.second; });
+  return common::ListOf(rows, [](const auto& one) -> common::Json { return one.second; });
 }
 
 Layout RekeyedRowsLayout() {
@@ -87,7 +87,7 @@ Layout RekeyedRowsLayout() {
 
 class PackageRestorer {
  public:
-  PackageRestorer(Context* context, PackageRestoreOptions options, PlanRequest request)
+  PackageRestorer(Context* context, PackageRestoreOptions options, restore::PlanRequest request)
       : context_(context), options_(std::move(options)), request_(std::move(request)) {}
 
   Result<Answer> Run() {
@@ -106,23 +106,23 @@ class PackageRestorer {
     if (options_.dry_run && !Refused() && rows_.Written() > 0) RETURN_IF_ERROR(TryWrite());
     Answer answer = MakeAnswer();
     answer.json = WithRepairNotes(rows_, std::move(answer.json));
-    const ReplacedByRepair replaced{rows_.replaced, files_.replacing};
-    CountOnlyReplaced(log_.get(), request_, Refused() ? ReplacedByRepair() : replaced,
-                      &wanted_.plan);
+    const restore::ReplacedByRepair replaced{rows_.replaced, files_.replacing};
+    restore::CountOnlyReplaced(log_.get(), request_,
+                               Refused() ? restore::ReplacedByRepair() : replaced, &wanted_.plan);
     return WithPlan(wanted_.plan, {}, std::move(answer));
   }
 
  private:
   Status Open() {
     if (!options_.owner.empty()) {
-      const Result<documents::Owner> owner = documents::ParseOwner(options_.owner);
+      const Result<files::Owner> owner = files::ParseOwner(options_.owner);
       if (!owner.ok()) return WrongUsage(Msg("--owner: {}", {owner.status().what()}), Msg());
       ownership_.chosen = *owner;
     }
-    ASSIGN_OR_RETURN(log_, restore::OpenLog(context_->handle));
-    ASSIGN_OR_RETURN(package_, CompletePackage(context_->handle, options_.package));
+    ASSIGN_OR_RETURN(log_, history::OpenLog(context_->handle));
+    ASSIGN_OR_RETURN(package_, restore::CompletePackage(context_->handle, options_.package));
     if (package_ == kNoPackage) return WrongUsage(Msg("- is no package"), Msg());
-    PackageWish wish{.with_deleted = !context_->restore_target.IsGiven()};
+    restore::PackageRestoreRequest wish{.with_deleted = !context_->restore_target.IsGiven()};
     for (const std::string& name : options_.also) {
       ASSIGN_OR_RETURN(TableName table, ParseTableName(name));
       wish.also.insert(std::move(table));
@@ -132,12 +132,13 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options_.dsn));
       // The application would have to queue behind a lock that this command waits for.
       RETURN_IF_ERROR(connection_->Execute("SET lock_timeout = '5s'"));
-      RETURN_IF_ERROR(CheckDatabaseToRepair(log_.get(), connection_.get()));
+      RETURN_IF_ERROR(common::CheckDatabaseToRepair(log_.get(), connection_.get()));
       ASSIGN_OR_RETURN(wish.keys, postgres::ListForeignKeys(connection_.get()));
       ASSIGN_OR_RETURN(wish.tables, restore::ReadTableShapes(connection_.get()));
       ASSIGN_OR_RETURN(wish.heirs, postgres::ListHeirs(connection_.get()));
     }
-    ASSIGN_OR_RETURN(wanted_, FindWantedPackage(context_->handle, package_, request_, wish));
+    ASSIGN_OR_RETURN(wanted_,
+                     restore::FindWantedPackage(context_->handle, package_, request_, wish));
     for (const TableName& table : wish.also) {
       if (wanted_.plan.database && wanted_.plan.database->captured.tables.contains(table)) continue;
       return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
@@ -151,8 +152,8 @@ class PackageRestorer {
     if (options_.dir.empty()) {
       return WrongUsage(Msg("--dir is missing"), Msg("name the folder with SPSE's uploads"));
     }
-    ASSIGN_OR_RETURN(folder_, LookAtFolderToRepair(log_.get(), options_.dir));
-    ASSIGN_OR_RETURN(tree_, documents::Tree::Open(options_.dir));
+    ASSIGN_OR_RETURN(folder_, common::InspectFolderToRepair(log_.get(), options_.dir));
+    ASSIGN_OR_RETURN(tree_, files::Tree::Open(options_.dir));
     FindReplaced(wish);
     ownership_.places = wanted_.plan.files.places;
     return {};
@@ -160,19 +161,20 @@ class PackageRestorer {
 
   // Finds the former documents that this restore does not bring back.
   void FindRemoved() {
-    const Json all = RemovedDocumentsJson(*context_, package_, request_.as_of, options_.dir);
+    const common::Json all =
+        RemovedDocumentsJson(*context_, package_, request_.as_of, options_.dir);
     if (all.is_null()) return;
     std::set<std::string> wanted;
-    for (const std::string& path : PathsOf(wanted_)) wanted.insert(JsonPath(path));
-    removed_ = Json::array();
-    for (const Json& one : all) {
+    for (const std::string& path : PathsOf(wanted_)) wanted.insert(common::JsonPath(path));
+    removed_ = common::Json::array();
+    for (const common::Json& one : all) {
       if (!wanted.contains(one["path"].get<std::string>())) removed_.push_back(one);
     }
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
-  void FindReplaced(PackageWish wish) {
-    PlanRequest newest = request_;
+  void FindReplaced(restore::PackageRestoreRequest wish) {
+    restore::PlanRequest newest = request_;
     const v1::AsOf as_of = std::exchange(newest.as_of, {});
     std::optional<std::set<std::string>> own;
     if (std::exchange(wish.with_deleted, true)) own = PathsOf(wanted_);
@@ -180,8 +182,8 @@ class PackageRestorer {
       if (wanted_.rules.taken.contains(DocumentItem(EncodePath(path)))) return true;
       if (!tree_->Stat(path).ok()) return false;
       if (!own) {
-        const Result<WantedPackage> now =
-            FindWantedPackage(context_->handle, package_, newest, wish);
+        const Result<restore::WantedPackage> now =
+            restore::FindWantedPackage(context_->handle, package_, newest, wish);
         if (!now.ok() && now.status().code() != Code::kNotFound)
           Note(Msg("warning: {}", {now.status().what()}));
         own = now.ok() ? PathsOf(*now) : std::set<std::string>();
@@ -197,10 +199,10 @@ class PackageRestorer {
     never_had_ = lost_.size();
     if (earlier_.is_null()) return;
     const auto files = earlier_["files"].get<std::set<std::string>>();
-    for (documents::Trouble& lost : lost_) {
+    for (files::DocumentTrouble& lost : lost_) {
       std::string number = kAttachmentPrefix + lost.path;  // if that is "TABLE NUMBER"
       std::ranges::replace(number, ' ', '/');
-      if (!files.contains(JsonPath(lost.path)) && !files.contains(number)) continue;
+      if (!files.contains(common::JsonPath(lost.path)) && !files.contains(number)) continue;
       lost.why = Msg("it has not arrived, but the log has what was there before");
       --never_had_;
     }
@@ -216,31 +218,31 @@ class PackageRestorer {
       ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
     }
     if (taker.empty()) return false;
-    files_.taken.push_back({{"package", taker}, {"path", JsonPath(path)}});
+    files_.taken.push_back({{"package", taker}, {"path", common::JsonPath(path)}});
     if (!options_.overwrite) wanted_.rules.files_away.insert(item);
     return true;
   }
 
   Status CompareFiles() {
-    using documents::Occupant;
-    for (const documents::PlacedDocument& placed : found_.documents) {
+    using restore::PathOccupant;
+    for (const files::PlacedDocument& placed : found_.documents) {
       const Document& document = placed.document;
-      const std::string path = JsonPath(document.path);
-      ASSIGN_OR_RETURN(const Occupant occupant, documents::OccupantOf(*tree_, document));
-      if (occupant == Occupant::kNoFile) {
+      const std::string path = common::JsonPath(document.path);
+      ASSIGN_OR_RETURN(const PathOccupant occupant, restore::PathOccupantOf(*tree_, document));
+      if (occupant == PathOccupant::kNoFile) {
         return {Code::kExists, Msg("a folder or a link is in the way of {}", {path}),
                 Msg("move it away; nothing was changed")};
       }
-      if (occupant == Occupant::kSame) {
+      if (occupant == PathOccupant::kSame) {
         ++files_.there;
         continue;
       }
-      const bool differs = occupant == Occupant::kOtherFile;
+      const bool differs = occupant == PathOccupant::kOtherFile;
       ASSIGN_OR_RETURN(const bool taken, NoteIfTaken(document.path, differs));
       if ((differs || taken) && !options_.overwrite) {
         files_.newer.push_back({{"path", path}});
       } else {
-        ASSIGN_OR_RETURN(const documents::Owner owner, OwnerFor(document.path));
+        ASSIGN_OR_RETURN(const files::Owner owner, OwnerFor(document.path));
         files_.listed.push_back({{"path", path},
                                  {"bytes", document.size},
                                  {"owner", owner.Text()},
@@ -253,8 +255,8 @@ class PackageRestorer {
     return {};
   }
 
-  Result<documents::Owner> OwnerFor(const std::string& path) const {
-    Result<documents::Owner> owner = ownership_.Of(*tree_, path, false);
+  Result<files::Owner> OwnerFor(const std::string& path) const {
+    Result<files::Owner> owner = ownership_.Of(*tree_, path, false);
     if (!owner.ok() || options_.dry_run || geteuid() == 0 || geteuid() == owner->user) return owner;
     return Status(Code::kDenied, Msg("only root can give the files to {}", {owner->Text()}),
                   Msg("run the command with sudo"));
@@ -281,7 +283,7 @@ class PackageRestorer {
     Status tried = RunRepair();
     write_tried_ = tried.ok();
     if (write_tried_) return {};
-    not_tried_ = restore::WhyNoTrial(connection_->sqlstate(), tried);
+    not_tried_ = restore::WhyCannotWrite(connection_->sqlstate(), tried);
     if (!not_tried_) return tried;
     connection_.reset();  // this frees its locks
     return {};
@@ -292,15 +294,17 @@ class PackageRestorer {
   }
 
   Status Write() {
-    std::optional<documents::StagedFiles> staged;
+    std::optional<restore::StagedFiles> staged;
     if (!files_.write.empty()) {
       ASSIGN_OR_RETURN(const auto node, context_->handle.Reader());
-      documents::Fetcher fetcher(context_->handle.log(), NodesOf(context_->handle, {.node = node}));
+      client::Fetcher fetcher(context_->handle.log(),
+                              restore::NodesOf(context_->handle, {.node = node}));
       const Status fetched =
           staged.emplace(*tree_, ownership_)
               .Fetch(&fetcher, files_.write, ShowProgress(Msg("restore package")));
       RETURN_IF_ERROR(fetched.Prepend(Msg("nothing was changed")));
-      RETURN_IF_ERROR(KeepForeignFiles(folder_, options_.dir, files_.write, &context_->terminal));
+      RETURN_IF_ERROR(
+          common::KeepForeignFiles(folder_, options_.dir, files_.write, &context_->terminal));
     }
     const auto place = [&] { return staged ? staged->Place(options_.overwrite) : Status(); };
     if (rows_.Written() == 0) {
@@ -335,7 +339,7 @@ class PackageRestorer {
     for (const auto& table : LeftTables()) tables.insert(table.first.Display());
     for (const std::string& table : tables) command += " --also " + ShellWord(table);
     const std::string& log = context_->handle.options().log;
-    return ApplicationCommand(command) + (log.empty() ? "" : " --log " + ShellWord(log));
+    return common::ApplicationCommand(command) + (log.empty() ? "" : " --log " + ShellWord(log));
   }
 
   Layout LeftLayout() const {
@@ -354,22 +358,25 @@ class PackageRestorer {
                    Fixed("  " + CommandForLeft() + "\n")}))});
   }
 
-  Json Facts() const {
-    const Json left_tables = ListOf(LeftTables(), [](const auto& table) -> Json {
-      return {{"name", table.first.Display()}, {"rows", table.second}};
-    });
-    const Json tables = ListOf(rows_.tables, [](const auto& table) -> Json {
+  common::Json Facts() const {
+    const common::Json left_tables =
+        common::ListOf(LeftTables(), [](const auto& table) -> common::Json {
+          return {{"name", table.first.Display()}, {"rows", table.second}};
+        });
+    const common::Json tables = common::ListOf(rows_.tables, [](const auto& table) -> common::Json {
       return {{"name", table.first.Display()},
               {"inserted", table.second.inserted},
               {"updated", table.second.updated},
               {"unchanged", table.second.unchanged}};
     });
-    const Json newer_rows = ListOf(rows_.refused, [](const restore::RowNote& row) -> Json {
-      return {{"table", row.table.Display()}, {"key", row.key}, {"columns", row.columns}};
-    });
-    const Json missing = ListOf(lost_, [](const documents::Trouble& lost) -> Json {
-      return {{"path", JsonPath(lost.path)}, {"why", lost.why}};
-    });
+    const common::Json newer_rows =
+        common::ListOf(rows_.refused, [](const restore::RowNote& row) -> common::Json {
+          return {{"table", row.table.Display()}, {"key", row.key}, {"columns", row.columns}};
+        });
+    const common::Json missing =
+        common::ListOf(lost_, [](const files::DocumentTrouble& lost) -> common::Json {
+          return {{"path", common::JsonPath(lost.path)}, {"why", lost.why}};
+        });
     const bool refused = Refused();
     return {{"package", package_},
             {"dry_run", options_.dry_run},
@@ -378,8 +385,8 @@ class PackageRestorer {
             {"files", refused ? 0 : files_.write.size()},
             {"bytes", refused ? 0 : files_.bytes},
             {"skipped", files_.there},
-            {"tables", refused ? Json::array() : tables},
-            {"documents", refused ? Json::array() : files_.listed},
+            {"tables", refused ? common::Json::array() : tables},
+            {"documents", refused ? common::Json::array() : files_.listed},
             {"newer_rows", newer_rows},
             {"newer_files", files_.newer},
             {"taken_files", files_.taken},
@@ -388,9 +395,10 @@ class PackageRestorer {
             {"replaced_files", replaced_},
             {"removed_documents", removed_},
             {"rekeyed_rows", RekeyedRowsJson(wanted_)},
-            {"released", ReleasedJson(found_.released)},
-            {"left_tables", OrNull(wanted_.left.ok(), left_tables)},
-            {"left_packages", wanted_.left.ok() ? Json(wanted_.left->packages) : Json()},
+            {"released", restore::ErasedDocumentsJson(found_.erased)},
+            {"left_tables", common::OrNull(wanted_.left.ok(), left_tables)},
+            {"left_packages",
+             wanted_.left.ok() ? common::Json(wanted_.left->packages) : common::Json()},
             {"seconds", SecondsSince(start_ns_)}};
   }
 
@@ -411,8 +419,9 @@ class PackageRestorer {
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
     const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
-                       !rows_.tied.empty() || !files_.taken.empty() || removed_ != Json::array() ||
-                       !replaced_.empty() || !wanted_.rekeyed.empty();
+                       !rows_.tied.empty() || !files_.taken.empty() ||
+                       removed_ != common::Json::array() || !replaced_.empty() ||
+                       !wanted_.rekeyed.empty();
     const Layout summary =
         nothing && lacks ? Line("Nothing was restored.")
         : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
@@ -466,18 +475,18 @@ class PackageRestorer {
 
   Context* const context_;
   const PackageRestoreOptions options_;
-  const PlanRequest request_;
+  const restore::PlanRequest request_;
   const int64_t start_ns_ = MonoNs();
   std::string package_;
-  documents::Ownership ownership_;
-  std::unique_ptr<restore::LogReader> log_;
+  restore::Ownership ownership_;
+  std::unique_ptr<history::LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;
-  std::optional<documents::Tree> tree_;
-  TargetInspection folder_;
-  WantedPackage wanted_;
-  DocumentsOfMoment& found_ = wanted_.plan.files.found;
-  std::vector<documents::Trouble>& lost_ = found_.referenced.dangling;
-  Json earlier_, removed_, replaced_ = Json::array();
+  std::optional<files::Tree> tree_;
+  common::TargetInspection folder_;
+  restore::WantedPackage wanted_;
+  restore::DocumentSnapshot& found_ = wanted_.plan.files.found;
+  std::vector<files::DocumentTrouble>& lost_ = found_.referenced.dangling;
+  common::Json earlier_, removed_, replaced_ = common::Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;
@@ -486,9 +495,11 @@ class PackageRestorer {
 };
 
 Result<Answer> RunRestorePackage(Context* context, const PackageRestoreOptions& given) {
-  ASSIGN_OR_RETURN(PlanRequest request, RequestOfRestore(context, {.packages = {given.package}}));
+  ASSIGN_OR_RETURN(restore::PlanRequest request,
+                   RequestOfRestore(context, {.packages = {given.package}}));
   PackageRestoreOptions options = given;
-  ASSIGN_OR_RETURN(const Application found, CompleteApplication({given.dsn, given.dir}));
+  ASSIGN_OR_RETURN(const common::Application found,
+                   common::CompleteApplication({given.dsn, given.dir}));
   options.dsn = found.dsn;
   options.dir = found.dir;
   return PackageRestorer(context, std::move(options), std::move(request)).Run();
@@ -524,4 +535,4 @@ void AddRestorePackageCommand(CommandLine* line) {
                   "they were."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -6,21 +6,21 @@
 #include "replicator/health/conditions.h"
 #include "tools/common/target/handover.h"
 #include "tools/kembarctl/setup.h"
-#include "tools/office/switching/late_list.h"
+#include "tools/office/switching/late_data.h"
 #include "tools/office/takeover/leave.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct SourceMoveOptions {
   std::string source, host;
-  std::string config_dir = kConfigDir;
+  std::string config_dir = common::kConfigDir;
 };
 
 // Also says who records the source, and which agents wait for it.
-Result<SourceWriter> FindSourceWriter(Context* context, const std::string& source,
-                                      std::vector<std::string>* waiting) {
-  ASSIGN_OR_RETURN(const SourceWriter writer, WriterOf(context->handle, source));
+Result<common::SourceWriter> FindSourceWriter(Context* context, const std::string& source,
+                                              std::vector<std::string>* waiting) {
+  ASSIGN_OR_RETURN(const common::SourceWriter writer, common::WriterOf(context->handle, source));
   ASSIGN_OR_RETURN(const client::NodeView* node, context->handle.BestNode());
   for (const v1::Alarm& alarm : node->status.alarms()) {
     const bool waits = alarm.id() == InfoOf(Condition::kWriterRefused).id &&
@@ -43,7 +43,8 @@ Result<SourceWriter> FindSourceWriter(Context* context, const std::string& sourc
 
 Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
-  ASSIGN_OR_RETURN(const SourceWriter writer, FindSourceWriter(context, options.source, &waiting));
+  ASSIGN_OR_RETURN(const common::SourceWriter writer,
+                   FindSourceWriter(context, options.source, &waiting));
   if (!writer.id.empty()) {
     Note(Msg("So far the agent on {} records {} from {}.",
              {writer.host, options.source, writer.place}));
@@ -56,10 +57,10 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
           "bring the data there, use kembarctl takeover."));
   RETURN_IF_ERROR(
       context->terminal.Confirm(Msg("Type the name of the source to move it:"), options.source));
-  RETURN_IF_ERROR(MoveSource(context->handle, options.source, options.host));
+  RETURN_IF_ERROR(common::MoveSource(context->handle, options.source, options.host));
   return Answer{{{"source", options.source},
-                 {"from", OrNull(!writer.id.empty(), writer.host)},
-                 {"to", OrNull(!options.host.empty(), options.host)}},
+                 {"from", common::OrNull(!writer.id.empty(), writer.host)},
+                 {"to", common::OrNull(!options.host.empty(), options.host)}},
                 options.host.empty()
                     ? Line("The next agent that comes within a week takes {source}.")
                     : Line("The next agent that comes on {to} within a week takes {source}.")};
@@ -67,22 +68,26 @@ Result<Answer> RunSourceMove(Context* context, const SourceMoveOptions& options)
 
 Result<Answer> RunSourceResume(Context* context, const SourceMoveOptions& options) {
   std::vector<std::string> waiting;
-  ASSIGN_OR_RETURN(const SourceWriter writer, FindSourceWriter(context, options.source, &waiting));
-  RETURN_IF_ERROR(ResumeSource(context->handle, options.source));
-  return Answer{{{"source", options.source}, {"host", OrNull(!writer.id.empty(), writer.host)}},
-                Line("{source} stays with the agent on {host}, which may record it.")};
+  ASSIGN_OR_RETURN(const common::SourceWriter writer,
+                   FindSourceWriter(context, options.source, &waiting));
+  RETURN_IF_ERROR(common::ResumeSource(context->handle, options.source));
+  return Answer{
+      {{"source", options.source}, {"host", common::OrNull(!writer.id.empty(), writer.host)}},
+      Line("{source} stays with the agent on {host}, which may record it.")};
 }
 
 Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options) {
-  ASSIGN_OR_RETURN(const Left left,
-                   LeaveSources(context->handle, options.config_dir, context->globals.here));
-  const auto json = [](const SourceElsewhere& one) -> Json {
+  ASSIGN_OR_RETURN(
+      const office::LeaveResult left,
+      office::LeaveSources(context->handle, options.config_dir, context->globals.here));
+  const auto json = [](const office::SourceElsewhere& one) -> common::Json {
     return {{"source", one.source}, {"host", one.host}};
   };
-  return Answer{
-      {{"sources", ListOf(left.sources, json)}, {"slot", OrNull(!left.slot.empty(), left.slot)}},
-      Stack({Fixed(LateText(left.late)), Line("This server has no agent any more. If kembard runs "
-                                              "here, it goes on as a mirror.")})};
+  return Answer{{{"sources", common::ListOf(left.sources, json)},
+                 {"slot", common::OrNull(!left.slot.empty(), left.slot)}},
+                Stack({Fixed(office::LateText(left.late)),
+                       Line("This server has no agent any more. If kembard runs "
+                            "here, it goes on as a mirror.")})};
 }
 
 }  // namespace
@@ -106,4 +111,4 @@ void AddSourceMoveCommands(CommandLine* line) {
       .Option("source", &o->source, Msg("Its name, as `source list` prints it"), kRequired);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -7,7 +7,7 @@
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // Without --top, the text fits on a screen. JSON and the list of a hub's logs have more entries.
@@ -19,19 +19,21 @@ uint64_t BytesOfLog(const v1::LogStatus& log) {
 }
 
 // An empty `log` stands for all logs of the node.
-Json SiteSpaceJson(const client::NodeView& node, const std::string& log) {
+common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log) {
   const v1::DiskStatus& disk = node.status.disk();
   const v1::LogStatus* const held = node.Log(log);
   uint64_t used = 0;
   for (const v1::LogStatus& one : node.status.logs()) {
     if (log.empty() || one.log() == log) used += BytesOfLog(one);
   }
-  const bool told = node.status.has_disk();
+  const bool reports_disk = node.status.has_disk();
   return {{"name", node.label()},
-          {"used_bytes", OrNull(node.reachable, used)},
-          {"free_bytes", OrNull(told, disk.free_bytes())},
-          {"days_left", OrNull(RoomDays(node.status, held != nullptr ? *held : v1::LogStatus()))},
-          {"disk_used_percent", OrNull(told, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
+          {"used_bytes", common::OrNull(node.reachable, used)},
+          {"free_bytes", common::OrNull(reports_disk, disk.free_bytes())},
+          {"days_left", common::OrNull(common::DaysUntilFull(
+                            node.status, held != nullptr ? *held : v1::LogStatus()))},
+          {"disk_used_percent",
+           common::OrNull(reports_disk, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
 }
 
 Layout SpaceLayout() {
@@ -47,7 +49,7 @@ Layout SpaceLayout() {
 
 // A hub has too many logs to read them all, so it names the largest.
 Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
-  Json sites = Json::array();
+  common::Json sites = common::Json::array();
   std::map<std::string, uint64_t> sizes;
   for (const client::NodeView& node : cluster.nodes()) {
     sites.push_back(SiteSpaceJson(node, ""));
@@ -58,10 +60,12 @@ Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
   std::vector<std::pair<std::string, uint64_t>> logs(sizes.begin(), sizes.end());
   std::ranges::stable_sort(logs, [](const auto& a, const auto& b) { return a.second > b.second; });
   logs.resize(std::min<size_t>(logs.size(), top));
-  const auto entry = [](const auto& log) -> Json {
+  const auto entry = [](const auto& log) -> common::Json {
     return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
   };
-  return {{{"sites", sites}, {"largest", ListOf(logs, entry)}, {"growing", Json::array()}},
+  return {{{"sites", sites},
+           {"largest", common::ListOf(logs, entry)},
+           {"growing", common::Json::array()}},
           Stack({SpaceLayout(), Line("\n"
                                      "--log NAME shows what uses the disk space of one log.")})};
 }
@@ -70,7 +74,7 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   auto request = client::RequestFor<v1::SpaceRequest>(handle.log());
   request.set_each_kind(static_cast<uint32_t>(top));
-  const ProgressFn progress = handle.audience()->Progress(Msg("Reading the log"));
+  const client::ProgressFn progress = handle.audience()->Progress(Msg("Reading the log"));
   v1::SpaceResponse last;
   const auto take = [&](const v1::SpaceResponse& answer) {
     progress(answer.records_read(), answer.records());
@@ -86,25 +90,27 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
   return last;
 }
 
-Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>& entries,
-                const char* bytes_key) {
-  return ListOf(entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> Json {
-    // The words of the node, so that they are translated.
-    constexpr Words kWords[] = {Words("table"),
-                                Words("folder"),
-                                Words("file"),
-                                Words("other"),
-                                Words("large objects"),
-                                Words("other records"),
-                                Words("contents without a record")};
-    const auto said = [&kWords](const std::string& text) {
-      const auto known = std::ranges::find(kWords, text, &Words::english);
-      return known == std::end(kWords) ? Json(text) : Json(Msg(*known));
-    };
-    return {{"kind", said(entry.kind())},
-            {"name", entry.kind() == "other" ? said(entry.name()) : Json(entry.name())},
-            {bytes_key, entry.bytes()}};
-  });
+common::Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>& entries,
+                        const char* bytes_key) {
+  return common::ListOf(
+      entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> common::Json {
+        // The words of the node, so that they are translated.
+        constexpr MsgPattern kWords[] = {MsgPattern("table"),
+                                         MsgPattern("folder"),
+                                         MsgPattern("file"),
+                                         MsgPattern("other"),
+                                         MsgPattern("large objects"),
+                                         MsgPattern("other records"),
+                                         MsgPattern("contents without a record")};
+        const auto translated = [&kWords](const std::string& text) {
+          const auto known = std::ranges::find(kWords, text, &MsgPattern::english);
+          return known == std::end(kWords) ? common::Json(text) : common::Json(Msg(*known));
+        };
+        return {{"kind", translated(entry.kind())},
+                {"name",
+                 entry.kind() == "other" ? translated(entry.name()) : common::Json(entry.name())},
+                {bytes_key, entry.bytes()}};
+      });
 }
 
 Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
@@ -116,9 +122,9 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
     return SpaceOfManyLogs(*cluster, top);
   }
   RETURN_IF_ERROR(handle.Open());
-  const Json sites =
-      ListOf(client::OfLog(cluster->nodes(), handle.log()),
-             [&handle](const client::NodeView& node) { return SiteSpaceJson(node, handle.log()); });
+  const common::Json sites = common::ListOf(
+      client::OfLog(cluster->nodes(), handle.log()),
+      [&handle](const client::NodeView& node) { return SiteSpaceJson(node, handle.log()); });
   // The disk space at the sites is worth showing also if the log cannot be read.
   const Result<v1::SpaceResponse> lists = AskForSpace(handle, brief ? kSpaceTopOfText : top);
   const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
@@ -147,4 +153,4 @@ void AddSpaceCommand(CommandLine* line) {
       .Footer(Msg("The site reads the whole log for this. Equal contents count once."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

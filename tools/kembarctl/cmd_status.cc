@@ -17,42 +17,45 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/hub_status.h"
 #include "tools/kembarctl/next_step.h"
-#include "tools/kembarctl/page.h"
+#include "tools/kembarctl/page_commands.h"
 #include "tools/kembarctl/status_recovery.h"
 #include "tools/kembarctl/status_text.h"
 #include "tools/office/switching/failover.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // ---- status, check, verify ---------------------------------------------------------------------
 
-Result<LogView> ViewOfLog(Context* context, Limits limits = {}) {
+Result<common::LogView> ViewOfLog(Context* context, common::AlarmThresholds limits = {}) {
   RETURN_IF_ERROR(context->handle.Open());
   // Nodes and agents raise an alarm about their own certificates.
   const Identity* self = OwnIdentity();
   const bool is_person = self != nullptr && self->kind == Identity::Kind::kPerson;
   if (is_person) limits.certificate_s = OwnSecondsValid();
-  limits.authorities = RenewalAlarms({.authorities = AuthoritiesInUse()}, WallUs());
-  LogView view = MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
+  limits.ca_alarms = RenewalAlarms({.ca_certificates = CaExpiriesInUse()}, WallUs());
+  common::LogView view =
+      common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log(), limits);
   AddWhatReaderKnows(*context, &view);
   return view;
 }
 
 Result<Answer> ShowStatus(Context* context) {
-  ASSIGN_OR_RETURN(LogView view, ViewOfLog(context));
+  ASSIGN_OR_RETURN(common::LogView view, ViewOfLog(context));
   // The sites answer at different instants, and a catch-up may have ended between them.
-  const auto lags = [](const NodeRow& row) { return row.packages && row.packages->at_risk() > 0; };
+  const auto lags = [](const common::NodeRow& row) {
+    return row.packages && row.packages->at_risk() > 0;
+  };
   if (view.verdict.safe && std::ranges::any_of(view.nodes, lags) &&
-      std::ranges::all_of(view.nodes, &NodeRow::reachable)) {
+      std::ranges::all_of(view.nodes, &common::NodeRow::reachable)) {
     RETURN_IF_ERROR(context->handle.cluster()->Refresh());
     ASSIGN_OR_RETURN(view, ViewOfLog(context));
   }
   AddLastTakeover(context->handle, &view);
-  Json json = StatusJson(view);
-  json["next"] = StepsJson(NextSteps(SituationsIn(view)));
+  common::Json json = common::StatusJson(view);
+  json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
   const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
-  json["recovery"] = recovery ? RecoveryJson(recovery->account) : Json();
+  json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
   return Answer{std::move(json), Fixed(StatusText(view, recovery))};
 }
 
@@ -66,19 +69,20 @@ Result<Answer> RunStatus(Context* context) {
 }
 
 struct CheckOptions {
-  Limits limits;
+  common::AlarmThresholds limits;
   bool all = false;
 };
 
 // Prints one line for a monitoring system, whatever --output says.
 Result<Answer> RunCheck(Context* context, const CheckOptions& options) {
   if (options.all) return CheckHub(context);
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context, options.limits));
+  ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context, options.limits));
   Print(CheckLine(view, options.limits) + "\n");
-  return Answer{.code = static_cast<int>(WorstOf(view))};
+  return Answer{.code = static_cast<int>(common::WorstOf(view))};
 }
 
-Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::NodeView& view) {
+common::Json VerifyNode(client::Cluster* cluster, const std::string& log,
+                        const client::NodeView& view) {
   const auto stubs = cluster->Stubs(view.address);
   const auto request = client::RequestFor<v1::VerifyRequest>(log);
   v1::VerifyResponse last;  // has the latest counts
@@ -104,14 +108,14 @@ Json VerifyNode(client::Cluster* cluster, const std::string& log, const client::
 Result<Answer> RunVerify(Context* context) {
   RETURN_IF_ERROR(context->handle.Open());
   client::Cluster* const cluster = context->handle.cluster();
-  std::vector<std::future<Json>> checks;
+  std::vector<std::future<common::Json>> checks;
   for (const client::NodeView& view : client::OfLog(cluster->nodes(), context->handle.log())) {
     checks.push_back(
         std::async(std::launch::async, VerifyNode, cluster, context->handle.log(), view));
   }
-  Json nodes = Json::array();
+  common::Json nodes = common::Json::array();
   int code = kExitOk;
-  for (std::future<Json>& check : checks) {
+  for (std::future<common::Json>& check : checks) {
     nodes.push_back(check.get());
     if (!nodes.back()["errors"].empty()) code = kExitFailed;
   }
@@ -123,8 +127,9 @@ Result<Answer> RunVerify(Context* context) {
 
 // Appends an operator's statement. Its payload has only the name and the reason.
 Result<v1::AppendResponse> AppendStatement(Context* context, const std::string& item) {
-  return context->handle.Put(kNoPackage, item,
-                             Dump({{"by", client::Actor()}, {"reason", context->selected.reason}}));
+  return context->handle.Put(
+      kNoPackage, item,
+      common::Dump({{"by", client::Actor()}, {"reason", context->selected.reason}}));
 }
 
 struct AcknowledgeOptions {
@@ -220,7 +225,7 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
                   Msg("somebody of that site types this command"));
   }
   const std::string& id = options.id;
-  Json alarms = Json::array();
+  common::Json alarms = common::Json::array();
   std::set<std::string> ended;
   std::vector<std::string> items;
   std::vector<Msg> shown;
@@ -265,15 +270,15 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
 }
 
 Result<Answer> RunSourceList(Context* context) {
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
-  return Answer{SourcesJson(view),
+  ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context));
+  return Answer{common::SourcesJson(view),
                 Stack({Rows("SOURCE {source} | LAST HEARD {last_time:time} | "
                             "AGE {age_seconds:ago} | RECORD {last_index} | RETIRED {retired}"),
                        Each("", Each("troubles", Line("{}")))})};
 }
 
 Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
-  ASSIGN_OR_RETURN(const LogView view, ViewOfLog(context));
+  ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context));
   const bool is_standby = source.starts_with(kStandbyPrefix) &&
                           std::ranges::count(view.verdict.evidence, source, &Evidence::name) > 0;
   if (!is_standby && std::ranges::count(view.sources, source, &v1::SourceStatus::source) == 0) {
@@ -295,11 +300,11 @@ Result<Answer> RunSourceRetire(Context* context, const std::string& source) {
 
 }  // namespace
 
-void AddWhatReaderKnows(const Context& context, LogView* view) {
+void AddWhatReaderKnows(const Context& context, common::LogView* view) {
   view->names_log = !context.globals.log.empty();
   view->here = context.globals.here;
   if (view->primary_lost_data && context.handle.log() == view->log)
-    view->primary_lost_data = AskFailoverPlanner(context.handle);
+    view->primary_lost_data = office::AskFailoverPlanner(context.handle);
 }
 
 Result<Answer> ShowStatusOfLog(Context* context) { return ShowStatus(context); }
@@ -309,7 +314,7 @@ void AddStatusCommands(CommandLine* line) {
   const auto seen = std::make_shared<AcknowledgeOptions>();
   const auto word = std::make_shared<std::string>();
   line->Add("status", Msg("Show the state of the log and of each site"), RunStatus)
-      .Is({.brief = Words("Is the data safe?")});
+      .Is({.brief = MsgPattern("Is the data safe?")});
   line->Add("check",
             Msg("Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN"),
             RunCheck, check)
@@ -351,4 +356,4 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("log list", Msg("All logs of the nodes that --node names"), RunLogList);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

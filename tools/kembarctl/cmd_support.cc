@@ -17,12 +17,12 @@
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/support_filter.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 struct SupportOptions {
   std::string to;
-  std::string dir = kConfigDir;
+  std::string dir = common::kConfigDir;
 };
 
 std::vector<std::string> SupportLines(const std::string& text) {
@@ -51,16 +51,16 @@ Result<std::string> DescribeSystem() {
   for (const char* program : {"kembarctl", "kembard", "kembar-agent"}) {
     text += SystemOutput({InstalledProgram(program), "--version"});
   }
-  if (!HasSystemd()) return text + "systemd does not run\n";
+  if (!office::HasSystemd()) return text + "systemd does not run\n";
   return text + SystemOutput({"systemctl", "--version"}) +
          SystemOutput({"systemctl", "list-units", "--all", "--plain", "--no-legend", "kembar*",
                        "postgresql*"});
 }
 
 Result<std::string> DescribeChecks(const std::string& dir, const OwnWording& wording) {
-  ASSIGN_OR_RETURN(const std::vector<Check> checks, CheckDaemons(dir));
+  ASSIGN_OR_RETURN(const std::vector<CheckResult> checks, office::CheckDaemons(dir));
   std::string text;
-  for (const Check& check : checks) {
+  for (const CheckResult& check : checks) {
     text +=
         Fill("{}, {}: {}\n", {check.program, check.what,
                               check.result.ok() ? "ok" : wording.Filter(check.result.message())});
@@ -71,45 +71,46 @@ Result<std::string> DescribeChecks(const std::string& dir, const OwnWording& wor
 // Only numbers and the names of logs, nodes, sources and alarms are kept as they are.
 Result<std::string> DescribeLogs(Context* context, const OwnWording& wording) {
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
-  Json logs = Json::array();
+  common::Json logs = common::Json::array();
   for (const std::string& log : cluster->Logs()) {
-    const LogView view = MakeLogView(cluster->nodes(), log);
-    const auto node = [&wording](const NodeRow& row) -> Json {
+    const common::LogView view = common::MakeLogView(cluster->nodes(), log);
+    const auto node = [&wording](const common::NodeRow& row) -> common::Json {
       return {{"name", row.name},
               {"version", row.version},
               {"reachable", row.reachable},
-              {"durable_index", OrNull(row.durable_index)},
-              {"lag_seconds", OrNull(row.lag_seconds)},
+              {"durable_index", common::OrNull(row.durable_index)},
+              {"lag_seconds", common::OrNull(row.lag_seconds)},
               {"quarantines", row.quarantines},
               {"trouble", wording.Filter(row.trouble)}};
     };
-    const auto source = [](const v1::SourceStatus& one) -> Json {
-      return {
-          {"source", one.source()}, {"age_seconds", AgeSeconds(one)}, {"retired", one.retired()}};
+    const auto source = [](const v1::SourceStatus& one) -> common::Json {
+      return {{"source", one.source()},
+              {"age_seconds", common::AgeSeconds(one)},
+              {"retired", one.retired()}};
     };
-    const auto alarm = [&wording](const AlarmRow& row) -> Json {
+    const auto alarm = [&wording](const common::AlarmRow& row) -> common::Json {
       return {{"id", row.id},
               {"severity", SeverityName(row.severity)},
               {"nodes", row.nodes},
               {"text", wording.Filter(row.text)}};
     };
-    const Json status = StatusJson(view);
-    Json kept;
+    const common::Json status = common::StatusJson(view);
+    common::Json kept;
     for (const char* key : {"log", "epoch", "primary", "mode", "state", "commit_index"}) {
       kept[key] = status[key];
     }
-    kept["nodes"] = ListOf(view.nodes, node);
-    kept["sources"] = ListOf(view.sources, source);
-    kept["alarms"] = ListOf(view.alarms, alarm);
+    kept["nodes"] = common::ListOf(view.nodes, node);
+    kept["sources"] = common::ListOf(view.sources, source);
+    kept["alarms"] = common::ListOf(view.alarms, alarm);
     logs.push_back(std::move(kept));
   }
-  return logs.dump(2, ' ', false, Json::error_handler_t::replace) + "\n";
+  return logs.dump(2, ' ', false, common::Json::error_handler_t::replace) + "\n";
 }
 
 // Metrics with the name of a table are left out, because a table may be named after a tender.
 Result<std::string> DescribeAgent(const std::string& dir) {
-  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(dir + "/agent.toml"));
-  ASSIGN_OR_RETURN(const std::string page, FetchPage(file.http, "/metrics"));
+  ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(dir + "/agent.toml"));
+  ASSIGN_OR_RETURN(const std::string page, office::FetchPage(file.http, "/metrics"));
   std::string text;
   for (const std::string& line : SupportLines(page)) {
     if (line.starts_with("kembar_agent_") && line.find("table=") == line.npos) text += line + "\n";
@@ -119,11 +120,11 @@ Result<std::string> DescribeAgent(const std::string& dir) {
 
 Result<std::string> DescribeJournal(const std::string& unit, const OwnWording& wording) {
   ASSIGN_OR_RETURN(const std::string entries,
-                   OutputOf({.words = {"journalctl", "--unit", unit, "--lines=300", "--all",
-                                       "--output=json", "--quiet"}}));
+                   office::OutputOf({.argv = {"journalctl", "--unit", unit, "--lines=300", "--all",
+                                              "--output=json", "--quiet"}}));
   std::string text;
   for (const std::string& line : SupportLines(entries)) {
-    const Json entry = ParseJson<Json>(line);
+    const common::Json entry = ParseJson<common::Json>(line);
     const auto field = [&entry](const char* name) {
       return entry.contains(name) && entry[name].is_string() ? entry[name].get<std::string>() : "";
     };
@@ -141,7 +142,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
   const OwnWording wording = LearnInstalledWording();
   std::string text = "Kembar on this server, at " + JsonTime(WallUs()) +
                      ".\nSecrets and tender data are left out. The sign … stands in their place.\n";
-  Json unread = Json::array();
+  common::Json unread = common::Json::array();
   const auto add = [&](const std::string& part, const Result<std::string>& found) {
     if (!found.ok()) unread.push_back(part);
     text += "\n== " + part + "\n" +
@@ -150,17 +151,18 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
   add("system", DescribeSystem());
   add("doctor", DescribeChecks(options.dir, wording));
   add("status", DescribeLogs(context, wording));
-  for (const auto& [program, config] : kDaemons) {
+  for (const auto& [program, config] : office::kDaemons) {
     const std::string file = options.dir + "/" + config;
     if (std::error_code error; !std::filesystem::exists(file, error)) continue;
     const Result<std::string> all =
-        OutputOf({.words = {InstalledProgram(program), "--config", file, "--print-config"}});
+        office::OutputOf({.argv = {InstalledProgram(program), "--config", file, "--print-config"}});
     add(config, all.ok() ? Result<std::string>(FilterConfig(*all)) : all);
     if (std::string_view(program) == "kembar-agent") add("metrics", DescribeAgent(options.dir));
   }
   for (const char* unit : {"kembard", "kembar-agent", "kembar-guard", "kembar-notify",
                            "kembar-drill", "kembar-readiness", "kembar-archive"}) {
-    if (HasSystemd()) add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
+    if (office::HasSystemd())
+      add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }
 
   RETURN_IF_ERROR(WriteFile(options.to, text, {.mode = 0600, .must_be_new = true}));
@@ -177,9 +179,9 @@ void AddSupportCommand(CommandLine* line) {
   line->Add("support",
             Msg("Describe this server for whoever helps, without secrets or tender data"),
             RunSupport, o)
-      .Is({.brief = Words("Describe this server for whoever helps"), .despite_settings = true})
+      .Is({.brief = MsgPattern("Describe this server for whoever helps"), .despite_settings = true})
       .Option("--to", &o->to, Msg("The new text file"), kRequired)
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -10,11 +10,11 @@
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/takeover.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
-  TakeoverOptions options = given;
+Result<Answer> RunTakeover(Context* context, const common::TakeoverOptions& given) {
+  common::TakeoverOptions options = given;
   options.as_of = context->selected.as_of;
   options.reason = context->selected.reason;
   options.here = context->globals.here;
@@ -26,19 +26,20 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
                         Msg("--dry-run shows what such a takeover would bring"));
     }
     CatchRehearsalSignals();
-    ASSIGN_OR_RETURN(Rehearsed done, Rehearse(context->handle, options, AskWhetherSpseWorked));
+    ASSIGN_OR_RETURN(office::RehearsalOutcome done,
+                     office::Rehearse(context->handle, options, AskWhetherSpseWorked));
     return Answer{std::move(done.json), Fixed(done.text), done.passed ? kExitOk : kExitFailed,
                   done.trouble};
   }
   if (options.dry_run) {
-    ASSIGN_OR_RETURN(Readiness found, CheckReadiness(context->handle, options));
+    ASSIGN_OR_RETURN(office::Readiness found, office::CheckReadiness(context->handle, options));
     return Answer{std::move(found.json), Fixed(found.text), found.ready ? kExitOk : kExitFailed};
   }
   if (options.due || options.remember) {
     return WrongUsage(Msg("{} requires {}", {options.due ? "--due" : "--remember", "--dry-run"}),
                       Msg::Plain("kembarctl takeover --help"));
   }
-  ASSIGN_OR_RETURN(TakenOver done, TakeOverOffice(context->handle, options));
+  ASSIGN_OR_RETURN(office::TakeoverResult done, office::TakeOverOffice(context->handle, options));
   const Layout next =
       done.trouble.ok() ? Stack({Fixed(std::string("\n")), NextIsStatus(*context)}) : Stack({});
   return Answer{std::move(done.json), Stack({Fixed(done.text), next}), kExitOk, done.trouble};
@@ -47,12 +48,14 @@ Result<Answer> RunTakeover(Context* context, const TakeoverOptions& given) {
 }  // namespace
 
 void AddTakeoverCommand(CommandLine* line) {
-  const auto o = std::make_shared<TakeoverOptions>();
-  o->config_dir = kConfigDir;
+  const auto o = std::make_shared<common::TakeoverOptions>();
+  o->config_dir = common::kConfigDir;
   line->Add("takeover", Msg("Run the office at this site: after a disaster, or for a failback"),
             RunTakeover, o)
-      .Is({.brief = Words("Run the office at this site"), .past_damage = true, .restores = true});
-  for (const TakeoverOption& option : TakeoverOptionTable()) {
+      .Is({.brief = MsgPattern("Run the office at this site"),
+           .past_damage = true,
+           .restores = true});
+  for (const common::TakeoverOption& option : common::TakeoverOptionTable()) {
     const auto add = [&](auto member) {
       line->Option(std::string(option.name), &(o.get()->*member), Msg(option.about),
                    {.one_value = option.IsList(), .excludes = option.excludes});
@@ -67,4 +70,4 @@ void AddTakeoverCommand(CommandLine* line) {
               "the primary site after a loss, and switchover does so while both sites work."));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

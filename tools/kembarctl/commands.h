@@ -20,7 +20,7 @@ namespace CLI {
 class App;
 }
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // What the command line demands of an option.
 struct OptionRule {
@@ -36,8 +36,8 @@ struct OptionRule {
 inline const OptionRule kRequired = {.required = true};
 
 // How the program treats a command.
-struct Traits {
-  Words brief = {};          // its line in `kembarctl --help`; empty: only --help-all lists it
+struct CommandTraits {
+  MsgPattern brief = {};     // its line in `kembarctl --help`; empty: only --help-all lists it
   bool past_damage = false;  // it takes all that a damaged last copy still has, and names the rest
   bool restores = false;     // it names the records that do not count
   bool unattended = false;   // it records its result without a person, with the drill's certificate
@@ -53,7 +53,7 @@ class CommandLine {
   using Run = std::function<Result<Answer>(Context*)>;
   using Value = std::variant<bool*, std::string*, std::vector<std::string>*, uint64_t*, double*>;
 
-  CommandLine(CLI::App* root, Selection* selected)
+  CommandLine(CLI::App* root, SharedOptions* selected)
       : root_(root), last_(root), selected_(selected) {}
 
   // Adds a command such as "restore postgres". Without `run`, adds a group such as "restore".
@@ -69,20 +69,20 @@ class CommandLine {
                       const OptionRule& rule = {});
   // Adds options that several commands share: --as-of, --at, --package, --reason, --source.
   CommandLine& Shared(const std::vector<std::string>& names);
-  CommandLine& Is(const Traits& traits);
+  CommandLine& Is(const CommandTraits& traits);
   void Footer(const Msg& text);
 
-  Selection* selected() const { return selected_; }
+  SharedOptions* selected() const { return selected_; }
   const Run& RunOf(const CLI::App* command) const { return runs_.at(command); }
   //  A group has traits, too.
-  Traits TraitsOf(const CLI::App* command) const;
+  CommandTraits TraitsOf(const CLI::App* command) const;
 
  private:
   CLI::App* const root_;
   CLI::App* last_;
-  Selection* const selected_;
+  SharedOptions* const selected_;
   std::map<const CLI::App*, Run> runs_;
-  std::map<const CLI::App*, Traits> traits_;
+  std::map<const CLI::App*, CommandTraits> traits_;
 };
 
 using AddCommands = void(CommandLine* line);
@@ -90,7 +90,7 @@ AddCommands AddInitCommands, AddLogCommands, AddStatusCommands, AddImportCommand
     AddExportCommands, AddPackageCommands, AddRestoreCommands, AddCutCommands, AddCompareCommands,
     AddAuditCommands, AddDrillCommands, AddFailoverCommands, AddQuarantineCommands;
 AddCommands AddIncidentCommands, AddMappingCommands, AddTakeoverCommand, AddRestorePackageCommand;
-AddCommands AddSpaceCommand, AddChangeCommands;
+AddCommands AddRestoreDocumentsCommand, AddSpaceCommand, AddChangeCommands;
 AddCommands AddCheckpointCommands, AddProofCommands, AddReleaseCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
@@ -114,15 +114,15 @@ bool Matches(const PackageFilter& filter, const v1::Package& package);
 
 // Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
 // packages need a tender.
-Json CompareJson(const restore::CompareReport& report, const restore::Thresholds& thresholds,
-                 const std::string& date);
+common::Json CompareJson(const restore::CompareReport& report,
+                         const restore::Thresholds& thresholds, const std::string& date);
 // Prints the line that names the "tables_not_in_log", if there are any.
 Layout NotInLog();
 // Turns the result of CompareJson into text: the packages with their titles and values, and which
 // of them must be tendered again.
-std::string CompareText(const Json& json);
+std::string CompareText(const common::Json& json);
 
 // Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
-Json WithBoundary(const restore::Boundary& boundary, const Json& more);
+common::Json WithBoundary(const history::TransactionBoundary& boundary, const common::Json& more);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

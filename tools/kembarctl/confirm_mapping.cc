@@ -21,7 +21,7 @@
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kExamplePackages = 3, kExampleNamesMax = 5;
@@ -59,8 +59,8 @@ std::set<propose::RuleMark> DoubtfulAmong(const std::vector<propose::PreviewPack
 }
 
 // Three packages do not show what the guess does to all others.
-Status TellOfGuess(propose::Survey* survey, const std::string& confirmed) {
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(confirmed, "the confirmed mapping"));
+Status ReportGuess(propose::Survey* survey, const std::string& confirmed) {
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(confirmed, "the confirmed mapping"));
   ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
   Note(
       Msg("Some of these files are a guess. With yes, Kembar writes that guess into the mapping."));
@@ -73,60 +73,63 @@ Status TellOfGuess(propose::Survey* survey, const std::string& confirmed) {
   return {};
 }
 
-Status TellOfFewerFiles(propose::Survey* survey, const std::string& without,
+Status WarnOfFewerFiles(propose::Survey* survey, const std::string& without,
                         const std::string& with) {
   ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, without, with));
   if (!effect.LosesFiles()) return {};
-  Note(Msg("Warning: {}", {effect.Told()}));
+  Note(Msg("Warning: {}", {effect.ToMsg()}));
   Note(Msg("Only yes replaces the current mapping."));
   return {};
 }
 
-std::string MappingAfter(const MappingAnswer& answer, const capture::Mapping& mapping) {
-  if (answer.said == Likeness::kDifferent) return propose::WithoutFileRules(mapping.text());
+std::string MappingAfter(const MappingAnswer& answer, const mapping::Mapping& mapping) {
+  if (answer.verdict == MappingVerdict::kDifferent)
+    return propose::WithoutFileRules(mapping.text());
   return answer.text.empty() ? mapping.text() : answer.text;
 }
 
 // Replaces `now` in `file` with the mapping of an example. Returns nothing if `now` stays. The
 // question about the packages also serves as the consent, so scripts need no further answer.
-Result<std::optional<Likeness>> OfferExample(const Terminal& terminal, propose::Survey* survey,
-                                             const MappingByExample& example,
-                                             const capture::Mapping& now, const std::string& file) {
+Result<std::optional<MappingVerdict>> OfferExample(const Terminal& terminal,
+                                                   propose::Survey* survey,
+                                                   const MappingByExample& example,
+                                                   const mapping::Mapping& now,
+                                                   const std::string& file) {
   ASSIGN_OR_RETURN(
       const MappingAnswer answer,
       AskAboutPackages(terminal, survey, example.mapping, {example.package}, kCompareWait, &now));
   const std::string text = MappingAfter(answer, example.mapping);
-  if (answer.said != Likeness::kSame) {
+  if (answer.verdict != MappingVerdict::kSame) {
     ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, now.text(), text));
-    if (effect.LosesFiles()) Note(effect.Told());
+    if (effect.LosesFiles()) Note(effect.ToMsg());
     if (effect.LosesFiles() && (answer.asked || !AgreesToFewerFiles(terminal))) {
       Note(Msg("The example is not used."));
-      return std::optional<Likeness>();
+      return std::optional<MappingVerdict>();
     }
   }
   if (text != now.text()) RETURN_IF_ERROR(ReplaceMapping(file, text));
-  return std::optional(answer.said);
+  return std::optional(answer.verdict);
 }
 
-Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, capture::Mapping mapping,
+Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, mapping::Mapping mapping,
                        const std::string& file) {
   ASSIGN_OR_RETURN(const MappingAnswer answer,
                    AskAboutPackages(terminal, survey, mapping, {}, kCompareWait));
   if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
     RETURN_IF_ERROR(ReplaceMapping(file, text));
-  Likeness said = answer.said;
+  MappingVerdict verdict = answer.verdict;
   // This comes second, because scripts answer the questions in their order.
-  ASSIGN_OR_RETURN(mapping, ReadMappingFile(file));
+  ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(file));
   ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, mapping));
   if (better && better->package.empty()) {
     RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
   } else if (better) {
-    ASSIGN_OR_RETURN(const std::optional<Likeness> anew,
+    ASSIGN_OR_RETURN(const std::optional<MappingVerdict> anew,
                      OfferExample(terminal, survey, *better, mapping, file));
-    said = anew.value_or(said);
+    verdict = anew.value_or(verdict);
   }
-  if (said == Likeness::kSame) return {};
-  if (said == Likeness::kDifferent) {
+  if (verdict == MappingVerdict::kSame) return {};
+  if (verdict == MappingVerdict::kDifferent) {
     Note(
         Msg("All files are copied, but packages are unproven until the rules are right. See "
             "docs/reference/mapping.md."));
@@ -145,14 +148,14 @@ std::string ExamplesText(std::vector<propose::PreviewPackage> packages) {
 }
 
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
-                                       const capture::Mapping& mapping,
+                                       const mapping::Mapping& mapping,
                                        const std::set<std::string>& first, client::Millis wait,
-                                       const capture::Mapping* replaced) {
+                                       const mapping::Mapping* replaced) {
   MappingAnswer answer;
   if (!terminal.CanAsk()) return answer;
   // Doubtful rules that no longer go with the others, after an edit, are only comments.
-  const Result<capture::Mapping> trusting =
-      capture::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
+  const Result<mapping::Mapping> trusting =
+      mapping::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
   ASSIGN_OR_RETURN(auto packages,
                    propose::PreviewPackages(survey, trusting.ok() ? *trusting : mapping, first));
   const std::set<propose::RuleMark> doubtful = DoubtfulAmong(packages, mapping.text());
@@ -169,17 +172,17 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   const std::string confirmed = propose::WithDoubtful(mapping.text(), &shown);
   const std::set<propose::RuleMark> none;
   const bool adds = trusting.ok() && confirmed != propose::WithDoubtful(mapping.text(), &none);
-  if (adds) RETURN_IF_ERROR(TellOfGuess(survey, confirmed));
+  if (adds) RETURN_IF_ERROR(ReportGuess(survey, confirmed));
   if (replaced != nullptr)
-    RETURN_IF_ERROR(TellOfFewerFiles(survey, replaced->text(), adds ? confirmed : mapping.text()));
+    RETURN_IF_ERROR(WarnOfFewerFiles(survey, replaced->text(), adds ? confirmed : mapping.text()));
   answer.asked = true;
   const Result<std::string> typed = terminal.Ask(
       Msg("Does the application show the same files? Type yes, no or later"), "", wait);
   const std::string word =
       typed.ok() ? absl::AsciiStrToLower(*typed) : "";  // no answer means later
-  if (word == "no" || word == "tidak") answer.said = Likeness::kDifferent;
+  if (word == "no" || word == "tidak") answer.verdict = MappingVerdict::kDifferent;
   if (word != "yes" && word != "ya") return answer;
-  answer.said = Likeness::kSame;
+  answer.verdict = MappingVerdict::kSame;
   if (!adds && (!trusting.ok() || mapping.text().find(kDoubtfulFiles) == std::string::npos))
     return answer;
   ASSIGN_OR_RETURN(answer.text, propose::MarkDoubtfulFiles(survey, confirmed));
@@ -189,24 +192,24 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
 Status ReplaceMapping(const std::string& file, const std::string& text) {
   RETURN_IF_ERROR(WriteFile(file, text, {.mode = 0644}));
   Note(Msg("The rules in {} are changed.", {file}));
-  const Result<AgentFile> agent = ReadAgentFile(AgentFilePath());
+  const Result<common::AgentFile> agent = common::ReadAgentFile(common::AgentFilePath());
   std::error_code error;
-  if (!agent.ok() || !std::filesystem::equivalent(agent->mapping, file, error) || !HasSystemd() ||
-      !DaemonRuns("kembar-agent", AgentFilePath()))
+  if (!agent.ok() || !std::filesystem::equivalent(agent->mapping, file, error) ||
+      !office::HasSystemd() || !office::DaemonRuns("kembar-agent", common::AgentFilePath()))
     return {};
-  return RunToEnd({"systemctl", "reload", "kembar-agent"});
+  return office::RunToEnd({"systemctl", "reload", "kembar-agent"});
 }
 
 Status ConfirmProposal(const Terminal& terminal) {
   if (!terminal.CanAsk()) return {};
-  ASSIGN_OR_RETURN(const AgentFile agent, ReadAgentFile(AgentFilePath()));
-  ASSIGN_OR_RETURN(capture::Mapping mapping, ReadMappingFile(agent.mapping));
-  ASSIGN_OR_RETURN(const auto survey,
-                   OpenSurvey({agent.dsn, agent.documents}, propose::TablesOfMapping(mapping)));
+  ASSIGN_OR_RETURN(const common::AgentFile agent, common::ReadAgentFile(common::AgentFilePath()));
+  ASSIGN_OR_RETURN(mapping::Mapping mapping, office::ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey({agent.dsn, agent.documents},
+                                                         propose::TablesOfMapping(mapping)));
   RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), mapping, agent.mapping));
-  ASSIGN_OR_RETURN(mapping, ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const std::string with_units, AskForUnits(terminal, survey.get(), mapping));
   return with_units.empty() ? Status() : ReplaceMapping(agent.mapping, with_units);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

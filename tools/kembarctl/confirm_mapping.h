@@ -14,13 +14,13 @@
 #include "tools/kembarctl/terminal/terminal.h"
 #include "tools/office/propose/preview.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-enum class Likeness : uint8_t { kOpen, kSame, kDifferent };
+enum class MappingVerdict : uint8_t { kOpen, kSame, kDifferent };
 
 struct MappingAnswer {
   bool asked = false;  // false: there is no terminal, or no package with files to show
-  Likeness said = Likeness::kOpen;
+  MappingVerdict verdict = MappingVerdict::kOpen;
   std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
 };
 
@@ -32,10 +32,10 @@ std::string ExamplesText(std::vector<propose::PreviewPackage> packages);
 // packages `first` is shown first. No answer within `wait` means later. If an example has led to
 // `mapping`, and yes would assign fewer files than `replaced` does, the question says so.
 Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
-                                       const capture::Mapping& mapping,
+                                       const mapping::Mapping& mapping,
                                        const std::set<std::string>& first = {},
                                        client::Millis wait = client::Deadline::Never().remaining(),
-                                       const capture::Mapping* replaced = nullptr);
+                                       const mapping::Mapping* replaced = nullptr);
 // Rewrites a mapping file. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
 // For the mapping that `protect` has just proposed. If the person sees other files, its rules for
@@ -43,4 +43,4 @@ Status ReplaceMapping(const std::string& file, const std::string& text);
 // example needs a yes if it assigns fewer files. The work units come last (ask_units.h).
 Status ConfirmProposal(const Terminal& terminal);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -6,9 +6,9 @@
 #include "replicator/base/decimal.h"
 #include "tools/restore/plan/package_names.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals) {
+void UseSavedSites(const common::SavedSites& saved, bool unattended, GlobalOptions* globals) {
   globals->here = saved.here;
   if (globals->node.empty()) globals->node = saved.nodes;
   TlsFiles& tls = globals->tls;
@@ -17,10 +17,10 @@ void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals) {
   if (tls.authorities.empty()) tls.authorities = saved.authorities;
 }
 
-Context::Context(Globals given, Selection chosen)
+Context::Context(GlobalOptions given, SharedOptions chosen)
     : globals(std::move(given)),
       selected(std::move(chosen)),
-      restore_target(ParseRestoreTarget(selected.as_of, WallUs())),
+      restore_target(restore::ParseRestoreTarget(selected.as_of, WallUs())),
       terminal(globals.yes) {
   const client::Millis timeout(static_cast<int64_t>(globals.timeout_s * 1000));
   handle = client::LogHandle({globals.node, globals.log, timeout}, &terminal).At(selected.at);
@@ -28,7 +28,8 @@ Context::Context(Globals given, Selection chosen)
 
 Result<v1::AsOf> Context::AsOf() {
   if (!as_of_) {
-    ASSIGN_OR_RETURN(as_of_, ChooseMoment(handle, restore_target, selected.source));
+    ASSIGN_OR_RETURN(as_of_,
+                     restore::ResolveRestoreTarget(handle, restore_target, selected.source));
   }
   return *as_of_;
 }
@@ -37,7 +38,7 @@ Result<std::vector<std::string>> Context::Packages() {
   if (packages_) return *packages_;
   std::vector<std::string> whole;
   for (const std::string& typed : selected.packages) {
-    ASSIGN_OR_RETURN(whole.emplace_back(), CompletePackage(handle, typed));
+    ASSIGN_OR_RETURN(whole.emplace_back(), restore::CompletePackage(handle, typed));
   }
   return *(packages_ = std::move(whole));
 }
@@ -55,4 +56,4 @@ std::optional<int64_t> ParseSeconds(std::string text) {
   return std::nullopt;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

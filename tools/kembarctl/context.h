@@ -14,17 +14,17 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/kembarctl/terminal/terminal.h"
-#include "tools/restore/plan/moment.h"
-#include "tools/restore/plan/moment_documents.h"
+#include "tools/restore/plan/document_snapshot.h"
+#include "tools/restore/plan/restore_target.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Exit codes of all commands but `check`.
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFailed = 1;
 inline constexpr int kExitUsage = 2;
 
-struct Globals {
+struct GlobalOptions {
   std::string node;    // HOST:PORT[,HOST:PORT…]
   std::string here;    // the node of this server; empty: not known
   std::string log;     // empty: the nodes' only log
@@ -35,10 +35,10 @@ struct Globals {
 };
 
 // Fills what the command line leaves open.
-void UseSavedSites(const SavedSites& saved, bool unattended, Globals* globals);
+void UseSavedSites(const common::SavedSites& saved, bool unattended, GlobalOptions* globals);
 
 // The options that several commands share; see CommandLine::Shared.
-struct Selection {
+struct SharedOptions {
   std::string at;                     // the node to read from; empty: the primary
   std::string as_of;                  // as typed; commands read Context::restore_target
   std::string source;                 // a captured database or directory; empty: the only one
@@ -48,7 +48,7 @@ struct Selection {
 
 class Context {
  public:
-  Context(Globals given, Selection chosen);
+  Context(GlobalOptions given, SharedOptions chosen);
   Context(const Context&) = delete;  // the handle points to the terminal
   Context& operator=(const Context&) = delete;
 
@@ -61,9 +61,9 @@ class Context {
   Result<v1::AsOf> AsOf();
   Result<std::vector<std::string>> Packages();
 
-  const Globals globals;
-  const Selection selected;
-  const RestoreTarget restore_target;
+  const GlobalOptions globals;
+  const SharedOptions selected;
+  const restore::RestoreTarget restore_target;
   Terminal terminal;
   client::LogHandle handle;  // it reads where --at says
 
@@ -78,4 +78,4 @@ std::optional<int64_t> ParseSeconds(std::string text);
 // Reads the command line, runs the command and prints its error. Returns the exit code.
 int Main(int argc, char** argv);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,11 +11,11 @@
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // What a check has looked at. A fault that does not block is no finding of a probe.
-LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
+LocalFault FaultOfCheck(const CheckResult& check, const SituationFacts& facts) {
   if (!check.blocks) return {check.result, Layer::kUpkeep};
   if (check.program != "kembar-agent") return {check.result, Layer::kNode};
   const std::string kind(check.what == "documents" ? kDocumentsSources : kDatabaseSources);
@@ -26,7 +26,7 @@ LocalFault FaultOfCheck(const Check& check, const SituationFacts& facts) {
 }
 
 // The first lines of `doctor` for a server without faults. It may still protect nothing.
-std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& moment,
+std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& recovery_point,
                            size_t passed) {
   const Language language = ReaderLanguage();
   const std::string checks = Say("All {} checks of this server passed.", {CountMsg(passed)});
@@ -36,14 +36,14 @@ std::string DoctorHeadline(const Result<LogVerdict>& asked, const std::string& m
   }
   std::string text = SeverityWord(asked->severity, language) + ": " +
                      Printable(VerdictSentence(*asked, ReaderNowUs(), language)) + ".\n";
-  if (!asked->safe && !moment.empty()) text += Printable(moment) + "\n";
+  if (!asked->safe && !recovery_point.empty()) text += Printable(recovery_point) + "\n";
   return text + checks + "\n";
 }
 
 // A hint that has become a step is printed only there.
-Json WithoutHintsOf(const std::vector<NextStep>& steps, Json answer) {
-  for (Json& fault : answer["faults"]) {
-    const std::string hint = MsgOf(fault["hint"]).English();
+common::Json WithoutHintsOf(const std::vector<NextStep>& steps, common::Json answer) {
+  for (common::Json& fault : answer["faults"]) {
+    const std::string hint = common::MsgOf(fault["hint"]).English();
     const auto says_it = [&hint](const NextStep& step) {
       return hint == step.command || hint == step.text.English();
     };
@@ -52,9 +52,10 @@ Json WithoutHintsOf(const std::vector<NextStep>& steps, Json answer) {
   return answer;
 }
 
-std::vector<Check> WithoutHintsForLeftOutSites(const LogView& view, std::vector<Check> checks) {
-  const SituationFacts facts = FactsOfView(view);
-  for (Check& check : checks) {
+std::vector<CheckResult> WithoutHintsForLeftOutSites(const common::LogView& view,
+                                                     std::vector<CheckResult> checks) {
+  const SituationFacts facts = common::FactsOfView(view);
+  for (CheckResult& check : checks) {
     if (IsOfLeftOutSite(facts, check.result)) check.result = check.result.WithHint({});
   }
   return checks;
@@ -62,10 +63,11 @@ std::vector<Check> WithoutHintsForLeftOutSites(const LogView& view, std::vector<
 
 }  // namespace
 
-Answer FaultsOf(const std::vector<Check>& checks) {
-  Json faults = Json::array(), notes = Json::array();
+Answer FaultsOf(const std::vector<CheckResult>& checks) {
+  common::Json faults = common::Json::array(), notes = common::Json::array();
   // `key` is "fault", or "warning" for a risk that a check names although it passes.
-  const auto add = [](const Check& check, const char* key, const Status& found, Json* list) {
+  const auto add = [](const CheckResult& check, const char* key, const Status& found,
+                      common::Json* list) {
     if (found.ok()) return;
     list->push_back({{"number", list->size() + 1},
                      {"program", check.program},
@@ -73,18 +75,18 @@ Answer FaultsOf(const std::vector<Check>& checks) {
                      {key, Capitalised(found.what())},
                      {"hint", found.advice()}});
   };
-  for (const Check& check : checks) {
+  for (const CheckResult& check : checks) {
     add(check, "fault", check.result, &faults);
     if (check.result.ok()) add(check, "warning", check.warning, &notes);
   }
-  const Json json = {{"faults", faults},
-                     {"count", faults.size()},
-                     {"passed", checks.size() - faults.size()},
-                     {"notes", notes}};
+  const common::Json json = {{"faults", faults},
+                             {"count", faults.size()},
+                             {"passed", checks.size() - faults.size()},
+                             {"notes", notes}};
   const Layout hint = If("hint", Line("   {hint}"));
   const Layout noted = Each("notes", Stack({Line("\nNote: {warning}."), hint}));
   const Layout again =
-      [line = Line("\nNext: type the commands, then kembarctl doctor")](const Json& all) {
+      [line = Line("\nNext: type the commands, then kembarctl doctor")](const common::Json& all) {
         return all.contains("next") && !all["next"].empty() ? "" : line(all);
       };
   if (faults.empty()) return Answer{json, Stack({Line("All {passed} checks passed."), noted})};
@@ -94,19 +96,19 @@ Answer FaultsOf(const std::vector<Check>& checks) {
                 kExitFailed};
 }
 
-std::vector<NextStep> DoctorSteps(const Result<LogView>& view, const std::string& here,
-                                  const std::vector<Check>& checks,
+std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std::string& here,
+                                  const std::vector<CheckResult>& checks,
                                   std::vector<LocalFault> faults) {
   SituationFacts facts =
-      view.ok() ? FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
+      view.ok() ? common::FactsOfView(*view) : SituationFacts{.primary = here, .here = here};
   if (view.ok() && view->verdict.safe) facts.alarms.clear();
-  for (const Check& check : checks) {
+  for (const CheckResult& check : checks) {
     if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
   }
   return StepsAfterProbes(std::move(facts), faults);
 }
 
-Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
+CheckResult CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
   const bool are_next = std::ranges::all_of(fault.steps, [&next](const NextStep& own) {
     return std::ranges::any_of(next, [&own](const NextStep& step) {
       return step.text == own.text && step.command == own.command;
@@ -117,23 +119,23 @@ Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& n
           .program = "kembar-agent"};
 }
 
-Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& checks,
+Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<CheckResult>& checks,
                     const std::string& doubts, const std::vector<NextStep>& steps) {
   Answer answer = FaultsOf(view.ok() ? WithoutHintsForLeftOutSites(*view, checks) : checks);
   const Result<LogVerdict> asked = view.ok() ? Result<LogVerdict>(view->verdict) : view.status();
   LogVerdict verdict = asked.ok() ? *asked : LogVerdict();
   const bool faultless = answer.code == kExitOk;
   verdict.safe = verdict.safe && faultless;
-  answer.json.update(VerdictJson(verdict));
-  const std::string moment =
-      view.ok() ? RecoveryPointSentence(*view, ReaderNowUs(), ReaderLanguage()) : "";
-  std::string head = moment.empty() ? "" : Printable(moment) + "\n";
-  if (faultless) head = DoctorHeadline(asked, moment, answer.json["passed"].get<size_t>());
+  answer.json.update(common::VerdictJson(verdict));
+  const std::string recovery_point =
+      view.ok() ? common::RecoveryPointSummary(*view, ReaderNowUs(), ReaderLanguage()) : "";
+  std::string head = recovery_point.empty() ? "" : Printable(recovery_point) + "\n";
+  if (faultless) head = DoctorHeadline(asked, recovery_point, answer.json["passed"].get<size_t>());
   // A fault is a warning at least, and the first word is never milder than that of `status`.
   const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
-  answer.json["next"] = StepsJson(steps);
-  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(StepsText(steps)));
-  answer.layout = [=, faults = answer.layout](const Json& json) {
+  answer.json["next"] = common::StepsJson(steps);
+  const std::string next = doubts + (steps.empty() ? "" : "\n" + Say(common::StepsText(steps)));
+  answer.layout = [=, faults = answer.layout](const common::Json& json) {
     const std::string text = faults(WithoutHintsOf(steps, json));
     const size_t second_line = text.find('\n') + 1;
     const std::string count =
@@ -143,4 +145,4 @@ Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& check
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -7,24 +7,25 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "replicator/health/local_faults.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/terminal/layout.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // The answer for these checks alone, without a verdict.
-Answer FaultsOf(const std::vector<Check>& checks);
+Answer FaultsOf(const std::vector<CheckResult>& checks);
 
 // `here` is the site of this server. `faults` are those that no check has.
-std::vector<NextStep> DoctorSteps(const Result<LogView>& view, const std::string& here,
-                                  const std::vector<Check>& checks, std::vector<LocalFault> faults);
+std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std::string& here,
+                                  const std::vector<CheckResult>& checks,
+                                  std::vector<LocalFault> faults);
 // Its steps become its hint, unless they are printed as the next steps.
-Check CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next);
+CheckResult CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next);
 // The exit code stays that of the checks, because `check` is the command that tests the verdict.
 // `doubts` are lines in the reader's language.
-Answer DoctorAnswer(const Result<LogView>& view, const std::vector<Check>& checks,
+Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<CheckResult>& checks,
                     const std::string& doubts, const std::vector<NextStep>& steps);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -3,7 +3,7 @@
 // for an example that its command does not accept.
 #include "tools/kembarctl/examples.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // clang-format off
@@ -116,4 +116,4 @@ std::vector<std::string> ExamplesOf(std::string_view command) {
   return found;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // `command` is "restore postgres", or a group such as "restore", which gets the examples of its
 // commands. Empty: kembarctl itself. Each line begins with "kembarctl".
 std::vector<std::string> ExamplesOf(std::string_view command);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

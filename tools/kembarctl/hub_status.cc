@@ -16,7 +16,7 @@
 #include "tools/kembarctl/status_text.h"
 #include "tools/office/site/running_site.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kLogsNamed = 10;
@@ -41,7 +41,7 @@ struct HubLog {
 
 // An alarm of the whole node has a line of its own. It makes no log look worse, but none is safe.
 void AddHubVerdict(HubLog* log) {
-  log->verdict = VerdictAtNode(*log->node, log->status->log());
+  log->verdict = common::VerdictAtNode(*log->node, log->status->log());
   const auto is_own = [](const Alarm& reason) { return IsGap(reason.condition); };
   const std::vector<Alarm>& reasons = log->verdict.reasons;
   auto reason = std::ranges::find_if(reasons, is_own);
@@ -60,7 +60,8 @@ void AddSilentNodes(const client::LogHandle& handle, std::vector<HubLog>* logs) 
   for (const client::NodeView& node : handle.cluster()->nodes()) {
     if (node.reachable || !named.contains(node.address)) continue;
     const auto has_it = [&node](const HubLog& log) {
-      return log.status->log().empty() || std::ranges::count(SitesOf(*log.status), node.name) > 0;
+      return log.status->log().empty() ||
+             std::ranges::count(office::SitesOf(*log.status), node.name) > 0;
     };
     const bool shown = !node.name.empty() && std::ranges::all_of(*logs, has_it);
     const Alarm alarm{.condition = shown ? Condition::kNodeSilent : Condition::kNeededNodeSilent,
@@ -122,8 +123,8 @@ size_t Count(const std::vector<HubLog>& logs, Severity severity) {
   return static_cast<size_t>(std::ranges::count(logs, severity, &HubLog::severity));
 }
 
-Json HubJson(const std::vector<HubLog>& logs) {
-  return ListOf(logs, [](const HubLog& log) -> Json {
+common::Json HubJson(const std::vector<HubLog>& logs) {
+  return common::ListOf(logs, [](const HubLog& log) -> common::Json {
     const v1::LogStatus& status = *log.status;
     const v1::Alarm& alarm = log.alarm ? *log.alarm : v1::Alarm::default_instance();
     const v1::PackageTotals& count = status.packages();
@@ -133,9 +134,9 @@ Json HubJson(const std::vector<HubLog>& logs) {
             {"state", LogStateText(status.state())},
             {"severity", SeverityName(log.severity())},
             {"safe", log.verdict.safe},
-            {"safe_until", TimeOrNull(log.verdict.safe_until_us)},
+            {"safe_until", common::TimeOrNull(log.verdict.safe_until_us)},
             {"alarm", alarm.text()},
-            {"since", TimeOrNull(alarm.since_us())},
+            {"since", common::TimeOrNull(alarm.since_us())},
             {"packages", count.complete() + count.incomplete() + count.at_risk() +
                              count.unproven() + count.arriving()},
             {"incomplete", count.incomplete()},
@@ -151,11 +152,11 @@ std::string HubTable(const std::vector<HubLog>& logs, bool with_sites) {
     if (!log.alarm) continue;
     std::optional<Alarm> alarm = FromProto(*log.alarm);
     std::string since;
-    if (alarm && alarm->since_us != 0) since = FormatMoment(std::exchange(alarm->since_us, 0));
+    if (alarm && alarm->since_us != 0) since = FormatTimestamp(std::exchange(alarm->since_us, 0));
     const int64_t until_us = log.verdict.safe_until_us;
     table.push_back({log.name(), log.node->name,
                      alarm ? AlarmText(*alarm, ReaderLanguage()) : log.alarm->text(), since,
-                     until_us == 0 ? "" : FormatMoment(until_us)});
+                     until_us == 0 ? "" : FormatTimestamp(until_us)});
   }
   if (!with_sites) {
     for (Cells& row : table) row.erase(row.begin() + 1);
@@ -241,4 +242,4 @@ Result<Answer> CheckHub(Context* context) {
   return Answer{.code = static_cast<int>(worst)};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -8,11 +8,11 @@
 
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 Result<Answer> RunLogList(Context* context);
 // `status` gives the same answer if there are several logs and none is named.
 Result<Answer> RunHubStatus(Context* context);
 Result<Answer> CheckHub(Context* context);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

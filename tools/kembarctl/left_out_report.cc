@@ -3,13 +3,14 @@
 
 #include "tools/common/target/file.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 Layout ShowLeftOut() { return Rows("left_out", "LEFT OUT {type} | NAME {name} | WHY {reason}"); }
 
 // Nobody has typed the usual name, and only Kembar uses it.
 Status CheckLeftOutPath(const std::string& path) {
-  return path == restore::kLeftOutFile ? Status() : CheckFileIsFree(path, restore::IsLeftOutFile);
+  return path == restore::kLeftOutFile ? Status()
+                                       : common::CheckFileIsFree(path, restore::IsLeftOutFile);
 }
 
 LeftOut::LeftOut(const std::string& path, bool trust_schema, bool strict)
@@ -21,7 +22,7 @@ Status LeftOut::operator()(const restore::RefusedPart& refused) {
     return {Code::kPrecondition, Msg("{}: {}", {what, refused.reason}),
             Msg("without --strict, everything else is restored")};
   }
-  Json& list = refused.not_valid ? not_valid_ : list_;
+  common::Json& list = refused.not_valid ? not_valid_ : list_;
   if (refused.not_valid || ++count_ <= kListed) {
     list.push_back(
         {{"type", refused.object.type}, {"name", refused.object.name}, {"reason", refused.reason}});
@@ -34,7 +35,7 @@ Status LeftOut::operator()(const restore::RefusedPart& refused) {
 Answer LeftOut::AddTo(Answer answer) const {
   const Status written = file_.Finish();
   answer.json["left_out"] = list_;
-  answer.json["left_out_file"] = OrNull(count_ > 0 && written.ok(), file_.path());
+  answer.json["left_out_file"] = common::OrNull(count_ > 0 && written.ok(), file_.path());
   answer.json["not_valid"] = not_valid_;
   if (count_ == 0) return answer;
   answer.trouble = Status(
@@ -48,4 +49,4 @@ Answer LeftOut::AddTo(Answer answer) const {
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -10,7 +10,7 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/restore/rows/left_out.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 Layout ShowLeftOut();
 
@@ -30,8 +30,8 @@ class LeftOut {
   restore::LeftOutFile file_;
   const bool strict_;
   uint64_t count_ = 0;
-  Json list_ = Json::array();
-  Json not_valid_ = Json::array();
+  common::Json list_ = common::Json::array();
+  common::Json not_valid_ = common::Json::array();
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -7,7 +7,7 @@
 #include "replicator/schema/items.h"
 #include "tools/kembarctl/context.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kLostItemsListed = 1000;
@@ -19,34 +19,34 @@ struct LostCount {
   void Add(const v1::LostItem& item) { ++(item.stand_in() == 0 ? missing : older); }
 };
 
-Json LostCountsJson(const std::map<std::string, LostCount>& counts, const char* key) {
-  return ListOf(counts, [key](const auto& entry) -> Json {
+common::Json LostCountsJson(const std::map<std::string, LostCount>& counts, const char* key) {
+  return common::ListOf(counts, [key](const auto& entry) -> common::Json {
     return {{key, entry.first}, {"missing", entry.second.missing}, {"older", entry.second.older}};
   });
 }
 
-Json LossesJson(const client::Losses::List& lost) {
+common::Json LossesJson(const client::DamageLosses::List& lost) {
   std::map<std::string, LostCount> tables, packages;
-  Json items = Json::array(), others = Json::array();
+  common::Json items = common::Json::array(), others = common::Json::array();
   for (const auto& [names, item] : lost.items) {
     const ItemName name = ParseItem(item.item());
     if (name.kind == ItemKind::kRow) tables[name.table.Display()].Add(item);
     packages[item.package()].Add(item);
-    Json& list = name.kind == ItemKind::kRow ? items : others;
+    common::Json& list = name.kind == ItemKind::kRow ? items : others;
     if (list.size() == kLostItemsListed) continue;
     list.push_back({{"package", item.package()},
                     {"item", item.item()},
                     {"index", item.index()},
-                    {"stand_in", OrNull(item.stand_in() != 0, item.stand_in())}});
+                    {"stand_in", common::OrNull(item.stand_in() != 0, item.stand_in())}});
   }
-  const auto range = [](const auto& entry) -> Json {
+  const auto range = [](const auto& entry) -> common::Json {
     return {{"first", entry.first}, {"last", entry.second}};
   };
   return {{"tables", LostCountsJson(tables, "table")},
           {"packages", LostCountsJson(packages, "package")},
           {"rows", items},
           {"others", others},
-          {"unnamed", ListOf(lost.unnamed, range)}};
+          {"unnamed", common::ListOf(lost.unnamed, range)}};
 }
 
 Layout ShowLosses() {
@@ -63,8 +63,8 @@ Layout ShowLosses() {
 
 }  // namespace
 
-Json RecordNames(const std::vector<v1::Record>& records) {
-  return ListOf(records, [](const v1::Record& record) -> Json {
+common::Json RecordNames(const std::vector<v1::Record>& records) {
+  return common::ListOf(records, [](const v1::Record& record) -> common::Json {
     return {{"index", record.index()},
             {"source", record.source()},
             {"package", record.package()},
@@ -91,9 +91,9 @@ void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignore
        answer->layout});
 }
 
-Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost) {
+Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::List& lost) {
   if (lost.empty()) return answer;
-  const Json json = LossesJson(lost);
+  const common::Json json = LossesJson(lost);
   if (!answer.ok() || !answer->json.is_object()) {
     NoteText(ShowLosses()({{"damaged", json}}));
     if (!answer.ok()) return answer;
@@ -109,4 +109,4 @@ Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& los
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,17 +9,17 @@
 #include "tools/common/client/losses.h"
 #include "tools/kembarctl/terminal/layout.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Adds the key "damaged", tables for people, and an error, so that the exit code is 1. Without a
 // loss, it returns the answer as it is.
-Result<Answer> WithLosses(Result<Answer> answer, const client::Losses::List& lost);
+Result<Answer> WithLosses(Result<Answer> answer, const client::DamageLosses::List& lost);
 
 // Adds the key "ignored", and a table for people, if the log has records that do not count.
 // `ignored` has those that were met at an older node.
 void NameIgnored(const client::LogHandle& handle, client::IgnoredRecords* ignored, Answer* answer);
 
 // Lists records without their payloads.
-Json RecordNames(const std::vector<v1::Record>& records);
+common::Json RecordNames(const std::vector<v1::Record>& records);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -2,4 +2,4 @@
 // main.cc — kembarctl, the operator's tool.
 #include "tools/kembarctl/context.h"
 
-int main(int argc, char** argv) { return kembar::admin::Main(argc, argv); }
+int main(int argc, char** argv) { return kembar::ctl::Main(argc, argv); }

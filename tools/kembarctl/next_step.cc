@@ -4,11 +4,11 @@
 #include "replicator/base/escape.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-std::string CommandForLog(const Context& context, const std::string& words) {
+std::string CommandForLog(const Context& context, const std::string& arguments) {
   const std::string& log = context.handle.options().log;
-  return "kembarctl " + words + (log.empty() ? "" : " --log " + ShellWord(log));
+  return "kembarctl " + arguments + (log.empty() ? "" : " --log " + ShellWord(log));
 }
 
 Layout NextLine(const Msg& step) { return Fixed(NextText(Say(step))); }
@@ -17,4 +17,4 @@ Layout NextIsStatus(const Context& context) {
   return NextLine(Msg::Plain(CommandForLog(context, "status")));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,12 +9,12 @@
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/terminal/layout.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // "kembarctl WORDS", for the log that the running command has named.
-std::string CommandForLog(const Context& context, const std::string& words);
+std::string CommandForLog(const Context& context, const std::string& arguments);
 Layout NextLine(const Msg& step);
 // Only `status` knows whether the office is safe again, and what is left to do.
 Layout NextIsStatus(const Context& context);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -16,7 +16,7 @@
 #include "tools/kembarctl/context.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 NeededDocument NeededOrArriving(const v1::NeededDocument& sent) {
@@ -49,13 +49,13 @@ std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
   return missing;
 }
 
-void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
+void AddNeededDocuments(const v1::ShowPackageResponse& shown, common::Json* json) {
   const v1::Package& package = shown.package();
   (*json)["caveat"] = CaveatMsgOf(package).English();
   (*json)["unassigned_documents"] = std::vector<std::string>(package.unassigned_documents().begin(),
                                                              package.unassigned_documents().end());
-  (*json)["flaws"] = Json::array();
-  Json& items = (*json)["items"];
+  (*json)["flaws"] = common::Json::array();
+  common::Json& items = (*json)["items"];
   std::map<std::string, size_t> places;
   for (size_t place = 0; place < items.size(); ++place) places[items[place]["item"]] = place;
   for (const v1::NeededDocument& sent : shown.documents()) {
@@ -63,7 +63,7 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
     if (one.index != 0) {
       // The package may still have the deletion of a document that has moved to another one.
       const size_t place = places.try_emplace(one.item, items.size()).first->second;
-      Json& item = items[place];
+      common::Json& item = items[place];
       if (item.is_null() || item["index"] != one.index) {
         item = {{"item", one.item},
                 {"index", one.index},
@@ -75,16 +75,17 @@ void AddNeededDocuments(const v1::ShowPackageResponse& shown, Json* json) {
                 {"needed_by", one.row}};
       }
       item["flaw"] = FlawName(one.arriving ? Flaw::kNone : one.flaw);
-      if (one.flaw == Flaw::kReleased) item["release"] = one.release;
+      if (one.flaw == Flaw::kErased) item["release"] = one.erasure_id;
     }
     if (one.flaw == Flaw::kNone || one.arriving) continue;
-    (*json)["flaws"].push_back({{"flaw", FlawName(one.flaw)},
-                                {"item", one.item},
-                                {"row", one.row},
-                                {"table", one.table},
-                                {"number", one.number},
-                                {"release", OrNull(!one.release.empty(), one.release)},
-                                {"text", FlawMsg(one).English()}});
+    (*json)["flaws"].push_back(
+        {{"flaw", FlawName(one.flaw)},
+         {"item", one.item},
+         {"row", one.row},
+         {"table", one.table},
+         {"number", one.number},
+         {"release", common::OrNull(!one.erasure_id.empty(), one.erasure_id)},
+         {"text", FlawMsg(one).English()}});
   }
 }
 
@@ -111,4 +112,4 @@ std::string FlawLines(const v1::ShowPackageResponse& shown) {
          "\n";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -12,7 +12,7 @@
 #include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 std::string ListSites(std::vector<std::string> nodes) {
@@ -34,10 +34,10 @@ std::string MissingFileAdvice(const std::string& file, const UploadsState& uploa
                       : Say("ask the committee to upload {} again in SPSE.", {file}));
 }
 
-std::string ShowText(const Json& json, const std::string& caveat, const std::string& flaws,
+std::string ShowText(const common::Json& json, const std::string& caveat, const std::string& flaws,
                      const UploadsState& uploads) {
-  const Json& deleted = json["deleted"];
-  const bool has_both = json["unit"] != Json("") && json["value"] != Json("");
+  const common::Json& deleted = json["deleted"];
+  const bool has_both = json["unit"] != common::Json("") && json["value"] != common::Json("");
   const Layout unit_and_value =
       has_both ? Line("{unit}, {value:rupiah}")
                : Stack({If("unit", Line("{unit}")), If("value", Line("{value:rupiah}"))});
@@ -53,15 +53,16 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
     return DeletionText(deleted) + unasked + title(json) + DeletionAdvice(deleted);
   }
   std::vector<std::string> asked;  // without those that do not answer, or refuse
-  for (const Json& site : json["sites"]) {
-    if (site["error"] == Json("")) asked.push_back(site["name"]);
+  for (const common::Json& site : json["sites"]) {
+    if (site["error"] == common::Json("")) asked.push_back(site["name"]);
   }
-  Json files = Json::array();
+  common::Json files = common::Json::array();
   uint64_t whole = 0;
   std::string nowhere;
-  for (const Json& item : json["items"]) {
+  for (const common::Json& item : json["items"]) {
     if (!item.contains("stored_in")) continue;
-    Json& file = files.emplace_back(Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
+    common::Json& file =
+        files.emplace_back(common::Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
     file.update(item);  // replaces the defaults, unless the document never arrived
     const std::string name = item["item"];
     if (!item.contains("name")) file["name"] = ShownPath(name.substr(name.rfind('/') + 1));
@@ -114,9 +115,11 @@ std::string ShowText(const Json& json, const std::string& caveat, const std::str
 }  // namespace
 
 Layout PackageLayout(std::string caveat, std::string flaws, UploadsState uploads) {
-  const Layout text = [caveat = std::move(caveat), flaws = std::move(flaws), uploads](
-                          const Json& json) { return ShowText(json, caveat, flaws, uploads); };
+  const Layout text = [caveat = std::move(caveat), flaws = std::move(flaws),
+                       uploads](const common::Json& json) {
+    return ShowText(json, caveat, flaws, uploads);
+  };
   return Stack({text, Each("items", If("payload", Line("\n{item}:\n{payload}")))});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,7 +9,7 @@
 #include "replicator/health/upload_backlog.h"
 #include "tools/kembarctl/terminal/layout.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // What the state of the log says about files that it does not have.
 struct UploadsState {
@@ -21,4 +21,4 @@ struct UploadsState {
 // `caveat` and `flaws` are in the reader's language (package_needs.h).
 Layout PackageLayout(std::string caveat, std::string flaws, UploadsState uploads);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

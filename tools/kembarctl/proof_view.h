@@ -10,12 +10,12 @@
 #include "replicator/proof/verify.h"
 #include "tools/kembarctl/terminal/layout.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-Json ProofJson(const proof::Verified& verified);
+common::Json ProofJson(const proof::Verified& verified);
 // Returns the "file" of the answer: where `proof`, a result of ProofJson, has this content.
-Json FileInProof(const Json& proof, const std::string& name, const Digest& sha256);
+common::Json FileInProof(const common::Json& proof, const std::string& name, const Digest& sha256);
 // Takes the result of ProofJson, with or without "file".
-std::string ProofText(const Json& proof);
+std::string ProofText(const common::Json& proof);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

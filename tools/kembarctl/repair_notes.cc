@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 using MisfitKind = restore::Misfit::Kind;
@@ -59,10 +59,10 @@ Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& op
 }
 
 Layout FirstRows(std::string key, size_t shown, Layout rows) {
-  return [key = std::move(key), shown, rows = std::move(rows)](const Json& json) {
-    const Json& all = json.at(key);
+  return [key = std::move(key), shown, rows = std::move(rows)](const common::Json& json) {
+    const common::Json& all = json.at(key);
     if (all.size() <= shown) return rows(json);
-    Json first;
+    common::Json first;
     for (size_t i = 0; i < shown; ++i) first[key].push_back(all[i]);
     return rows(first) +
            Say("… and {} more. --output json lists all.", {CountMsg(all.size() - shown)}) + "\n";
@@ -73,8 +73,8 @@ Layout DryRunLine() {
   return Line("Nothing was changed. Only the real run checks the database's constraints.");
 }
 
-Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences) {
-  return ListOf(sequences, [](const restore::LowSequence& one) -> Json {
+common::Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences) {
+  return common::ListOf(sequences, [](const restore::LowSequence& one) -> common::Json {
     return {{"name", one.name.Display()}, {"from", one.database}, {"to", one.needed}};
   });
 }
@@ -83,18 +83,19 @@ Layout RaisedSequences() {
   return Rows("raised_sequences", "RAISED SEQUENCE {name} | FROM {from} | TO {to}");
 }
 
-Json WithRepairNotes(const restore::RepairReport& report, Json json) {
-  json["fitted"] = ListOf(report.misfits, [](const auto& one) -> Json {
+common::Json WithRepairNotes(const restore::RepairReport& report, common::Json json) {
+  json["fitted"] = common::ListOf(report.misfits, [](const auto& one) -> common::Json {
     return {{"name", one.first.name},
             {"how", DescribeMisfit(one.first, one.second.rows).first},
             {"rows", one.second.rows},
             {"as_of", one.second.as_of}};
   });
   json["raised_sequences"] = RaisedSequencesJson(report.sequences);
-  json["taken_rows"] = ListOf(report.taken, [](const restore::RowNote& one) -> Json {
-    return {{"package", one.package}, {"table", one.table.Display()}, {"key", one.key}};
-  });
-  json["tied_rows"] = ListOf(report.tied, [](const restore::RowNote& one) -> Json {
+  json["taken_rows"] =
+      common::ListOf(report.taken, [](const restore::RowNote& one) -> common::Json {
+        return {{"package", one.package}, {"table", one.table.Display()}, {"key", one.key}};
+      });
+  json["tied_rows"] = common::ListOf(report.tied, [](const restore::RowNote& one) -> common::Json {
     return {{"table", one.table.Display()}, {"key", one.key}};
   });
   return json;
@@ -134,7 +135,8 @@ bool LeavesRows(const restore::RepairReport& report) {
       report.misfits, [](const auto& one) { return one.first.kind == MisfitKind::kNoTable; });
 }
 
-Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until) {
+common::Json LaterWorkJson(history::LogReader* log, const restore::RepairReport& report,
+                           uint64_t until) {
   std::map<std::string, std::string> names;
   for (const restore::ReplacedRow& row : report.replaced)
     names.insert({{row.item, row.item}, {row.found_as, row.item}});
@@ -146,7 +148,7 @@ Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report,
   }
   return {{"rows", work->rows},
           {"changes", work->changes},
-          {"largest", OrNull(work->largest != 0, work->largest)},
+          {"largest", common::OrNull(work->largest != 0, work->largest)},
           {"rows_of_largest", work->rows_of_largest},
           {"rows_of_others", work->rows_of_others}};
 }
@@ -167,8 +169,8 @@ Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
   const Layout many = Line(
       "No single change wrote most of these rows. To undo only a mistake, find its changes: "
       "kembarctl change list");
-  const Layout named = [=](const Json& json) {
-    const Json& work = json.at("later_work");
+  const Layout named = [=](const common::Json& json) {
+    const common::Json& work = json.at("later_work");
     const bool most =
         2 * work.at("rows_of_largest").get<uint64_t>() > work.at("rows").get<uint64_t>();
     const std::string text = most ? If("later_work.rows_of_others", others)(json) : "";
@@ -178,4 +180,4 @@ Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest) {
   return If("later_work.rows", Stack({count, named}));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

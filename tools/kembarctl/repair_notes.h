@@ -9,9 +9,9 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/restore/repair/repair.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-inline constexpr Words kSetValueHelp(
+inline constexpr MsgPattern kSetValueHelp(
     "SCHEMA.TABLE.COLUMN=VALUE in SQL, for old rows that lack today's value; may be repeated");
 Result<restore::GivenValues> ParseGivenValues(const std::vector<std::string>& options);
 
@@ -20,11 +20,11 @@ Layout FirstRows(std::string key, size_t shown, Layout rows);
 // The last line of a dry run that has not tried to write.
 Layout DryRunLine();
 // The value of the key "raised_sequences", and its table.
-Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences);
+common::Json RaisedSequencesJson(const std::vector<restore::LowSequence>& sequences);
 Layout RaisedSequences();
 
 // Adds the keys "fitted", "raised_sequences", "taken_rows" and "tied_rows".
-Json WithRepairNotes(const restore::RepairReport& report, Json json);
+common::Json WithRepairNotes(const restore::RepairReport& report, common::Json json);
 // Both need these keys. The first is a part of the second.
 Layout TakenNotes(size_t shown = SIZE_MAX);
 Layout RepairNotes(const restore::RepairReport& report);
@@ -33,7 +33,8 @@ bool LeavesRows(const restore::RepairReport& report);
 
 // The value of the key "later_work", and its lines.
 // Null: it is not known. The rows may be written already, so the command must not fail.
-Json LaterWorkJson(restore::LogReader* log, const restore::RepairReport& report, uint64_t until);
+common::Json LaterWorkJson(history::LogReader* log, const restore::RepairReport& report,
+                           uint64_t until);
 Layout ShowLaterWork(bool refused, bool dry_run, uint64_t newest);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -10,15 +10,15 @@
 #include "tools/common/client/needs.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/repair/package_history.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 std::string CommandForFiles(const Context& context, const Spoiled& way, const std::string& dir) {
   std::string command =
-      ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
+      common::ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
   command += way.Command() + " --to " + (dir.empty() ? "DIR" : ShellWord(dir));
   if (!context.handle.options().log.empty()) command += " --log " + ShellWord(context.handle.log());
   return command;
@@ -27,29 +27,31 @@ std::string CommandForFiles(const Context& context, const Spoiled& way, const st
 Result<std::vector<Spoiled>> AskForEarlierFits(const client::LogHandle& handle,
                                                const v1::ShowPackageResponse& shown) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  AskedPast past(handle, node);
+  restore::RemoteLogHistory history(handle, node);
   std::vector<NeededDocument> needed;
   for (const auto& one : shown.documents()) needed.push_back(client::NeededFrom(one));
-  return FindEarlierFits(&past, shown.package().package(), needed, kNewestRecord);
+  return FindEarlierFits(&history, shown.package().package(), needed, kNewestRecord);
 }
 
 }  // namespace
 
-Json ReplacedFilesJson(const Context& context, const std::string& package, const v1::AsOf& as_of,
-                       const std::string& dir,
-                       const std::function<bool(const std::string& path)>& is_foreign) {
-  const auto history = ReadPackageHistory(context.handle, package, as_of);
+common::Json ReplacedFilesJson(const Context& context, const std::string& package,
+                               const v1::AsOf& as_of, const std::string& dir,
+                               const std::function<bool(const std::string& path)>& is_foreign) {
+  const auto history = restore::ReadPackageHistory(context.handle, package, as_of);
   if (!history.ok()) {
     Note(Msg("warning: {}", {history.status().what()}));
     return {};
   }
-  std::vector<ReplacedFile> files = ReplacedFiles(*history);
-  std::erase_if(files, [&](const ReplacedFile& one) { return is_foreign(one.document.path); });
+  std::vector<restore::ReplacedFile> files = restore::ReplacedFiles(*history);
+  std::erase_if(files,
+                [&](const restore::ReplacedFile& one) { return is_foreign(one.document.path); });
   if (const auto node = context.handle.Reader(); node.ok() && !files.empty()) {
-    const auto erased = AskedPast(context.handle, *node).Released();
-    std::erase_if(files, [&erased](const ReplacedFile& one) { return erased.contains(one.index); });
+    const auto erased = restore::RemoteLogHistory(context.handle, *node).ErasedRecords();
+    std::erase_if(
+        files, [&erased](const restore::ReplacedFile& one) { return erased.contains(one.index); });
   }
-  return ListOf(files, [&](const ReplacedFile& one) -> Json {
+  return common::ListOf(files, [&](const restore::ReplacedFile& one) -> common::Json {
     const std::string path = EncodePath(one.document.path);
     const Spoiled way{Spoiled::Kind::kReplaced, package, {path}, one.index};
     return {{"path", path},
@@ -61,7 +63,7 @@ Json ReplacedFilesJson(const Context& context, const std::string& package, const
   });
 }
 
-std::string ReplacedFilesText(const Json& files) {
+std::string ReplacedFilesText(const common::Json& files) {
   constexpr size_t kShown = 10;
   if (files.empty()) return {};
   std::string text = "\n" +
@@ -79,18 +81,18 @@ std::string ReplacedFilesText(const Json& files) {
          "\n";
 }
 
-Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
-                      const v1::AsOf& as_of) {
+common::Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
+                              const v1::AsOf& as_of) {
   // The file may have got a good content since an earlier recovery point.
-  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return Json::array();
+  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return common::Json::array();
   const auto found = AskForEarlierFits(context.handle, shown);
   if (!found.ok()) {
     Note(Msg("warning: {}", {found.status().what()}));
     return {};
   }
-  return ListOf(*found, [&context](const Spoiled& one) -> Json {
+  return common::ListOf(*found, [&context](const Spoiled& one) -> common::Json {
     // A reader may lack the right to read agent.toml. Then the command says DIR.
-    const Result<Application> here = CompleteApplication({});
+    const Result<common::Application> here = common::CompleteApplication({});
     const std::string dir = here.ok() ? here->dir : "";
     return {{"files", one.files},
             {"as_of", one.as_of},
@@ -98,15 +100,16 @@ Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& sho
   });
 }
 
-std::string EarlierFilesText(const Json& files) {
+std::string EarlierFilesText(const common::Json& files) {
   if (files.empty()) return {};
   std::string text =
       "\n" +
       Say("The log has earlier versions that fit the rows. If the committee wants them back, "
           "type this on SPSE's server. It overwrites the present files.") +
       "\n";
-  for (const Json& one : files) text += "  " + Printable(one["command"].get<std::string>()) + "\n";
+  for (const common::Json& one : files)
+    text += "  " + Printable(one["command"].get<std::string>()) + "\n";
   return text;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

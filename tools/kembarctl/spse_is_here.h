@@ -5,8 +5,8 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/office/move/plan.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-Result<Answer> RunSpseIsHere(Context* context, const NamedPlaces& named, bool dry_run);
+Result<Answer> RunSpseIsHere(Context* context, const office::NamedPlaces& named, bool dry_run);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

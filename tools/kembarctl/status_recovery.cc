@@ -5,58 +5,60 @@
 
 #include "node/service/clock.h"
 #include "tools/common/status/next_steps.h"
-#include "tools/office/switching/late_list.h"
-#include "tools/restore/plan/asked_account.h"
+#include "tools/office/switching/late_data.h"
+#include "tools/restore/plan/remote_account.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-bool ViewHasAlarm(const LogView& view, Condition condition) {
-  return std::ranges::any_of(view.alarms, [condition](const AlarmRow& row) {
+bool ViewHasAlarm(const common::LogView& view, Condition condition) {
+  return std::ranges::any_of(view.alarms, [condition](const common::AlarmRow& row) {
     return row.alarm && row.alarm->condition == condition;
   });
 }
 
 // A reader would wait for the index, and a log without captures has no rows that pass files.
-bool CanHaveAccount(const LogView& view) {
+bool CanHaveAccount(const common::LogView& view) {
   return !ViewHasAlarm(view, Condition::kIndexBuilding) && !view.captures.empty();
 }
 
-bool MayMissOldServer(const LogView& view) {
-  const bool alone = std::ranges::count(view.nodes, true, &NodeRow::counts) < 2;
+bool MayMissOldServer(const common::LogView& view) {
+  const bool alone = std::ranges::count(view.nodes, true, &common::NodeRow::counts) < 2;
   return alone || ViewHasAlarm(view, Condition::kPackagesIncomplete);
 }
 
 }  // namespace
 
-void AddLastTakeover(const client::LogHandle& handle, LogView* view) {
+void AddLastTakeover(const client::LogHandle& handle, common::LogView* view) {
   if (!view->primary_reachable || !CanHaveAccount(*view)) return;
   if (!MayMissOldServer(*view) && !ViewHasAlarm(*view, Condition::kWriterReplaced)) return;
-  const Result<TakeoverBook> book = ReadTakeoverBook(handle);
+  const Result<TakeoverHistory> history = office::ReadTakeoverHistory(handle);
   // A certificate for monitoring may read the status, but no records.
-  if (!book.ok() && book.status().code() != Code::kDenied) handle.audience()->Warn(book.status());
-  if (!book.ok() || book->takeovers.empty()) return;
-  const TakeoverRecord& last = book->takeovers.rbegin()->second;
+  if (!history.ok() && history.status().code() != Code::kDenied)
+    handle.audience()->Warn(history.status());
+  if (!history.ok() || history->takeovers.empty()) return;
+  const TakeoverRecord& last = history->takeovers.rbegin()->second;
   if (last.site == view->primary && last.time_us >= WallUs() - kTakeoverIsNewsUs)
     view->takeover = last;
 }
 
 std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
-                                                 const LogView& view) {
+                                                 const common::LogView& view) {
   if (!CanHaveAccount(view)) return std::nullopt;
   const auto is_disaster = [](const Situation& one) {
     return one.kind == Situation::Kind::kPrimaryAway ||
            one.kind == Situation::Kind::kPrimaryLostData;
   };
-  if (std::ranges::any_of(SituationsIn(view), is_disaster)) {
-    const NodeRow* const mirror = BestMirror(view);
+  if (std::ranges::any_of(common::SituationsIn(view), is_disaster)) {
+    const common::NodeRow* const mirror = common::BestMirror(view);
     if (mirror == nullptr) return std::nullopt;
-    return StatusRecovery{AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0)),
-                          mirror->name};
+    return StatusRecovery{
+        restore::AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0)),
+        mirror->name};
   }
   const std::optional<TakeoverRecord>& last = view.takeover;
   if (!last || !last->until_us || !MayMissOldServer(view)) return std::nullopt;
   return StatusRecovery{last->Account(), last->site, last->time_us};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

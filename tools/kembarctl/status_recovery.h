@@ -10,13 +10,13 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/kembarctl/status_text.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Sets `view->takeover`, if that is still news, and may explain what the view shows.
-void AddLastTakeover(const client::LogHandle& handle, LogView* view);
+void AddLastTakeover(const client::LogHandle& handle, common::LogView* view);
 
 // That of a takeover is given for 30 days, while its site is alone or packages are incomplete.
 std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle,
-                                                 const LogView& view);
+                                                 const common::LogView& view);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -9,8 +9,8 @@
 #include <set>
 #include <utility>
 
-#include "node/service/fold_text.h"
 #include "node/service/reader_clock.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/escape.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/recovery_text.h"
@@ -23,7 +23,7 @@
 #include "tools/kembarctl/terminal/format.h"
 #include "tools/kembarctl/terminal/screen.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kAlarmsShown = 6;
@@ -33,25 +33,25 @@ struct Summary {
   std::string verdict;  // without the severity
   std::vector<std::string> lines;
   std::set<Condition> covered;
-  std::set<const AlarmRow*> quoted;             // nor are these, which it has word for word
+  std::set<const common::AlarmRow*> quoted;     // nor are these, which it has word for word
   std::optional<StatusRecovery> recovery = {};  // as far as the status of the nodes tells it
 };
 
-const NodeRow* FindRow(const LogView& view, const std::string& name) {
-  const auto row = std::ranges::find(view.nodes, name, &NodeRow::name);
+const common::NodeRow* FindRow(const common::LogView& view, const std::string& name) {
+  const auto row = std::ranges::find(view.nodes, name, &common::NodeRow::name);
   return row == view.nodes.end() ? nullptr : &*row;
 }
 
-std::string Silence(const NodeRow& row) {
+std::string Silence(const common::NodeRow& row) {
   if (!row.last_contact_us) return Say("{} is not responding", {SiteName(row.name)});
   return Say("{} has not responded since {}",
-             {SiteName(row.name), MomentMsg(*row.last_contact_us)});
+             {SiteName(row.name), TimestampMsg(*row.last_contact_us)});
 }
 
-Summary ExplainSafe(const LogView& view) {
+Summary ExplainSafe(const common::LogView& view) {
   LogVerdict verdict = view.verdict;  // with the sites in the order of the table
   std::ranges::stable_sort(verdict.sites, {}, [&view](const SiteProof& site) {
-    return std::ranges::find(view.nodes, site.name, &NodeRow::name);
+    return std::ranges::find(view.nodes, site.name, &common::NodeRow::name);
   });
   Summary summary{.verdict = Printable(VerdictSentence(verdict, ReaderNowUs(), ReaderLanguage()))};
   if (view.verdict.safe) summary.lines = {Say("There is nothing to do.")};
@@ -59,13 +59,15 @@ Summary ExplainSafe(const LogView& view) {
 }
 
 // Adds the recovery point, if one is known.
-Summary WithMoment(const LogView& view, Summary summary) {
-  const std::string moment = RecoveryPointSentence(view, ReaderNowUs(), ReaderLanguage());
-  if (!moment.empty()) summary.lines.insert(summary.lines.begin(), Printable(moment));
+Summary WithRecoveryPoint(const common::LogView& view, Summary summary) {
+  const std::string recovery_point =
+      common::RecoveryPointSummary(view, ReaderNowUs(), ReaderLanguage());
+  if (!recovery_point.empty())
+    summary.lines.insert(summary.lines.begin(), Printable(recovery_point));
   return summary;
 }
 
-Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
+Summary ExplainTwoPrimaries(const common::LogView& view, const std::string& other) {
   return {.verdict = Say("there are two primary sites, {} and {}",
                          {SiteName(view.primary), SiteName(other)}),
           .lines = {Say("Nothing is lost: each keeps what it accepted. But the two grow apart."),
@@ -73,31 +75,31 @@ Summary ExplainTwoPrimaries(const LogView& view, const std::string& other) {
           .covered = {Condition::kSecondPrimary, Condition::kFailoverUnfinished}};
 }
 
-Summary ExplainLostPrimary(const NodeRow& primary, const NodeRow& mirror) {
+Summary ExplainLostPrimary(const common::NodeRow& primary, const common::NodeRow& mirror) {
   Summary summary{
       .verdict = Silence(primary),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
   const std::string site = SiteName(mirror.name);
   if (!mirror.data_to_us) return summary;
-  summary.lines = {Say("Data up to {} is safe in {}.", {MomentMsg(*mirror.data_to_us), site})};
+  summary.lines = {Say("Data up to {} is safe in {}.", {TimestampMsg(*mirror.data_to_us), site})};
   summary.recovery = StatusRecovery{{.safe_until_us = *mirror.data_to_us}, mirror.name};
   return summary;
 }
 
-Summary ExplainLostMirror(const LogView& view, const NodeRow& mirror) {
+Summary ExplainLostMirror(const common::LogView& view, const common::NodeRow& mirror) {
   Summary summary{.verdict = Silence(mirror),
                   .covered = {Condition::kStalled, Condition::kSolo, Condition::kNeededNodeSilent,
                               Condition::kNodeSilent, Condition::kLagUnknown, Condition::kBehind,
                               Condition::kFarBehind, Condition::kLeftOut}};
-  if (!mirror.data_to_us) return WithMoment(view, std::move(summary));
+  if (!mirror.data_to_us) return WithRecoveryPoint(view, std::move(summary));
   summary.lines = {Say("What SPSE accepted after {} is in {} only, for now.",
-                       {MomentMsg(*mirror.data_to_us), SiteName(view.primary)})};
+                       {TimestampMsg(*mirror.data_to_us), SiteName(view.primary)})};
   return summary;
 }
 
 // The alarm or the note in the reader's language, with the sites that raise it.
-std::string AlarmOf(const AlarmRow& row, const LogView& view) {
+std::string AlarmOf(const common::AlarmRow& row, const common::LogView& view) {
   std::string text = Say(Msg::Finished(row.text));
   if (row.alarm) {
     Alarm alarm = *row.alarm;
@@ -116,17 +118,18 @@ std::string AlarmOf(const AlarmRow& row, const LogView& view) {
   return Printable(everywhere ? text : Say(InSites(row.nodes)) + ": " + text);
 }
 
-Summary Explain(const LogView& view, const Situation& situation) {
+Summary Explain(const common::LogView& view, const Situation& situation) {
   using enum Situation::Kind;
-  const AlarmRow& worst = view.alarms[situation.alarms.front()];
-  const NodeRow* const site = FindRow(view, situation.site);
-  const NodeRow* const mirror = BestMirror(view);
+  const common::AlarmRow& worst = view.alarms[situation.alarms.front()];
+  const common::NodeRow* const site = FindRow(view, situation.site);
+  const common::NodeRow* const mirror = common::BestMirror(view);
   if (situation.cause == Condition::kSecondPrimary)
     return ExplainTwoPrimaries(view, situation.site);
   if (situation.kind == kPrimaryLostData) {
-    return WithMoment(view, {.verdict = Say("the primary site {} responds, but has lost its data",
-                                            {SiteName(situation.site)}),
-                             .covered = {Condition::kNoPrimary, Condition::kLagUnknown}});
+    return WithRecoveryPoint(view,
+                             {.verdict = Say("the primary site {} responds, but has lost its data",
+                                             {SiteName(situation.site)}),
+                              .covered = {Condition::kNoPrimary, Condition::kLagUnknown}});
   }
   if (situation.kind == kPrimaryAway && mirror != nullptr)
     return ExplainLostPrimary(*site, *mirror);
@@ -135,16 +138,16 @@ Summary Explain(const LogView& view, const Situation& situation) {
   Summary summary{.verdict = AlarmOf(worst, view), .quoted = {&worst}};
   if (situation.cause == Condition::kVersionsDiffer)
     summary.covered = {Condition::kVersionsDiffer, Condition::kNoPrimary, Condition::kLagUnknown};
-  return WithMoment(view, std::move(summary));
+  return WithRecoveryPoint(view, std::move(summary));
 }
 
 // If SPSE is blocked, that comes first. What is wrong with the sites follows.
-Summary Summarise(const LogView& view, const std::vector<Situation>& situations) {
+Summary Summarise(const common::LogView& view, const std::vector<Situation>& situations) {
   if (situations.empty()) return ExplainSafe(view);
   if (situations.size() == 1 || !situations[0].Has(trait::kBlocksSpse))
     return Explain(view, situations[0]);
   Summary summary = Explain(view, situations[1]);
-  const AlarmRow& first = view.alarms[situations[0].alarms.front()];
+  const common::AlarmRow& first = view.alarms[situations[0].alarms.front()];
   const Severity severity = view.alarms[situations[1].alarms.front()].severity;
   const std::string other = std::exchange(summary.verdict, AlarmOf(first, view));
   summary.lines.insert(summary.lines.begin(),
@@ -153,10 +156,10 @@ Summary Summarise(const LogView& view, const std::vector<Situation>& situations)
   return summary;
 }
 
-std::string OtherAlarms(const LogView& view, const Summary& summary) {
+std::string OtherAlarms(const common::LogView& view, const Summary& summary) {
   std::string text;
   size_t shown = 0;
-  for (const AlarmRow& row : view.alarms) {
+  for (const common::AlarmRow& row : view.alarms) {
     const bool is_verdict = summary.quoted.contains(&row);
     if (is_verdict || (row.alarm && summary.covered.contains(row.alarm->condition))) continue;
     const bool is_urgent = row.alarm && row.alarm->Has(trait::kIncident | trait::kBlocksSpse);
@@ -175,16 +178,16 @@ std::string RecoveryLines(const StatusRecovery& recovery, AccountDetail detail) 
   constexpr size_t kPackagesWithFiles = 5;
   RecoveryAccount account = recovery.account;
   if (detail == AccountDetail::kRecoveryPoint) account = {.safe_until_us = account.safe_until_us};
-  const Msg until = MomentMsg(account.CompleteUntilUs());
+  const Msg until = TimestampMsg(account.CompleteUntilUs());
   if (detail != AccountDetail::kAll) account.rows_until_us = account.safe_until_us;
   std::vector<Msg> lines = RecoverySentences(
       account, {.now_us = ReaderNowUs(), .packages_max = kPackagesWithFiles, .as_list = true});
   const bool known = account.safe_until_us != 0;
   if (recovery.taken_over_us != 0) {
-    const Msg time = MomentMsg(recovery.taken_over_us);
+    const Msg time = TimestampMsg(recovery.taken_over_us);
     lines.insert(lines.begin(),
                  known ? Msg("The takeover at {} restored all data up to {}.",
-                             {time, MomentMsg(account.safe_until_us)})
+                             {time, TimestampMsg(account.safe_until_us)})
                        : Msg("The recovery point of the takeover at {} is not known.", {time}));
     if (known)
       lines.push_back(Msg("What the old server accepted after {} may be missing.", {until}));
@@ -197,9 +200,10 @@ std::string RecoveryLines(const StatusRecovery& recovery, AccountDetail detail) 
   return text;
 }
 
-std::string NoteLines(const LogView& view) {
+std::string NoteLines(const common::LogView& view) {
   std::string text;
-  for (const AlarmRow& row : view.notes) text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
+  for (const common::AlarmRow& row : view.notes)
+    text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
   return text;
 }
 
@@ -208,16 +212,16 @@ std::string TimeLeftLine(int64_t left_s) {
 }
 
 // What the captures and the sites that are being filled still have to do.
-std::string LeftToCopyLines(const LogView& view) {
+std::string LeftToCopyLines(const common::LogView& view) {
   std::string text;
-  for (const PartProof& copy : view.first_copies) {
+  for (const PartProof& copy : view.initial_syncs) {
     text += Printable(Say("The initial sync of {} has {} left.",
                           {copy.name, BytesMsg(copy.backlog.bytes)})) +
             "\n" + TimeLeftLine(copy.backlog.seconds);
   }
   const Msg backlog = BacklogMsg(BacklogOf(view.captures));
-  if (view.first_copies.empty() && !backlog.empty()) text += Say(backlog) + "\n";
-  for (const NodeRow& row : view.nodes) {
+  if (view.initial_syncs.empty() && !backlog.empty()) text += Say(backlog) + "\n";
+  for (const common::NodeRow& row : view.nodes) {
     if (!row.documents || row.documents->left_bytes() == 0) continue;
     const v1::DocumentsHeld& held = *row.documents;
     if (view.verdict.safe && held.missing() <= kDocumentsUnderWayMax) continue;
@@ -230,9 +234,9 @@ std::string LeftToCopyLines(const LogView& view) {
 }
 
 // Names the sites that are known to keep features off. That is no alarm: the data is safe.
-std::string FeaturesOff(const LogView& view) {
+std::string FeaturesOff(const common::LogView& view) {
   std::string text;
-  for (const auto& [name, release] : ReleasesOf(view)) {
+  for (const auto& [name, release] : common::ReleasesOf(view)) {
     std::string names;
     for (const Feature& feature : Features()) {
       if (!release || MembersWithout(feature, {{name, release}}).empty()) continue;
@@ -247,9 +251,9 @@ std::string FeaturesOff(const LogView& view) {
 
 // The site whose count is shown: the primary, or else the mirror with the most records. But a
 // mirror knows slightly earlier that it has caught up, and the verdict takes its word, too.
-const NodeRow* CountingSite(const LogView& view) {
-  const NodeRow* const primary = FindRow(view, view.primary);
-  const NodeRow* const mirror = BestMirror(view);
+const common::NodeRow* CountingSite(const common::LogView& view) {
+  const common::NodeRow* const primary = FindRow(view, view.primary);
+  const common::NodeRow* const mirror = common::BestMirror(view);
   if (primary == nullptr || !primary->packages) return mirror;
   if (mirror == nullptr || !mirror->packages || !view.verdict.safe) return primary;
   const bool speaks_for_both = view.config.sync_mirrors() <= 1 && mirror->counts &&
@@ -265,26 +269,26 @@ const NodeRow* CountingSite(const LogView& view) {
 Cells PackageCountCells(const std::string& title, const v1::PackageTotals& count,
                         bool has_primary) {
   std::vector<std::string> others;
-  const auto add = [&others](uint64_t number, Words text) {
+  const auto add = [&others](uint64_t number, MsgPattern text) {
     if (number > 0) others.push_back(Say(Msg(text, {CountMsg(number)})));
   };
-  add(count.incomplete(), Words("{} incomplete"));
-  add(count.at_risk(), Words("{} perhaps at one site only"));
-  add(count.unproven(), Words("{} unproven"));
+  add(count.incomplete(), MsgPattern("{} incomplete"));
+  add(count.at_risk(), MsgPattern("{} perhaps at one site only"));
+  add(count.unproven(), MsgPattern("{} unproven"));
   add(count.arriving(),
-      has_primary ? Words("{} arriving") : Words("{} without {its|their} newest files"));
+      has_primary ? MsgPattern("{} arriving") : MsgPattern("{} without {its|their} newest files"));
   return {title, Say("{} complete", {CountMsg(count.complete())}), absl::StrJoin(others, ", "), ""};
 }
 
 // A site that counts more incomplete packages raises its alarm by that number, so it is shown too.
-void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
-  const NodeRow* const counter = CountingSite(view);
+void AddPackageCounts(const common::LogView& view, std::vector<Cells>* table) {
+  const common::NodeRow* const counter = CountingSite(view);
   if (counter == nullptr || !counter->packages) return;
   const auto add = [&](const std::string& title, const v1::PackageTotals& count) {
     table->push_back(PackageCountCells(title, count, view.state != v1::LOG_STATE_NO_PRIMARY));
     if (view.state == v1::LOG_STATE_SOLO && count.at_risk() > 0)
       table->back()[1] = Say("{} at two sites", {CountMsg(count.complete())});
-    if (IsCountUnknown(UnheardSite(view) != nullptr, count.complete(),
+    if (IsCountUnknown(common::UnheardSite(view) != nullptr, count.complete(),
                        count.at_risk() + count.unproven()))
       table->back()[1] = Say("not known");
     if (count.outdated()) {
@@ -294,7 +298,7 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
     }
   };
   add(Say("Packages"), *counter->packages);
-  for (const NodeRow& row : view.nodes) {
+  for (const common::NodeRow& row : view.nodes) {
     if (row.packages && row.packages->incomplete() > counter->packages->incomplete()) {
       add(Say("Packages in {}", {SiteName(row.name)}), *row.packages);
     }
@@ -302,22 +306,23 @@ void AddPackageCounts(const LogView& view, std::vector<Cells>* table) {
 }
 
 // A restarted primary has the role of a mirror until its mirrors confirm it.
-NodeRole RoleOfSite(const LogView& view, const NodeRow& row) {
-  const bool resumes = row.role == NodeRole::kMirror && row.name == view.primary &&
+common::NodeRole RoleOfSite(const common::LogView& view, const common::NodeRow& row) {
+  const bool resumes = row.role == common::NodeRole::kMirror && row.name == view.primary &&
                        view.state != v1::LOG_STATE_NO_PRIMARY;
-  return resumes ? NodeRole::kPrimary : row.role;
+  return resumes ? common::NodeRole::kPrimary : row.role;
 }
 
 // The sites, the captures, the packages and the last drill, in four columns.
-std::vector<Cells> Facts(const LogView& view) {
-  static constexpr Words kRoles[] = {Words("unknown"), Words("primary site"), Words("mirror site"),
-                                     Words("left out"), Words("removed")};  // as NodeRole
+std::vector<Cells> Facts(const common::LogView& view) {
+  static constexpr MsgPattern kRoles[] = {MsgPattern("unknown"), MsgPattern("primary site"),
+                                          MsgPattern("mirror site"), MsgPattern("left out"),
+                                          MsgPattern("removed")};  // as NodeRole
   std::vector<Cells> table;
-  for (const NodeRow& row : view.nodes) {
+  for (const common::NodeRow& row : view.nodes) {
     const Msg silent = row.linked ? Msg("is not responding here") : Msg("is not responding");
     table.push_back(
         {SiteName(row.name), Say(kRoles[static_cast<size_t>(RoleOfSite(view, row))]),
-         row.data_to_us ? Say("data up to {}", {MomentMsg(*row.data_to_us)}) : "",
+         row.data_to_us ? Say("data up to {}", {TimestampMsg(*row.data_to_us)}) : "",
          row.reachable ? "" : Say(row.versions_differ ? Msg("has another version") : silent)});
   }
   for (const v1::SourceStatus& source : view.sources) {
@@ -327,7 +332,7 @@ std::vector<Cells> Facts(const LogView& view) {
     table.push_back({Say(files ? Msg("Documents") : Msg("Database")),
                      name.substr(name.find('/') + 1),
                      Say("sent {} ago", {DurationMsg(source.silent_ms())}),
-                     Say(LastWriteMsg(LastWriteOf(view, name), ReaderNowUs()))});
+                     Say(LastWriteMsg(common::LastWriteOf(view, name), ReaderNowUs()))});
   }
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kStandbyPrefix)) continue;
@@ -342,25 +347,28 @@ std::vector<Cells> Facts(const LogView& view) {
   for (const Evidence& one : view.verdict.evidence) {
     if (!one.name.starts_with(kArchivePrefix)) continue;
     table.push_back({Say("Archive"), Printable(one.name.substr(sizeof kArchivePrefix - 1)),
-                     one.time_us == 0 ? "" : Say("data up to {}", {MomentMsg(one.time_us)}),
+                     one.time_us == 0 ? "" : Say("data up to {}", {TimestampMsg(one.time_us)}),
                      one.ok ? "" : Say("does not work")});
   }
   return table;
 }
 
 // All that follows the verdict, up to the table.
-std::string ExplanationText(const LogView& view, const Summary& summary, AccountDetail detail) {
+std::string ExplanationText(const common::LogView& view, const Summary& summary,
+                            AccountDetail detail) {
   std::string text;
   for (const std::string& line : summary.lines) text += line + "\n";
-  const std::optional<StatusRecovery>& told = summary.recovery;
-  if (told && told->taken_over_us == 0) text += RecoveryLines(*told, detail);
+  const std::optional<StatusRecovery>& status_recovery = summary.recovery;
+  if (status_recovery && status_recovery->taken_over_us == 0)
+    text += RecoveryLines(*status_recovery, detail);
   text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
-  if (told && told->taken_over_us != 0) text += "\n" + RecoveryLines(*told, detail);
+  if (status_recovery && status_recovery->taken_over_us != 0)
+    text += "\n" + RecoveryLines(*status_recovery, detail);
   return text;
 }
 
-std::string FactsText(const LogView& view, const std::vector<Cells>& rows, bool is_cut) {
-  std::string title = Say("Log {}, {}", {view.log, MomentMsg(ReaderNowUs(), 0)});
+std::string FactsText(const common::LogView& view, const std::vector<Cells>& rows, bool is_cut) {
+  std::string title = Say("Log {}, {}", {view.log, TimestampMsg(ReaderNowUs(), 0)});
   if (is_cut) {
     const std::string log = view.names_log ? " --log " + ShellWord(view.log) : "";
     title = Say("{}. Details: {}", {title, "kembarctl status" + log + " | more"});
@@ -372,20 +380,21 @@ std::string FactsText(const LogView& view, const std::vector<Cells>& rows, bool 
 bool FitsScreen(const std::string& text) {
   const size_t lines = LinesOf(STDOUT_FILENO);
   return lines == 0 ||
-         std::cmp_less(std::ranges::count(FoldText(text, TerminalWidth()), '\n'), lines);
+         std::cmp_less(std::ranges::count(WrapText(text, TerminalWidth()), '\n'), lines);
 }
 
 // Returns the plugin's performance data. Labels are quoted because of hyphens. U means unknown.
-std::string Figures(const LogView& view, const Limits& limits) {
+std::string Figures(const common::LogView& view, const common::AlarmThresholds& limits) {
   // A limit that is not set stays empty.
   const auto limit = [](double value) { return value > 0 ? FormatTenths(value) : ""; };
   size_t answering = 0;
   uint64_t quarantines = 0;
   std::string text;
-  for (const NodeRow& row : view.nodes) {
+  for (const common::NodeRow& row : view.nodes) {
     answering += row.reachable ? 1 : 0;
     quarantines += row.quarantines;
-    if (row.name == view.primary || (!row.counts && row.role != NodeRole::kLeftOut)) continue;
+    if (row.name == view.primary || (!row.counts && row.role != common::NodeRole::kLeftOut))
+      continue;
     text += fmt::format(
         " 'lag_seconds_{0}'={1};{2:.1f};{3:.1f};0 'lag_records_{0}'={4};;;0 "
         "'lag_bytes_{0}'={5};;;0",
@@ -395,7 +404,7 @@ std::string Figures(const LogView& view, const Limits& limits) {
   }
   for (const v1::SourceStatus& source : view.sources) {
     if (source.retired()) continue;
-    text += " 'age_" + source.source() + "'=" + FormatTenths(AgeSeconds(source)) + "s;" +
+    text += " 'age_" + source.source() + "'=" + FormatTenths(common::AgeSeconds(source)) + "s;" +
             limit(limits.warn_source_s) + ";" + limit(limits.crit_source_s) + ";0";
   }
   if (const Drill& last = view.drills.last; last.time_us != 0) {
@@ -411,18 +420,18 @@ std::string Figures(const LogView& view, const Limits& limits) {
 
 }  // namespace
 
-std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery) {
-  const std::vector<Situation> situations = SituationsIn(view);
+std::string StatusText(const common::LogView& view, const std::optional<StatusRecovery>& recovery) {
+  const std::vector<Situation> situations = common::SituationsIn(view);
   Summary summary = Summarise(view, situations);
   if (recovery) summary.recovery = recovery;
   const std::string verdict =
-      SeverityWord(WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
+      SeverityWord(common::WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
   using enum AccountDetail;
   const std::vector<Cells> facts = Facts(view);
   std::string whole =
       verdict + ExplanationText(view, summary, kAll) + FactsText(view, facts, /*is_cut=*/false);
   if (situations.empty()) return whole;
-  const std::string steps = "\n" + Say(StepsText(NextSteps(situations)));
+  const std::string steps = "\n" + Say(common::StepsText(NextSteps(situations)));
   if (FitsScreen(whole + steps)) return whole + steps;
   // The verdict and the steps matter most, and the last rows of the table least.
   for (const AccountDetail detail : {kAll, kMissingFiles, kRecoveryPoint}) {
@@ -444,9 +453,9 @@ std::string PluginLine(Severity severity, std::string text, const std::string& f
          (figures.empty() ? "" : " | " + figures);
 }
 
-std::string CheckLine(const LogView& view, const Limits& limits) {
+std::string CheckLine(const common::LogView& view, const common::AlarmThresholds& limits) {
   std::string text;
-  for (const AlarmRow& alarm : view.alarms) {
+  for (const common::AlarmRow& alarm : view.alarms) {
     if (!text.empty()) text += "; ";
     if (!alarm.nodes.empty()) text += absl::StrJoin(alarm.nodes, " and ") + ": ";
     text += alarm.text;
@@ -460,7 +469,7 @@ std::string CheckLine(const LogView& view, const Limits& limits) {
             absl::StrJoin(view.verdict.mirrors, " and ");
   }
   if (view.verdict.captures_nothing) text += "; the log captures nothing";
-  return PluginLine(WorstOf(view), text, Figures(view, limits));
+  return PluginLine(common::WorstOf(view), text, Figures(view, limits));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,7 +11,7 @@
 #include "replicator/health/recovery_account.h"
 #include "tools/common/status/log_view.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // What has reached `site` from a lost primary site.
 struct StatusRecovery {
@@ -23,9 +23,10 @@ struct StatusRecovery {
 // Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
 // next. It says only what the nodes have answered, and it uses no terms of the protocol.
 // If the screen is too low for the verdict and the steps, details are left out.
-std::string StatusText(const LogView& view, const std::optional<StatusRecovery>& recovery = {});
+std::string StatusText(const common::LogView& view,
+                       const std::optional<StatusRecovery>& recovery = {});
 // Returns the line of a monitoring plugin: "KEMBAR CRITICAL - text | figures".
 std::string PluginLine(Severity severity, std::string text, const std::string& figures);
-std::string CheckLine(const LogView& view, const Limits& limits);
+std::string CheckLine(const common::LogView& view, const common::AlarmThresholds& limits);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -13,7 +13,7 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 constexpr char kLeftOutMark[] = "…";
@@ -129,4 +129,4 @@ std::string FilterConfig(const std::string& printed) {
   return kept;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <unordered_set>
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // The wording of Kembar's own messages. A message is wording with values in between, and a value
 // may be a title, the name of a file or a row that PostgreSQL quotes.
@@ -33,4 +33,4 @@ class OwnWording {
 // keys stay. Of a connection string, only where it leads stays.
 std::string FilterConfig(const std::string& printed);
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

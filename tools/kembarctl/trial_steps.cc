@@ -21,7 +21,7 @@
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/mappings.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // More files would only make the trial longer.
@@ -39,7 +39,8 @@ Status TranslateForTrial(const std::string& english) {
 // Prints the DSN, the database, its port and the folder. Each ends with a zero byte.
 Status ChooseForTrial(const std::string& port, const std::string& folder) {
   std::setvbuf(stdin, nullptr, _IONBF, 0);  // the next answer belongs to the script
-  const Result<Recorded> chosen = AskWhatToTry(Terminal(/*yes=*/false), {"", folder, port});
+  const Result<office::RecordedSources> chosen =
+      AskWhatToTry(Terminal(/*yes=*/false), {"", folder, port});
   if (chosen.status().cause() == Cause::kPasswordWanted) {
     return {
         Code::kDenied, chosen.status().what(),
@@ -47,19 +48,20 @@ Status ChooseForTrial(const std::string& port, const std::string& folder) {
   }
   RETURN_IF_ERROR(chosen.status());
   const std::string dsn =
-      chosen->database.empty() ? "" : LocalDsn({chosen->database, chosen->port});
+      chosen->database.empty() ? "" : office::LocalDsn({chosen->database, chosen->port});
   for (const std::string& value : {dsn, chosen->database, chosen->port, chosen->documents})
     Print(value + '\0');
   return {};
 }
 
-Result<PostgresFacts> FactsForTrial(const std::string& dsn, const FoundDatabase& local) {
-  if (!local.name.empty()) return ReadPostgresFacts(local);
+Result<postgres::PostgresFacts> FactsForTrial(const std::string& dsn,
+                                              const office::FoundDatabase& local) {
+  if (!local.name.empty()) return office::ReadPostgresFacts(local);
   ASSIGN_OR_RETURN(const auto connection,
                    postgres::Connection::Open(
                        {.dsn = dsn, .application_name = "kembar-try", .lock_wait_ms = 1'000}));
   RETURN_IF_ERROR(connection->Execute("SET default_transaction_read_only = on"));
-  return ReadPostgresFactsAt(connection.get());
+  return office::ReadPostgresFactsAt(connection.get());
 }
 
 Status WriteTrialList(const std::string& file, const std::vector<Msg>& sentences) {
@@ -71,8 +73,8 @@ Status WriteTrialList(const std::string& file, const std::vector<Msg>& sentences
 // Writes the lists `plan`, `unchecked` and `closed`, and the statements `opening`.
 // `unknown` says why it could not, and `stops` exists if the install would stop.
 Status CheckServerForTrial(const std::string& work, const std::string& dsn,
-                           const FoundDatabase& local) {
-  const Result<PostgresFacts> facts = FactsForTrial(dsn, local);
+                           const office::FoundDatabase& local) {
+  const Result<postgres::PostgresFacts> facts = FactsForTrial(dsn, local);
   // A dump may work where these checks do not, as behind a pooler.
   if (!facts.ok()) {
     return WriteTrialList(
@@ -81,17 +83,17 @@ Status CheckServerForTrial(const std::string& work, const std::string& dsn,
             "It is not known whether the real agent may read everything. The check has failed: {}.",
             {facts.status().what()})});
   }
-  const ServerNeeds found = NeedsOfServer(*facts);
+  const office::ServerNeeds found = office::NeedsOfServer(*facts);
   if (!found.installable) RETURN_IF_ERROR(WriteFile(work + "/stops", ""));
   RETURN_IF_ERROR(WriteTrialList(work + "/plan", found.needs));
   RETURN_IF_ERROR(WriteTrialList(work + "/unchecked", found.unchecked));
-  RETURN_IF_ERROR(WriteTrialList(work + "/closed", ClosedObjectsText(*facts)));
-  return WriteFile(work + "/opening", Join(OpeningStatements(*facts), ";\n") + ";\n");
+  RETURN_IF_ERROR(WriteTrialList(work + "/closed", office::ClosedObjectsText(*facts)));
+  return WriteFile(work + "/opening", Join(office::StatementsToGrantAccess(*facts), ";\n") + ";\n");
 }
 
 // With its doubtful rules, as `init` shows packages.
-capture::Mapping TrustingMapping(const capture::Mapping& mapping) {
-  const auto trusting = capture::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
+mapping::Mapping TrustingMapping(const mapping::Mapping& mapping) {
+  const auto trusting = mapping::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
   return trusting.ok() ? *trusting : mapping;
 }
 
@@ -115,9 +117,9 @@ std::string LacksForTrial(propose::Survey* survey, const std::string& folder,
 }
 
 // Writes `mapping.toml`, its `summary`, the `tables` of packages, three `examples`, and `lacks`.
-Status ProposeForTrial(const std::string& work, const Application& office,
+Status ProposeForTrial(const std::string& work, const common::Application& office,
                        const std::string& example, bool forced) {
-  ASSIGN_OR_RETURN(const auto survey, OpenSurvey(office));
+  ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey(office));
   bool unchosen = false;
   ASSIGN_OR_RETURN(propose::Proposal named,
                    ProposeByExample(Terminal(/*yes=*/true), survey.get(), {}, example, &unchosen));
@@ -127,15 +129,15 @@ Status ProposeForTrial(const std::string& work, const Application& office,
   // A trial asks nothing once it runs.
   const bool ignored = compared.effect.LosesFiles() && !forced;
   const propose::Proposal& proposal = ignored ? compared.without : compared.with;
-  std::vector<Msg> summary = {ProposalSummary(proposal, /*installed=*/false)};
-  if (compared.effect.LosesFiles()) summary.push_back(compared.effect.Told());
+  std::vector<Msg> summary = {office::ProposalSummary(proposal, /*installed=*/false)};
+  if (compared.effect.LosesFiles()) summary.push_back(compared.effect.ToMsg());
   if (ignored)
     summary.push_back(Msg("The example is not used. To use it anyway, add --force-example."));
   RETURN_IF_ERROR(WriteFile(work + "/mapping.toml", proposal.text));
   RETURN_IF_ERROR(WriteTrialList(work + "/summary", summary));
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(proposal.text, "the proposal"));
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(proposal.text, "the proposal"));
   std::string tables;
-  for (const capture::PackageTable& rule : mapping.packages())
+  for (const mapping::PackageTable& rule : mapping.packages())
     tables += Printable(rule.table.Display()) + "\n";
   RETURN_IF_ERROR(WriteFile(work + "/tables", tables));
   ASSIGN_OR_RETURN(auto packages, propose::PreviewPackages(survey.get(), TrustingMapping(mapping)));
@@ -147,16 +149,18 @@ Status ProposeForTrial(const std::string& work, const Application& office,
 
 // Writes the chosen `paths`, and the packages that have all their files among these (`sampled`) or
 // not (`left-out`). `whole` exists if all files are chosen.
-Status SampleForTrial(const std::string& work, const Application& office, uint64_t bytes_max) {
+Status SampleForTrial(const std::string& work, const common::Application& office,
+                      uint64_t bytes_max) {
   propose::MappingTrial trial;
   if (!office.dsn.empty()) {
-    ASSIGN_OR_RETURN(const auto survey, OpenSurvey(office));
-    ASSIGN_OR_RETURN(const capture::Mapping mapping, ReadMappingFile(work + "/mapping.toml"));
+    ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey(office));
+    ASSIGN_OR_RETURN(const mapping::Mapping mapping,
+                     office::ReadMappingFile(work + "/mapping.toml"));
     ASSIGN_OR_RETURN(trial, propose::TryMapping(survey.get(), TrustingMapping(mapping)));
   }
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(office.dir));
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(office.dir));
   std::map<std::string, propose::SampledFile> files;
-  for (const auto& [path, facts] : tree.Scan("", {.skip = documents::IsOwnFile}).files)
+  for (const auto& [path, facts] : tree.Scan("", {.skip = files::IsOwnFile}).files)
     files[path] = {facts.size, facts.mtime_ns};
   const std::set<std::string> chosen =
       propose::ChooseSample(trial.packages, files, kEnoughSampleBytes, bytes_max);
@@ -201,4 +205,4 @@ int RunTrialStep(const std::vector<std::string>& words) {
   return done.ok() && std::fflush(stdout) == 0 ? kExitOk : kExitFailed;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -17,7 +17,7 @@ namespace {
 
 // An unknown key does not keep the known ones from being used. Returns whether there is one.
 bool NoteUnknownKeys(const ConfigSection& section, const std::vector<std::string_view>& known,
-                     Config* config) {
+                     NotifierConfig* config) {
   const size_t before = config->faults.size();
   for (const auto& entry : section.Texts()) {
     const std::string& name = entry.first;
@@ -38,7 +38,7 @@ Status ReadList(const ConfigSection& section, const char* name, std::vector<std:
   return section.ReadKnown({{name, list, kAnyText, ""}});
 }
 
-void ReadLanguage(const ConfigSection& section, Language* language, Config* config) {
+void ReadLanguage(const ConfigSection& section, Language* language, NotifierConfig* config) {
   const std::string word = section.Json("language");
   if (word == "\"en\"" || word == "\"id\"") {
     *language = word == "\"en\"" ? Language::kEnglish : Language::kIndonesian;
@@ -74,7 +74,7 @@ std::vector<std::string> MailAddresses(const std::string& text) {
 
 // False: the receiver must hear nothing, because he would hear of more logs than were meant.
 bool ReadReceiverLogs(const ConfigSection& section, std::vector<std::string>* logs,
-                      Config* config) {
+                      NotifierConfig* config) {
   if (section.Json("logs").empty()) return true;
   const auto is_name = [](const std::string& log) { return IsPlainName(log, kLogIdBytesMax); };
   if (ReadList(section, "logs", logs).ok() && !logs->empty() && std::ranges::all_of(*logs, is_name))
@@ -85,7 +85,7 @@ bool ReadReceiverLogs(const ConfigSection& section, std::vector<std::string>* lo
   return false;
 }
 
-Status ReadSender(const ConfigSection& section, const std::string& file, Mail* mail) {
+Status ReadSender(const ConfigSection& section, const std::string& file, MailConfig* mail) {
   std::string from;
   RETURN_IF_ERROR(section.ReadKnown({{"from", &from, kAnyText, "", "kembar@tebokab.go.id"},
                                      {"server", &mail->server, kAnyText, ""},
@@ -107,7 +107,8 @@ Status ReadSender(const ConfigSection& section, const std::string& file, Mail* m
   return {};
 }
 
-void NoteFaultsOfSender(const ConfigSection& section, const Mail& mail, Config* config) {
+void NoteFaultsOfSender(const ConfigSection& section, const MailConfig& mail,
+                        NotifierConfig* config) {
   if (mail.user.empty() != mail.password.empty()) {
     config->faults.push_back(section.Error(mail.user.empty() ? "user" : "password",
                                            Msg("is missing: a login needs user and password")));
@@ -135,8 +136,8 @@ bool SharesSender(const ConfigSection& section) {
 
 // `sender` is this section, or the one whose sender it shares.
 Status ReadMail(const ConfigSection& section, const ConfigSection& sender, const std::string& file,
-                Language language, Config* config) {
-  Mail mail{.language = language};
+                Language language, NotifierConfig* config) {
+  MailConfig mail{.language = language};
   std::vector<std::string> to;
   RETURN_IF_ERROR(ReadSender(sender, file, &mail));
   RETURN_IF_ERROR(ReadList(section, "to", &to));
@@ -156,8 +157,8 @@ Status ReadMail(const ConfigSection& section, const ConfigSection& sender, const
   return {};
 }
 
-Status ReadWebhook(const ConfigSection& section, Language language, Config* config) {
-  Webhook hook{.language = language};
+Status ReadWebhook(const ConfigSection& section, Language language, NotifierConfig* config) {
+  WebhookConfig hook{.language = language};
   RETURN_IF_ERROR(section.ReadKnown({{"name", &hook.name, kAnyText, "", "Mattermost"},
                                      {"url", &hook.url, kAnyText, "", "https://…"}}));
   ReadLanguage(section, &hook.language, config);
@@ -180,7 +181,7 @@ bool NamesLogs(const ConfigSection& section) {
 // In a file with the receivers of offices, an unknown key may be a mistyped `logs`. And the mistake
 // in one office's section must not silence the others.
 Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language language,
-                     Config* config) {
+                     NotifierConfig* config) {
   const std::vector<ConfigSection>&mails = parsed.All("mail"), &hooks = parsed.All("webhook");
   const bool has_offices =
       std::ranges::any_of(mails, NamesLogs) || std::ranges::any_of(hooks, NamesLogs);
@@ -207,7 +208,7 @@ Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language
   return {};
 }
 
-Status ReadWatched(const ConfigSection& top, Config* config) {
+Status ReadWatched(const ConfigSection& top, NotifierConfig* config) {
   std::vector<std::string> nodes;
   RETURN_IF_ERROR(top.ReadKnown({{"site", &config->site, kAnyText, ""},
                                  {"certificate", &config->certificate, kAnyText, ""},
@@ -233,13 +234,13 @@ Status ReadWatched(const ConfigSection& top, Config* config) {
 
 }  // namespace
 
-HostPort Mail::Address() const {
+HostPort MailConfig::Address() const {
   constexpr uint16_t kPlainPort = 25;
   const Result<HostPort> parsed = ParseHostPort(server);
   return parsed.ok() ? *parsed : HostPort{server, kPlainPort};
 }
 
-bool Mail::IsLocalWithoutLogin() const { return user.empty() && IsLoopback(Address().host); }
+bool MailConfig::IsLocalWithoutLogin() const { return user.empty() && IsLoopback(Address().host); }
 
 std::vector<std::string> NodeAddresses(const std::string& text) {
   std::string spaced = text;
@@ -250,11 +251,11 @@ std::vector<std::string> NodeAddresses(const std::string& text) {
   return addresses;
 }
 
-Result<Config> ParseConfig(std::string_view text, const std::string& file, Config defaults,
-                           Language language) {
+Result<NotifierConfig> ParseConfig(std::string_view text, const std::string& file,
+                                   NotifierConfig defaults, Language language) {
   ASSIGN_OR_RETURN(const ConfigFile parsed,
                    ConfigFile::Parse(text, file, {kTopOfFile, "[[mail]]", "[[webhook]]"}));
-  Config config = std::move(defaults);
+  NotifierConfig config = std::move(defaults);
   const ConfigSection top = parsed.One("");
   NoteUnknownKeys(
       top, {"site", "nodes", "logs", "certificate", "authorities", "language", "mail", "webhook"},

@@ -15,7 +15,7 @@
 namespace kembar::notify {
 
 // One section [[mail]].
-struct Mail {
+struct MailConfig {
   std::string from;             // an address alone, such as "kembar@tebo.go.id"
   std::string from_name;        // what stands before it; may be empty
   std::vector<std::string> to;  // addresses alone
@@ -34,7 +34,7 @@ struct Mail {
 };
 
 // One section [[webhook]].
-struct Webhook {
+struct WebhookConfig {
   std::string name;
   std::string url;
   std::string fields = "{}";  // a JSON object, which is posted with the text
@@ -43,14 +43,14 @@ struct Webhook {
       {};  // it hears only of these (receiver_scope.h); empty: the key is absent
 };
 
-struct Config {
+struct NotifierConfig {
   std::string site;
   std::vector<std::string> nodes;
   std::vector<std::string> logs;  // empty: all that the nodes hold
   std::string certificate;
   std::string authorities;
-  std::vector<Mail> mails;
-  std::vector<Webhook> webhooks;
+  std::vector<MailConfig> mails;
+  std::vector<WebhookConfig> webhooks;
   // Where the file cannot mean what it says, although the rest of it can be used.
   std::vector<Status> faults;
   // What works, but is not safe.
@@ -59,8 +59,8 @@ struct Config {
 
 // `defaults` gives site, nodes, certificate and authorities where the file does not. `language` is
 // that of receivers for whom the file names none. kInvalid: nothing can be done with this file.
-Result<Config> ParseConfig(std::string_view text, const std::string& file, Config defaults,
-                           Language language);
+Result<NotifierConfig> ParseConfig(std::string_view text, const std::string& file,
+                                   NotifierConfig defaults, Language language);
 
 // Splits "a:1, b:2" into its addresses.
 std::vector<std::string> NodeAddresses(const std::string& text);

@@ -72,37 +72,38 @@ std::optional<int> ReadOptions(int argc, char** argv, NotifyOptions* options) {
                                         {"help", no_argument, nullptr, 'h'},
                                         {"version", no_argument, nullptr, 'v'},
                                         {}}};
-  int letter = 0;
+  int option_char = 0;
   opterr = 0;  // its own errors are English
-  while ((letter = getopt_long(argc, argv, "h", known.data(), nullptr)) != -1 && letter != '?') {
-    if (letter == 'c') options->config = optarg;
-    if (letter == 's') options->state = optarg;
-    if (letter == 't') options->test = true;
-    if (letter == 'h' || letter == 'v') {
-      std::fputs(letter == 'h' ? kNotifyHelp : "kembar-notify " KEMBAR_VERSION "\n", stdout);
+  while ((option_char = getopt_long(argc, argv, "h", known.data(), nullptr)) != -1 &&
+         option_char != '?') {
+    if (option_char == 'c') options->config = optarg;
+    if (option_char == 's') options->state = optarg;
+    if (option_char == 't') options->test = true;
+    if (option_char == 'h' || option_char == 'v') {
+      std::fputs(option_char == 'h' ? kNotifyHelp : "kembar-notify " KEMBAR_VERSION "\n", stdout);
       return 0;
     }
   }
-  if (letter == -1 && optind == argc) return std::nullopt;
-  const char* const word = argv[letter == -1 ? optind : std::max(optind - 1, 1)];
+  if (option_char == -1 && optind == argc) return std::nullopt;
+  const char* const word = argv[option_char == -1 ? optind : std::max(optind - 1, 1)];
   Complain(Msg("{} is not known, or lacks its value", {Quoted(word)}) + "; " +
            Msg("see {} --help", {"kembar-notify"}));
   return kWrongSetUp;
 }
 
 // What the file leaves out is taken from where kembarctl takes it.
-Result<Config> LoadConfig(const std::string& file) {
+Result<NotifierConfig> LoadConfig(const std::string& file) {
   const auto variable = [](const char* name, const std::string& otherwise) {
     const char* const value = std::getenv(name);
     return value == nullptr || *value == '\0' ? otherwise : value;
   };
-  const Result<admin::SavedSites> read = admin::ReadSavedSites(admin::kConfigDir);
-  const admin::SavedSites saved = read.ok() ? *read : admin::SavedSites();
+  const Result<common::SavedSites> read = common::ReadSavedSites(common::kConfigDir);
+  const common::SavedSites saved = read.ok() ? *read : common::SavedSites();
   // The services may read the certificate of the drill, but not that of a person.
-  Config defaults{.site = saved.here,
-                  .nodes = NodeAddresses(saved.nodes),
-                  .certificate = variable("KEMBAR_TLS_CERT", saved.UnattendedCertificate()),
-                  .authorities = variable("KEMBAR_TLS_CA", saved.authorities)};
+  NotifierConfig defaults{.site = saved.here,
+                          .nodes = NodeAddresses(saved.nodes),
+                          .certificate = variable("KEMBAR_TLS_CERT", saved.UnattendedCertificate()),
+                          .authorities = variable("KEMBAR_TLS_CA", saved.authorities)};
   if (!read.ok()) defaults.warnings.push_back(read.status());
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
   return ParseConfig(text, file, std::move(defaults), ReaderLanguage());
@@ -111,7 +112,7 @@ Result<Config> LoadConfig(const std::string& file) {
 // Leaves the note that the node of this server reads, and shows as an alarm at both sites.
 // Its first line is about the whole site. Each further one begins with a log and a tab.
 Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& faults,
-                 const Memory& memory) {
+                 const NotifyState& memory) {
   std::map<std::string, std::vector<std::string>> troubles = {{"", faults}};
   for (const auto& [name, reason] : memory.undelivered) {
     const std::string text = UndeliveredNotice(name, reason).text.english;
@@ -133,38 +134,38 @@ Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& f
 Status CheckStateFile(const std::string& state) {
   using std::filesystem::path;
   if (path(state).filename() == path(NotifyOptions().state).filename()) return {};
-  return admin::CheckFileIsFree(state, [](std::string_view start) {
+  return common::CheckFileIsFree(state, [](std::string_view start) {
     return start.starts_with('{') && start.substr(0, 16).find("\"alarms\"") != start.npos;
   });
 }
 
 int Notify(const NotifyOptions& options) {
-  const Result<Config> config = LoadConfig(options.config);
+  const Result<NotifierConfig> config = LoadConfig(options.config);
   std::vector<std::string> troubles;
   for (const Status& fault : config.ok() ? config->faults : std::vector{config.status()}) {
-    Complain(fault.Told());
+    Complain(fault.ToMsg());
     troubles.push_back(fault.ToString());
   }
   if (options.test && !troubles.empty()) return kWrongSetUp;
   // A wrong --state must not silence an alarm.
   std::vector<Status> written = {options.test ? Status() : CheckStateFile(options.state)};
   const bool writes = !options.test && written.front().ok();
-  Memory memory;
+  NotifyState memory;
   if (config.ok()) {
-    for (const Status& warning : config->warnings) Complain(warning.Told(), false);
+    for (const Status& warning : config->warnings) Complain(warning.ToMsg(), false);
     // Without its memory it tells everything again, which is better than silence.
-    if (!options.test) memory = DecodeMemory(ContentOrNothing(options.state));
-    const Seen seen = WatchLogs(*config, memory);
+    if (!options.test) memory = DecodeNotifyState(ContentOrNothing(options.state));
+    const Observation seen = WatchLogs(*config, memory);
     RunRound(*config, seen, WallUs() / 1'000'000, &memory);
     for (const auto& [name, reason] : memory.undelivered) {
       const auto notice = UndeliveredNotice(name, reason);
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
     }
-    if (writes) written.push_back(WriteFile(options.state, EncodeMemory(memory)));
+    if (writes) written.push_back(WriteFile(options.state, EncodeNotifyState(memory)));
   }
   if (writes) written.push_back(LeaveNote(options, troubles, memory));
   std::erase_if(written, [](const Status& status) { return status.ok(); });
-  for (const Status& failure : written) Complain(failure.Told());
+  for (const Status& failure : written) Complain(failure.ToMsg());
   if (!config.ok()) return kWrongSetUp;
   if (!memory.undelivered.empty() || !written.empty()) return kNotAllDelivered;
   if (options.test) {

@@ -24,7 +24,7 @@ constexpr long kConnectS = 20;
 constexpr long kTransferS = 40;
 constexpr size_t kReasonBytesMax = 200;
 
-void SetPatience(Transfer* transfer) {
+void SetPatience(CurlTransfer* transfer) {
   transfer->Set(CURLOPT_CONNECTTIMEOUT, kConnectS);
   transfer->Set(CURLOPT_TIMEOUT, kTransferS);
 }
@@ -80,8 +80,8 @@ std::string GreetingName() {
   return full.find('.') != std::string::npos ? full : "%5B127.0.0.1%5D";
 }
 
-std::string MailFailure(CURLcode code, const Transfer& transfer, const MailTalk& talk,
-                        const Mail& mail) {
+std::string MailFailure(CURLcode code, const CurlTransfer& transfer, const MailTalk& talk,
+                        const MailConfig& mail) {
   if (code == CURLE_PEER_FAILED_VERIFICATION && mail.IsLocalWithoutLogin() &&
       mail.authorities.empty()) {
     return Msg("{}; for a mail server on this machine, write verify = \"auto\"",
@@ -111,14 +111,15 @@ struct MailWay {
 
 // Returns nothing if `may_decline` is set, and the server cannot go this way. It has then got
 // neither the password nor the message.
-std::optional<Posted> PostMailBy(const MailWay& way, bool may_decline, const Mail& mail,
-                                 const std::vector<std::string>& to, const std::string& message) {
+std::optional<MailResult> PostMailBy(const MailWay& way, bool may_decline, const MailConfig& mail,
+                                     const std::vector<std::string>& to,
+                                     const std::string& message) {
   constexpr uint16_t kEncryptedPort = 465;
   const HostPort& server = way.server;
   MailTalk talk{.unsent = message};  // it outlives the transfer, which still talks when it ends
-  Transfer transfer((server.port == kEncryptedPort ? "smtps://" : "smtp://") +
-                        JoinHostPort(server.host, server.port) + "/" + GreetingName(),
-                    "smtp,smtps");
+  CurlTransfer transfer((server.port == kEncryptedPort ? "smtps://" : "smtp://") +
+                            JoinHostPort(server.host, server.port) + "/" + GreetingName(),
+                        "smtp,smtps");
   SetPatience(&transfer);
   transfer.Set(CURLOPT_PROXY, "");
   transfer.Set(CURLOPT_USE_SSL, static_cast<long>(way.needs_tls ? CURLUSESSL_ALL : CURLUSESSL_TRY));
@@ -143,7 +144,7 @@ std::optional<Posted> PostMailBy(const MailWay& way, bool may_decline, const Mai
   const CURLcode code = transfer.Run();
   const bool denied = code == CURLE_LOGIN_DENIED;
   if (may_decline && !talk.logs_in && (denied || code == CURLE_USE_SSL_FAILED)) return std::nullopt;
-  Posted posted{.failed = {}, .login_refused = denied && talk.logs_in && talk.refused_for_good};
+  MailResult posted{.failed = {}, .login_refused = denied && talk.logs_in && talk.refused_for_good};
   for (size_t i = 0; i < to.size(); ++i) {
     if (i < talk.refusals.size() && !talk.refusals[i].empty()) {
       posted.failed[to[i]] = talk.refusals[i];
@@ -190,11 +191,12 @@ std::string WithoutSecretsOf(const std::string& url, std::string text) {
 
 // Many servers offer CRAM-MD5 although they cannot check it. So it is used only where the password
 // would cross a network in clear, or where the server offers nothing else.
-Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std::string& message) {
+MailResult PostMail(const MailConfig& mail, const std::vector<std::string>& to,
+                    const std::string& message) {
   const HostPort server = mail.Address();
   const bool here = IsLoopback(server.host);
   const bool needs_tls = mail.verify && !mail.IsLocalWithoutLogin();
-  std::optional<Posted> posted;
+  std::optional<MailResult> posted;
   if (!mail.user.empty()) {
     posted =
         PostMailBy({server, needs_tls || !here, "AUTH=PLAIN;AUTH=LOGIN"}, true, mail, to, message);
@@ -203,7 +205,7 @@ Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std:
     posted = PostMailBy({server, needs_tls, "AUTH=CRAM-MD5;AUTH=PLAIN;AUTH=LOGIN"}, false, mail, to,
                         message);
   }
-  return posted.value_or(Posted());
+  return posted.value_or(MailResult());
 }
 
 std::string WebhookReason(const std::string& body, const std::string& url) {
@@ -222,26 +224,26 @@ std::string WebhookReason(const std::string& body, const std::string& url) {
   return PlainLine(line.substr(0, kReasonBytesMax));
 }
 
-Status PostWebhook(const Webhook& hook, const std::string& text) {
+Status PostWebhook(const WebhookConfig& hook, const std::string& text) {
   nlohmann::json json = ParseJson(hook.fields);
   if (!json.is_object()) return {Code::kInvalid, Msg("its fields cannot be written as JSON")};
   json["text"] = text;
   const std::string body = json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  std::string said;
-  Transfer transfer(hook.url, "http,https");
+  std::string reply;
+  CurlTransfer transfer(hook.url, "http,https");
   SetPatience(&transfer);
   transfer.Trust("");
   transfer.Set(CURLOPT_USERAGENT, "kembar-notify/" KEMBAR_VERSION);
   transfer.SetList(CURLOPT_HTTPHEADER, {"Content-Type: application/json", "Expect:"});
   transfer.Set(CURLOPT_POSTFIELDS, body.c_str());
   constexpr size_t kAnswerBytesMax = size_t{64} << 10;
-  transfer.KeepAnswer(&said, kAnswerBytesMax);
+  transfer.KeepAnswer(&reply, kAnswerBytesMax);
   if (transfer.Run() != CURLE_OK && !transfer.answer_too_long()) {
     return {Code::kUnavailable, Msg::Plain(transfer.Failure())};
   }
   const long answer = transfer.StatusCode();
   if (answer / 100 == 2) return {};
-  const std::string reason = WebhookReason(said, hook.url);
+  const std::string reason = WebhookReason(reply, hook.url);
   Msg more = reason.empty() ? Msg() : Msg::Plain(": " + reason);
   if (answer / 100 == 3) more = Msg(", which leads to another address");
   return {Code::kUnavailable, Msg("it answers with HTTP status {}{}", {answer, more})};

@@ -14,16 +14,17 @@
 
 namespace kembar::notify {
 
-struct Posted {
+struct MailResult {
   std::map<std::string, std::string>
       failed;                  // the addresses that were not reached, with the reason
   bool login_refused = false;  // the server has got the login, and has said no
 };
 // Sends the password at most once.
-Posted PostMail(const Mail& mail, const std::vector<std::string>& to, const std::string& message);
+MailResult PostMail(const MailConfig& mail, const std::vector<std::string>& to,
+                    const std::string& message);
 
 // Posts {"text": text} and the webhook's fields. A redirect is not followed, and is an error.
-Status PostWebhook(const Webhook& hook, const std::string& text);
+Status PostWebhook(const WebhookConfig& hook, const std::string& text);
 // The reason in the body of a webhook's refusal, without the secret parts of `url`. Empty: it has
 // none. Pure.
 std::string WebhookReason(const std::string& body, const std::string& url);

@@ -17,7 +17,7 @@ bool MayNameAnyOffice(Condition condition) {
   return std::ranges::count(kQuoting, condition) > 0;
 }
 
-Notice WithoutOtherOffices(Notice alarm) {
+AlarmNotice WithoutOtherOffices(AlarmNotice alarm) {
   const ConditionInfo* const info = FindCondition(alarm.id);
   if (alarm.id == "unknown") {
     alarm.text =
@@ -34,9 +34,9 @@ Notice WithoutOtherOffices(Notice alarm) {
 
 // A fault of the node is an alarm of each log. So one without a log is either the notifier's own,
 // or about a peer that has no log.
-std::map<std::string, Notice> AlarmsOfLogs(const std::vector<std::string>& logs,
-                                           const std::map<std::string, Notice>& all) {
-  std::map<std::string, Notice> alarms;
+std::map<std::string, AlarmNotice> AlarmsOfLogs(const std::vector<std::string>& logs,
+                                                const std::map<std::string, AlarmNotice>& all) {
+  std::map<std::string, AlarmNotice> alarms;
   for (const auto& [key, alarm] : all) {
     const bool of_site = alarm.log.empty() && (alarm.id == "unknown" || alarm.id == "notify");
     if (of_site || std::ranges::count(logs, alarm.log) > 0)
@@ -47,34 +47,34 @@ std::map<std::string, Notice> AlarmsOfLogs(const std::vector<std::string>& logs,
 
 }  // namespace
 
-ReceiverScope SightOf(const std::vector<std::string>& logs, const Memory& memory,
-                      const Seen& seen) {
-  ReceiverScope sight;
+ReceiverScope ScopeOfReceiver(const std::vector<std::string>& logs, const NotifyState& state,
+                              const Observation& seen) {
+  ReceiverScope scope;
   if (logs.empty()) {
-    sight.memory.alarms = memory.alarms;
-    sight.seen = seen;
-    return sight;
+    scope.state.alarms = state.alarms;
+    scope.seen = seen;
+    return scope;
   }
-  sight.memory.alarms = AlarmsOfLogs(logs, memory.alarms);
-  sight.seen.alarms = AlarmsOfLogs(logs, seen.alarms);
-  sight.seen.unknown_logs = seen.unknown_logs;  // no letter shows these
+  scope.state.alarms = AlarmsOfLogs(logs, state.alarms);
+  scope.seen.alarms = AlarmsOfLogs(logs, seen.alarms);
+  scope.seen.unknown_logs = seen.unknown_logs;  // no letter shows these
   for (const std::string& log : logs) {
-    sight.seen.logs[log] = seen.logs.contains(log) ? seen.logs.at(log) : LogSafety();
+    scope.seen.logs[log] = seen.logs.contains(log) ? seen.logs.at(log) : LogSafety();
   }
-  for (const Remark& note : seen.notes) {
-    if (sight.seen.logs.contains(note.log)) sight.seen.notes.push_back(note);
+  for (const LogNote& note : seen.notes) {
+    if (scope.seen.logs.contains(note.log)) scope.seen.notes.push_back(note);
   }
-  return sight;
+  return scope;
 }
 
-News NewsInScope(const ReceiverScope& sight, const std::string& receiver, int64_t now,
-                 Memory* memory) {
-  Memory::Receiver& its = memory->receivers[receiver];
+News NewsInScope(const ReceiverScope& scope, const std::string& receiver, int64_t now,
+                 NotifyState* state) {
+  NotifyState::Receiver& its = state->receivers[receiver];
   std::erase_if(its.known,
-                [&sight](const std::string& key) { return !sight.memory.alarms.contains(key); });
-  Memory own = sight.memory;
+                [&scope](const std::string& key) { return !scope.state.alarms.contains(key); });
+  NotifyState own = scope.state;
   own.receivers[receiver] = its;
-  return own.NewsFor(receiver, sight.seen, now);
+  return own.NewsFor(receiver, scope.seen, now);
 }
 
 }  // namespace kembar::notify

@@ -10,20 +10,21 @@
 #include <string>
 #include <vector>
 
-#include "tools/notify/memory.h"
+#include "tools/notify/state.h"
 
 namespace kembar::notify {
 
 struct ReceiverScope {
-  Memory memory;  // of all that is remembered, only the alarms
-  Seen seen;
+  NotifyState state;  // of all that is remembered, only the alarms
+  Observation seen;
 };
 
 // Without `logs`, it has everything.
-ReceiverScope SightOf(const std::vector<std::string>& logs, const Memory& memory, const Seen& seen);
+ReceiverScope ScopeOfReceiver(const std::vector<std::string>& logs, const NotifyState& state,
+                              const Observation& seen);
 
 // What this receiver is to be told. He forgets the alarms that are no longer in his scope.
-News NewsInScope(const ReceiverScope& sight, const std::string& receiver, int64_t now,
-                 Memory* memory);
+News NewsInScope(const ReceiverScope& scope, const std::string& receiver, int64_t now,
+                 NotifyState* state);
 
 }  // namespace kembar::notify

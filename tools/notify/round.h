@@ -4,12 +4,12 @@
 #pragma once
 
 #include "tools/notify/config.h"
-#include "tools/notify/memory.h"
+#include "tools/notify/state.h"
 
 namespace kembar::notify {
 
 // Afterwards, state->undelivered has the receivers that were not reached. Servers are asked at the
 // same time, so that a silent one holds up no other.
-void RunRound(const Config& config, Seen seen, int64_t now, Memory* memory);
+void RunRound(const NotifierConfig& config, Observation seen, int64_t now, NotifyState* state);
 
 }  // namespace kembar::notify

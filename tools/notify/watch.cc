@@ -71,7 +71,7 @@ class Answers {
 };
 
 // A check that could not run counts as failed.
-void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
+void AddUnknownLog(const std::string& log, const Status& why, Observation* seen) {
   const std::string name = log.empty() ? "Kembar" : log;
   seen->unknown_logs.insert(log);
   seen->logs[name] = {};
@@ -79,16 +79,16 @@ void AddUnknownLog(const std::string& log, const Status& why, Seen* seen) {
       .severity = "critical",
       .log = log,
       .id = "unknown",
-      .text = InBoth(Msg("{}: the state is not known: {}", {name, why.Told()})),
-      .advice = InBoth(Words("check whether both sites run")),
+      .text = InBoth(Msg("{}: the state is not known: {}", {name, why.ToMsg()})),
+      .advice = InBoth(MsgPattern("check whether both sites run")),
       .away_s = -1};
 }
 
 // For how long the members of a log have not been in contact or in step; -1: nobody knows.
-int64_t AwaySeconds(const admin::LogView& view) {
+int64_t AwaySeconds(const common::LogView& view) {
   int64_t away_s = view.nodes.empty() ? -1 : 0;
-  for (const admin::NodeRow& row : view.nodes) {
-    if (!row.counts && row.role != admin::NodeRole::kPrimary) continue;
+  for (const common::NodeRow& row : view.nodes) {
+    if (!row.counts && row.role != common::NodeRole::kPrimary) continue;
     if (!row.contact_ms_ago) return -1;
     away_s = std::max(
         {away_s, *row.contact_ms_ago / 1'000, static_cast<int64_t>(row.lag_seconds.value_or(0))});
@@ -97,12 +97,12 @@ int64_t AwaySeconds(const admin::LogView& view) {
 }
 
 // Two sites can raise one alarm with different subjects.
-void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, const Phrase& steps,
-                 Seen* seen) {
+void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
+                 const BilingualText& steps, Observation* seen) {
   const std::string text = ReadableText(row.text);  // the state file is JSON
-  const Phrase shown = row.alarm ? InBoth(AlarmMsg(*row.alarm)) : Phrase{text, text};
+  const BilingualText shown = row.alarm ? InBoth(AlarmMsg(*row.alarm)) : BilingualText{text, text};
   const std::string key = KeyOfRow(view.log, row);
-  Notice notice{
+  AlarmNotice notice{
       .severity = std::string(SeverityName(row.severity)),
       .log = view.log,
       .id = row.id,
@@ -116,25 +116,25 @@ void AddAlarmRow(const admin::LogView& view, const admin::AlarmRow& row, const P
     notice.cause = CauseName(row.alarm->cause);
     if (row.alarm->Has(trait::kOfRestart)) notice.away_s = AwaySeconds(view);
   }
-  Notice& kept = seen->alarms[key];
+  AlarmNotice& kept = seen->alarms[key];
   if (kept.subjects.size() <= notice.subjects.size()) std::swap(kept, notice);
   kept.subjects.merge(notice.subjects);
 }
 
-void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen) {
+void AddAlarmsOf(const common::LogView& view, const std::string& site, Observation* seen) {
   seen->logs[view.log] = {view.verdict.safe,
-                          {MomentSentence(view.verdict, 0, Language::kEnglish),
-                           MomentSentence(view.verdict, 0, Language::kIndonesian)}};
+                          {SafeUntilSentence(view.verdict, 0, Language::kEnglish),
+                           SafeUntilSentence(view.verdict, 0, Language::kIndonesian)}};
   for (const PartProof& capture : view.captures) {
     const Msg write = LastWriteLine(capture, 0);
     if (!write.empty()) seen->logs[view.log].writes.push_back(InBoth(write));
   }
-  std::map<const admin::AlarmRow*, Phrase> steps;
-  for (const Situation& situation : admin::SituationsIn(view)) {
-    const Phrase lines = InBoth(Msg::Join(StepLines(situation.steps), "\n"));
+  std::map<const common::AlarmRow*, BilingualText> steps;
+  for (const Situation& situation : common::SituationsIn(view)) {
+    const BilingualText lines = InBoth(Msg::Join(StepLines(situation.steps), "\n"));
     for (const size_t place : situation.alarms) steps[&view.alarms[place]] = lines;
   }
-  for (const admin::AlarmRow& row : view.alarms) {
+  for (const common::AlarmRow& row : view.alarms) {
     // Without the index a node cannot raise most alarms, so none of them counts as over.
     if (row.id == InfoOf(Condition::kIndexBuilding).id) seen->unknown_logs.insert(view.log);
     // It runs right now, so the node's alarm is about to end.
@@ -143,52 +143,53 @@ void AddAlarmsOf(const admin::LogView& view, const std::string& site, Seen* seen
     if (row.id == InfoOf(Condition::kUndelivered).id && row.nodes == std::vector{site}) continue;
     AddAlarmRow(view, row, steps.at(&row), seen);
   }
-  for (const admin::AlarmRow& row : view.notes) {
-    if (row.alarm && !row.alarm->peers.empty()) continue;        // see AddPeersWithoutLog
-    if (row.id == InfoOf(Condition::kMomentWaits).id) continue;  // it may name a sealed bid
-    Remark& note = seen->notes.emplace_back(Remark{view.log, row.id, InBoth(admin::NoteOf(row))});
+  for (const common::AlarmRow& row : view.notes) {
+    if (row.alarm && !row.alarm->peers.empty()) continue;               // see AddPeersWithoutLog
+    if (row.id == InfoOf(Condition::kRecoveryPointWaits).id) continue;  // it may name a sealed bid
+    LogNote& note =
+        seen->notes.emplace_back(LogNote{view.log, row.id, InBoth(common::NoteOf(row))});
     if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
   }
 }
 
 // These alarms count for no log, so only the site that raises them tells of them.
-void AddPeersWithoutLog(const client::NodeView& node, Seen* seen) {
-  for (const v1::Alarm& said : node.status.alarms()) {
-    const std::optional<Alarm> alarm = FromProto(said);
+void AddPeersWithoutLog(const client::NodeView& node, Observation* seen) {
+  for (const v1::Alarm& reported : node.status.alarms()) {
+    const std::optional<Alarm> alarm = FromProto(reported);
     if (!alarm || alarm->peers.empty() || !alarm->only_logs.empty()) continue;
     seen->alarms[" " + ReadableText(IdentityOf(*alarm))] = {
         .severity = std::string(SeverityName(SeverityOf(*alarm))),
-        .id = said.id(),
+        .id = reported.id(),
         .text = InBoth(AlarmMsg(*alarm)),
         .advice = InBoth(AdviceOf(*alarm)),
-        .former_key = AlarmKey("", said.id(), said.text()),
-        .former_text = said.text()};
+        .former_key = AlarmKey("", reported.id(), reported.text()),
+        .former_text = reported.text()};
   }
 }
 
 // A receiver whose log is missing must not believe that all is well.
-std::set<std::string> WatchedByName(const Config& config) {
+std::set<std::string> WatchedByName(const NotifierConfig& config) {
   std::set<std::string> logs(config.logs.begin(), config.logs.end());
-  for (const Mail& mail : config.mails) logs.insert(mail.logs.begin(), mail.logs.end());
-  for (const Webhook& hook : config.webhooks) logs.insert(hook.logs.begin(), hook.logs.end());
+  for (const MailConfig& mail : config.mails) logs.insert(mail.logs.begin(), mail.logs.end());
+  for (const WebhookConfig& hook : config.webhooks) logs.insert(hook.logs.begin(), hook.logs.end());
   return logs;
 }
 
-Seen LookAtLogs(const Config& config, const Status& certified) {
+Observation PollLogs(const NotifierConfig& config, const Status& certified) {
   client::Cluster cluster(config.nodes);
   cluster.AwaitAbsentSites();
   std::set<std::string> logs = WatchedByName(config);
-  if (config.logs.size() == 1 && logs.size() == 1) cluster.LookOnlyFor(config.logs.front());
+  if (config.logs.size() == 1 && logs.size() == 1) cluster.LimitToLog(config.logs.front());
   const Status asked = certified.ok() ? cluster.Refresh() : certified;
   const std::set<std::string> held = cluster.Logs();
   if (config.logs.empty()) logs.insert(held.begin(), held.end());
   if (config.logs.empty() && held.empty()) logs = {""};
-  admin::Limits limits;
+  common::AlarmThresholds limits;
   if (OwnIdentity() != nullptr && OwnIdentity()->kind == Identity::Kind::kPerson) {
     limits.certificate_s = OwnSecondsValid();  // nodes and agents watch their own
   }
   const Answers answers(cluster.nodes());
-  Seen seen;
+  Observation seen;
   if (const client::NodeView* const own = cluster.Find(config.site))
     AddPeersWithoutLog(*own, &seen);
   for (const std::string& wanted : logs) {
@@ -200,7 +201,7 @@ Seen LookAtLogs(const Config& config, const Status& certified) {
           Status(Code::kNotFound, Msg("there is no log {}", {wanted}), DidYouMean(wanted, {*log}));
     }
     if (log.ok()) {
-      admin::LogView view = admin::MakeLogView(answers.About(*log), *log, limits);
+      common::LogView view = common::MakeLogView(answers.About(*log), *log, limits);
       view.names_log = held.size() > 1;
       AddAlarmsOf(view, config.site, &seen);
     } else {
@@ -214,7 +215,7 @@ Seen LookAtLogs(const Config& config, const Status& certified) {
 
 // The keys of incidents and of alarms with subjects are those of earlier releases. The errors of
 // two servers are two alarms.
-std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
+std::string KeyOfRow(const std::string& log, const common::AlarmRow& row) {
   if (!row.alarm) return AlarmKey(log, row.id, ReadableText(row.text));
   const Alarm& alarm = *row.alarm;
   const std::string begin = log + " " + row.id + " ";
@@ -225,13 +226,13 @@ std::string KeyOfRow(const std::string& log, const admin::AlarmRow& row) {
   return log + " " + ReadableText(IdentityOf(alarm)) + (is_of_one_server ? " " + row.nodes[0] : "");
 }
 
-Seen WatchLogs(const Config& config, const Memory& memory) {
+Observation WatchLogs(const NotifierConfig& config, const NotifyState& state) {
   const Status certified =
       UseTls({.certificate = config.certificate, .authorities = config.authorities});
   const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(kRestartS);
   while (true) {
-    Seen seen = LookAtLogs(config, certified);
-    const bool again = certified.ok() && memory.WantsAnotherLook(seen);
+    Observation seen = PollLogs(config, certified);
+    const bool again = certified.ok() && state.WantsAnotherPoll(seen);
     if (!again || std::chrono::steady_clock::now() >= give_up) return seen;
     client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + std::chrono::seconds(1));
   }

@@ -6,7 +6,7 @@
 #include <iterator>
 
 #include "tests/unit/assert_ok.h"
-#include "tools/agent/base/carried.h"
+#include "tools/agent/base/carried_config.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
@@ -17,13 +17,13 @@ constexpr char kSmall[] =
     "[postgres]\nname = \"Epns-prod\"\ndsn = \"host=/tmp password=secret dbname=x\"\n";
 
 std::string Error(const std::string& text) {
-  return ParseConfig(text, "a.toml").status().ToString();
+  return common::ParseConfig(text, "a.toml").status().ToString();
 }
 
-std::string Printed(AgentConfig config) { return ConfigText(AgentTables(&config)); }
+std::string Printed(common::AgentConfig config) { return ConfigText(common::AgentTables(&config)); }
 
 TEST(AgentConfig, SmallestAndItsDefaults) {
-  const Result<AgentConfig> config = ParseConfig(kSmall, "a.toml");
+  const Result<common::AgentConfig> config = common::ParseConfig(kSmall, "a.toml");
   ASSERT_OK(config);
   ASSERT_TRUE(config->postgres);
   EXPECT_EQ(config->postgres->Source(), "postgres/Epns-prod");
@@ -33,22 +33,23 @@ TEST(AgentConfig, SmallestAndItsDefaults) {
 }
 
 TEST(AgentConfig, AWrittenPeriodOfTheSchemaHoldsForItsDumpAlsoAfterATakeover) {
-  const Result<AgentConfig> usual = ParseConfig(kSmall, "a.toml");
+  const Result<common::AgentConfig> usual = common::ParseConfig(kSmall, "a.toml");
   EXPECT_EQ(usual->postgres->schema_dump_every_s, 3'600);
   EXPECT_FALSE(CarriedOfDatabase(*usual).contains("schema_check_every_s"));
   for (const std::string period : {"0", "60", "7200"}) {
-    const auto config = ParseConfig(kSmall + ("schema_check_every_s = " + period), "a.toml");
+    const auto config =
+        common::ParseConfig(kSmall + ("schema_check_every_s = " + period), "a.toml");
     EXPECT_EQ(std::to_string(config->postgres->schema_dump_every_s), period);
     EXPECT_EQ(CarriedOfDatabase(*config)["schema_check_every_s"], period);
   }
 }
 
 TEST(AgentConfig, WhatIsPrintedGivesTheSameAgainAndNoPassword) {
-  const Result<AgentConfig> config = ParseConfig(kSmall, "a.toml");
+  const Result<common::AgentConfig> config = common::ParseConfig(kSmall, "a.toml");
   ASSERT_OK(config);
   const std::string printed = Printed(*config);
   EXPECT_EQ(printed.find("secret"), std::string::npos);
-  const Result<AgentConfig> again = ParseConfig(printed, "b.toml");
+  const Result<common::AgentConfig> again = common::ParseConfig(printed, "b.toml");
   ASSERT_OK(again);
   EXPECT_EQ(Printed(*again), printed);
 }
@@ -71,20 +72,21 @@ TEST(AgentConfig, ErrorsNameTheLineAndTheKey) {
 TEST(AgentConfig, TakesTheKeysOfTheFirstRelease) {
   const std::string text =
       std::string(kSmall) + "audit_repair = false\n[documents]\nname = \"a\"\ndir = \"/a\"\n";
-  const Result<AgentConfig> config = ParseConfig(text + "references_every_s = 1\n", "a.toml");
+  const Result<common::AgentConfig> config =
+      common::ParseConfig(text + "references_every_s = 1\n", "a.toml");
   ASSERT_OK(config);
   EXPECT_FALSE(config->postgres->audit_repair);
-  EXPECT_TRUE(ParseConfig(kSmall, "a.toml")->postgres->audit_repair);
+  EXPECT_TRUE(common::ParseConfig(kSmall, "a.toml")->postgres->audit_repair);
   EXPECT_NE(Error(text + "references_every_s = 0\n").find("documents.references_every_s"),
             std::string::npos);
 }
 
-constexpr char kSink[] =
+constexpr char kStandbyConfig[] =
     "[agent]\nname = \"siaga\"\nnodes = [\"127.0.0.1:7401\"]\n"
     "[sink]\ndsn = \"host=/tmp password=secret dbname=x\"\n";
 
 TEST(AgentConfig, SinkAlone) {
-  const Result<AgentConfig> config = ParseConfig(kSink, "a.toml");
+  const Result<common::AgentConfig> config = common::ParseConfig(kStandbyConfig, "a.toml");
   ASSERT_OK(config);
   EXPECT_FALSE(config->postgres || config->documents);
   ASSERT_TRUE(config->sink);
@@ -93,19 +95,21 @@ TEST(AgentConfig, SinkAlone) {
   EXPECT_EQ(config->sink->lag_critical_s, 300);
   const std::string printed = Printed(*config);
   EXPECT_EQ(printed.find("secret"), std::string::npos);
-  const Result<AgentConfig> again = ParseConfig(printed, "b.toml");
+  const Result<common::AgentConfig> again = common::ParseConfig(printed, "b.toml");
   ASSERT_OK(again);
   EXPECT_EQ(Printed(*again), printed);
-  EXPECT_OK(ParseConfig(std::string(kSmall) + "[sink]\ndsn = \"dbname=y\"\n", "a.toml"));
+  EXPECT_OK(common::ParseConfig(std::string(kSmall) + "[sink]\ndsn = \"dbname=y\"\n", "a.toml"));
 }
 
 TEST(AgentConfig, ErrorsOfTheSink) {
-  EXPECT_EQ(Error(std::string(kSink) + "sourc = \"x\"\n"),
+  EXPECT_EQ(Error(std::string(kStandbyConfig) + "sourc = \"x\"\n"),
             "a.toml:6: sink.sourc: unknown key (hint: did you mean source?)");
-  EXPECT_NE(Error(std::string(kSink) + "source = \"epns\"\n").find("a.toml:6: sink.source"),
-            std::string::npos);
-  EXPECT_NE(Error(std::string(kSink) + "lag_critical_s = 5\n").find("is less than lag_warn_s"),
-            std::string::npos);
+  EXPECT_NE(
+      Error(std::string(kStandbyConfig) + "source = \"epns\"\n").find("a.toml:6: sink.source"),
+      std::string::npos);
+  EXPECT_NE(
+      Error(std::string(kStandbyConfig) + "lag_critical_s = 5\n").find("is less than lag_warn_s"),
+      std::string::npos);
   EXPECT_NE(
       Error("[agent]\nname = \"a\"\nnodes = [\"h:1\"]\n[sink]\n").find("sink.dsn: is missing"),
       std::string::npos);
@@ -114,8 +118,8 @@ TEST(AgentConfig, ErrorsOfTheSink) {
 }
 
 TEST(AgentConfig, DirectorySinkBesideTheSink) {
-  const std::string text = std::string(kSink) + "[documents_sink]\ndir = \"/siaga\"\n";
-  const Result<AgentConfig> config = ParseConfig(text, "a.toml");
+  const std::string text = std::string(kStandbyConfig) + "[documents_sink]\ndir = \"/siaga\"\n";
+  const Result<common::AgentConfig> config = common::ParseConfig(text, "a.toml");
   ASSERT_OK(config);
   EXPECT_EQ(config->sections(), 2);
   EXPECT_EQ(config->documents_sink->options.mass_delete.percent, 20U);
@@ -124,26 +128,28 @@ TEST(AgentConfig, DirectorySinkBesideTheSink) {
   EXPECT_NE(Error(text + "lag_critical_s = 5\n").find("documents_sink.lag_critical_s"),
             std::string::npos);
   // A reload restarts only the components whose sections differ.
-  EXPECT_TRUE(config->sink == ParseConfig(kSink, "a.toml")->sink);
-  EXPECT_FALSE(config->documents_sink == ParseConfig(kSink, "a.toml")->documents_sink);
+  EXPECT_TRUE(config->sink == common::ParseConfig(kStandbyConfig, "a.toml")->sink);
   EXPECT_FALSE(config->documents_sink ==
-               ParseConfig(text + "mass_delete_min = 5\n", "a.toml")->documents_sink);
+               common::ParseConfig(kStandbyConfig, "a.toml")->documents_sink);
+  EXPECT_FALSE(config->documents_sink ==
+               common::ParseConfig(text + "mass_delete_min = 5\n", "a.toml")->documents_sink);
 }
 
 TEST(AgentConfig, ReadsItsSample) {
-  const Result<AgentConfig> config = LoadConfig(KEMBAR_SOURCE_DIR "/deploy/config/agent.toml");
+  const Result<common::AgentConfig> config =
+      common::LoadConfig(KEMBAR_SOURCE_DIR "/deploy/config/agent.toml");
   ASSERT_OK(config);
   EXPECT_EQ(config->postgres->Source(), "postgres/epns_prod");
 }
 
 TEST(AgentConfig, PatternsTakeInAndOut) {
-  PostgresConfig config;
+  common::PostgresConfig config;
   config.include = {"public.*", "ekontrak.kontrak"};
   config.exclude = {"public.temp_*"};
-  EXPECT_TRUE(Captures(config, {"public", "paket"}));
-  EXPECT_FALSE(Captures(config, {"public", "temp_1"}));
-  EXPECT_TRUE(Captures(config, {"ekontrak", "kontrak"}));
-  EXPECT_FALSE(Captures(config, {"ekontrak", "kontrak2"}));
+  EXPECT_TRUE(common::Captures(config, {"public", "paket"}));
+  EXPECT_FALSE(common::Captures(config, {"public", "temp_1"}));
+  EXPECT_TRUE(common::Captures(config, {"ekontrak", "kontrak"}));
+  EXPECT_FALSE(common::Captures(config, {"ekontrak", "kontrak2"}));
 }
 
 }  // namespace

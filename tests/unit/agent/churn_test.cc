@@ -7,7 +7,7 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/limits.h"
 #include "tests/unit/assert_ok.h"
-#include "tools/agent/postgres/room_checks.h"
+#include "tools/agent/postgres/space_checks.h"
 #include "tools/common/mapping/path_pattern.h"
 
 namespace kembar::agent {
@@ -88,7 +88,7 @@ TEST(Churn, TheLineKeepsOldPatternsAndMatchesAnyName) {
           line + " ends that");
   EXPECT_NE(AlarmText(alarm, Language::kIndonesian).find(line), std::string::npos);
   for (const std::string path : {"{key}/a**b", "**", "caf\xe9\n.log", "résumé"}) {
-    const Result<capture::PathPattern> pattern = capture::PathPattern::Parse(PatternForPath(path));
+    const Result<mapping::PathPattern> pattern = mapping::PathPattern::Parse(PatternForPath(path));
     ASSERT_OK(pattern) << path;
     EXPECT_TRUE(pattern->Matches(path, nullptr)) << path;
   }

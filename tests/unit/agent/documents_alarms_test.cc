@@ -20,7 +20,7 @@ constexpr int64_t kAuditNow = int64_t{1'795'539'600} * 1'000'000;
 constexpr int64_t kDay = int64_t{86'400} * 1'000'000;
 
 std::vector<Alarm> AlarmsOf(const documents::SourceStatus& status,
-                            const documents::SourceOptions& options) {
+                            const files::SourceOptions& options) {
   MetricsPage page;
   return ReportOf(status, options, kAuditNow, &page).alarms;
 }
@@ -45,7 +45,7 @@ TEST(DocumentsAlarmsTest, FilesAreNamed) {
 }
 
 TEST(DocumentsAlarmsTest, DifferencesAreCriticalAndLateAuditsAWarning) {
-  documents::SourceOptions options;
+  files::SourceOptions options;
   options.canary_every_s = 0;
   documents::SourceStatus status;
   status.source = "documents/uji";
@@ -83,7 +83,7 @@ TEST(DocumentsAlarmsTest, NoRightToWriteACanaryIsNoAlarm) {
 }
 
 TEST(DocumentsAlarmsTest, WhatNeverWasIsAsOldAsTheProcess) {
-  documents::SourceOptions options;
+  files::SourceOptions options;
   documents::SourceStatus status;
   status.started_us = kAuditNow - 300'000'000;
   std::vector<Alarm> alarms = AlarmsOf(status, options);
@@ -117,7 +117,7 @@ TEST(DocumentsAlarmsTest, BeingBehindFollowsTheRecoveryPointLessTheScanInterval)
 }
 
 TEST(DocumentsAlarmsTest, WhatNeedsAnOperatorIsCriticalAlways) {
-  documents::SourceOptions options;
+  files::SourceOptions options;
   options.canary_every_s = 0;
   documents::SourceStatus status;
   status.started_us = status.caught_up_us = status.captured_us = kAuditNow;
@@ -128,7 +128,7 @@ TEST(DocumentsAlarmsTest, WhatNeedsAnOperatorIsCriticalAlways) {
 }
 
 TEST(DocumentsAlarmsTest, RecordsThatCannotBeReadAreTold) {
-  documents::SourceOptions options;
+  files::SourceOptions options;
   options.canary_every_s = 0;
   documents::SourceStatus status;
   status.started_us = status.caught_up_us = status.captured_us = kAuditNow;
@@ -168,10 +168,10 @@ TEST(DocumentsAlarms, PassOnTheirCauses) {
       status.audit_us = kAuditNow;
   status.held = "9 deletions";
   status.trouble = "gone";
-  status.trouble_cause = documents::Tree::Open("/proc/no such folder").status().cause();
+  status.trouble_cause = files::Tree::Open("/proc/no such folder").status().cause();
   status.unreadable = 2;
-  status.unreadable_cause = documents::CauseOfUnreadable(
-      {{"a", documents::CauseOfReading(EACCES)}, {"b", documents::CauseOfReading(ESHUTDOWN)}});
+  status.unreadable_cause = files::CauseOfUnreadable(
+      {{"a", files::CauseOfReading(EACCES)}, {"b", files::CauseOfReading(ESHUTDOWN)}});
   status.unsynced = {1, {"a"}, "sync", FileError({}, {ENOSPC, std::generic_category()}).cause()};
   std::map<Condition, Cause> causes;
   for (const Alarm& alarm : AlarmsOf(status, {})) causes[alarm.condition] = alarm.cause;

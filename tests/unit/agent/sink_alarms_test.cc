@@ -7,12 +7,12 @@
 namespace kembar::agent {
 namespace {
 
-using restore::SinkStatus;
+using restore::DatabaseStandbyStatus;
 
 constexpr int64_t kNow = 1'000'000'000;
 
-SinkStatus Level() {
-  SinkStatus status;
+DatabaseStandbyStatus Level() {
+  DatabaseStandbyStatus status;
   status.state = "following";
   status.source = "postgres/x";
   status.applied_index = status.newest_index = 9;
@@ -21,12 +21,13 @@ SinkStatus Level() {
   return status;
 }
 
-std::vector<Alarm> SinkAlarms(const SinkStatus& status, const SinkConfig& config, int64_t now_us) {
+std::vector<Alarm> SinkAlarms(const DatabaseStandbyStatus& status,
+                              const common::DatabaseStandbyConfig& config, int64_t now_us) {
   MetricsPage page;
   return ReportOf(status, config, now_us, &page).alarms;
 }
 
-std::string Metrics(const SinkStatus& status) {
+std::string Metrics(const DatabaseStandbyStatus& status) {
   MetricsPage page;
   ReportOf(status, {}, kNow, &page);
   return page.Text();
@@ -42,7 +43,7 @@ TEST(SinkAlarms, NoneWhenLevel) {
 }
 
 TEST(SinkAlarms, NeverFilledIsInfinite) {
-  SinkStatus status;
+  DatabaseStandbyStatus status;
   EXPECT_NE(Metrics(status).find("lag_seconds{source=\"\"} +Inf\n"), std::string::npos);
   ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {}, kNow)[0]), Severity::kWarning) << "it has just begun";
@@ -53,25 +54,25 @@ TEST(SinkAlarms, NeverFilledIsInfinite) {
 }
 
 TEST(SinkAlarms, ACopyThatWasNotSeenFallsBehindButIsNotCalledEmpty) {
-  SinkStatus status;
+  DatabaseStandbyStatus status;
   status.state = "failing";
   ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
-  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kSinkFails);
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kStandbyFails);
   status.tried_s = 400;
   EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kStandbyFarBehind);
 }
 
 TEST(SinkAlarms, ACopyThatWaitsForAnotherRoleSaysJustThat) {
-  SinkStatus status;
+  DatabaseStandbyStatus status;
   status.state = "failing";
   status.role_refused = true;
   status.tried_s = 400;
   ASSERT_EQ(SinkAlarms(status, {}, kNow).size(), 1u);
-  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kSinkFails);
+  EXPECT_EQ(SinkAlarms(status, {}, kNow)[0].condition, Condition::kStandbyFails);
 }
 
 TEST(SinkAlarms, BehindAndFailing) {
-  SinkStatus status = Level();
+  DatabaseStandbyStatus status = Level();
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {.quiet_warn_s = 0}, kNow + 70'000'000).at(0)),
             Severity::kWarning);
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {.quiet_warn_s = 0}, kNow + 400'000'000).at(0)),
@@ -79,13 +80,13 @@ TEST(SinkAlarms, BehindAndFailing) {
   status.state = "failing";
   status.error = "no node answers";
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {}, kNow).at(0)), Severity::kWarning);
-  EXPECT_EQ(SinkAlarms(status, {}, kNow).at(0).condition, Condition::kSinkFails);
+  EXPECT_EQ(SinkAlarms(status, {}, kNow).at(0).condition, Condition::kStandbyFails);
   status.state = "stopped";
   EXPECT_EQ(SeverityOf(SinkAlarms(status, {}, kNow).at(0)), Severity::kCritical);
 }
 
 TEST(SinkAlarms, ALevelLogThatStandsStillIsTold) {
-  SinkStatus status = Level();
+  DatabaseStandbyStatus status = Level();
   status.in_sync_us = kNow + 400'000'000;
   const auto alarms = SinkAlarms(status, {}, kNow + 400'000'000);
   ASSERT_EQ(alarms.size(), 1u);

@@ -10,7 +10,7 @@
 #include "replicator/log/epoch_history.h"
 #include "tools/common/client/cluster.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr int64_t kNow = 1'700'000'000'000'000;
 
@@ -87,4 +87,4 @@ inline std::vector<client::NodeView> Both() {
 
 inline v1::LogStatus* LogOf(client::NodeView* view) { return view->status.mutable_logs(0); }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -39,11 +39,11 @@ class Attachments : public ::testing::Test {
 
   ImportFile Described(const std::string& attachments) const {
     ImportFile file =
-        *ParseImport(Format::kManual, "m.csv",
+        *ParseImport(ImportFormat::kManual, "m.csv",
                      std::string(kContractsHeader) + "paket/1,J,U,5,PL,CV,027/SPK,2019-08-05,,\"" +
                          attachments + "\"\n");
     file.path = folder_ + "/csv/m.csv";
-    admin::DescribeAttachments(&file);
+    copies::DescribeAttachments(&file);
     return file;
   }
 
@@ -54,7 +54,7 @@ TEST_F(Attachments, StandBesideTheFileOrBelow) {
   for (const char* name : {"ba.pdf", "./ba.pdf", "scan/spk.pdf", "scan//spk.pdf"}) {
     const ImportFile file = Described(name);
     ASSERT_EQ(file.drafts.size(), 1U) << name;
-    const admin::Json attachment = admin::Json::parse(file.drafts[0].payload)["attachments"][0];
+    const common::Json attachment = common::Json::parse(file.drafts[0].payload)["attachments"][0];
     EXPECT_EQ(attachment["name"], name);
     EXPECT_THAT(attachment["path"].get<std::string>(),
                 ::testing::StartsWith("manual/paket/1/027%252FSPK/"));

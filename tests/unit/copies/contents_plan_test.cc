@@ -8,7 +8,7 @@
 #include "replicator/schema/limits.h"
 #include "tools/office/site/disk_advice.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 using ::testing::HasSubstr;
@@ -16,13 +16,12 @@ using ::testing::HasSubstr;
 TEST(NamedContents, AChunkCountsOnceAndIsReleasedOnlyIfNoOtherRecordNamesIt) {
   const Digest shared = Sha256({"shared"}), of_dump = Sha256({"dump"}), of_bid = Sha256({"bid"});
   NamedContents named;
-  for (const bool released : {true, false, false, true}) {
-    named.Add({.size = kChunkBytesMax + 7, .chunks = {shared, released ? of_dump : of_bid}},
-              released);
+  for (const bool erased : {true, false, false, true}) {
+    named.Add({.size = kChunkBytesMax + 7, .chunks = {shared, erased ? of_dump : of_bid}}, erased);
   }
   EXPECT_EQ(named.lacking_bytes(), kChunkBytesMax + 7);
   EXPECT_EQ(named.UseOf(shared), ChunkUse::kLacking);
-  EXPECT_EQ(named.UseOf(of_dump), ChunkUse::kReleased);
+  EXPECT_EQ(named.UseOf(of_dump), ChunkUse::kErased);
   EXPECT_EQ(named.UseOf(Sha256({"foreign"})), ChunkUse::kUnnamed);
   named.NoteHeld(shared);
   named.NoteHeld(shared);
@@ -34,14 +33,14 @@ TEST(AwaitsFirstCopyOfFiles, UntilEachDirectoryHasAMomentOrIsRetired) {
   v1::LogStatus log;
   log.add_sources()->set_source("postgres/epns");
   log.mutable_proof()->add_captures()->set_name("postgres/epns");
-  EXPECT_TRUE(AwaitsFirstCopyOfFiles(log));
+  EXPECT_TRUE(AwaitsInitialSyncOfFiles(log));
   log.add_sources()->set_source("documents/files");
-  EXPECT_FALSE(AwaitsFirstCopyOfFiles(log));
+  EXPECT_FALSE(AwaitsInitialSyncOfFiles(log));
   v1::LogProof::Part* const files = log.mutable_proof()->add_captures();
   files->set_name("documents/files");
-  EXPECT_TRUE(AwaitsFirstCopyOfFiles(log));
+  EXPECT_TRUE(AwaitsInitialSyncOfFiles(log));
   files->set_time_us(1);
-  EXPECT_FALSE(AwaitsFirstCopyOfFiles(log));
+  EXPECT_FALSE(AwaitsInitialSyncOfFiles(log));
 }
 
 TEST(RoomForUnnamed, LeavesATenthOfQuotaAndDisk) {
@@ -52,30 +51,31 @@ TEST(RoomForUnnamed, LeavesATenthOfQuotaAndDisk) {
   node.mutable_disk()->set_free_bytes(400);
   log.set_quota_bytes(1'000);
   log.set_stored_bytes(200);
-  EXPECT_EQ(RoomForUnnamed(node, log), 250U);
+  EXPECT_EQ(SpaceForUnnamed(node, log), 250U);
   node.mutable_disk()->set_has_bucket(true);
-  EXPECT_EQ(RoomForUnnamed(node, log), 700U);
+  EXPECT_EQ(SpaceForUnnamed(node, log), 700U);
   log.set_chunk_bytes(950);
-  EXPECT_EQ(RoomForUnnamed(node, log), 0U);
+  EXPECT_EQ(SpaceForUnnamed(node, log), 0U);
 }
 
 TEST(DiskAdvice, ComesWhenTheLineNeedsMoreThanADay) {
   constexpr uint64_t kGigabyte = 1'000'000'000;
-  EXPECT_FALSE(DiskAdviceForSize(54 * kGigabyte, {}, "x"));
+  EXPECT_FALSE(office::DiskAdviceForSize(54 * kGigabyte, {}, "x"));
   const std::vector<LinkLimit> by_day = {{6 * 60, 18 * 60, 1'000, 1'000}};
-  EXPECT_FALSE(DiskAdviceForSize(27 * kGigabyte, by_day, "x"));
-  EXPECT_THAT(DiskAdviceForSize(28 * kGigabyte, by_day, "x").value().English(),
+  EXPECT_FALSE(office::DiskAdviceForSize(27 * kGigabyte, by_day, "x"));
+  EXPECT_THAT(office::DiskAdviceForSize(28 * kGigabyte, by_day, "x").value().English(),
               HasSubstr("link_limit"));
   v1::LogStatus log;
   log.set_log("tebo");
   log.set_chunk_bytes(216 * kGigabyte);
-  const std::string text = DiskAdviceForInvite(log, "/nonexistent", "tebo").value().English();
+  const std::string text =
+      office::DiskAdviceForInvite(log, "/nonexistent", "tebo").value().English();
   EXPECT_THAT(text, HasSubstr("need about 4 d"));
   EXPECT_THAT(text, HasSubstr("\n  kembarctl import contents DIR --at tebo --log tebo"));
-  EXPECT_FALSE(DiskAdviceForPace(0.000'001, 1, 1'000));
-  EXPECT_FALSE(DiskAdviceForPace(0.1, 0.9, 3'600'000));
-  EXPECT_TRUE(DiskAdviceForPace(0.01, 0.9, 3'600'000));
+  EXPECT_FALSE(office::DiskAdviceForPace(0.000'001, 1, 1'000));
+  EXPECT_FALSE(office::DiskAdviceForPace(0.1, 0.9, 3'600'000));
+  EXPECT_TRUE(office::DiskAdviceForPace(0.01, 0.9, 3'600'000));
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::copies

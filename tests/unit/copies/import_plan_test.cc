@@ -7,7 +7,7 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 using ::testing::ElementsAre;
@@ -62,4 +62,4 @@ TEST(ImportSource, IsTheSameForTheSameFile) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::copies

@@ -14,9 +14,9 @@
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/release_records.h"
+#include "tests/unit/erasure_records.h"
 
-namespace kembar::admin {
+namespace kembar::copies {
 namespace {
 
 namespace fs = std::filesystem;
@@ -246,16 +246,16 @@ TEST_F(LogCopyTest, OnlyAnOrderThatTheExportHasCheckedExplainsAMissingChunk) {
   for (const char* content : {"gone", "shared", "shared", "held"}) {
     ASSERT_OK(copy.AddRecord(DocumentFrame(++index, content)));
   }
-  const ReleaseRecords release({1, 2, 4}, index);
+  const ErasureRecords erasure({1, 2, 4}, index);
   Record order;
   order.index = ++index;
-  std::tie(order.item, order.payload) = release.Order();
+  std::tie(order.item, order.payload) = erasure.Order();
   ASSERT_TRUE(copy.AddRecord(EncodeRecord(order)).ok() && copy.AddChunk("held").ok());
-  ASSERT_OK(copy.LeaveOutReleased());
+  ASSERT_OK(copy.LeaveOutErased());
   EXPECT_EQ(copy.Missing().size(), 2U);
-  ASSERT_TRUE(copy.NoteReleased({{1, release.Id()}}).ok() && copy.LeaveOutReleased().ok());
+  ASSERT_TRUE(copy.NoteErased({{1, erasure.Id()}}).ok() && copy.LeaveOutErased().ok());
   EXPECT_EQ(copy.Missing(), std::vector{Sha256({"shared"})});
-  EXPECT_EQ(copy.held_released(), std::set{Sha256({"held"})});
+  EXPECT_EQ(copy.held_erased(), std::set{Sha256({"held"})});
   ASSERT_OK(copy.AddRecord(DocumentFrame(++index, "gone")));
   EXPECT_EQ(copy.Missing().size(), 2U) << "a new upload needs the content again";
 }
@@ -274,4 +274,4 @@ TEST_F(LogCopyTest, DamageIsFound) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::copies

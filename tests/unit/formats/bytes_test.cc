@@ -15,10 +15,10 @@
 #include "node/signing/checkpoint_files.h"
 #include "proto/wire/release.h"
 #include "replicator/content/chunk_rule.h"
-#include "replicator/release/rules.h"
+#include "replicator/erasure/rules.h"
 #include "replicator/schema/attachment.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/document.h"
-#include "replicator/schema/facts.h"
 #include "replicator/schema/incident.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/store/open_store.h"
@@ -251,7 +251,7 @@ TEST(FrozenBytes, TheMessagesOfProtocol5) {
   const Digest root = Sha256({"root"});
   const SharedBatch batch = TestLog("tebo").Append({FixedRecords().front()}).batch;
   const std::vector<LinkPayload> payloads = {
-      Message(Position{.no_room = "disk nearly full", .no_contents = "over its quota of 1MiB"}),
+      Message(Position{.no_space = "disk nearly full", .no_contents = "over its quota of 1MiB"}),
       Message(Entries{.epoch = 1, .batch = batch, .frees_to = 9}),
       blob::Message(blob::Offer{"tebo", {root}, true, {1, 2, 3}}),
       blob::Message(blob::Abandon{"tebo", {1, 2, 3}, {root}, 4, 5}),
@@ -290,15 +290,15 @@ TEST(FrozenBytes, TheMarkOfAChunkAndItsClaim) {
 TEST(FrozenBytes, ARelease) {
   const Digest root = Sha256({"root"});
   const std::string order =
-      EncodeReleaseOrder({"uuid", 9, root, {2, 9}, {"jambi", "tebo"}, "salah"});
+      EncodeErasureOrder({"uuid", 9, root, {2, 9}, {"jambi", "tebo"}, "salah"});
   const Digest digest = Sha256({order});
-  const OwnRelease own{digest, "siti", 300, "budi", 5, true, false, {2, 300}, 9, root, true};
-  ExpectFrozen("release-1", ReleaseItem({ReleaseAct::kOrder, ReleaseId(digest)}) + "\n" + order +
-                                "\n" + ReleaseTextOfPerson(digest, "tebo") +
-                                ReleaseTextOfSite(ReleaseAct::kSigned, digest, "tebo", "siti") +
-                                ReleaseTextOfSite(ReleaseAct::kDone, digest, "tebo", "siti") +
-                                EncodeReleaseSeal({"siti", "note", "signature"}) + "\n" +
-                                ToHex(EncodeOwnRelease(own)) + "\n");
+  const LocalErasure own{digest, "siti", 300, "budi", 5, true, false, {2, 300}, 9, root, true};
+  ExpectFrozen("release-1", ErasureItem({ErasureAct::kOrder, ErasureId(digest)}) + "\n" + order +
+                                "\n" + ErasureTextOfPerson(digest, "tebo") +
+                                ErasureTextOfSite(ErasureAct::kSigned, digest, "tebo", "siti") +
+                                ErasureTextOfSite(ErasureAct::kDone, digest, "tebo", "siti") +
+                                EncodeErasureSeal({"siti", "note", "signature"}) + "\n" +
+                                ToHex(EncodeLocalErasure(own)) + "\n");
 }
 
 }  // namespace

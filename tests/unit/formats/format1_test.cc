@@ -31,7 +31,7 @@ uint64_t EpochOfNode(uint64_t number, const char* node) {
 }
 
 TEST(Format1Epochs, EachChangeBeginsAnEpochOfItsPrimary) {
-  Epochs epochs;
+  EpochConverter epochs;
   std::vector<Record> log = {
       OldControl(OldEpoch(1, 0), "tebo"), OldControl(OldEpoch(1, 0), "tebo", "true"),
       OldControl(OldEpoch(1, 7), "tebo"), OldControl(OldEpoch(12, 0), "jambi")};
@@ -53,7 +53,7 @@ TEST(Format1Epochs, EachChangeBeginsAnEpochOfItsPrimary) {
 }
 
 TEST(Format1Epochs, PromisesAndDoubtsStay) {
-  Epochs epochs;
+  EpochConverter epochs;
   Record first = OldControl(OldEpoch(1, 0), "tebo");
   ASSERT_OK(epochs.Convert(&first));
   const auto converted = [&](uint64_t promised, const char* to, uint64_t seen, uint64_t reach) {
@@ -77,12 +77,12 @@ TEST(Format1Epochs, PromisesAndDoubtsStay) {
   EXPECT_EQ(converted(OldEpoch(1, 4), "tebo", held, 0).promised_epoch, first.epoch + 1);
   EXPECT_EQ(converted(OldEpoch(2, 0), "jambi", held, 0),
             (HardState{EpochOfNode(2, "jambi"), "jambi", first.epoch, 1}));
-  EXPECT_EQ(Epochs().Convert(Promises{}, 0), HardState());
+  EXPECT_EQ(EpochConverter().Convert(Promises{}, 0), HardState());
 }
 
 std::vector<Record> ConvertedItems(std::vector<Record> log) {
   for (size_t i = 0; i < log.size(); ++i) log[i].index = i + 1;
-  Items items([log](uint64_t index) { return log.at(index - 1); });
+  ItemConverter items([log](uint64_t index) { return log.at(index - 1); });
   for (const Record& record : log) items.Survey(record);
   for (Record& record : log) EXPECT_OK(items.Convert(&record));
   return log;

@@ -60,24 +60,23 @@ TEST(Releases, AFeatureWaitsForOlderAndUnknownMembers) {
 }
 
 TEST(Releases, StatusNamesAnOlderSiteWithoutAnAlarm) {
-  std::vector<client::NodeView> nodes = admin::Both();
+  std::vector<client::NodeView> nodes = common::Both();
   nodes.at(0).status.set_version("0.1.0");
   nodes.at(0).status.clear_release();
-  const admin::LogView view = admin::MakeLogView(nodes, "lpse");
-  EXPECT_EQ(admin::WorstOf(view), Severity::kOk);
-  EXPECT_THAT(admin::StatusText(view),
-              HasSubstr("Jambi has the older version 0.1.0.\nUntil it is"));
-  EXPECT_EQ(admin::StatusJson(view)["features"][0].dump(),
+  const common::LogView view = common::MakeLogView(nodes, "lpse");
+  EXPECT_EQ(common::WorstOf(view), Severity::kOk);
+  EXPECT_THAT(ctl::StatusText(view), HasSubstr("Jambi has the older version 0.1.0.\nUntil it is"));
+  EXPECT_EQ(common::StatusJson(view)["features"][0].dump(),
             R"({"name":"kept-keys","on":false,"waits_for":["jambi"]})");
 }
 
 TEST(Releases, StatusAdvisesNoFailoverForAPrimaryOfAnotherVersion) {
-  std::vector<client::NodeView> nodes = admin::Both();
-  admin::LogOf(&nodes.at(0))->set_state(v1::LOG_STATE_NO_PRIMARY);
-  nodes.at(1) = admin::Silent("tebo");
+  std::vector<client::NodeView> nodes = common::Both();
+  common::LogOf(&nodes.at(0))->set_state(v1::LOG_STATE_NO_PRIMARY);
+  nodes.at(1) = common::Silent("tebo");
   nodes.at(1).error =
       CheckTogether(Msg("node tebo"), ReleaseOfFormat1("0.1.0"), Msg("me"), ThisRelease());
-  const std::string text = admin::StatusText(admin::MakeLogView(nodes, "lpse"));
+  const std::string text = ctl::StatusText(common::MakeLogView(nodes, "lpse"));
   EXPECT_THAT(text, HasSubstr("Critical: the versions cannot work together: node tebo has"));
   EXPECT_THAT(text, Not(HasSubstr("failover")));
   EXPECT_THAT(text, Not(testing::ContainsRegex("not respond")));

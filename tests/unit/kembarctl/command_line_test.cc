@@ -11,9 +11,9 @@
 #include "tools/kembarctl/commands.h"
 #include "tools/office/site/members.h"
 #include "tools/restore/plan/cut.h"
-#include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/restore_target.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 using ::testing::HasSubstr;
@@ -156,12 +156,12 @@ TEST(CommandLine, CompletionKnowsCommandsAndOptions) {
 TEST(SavedSites, FillWhatIsNotGiven) {
   const std::string dir = ::testing::TempDir() + "kembarctl-saved";
   std::filesystem::create_directories(dir);
-  std::ofstream(dir + "/" + kSavedSitesFile)
+  std::ofstream(dir + "/" + common::kSavedSitesFile)
       << "[sites]\nnode = \"tebo:1\"\nhere = \"tebo\"\ntls-cert = \"siti.pem\"\n"
          "tls-ca = \"all.pem\"\n";
-  const Result<SavedSites> saved = ReadSavedSites(dir);
+  const Result<common::SavedSites> saved = common::ReadSavedSites(dir);
   ASSERT_OK(saved);
-  Globals globals;
+  GlobalOptions globals;
   globals.node = "jambi:1";
   UseSavedSites(*saved, /*unattended=*/false, &globals);
   EXPECT_EQ(globals.node, "jambi:1");
@@ -173,17 +173,17 @@ TEST(SavedSites, FillWhatIsNotGiven) {
   UseSavedSites(*saved, /*unattended=*/false, &globals);
   EXPECT_EQ(globals.node, "tebo:1");
   EXPECT_EQ(globals.tls.certificate, "budi.pem");
-  EXPECT_OK(ReadSavedSites("/nowhere"));
+  EXPECT_OK(common::ReadSavedSites("/nowhere"));
 }
 
 TEST(Parse, Members) {
-  const Result<Member> member = ParseMember("tebo=10.1.2.3:7301");
+  const Result<Member> member = office::ParseMember("tebo=10.1.2.3:7301");
   ASSERT_OK(member);
   EXPECT_EQ(*member, (Member{"tebo", "10.1.2.3:7301"}));
-  EXPECT_OK(ParseMember("tebo=[::1]:7301"));
+  EXPECT_OK(office::ParseMember("tebo=[::1]:7301"));
   for (const char* bad : {"", "tebo", "=a:1", "tebo=", "tebo=a", "tebo=a:", "tebo=:1", "tebo=a:x",
                           "tebo=a:99999", "te bo=a:1"}) {
-    EXPECT_FALSE(ParseMember(bad).ok()) << bad;
+    EXPECT_FALSE(office::ParseMember(bad).ok()) << bad;
   }
 }
 
@@ -208,9 +208,11 @@ TEST(Parse, NumbersAsTheyArePrinted) {
 TEST(Parse, AsOf) {
   setenv("TZ", "Asia/Jakarta", 1);
   const int64_t noon = 1'562'562'000'000'000;  // 2019-07-08 12:00 in Jakarta
-  const auto time = [&](const std::string& text) { return ParseAsOf(text, noon)->time_us(); };
-  EXPECT_EQ(ParseAsOf("", 0)->at_case(), v1::AsOf::AT_NOT_SET);
-  EXPECT_EQ(ParseAsOf("1,017", 0)->index(), 1'017u);
+  const auto time = [&](const std::string& text) {
+    return restore::ParseAsOf(text, noon)->time_us();
+  };
+  EXPECT_EQ(restore::ParseAsOf("", 0)->at_case(), v1::AsOf::AT_NOT_SET);
+  EXPECT_EQ(restore::ParseAsOf("1,017", 0)->index(), 1'017u);
   for (const char* text : {"2019-07-08T12:00:00+07:00", "2019-07-08 12:00", "12:00:00 WIB",
                            "12.00.00 WIB", "8 Jul 2019 12:00:00 WIB"}) {
     EXPECT_EQ(time(text), noon) << text;
@@ -218,7 +220,7 @@ TEST(Parse, AsOf) {
   EXPECT_EQ(time("17 Agu 2019 12.00.00 WIB"), noon + int64_t{40} * 86'400'000'000);
   EXPECT_EQ(time("2019-07-08"), noon + int64_t{12} * 3'600'000'000 - 1) << "the end of the day";
   for (const char* bad : {"0", "yesterday", "99999999999999999999999", "31 Feb 2019 12:00"}) {
-    EXPECT_FALSE(ParseAsOf(bad, noon).ok()) << bad;
+    EXPECT_FALSE(restore::ParseAsOf(bad, noon).ok()) << bad;
   }
   unsetenv("TZ");
 }
@@ -230,15 +232,15 @@ TEST(CommandLine, BlanksAndEmptyPartsOfTheAddressesAreIgnored) {
 }
 
 TEST(JsonText, PayloadsKeepEveryByte) {
-  Json json;
-  SetPayload("teks \xc3\xa9", &json);
+  common::Json json;
+  common::SetPayload("teks \xc3\xa9", &json);
   EXPECT_EQ(json["payload"], "teks \xc3\xa9");
-  Json binary;
-  SetPayload(std::string("\xff\x00z", 3), &binary);
+  common::Json binary;
+  common::SetPayload(std::string("\xff\x00z", 3), &binary);
   EXPECT_EQ(binary["payload_base64"], "/wB6");
-  SetPayload("\xff", &binary);
+  common::SetPayload("\xff", &binary);
   EXPECT_EQ(binary["payload_base64"], "/w==");
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

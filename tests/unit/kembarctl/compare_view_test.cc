@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 using restore::CompareReport;
@@ -41,14 +41,14 @@ CompareReport Sample() {
   return report;
 }
 
-Json JsonOf(const CompareReport& report) {
+common::Json JsonOf(const CompareReport& report) {
   return CompareJson(report, restore::Thresholds::BuiltIn(), "2019-08-06");
 }
 
 TEST(CompareViewTest, SplitsWhatIsMissingByTheRulesOfTheDay) {
   const CompareReport report = Sample();
   const auto& rules = restore::Thresholds::BuiltIn();
-  const Json then = CompareJson(report, rules, "2019-08-06")["missing_value"];
+  const common::Json then = CompareJson(report, rules, "2019-08-06")["missing_value"];
   EXPECT_EQ(then["total"], "340000006.00");
   EXPECT_EQ(then["tender_needed"]["count"], 1u);
   EXPECT_EQ(then["tender_needed"]["value"], "250000000.78");
@@ -56,14 +56,14 @@ TEST(CompareViewTest, SplitsWhatIsMissingByTheRulesOfTheDay) {
   EXPECT_EQ(then["direct_procurement_possible"]["value"], "90000000.22");
   EXPECT_EQ(then["unknown"]["count"], 2u);
   EXPECT_EQ(then["unknown"]["value"], "5");
-  const Json now = CompareJson(report, rules, "2026-11-24")["missing_value"];
+  const common::Json now = CompareJson(report, rules, "2026-11-24")["missing_value"];
   EXPECT_EQ(now["tender_needed"]["count"], 0u);
   EXPECT_EQ(now["direct_procurement_possible"]["value"], "340000001.00");
 }
 
 TEST(CompareViewTest, Json) {
   const CompareReport report = Sample();
-  const Json json = JsonOf(report);
+  const common::Json json = JsonOf(report);
   EXPECT_EQ(json["identical"], 1960);
   EXPECT_EQ(json["as_of"], 812);
   EXPECT_EQ(json["boundary_lsn"], "0/16B3748");
@@ -95,4 +95,4 @@ TEST(CompareViewTest, TablesThatTheLogDoesNotHaveAreNamed) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -19,7 +19,7 @@
 #include "tools/kembarctl/terminal/format.h"
 #include "tools/kembarctl/terminal/screen.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 class GoldenScreens : public ::testing::Test {
  protected:
@@ -75,8 +75,8 @@ class GoldenScreens : public ::testing::Test {
   }
 
  private:
-  const FixedReaderClock clock_{kNow};
+  const FixedReaderClock clock_{common::kNow};
   std::map<std::string, std::optional<std::string>> before_;
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

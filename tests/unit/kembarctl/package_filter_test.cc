@@ -4,7 +4,7 @@
 
 #include "tools/kembarctl/commands.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 v1::Package Package(v1::PackageState state, const std::string& value) {
@@ -60,4 +60,4 @@ TEST(PackageFilter, FindsTextInCodeTitleAndUnit) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -18,11 +18,11 @@
 #include "tools/kembarctl/doctor_text.h"
 #include "tools/kembarctl/package_text.h"
 #include "tools/kembarctl/status_text.h"
-#include "tools/office/leftovers/past_drills.h"
-#include "tools/office/takeover/last_lines.h"
+#include "tools/office/leftovers/drill_records.h"
+#include "tools/office/takeover/final_report.h"
 #include "tools/office/takeover/preview_text.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace screens {
 namespace {
 
@@ -35,7 +35,7 @@ constexpr const char* kUploads = "documents/file_prod";
 constexpr char kLostBid[] = "2023/11/Penawaran%20CV%20Maju.pdf";
 constexpr char kOtherLostBid[] = "2023/11/Jaminan%20%28revisi%29.pdf";
 
-constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
+constexpr int64_t Ago(int64_t seconds) { return common::kNow - seconds * 1'000'000; }
 
 // ---- What the sites answer ----------------------------------------------------------------------
 
@@ -53,7 +53,7 @@ struct CaptureAge {
 };
 
 void SetCaptures(client::NodeView* node, CaptureAge database, CaptureAge uploads) {
-  v1::LogStatus* const log = LogOf(node);
+  v1::LogStatus* const log = common::LogOf(node);
   log->clear_sources();
   log->mutable_proof()->clear_captures();
   for (const auto& [name, age] : {std::pair(kDatabase, database), std::pair(kUploads, uploads)}) {
@@ -75,10 +75,10 @@ void SetCaptures(client::NodeView* node, CaptureAge database, CaptureAge uploads
 }
 
 Nodes Office(CaptureAge database = {2, 3}, CaptureAge uploads = {11, 12}) {
-  Nodes nodes = Both();
+  Nodes nodes = common::Both();
   for (client::NodeView& node : nodes) {
     SetCaptures(&node, database, uploads);
-    v1::LogStatus* const log = LogOf(&node);
+    v1::LogStatus* const log = common::LogOf(&node);
     log->set_home_site("tebo");
     log->set_application_site("tebo");
     log->set_drill(EncodeDrill(PassedDrill(DrillKind::kRehearsal)));
@@ -94,28 +94,28 @@ void RaiseAtEachSite(Alarm alarm, Nodes* nodes) {
   }
 }
 
-LogView SeenAt(const std::string& site, const Nodes& nodes) {
-  LogView view = MakeLogView(nodes, "lpse");
+common::LogView SeenAt(const std::string& site, const Nodes& nodes) {
+  common::LogView view = common::MakeLogView(nodes, "lpse");
   view.here = site;
   return view;
 }
 
-LogView Backlog() {
+common::LogView Backlog() {
   Nodes nodes = Office({2, 3}, {11, 200});
   for (client::NodeView& node : nodes) {
-    v1::LogProof::Part* const uploads = LogOf(&node)->mutable_proof()->mutable_captures(1);
+    v1::LogProof::Part* const uploads = common::LogOf(&node)->mutable_proof()->mutable_captures(1);
     uploads->set_backlog_bytes(412'000'000);
     uploads->set_backlog_s(700);
     uploads->set_backlog_cause(std::string(CauseName(Cause::kBacklog)));
-    LogOf(&node)->mutable_packages()->set_complete(1'410);
-    LogOf(&node)->mutable_packages()->set_arriving(2);
+    common::LogOf(&node)->mutable_packages()->set_complete(1'410);
+    common::LogOf(&node)->mutable_packages()->set_arriving(2);
   }
   Alarm stale{Condition::kSourceStale, {kUploads}};
   stale.cause = Cause::kBacklog;
   stale.since_us = Ago(200);
   RaiseAtEachSite(stale, &nodes);
   for (client::NodeView& node : nodes)
-    ToProto({Condition::kMomentWaits, {kLostBid, kUploads}, "lpse"}, node.name,
+    ToProto({Condition::kRecoveryPointWaits, {kLostBid, kUploads}, "lpse"}, node.name,
             node.status.add_notes());
   return SeenAt("tebo", nodes);
 }
@@ -126,7 +126,7 @@ Status ServerIsDown() {
       .Because(Cause::kServerDown);
 }
 
-LogView PostgresDown() {
+common::LogView PostgresDown() {
   Nodes nodes = Office({1, 30});
   Alarm fails{Condition::kCaptureFails, {ServerIsDown().message()}};
   fails.source = kDatabase;
@@ -145,17 +145,17 @@ RecoveryAccount AccountOfDisaster() {
 }
 
 void MissTwoBids(Nodes* nodes) {
-  LogOf(&nodes->front())->mutable_packages()->set_complete(1'410);
-  LogOf(&nodes->front())->mutable_packages()->set_incomplete(2);
+  common::LogOf(&nodes->front())->mutable_packages()->set_complete(1'410);
+  common::LogOf(&nodes->front())->mutable_packages()->set_incomplete(2);
   Alarm incomplete{Condition::kPackagesIncomplete, {"2"}};
   incomplete.subjects = {MarkedSubject("paket/4711", "1"), MarkedSubject("paket/4760", "2")};
   RaiseAtEachSite(incomplete, nodes);
 }
 
-LogView SiteLost() {
+common::LogView SiteLost() {
   Nodes nodes = Office({542, 543}, {551, 740});
-  nodes[1] = Silent("tebo");
-  v1::LogStatus* const log = LogOf(&nodes[0]);
+  nodes[1] = common::Silent("tebo");
+  v1::LogStatus* const log = common::LogOf(&nodes[0]);
   log->set_state(v1::LOG_STATE_NO_PRIMARY);
   log->set_primary_contact_ms_ago(540'000);
   log->set_in_sync_ms_ago(541'000);
@@ -174,10 +174,10 @@ TakeoverRecord TakeoverOfDisaster() {
           .recovery = AccountOfDisaster()};
 }
 
-LogView AfterTakeover() {
+common::LogView AfterTakeover() {
   Nodes nodes = Office();
-  nodes[1] = Silent("tebo");
-  v1::LogStatus* const log = LogOf(&nodes[0]);
+  nodes[1] = common::Silent("tebo");
+  v1::LogStatus* const log = common::LogOf(&nodes[0]);
   log->set_role(v1::ROLE_PRIMARY);
   log->set_state(v1::LOG_STATE_SOLO);
   log->set_primary("jambi");
@@ -192,7 +192,7 @@ LogView AfterTakeover() {
   MissTwoBids(&nodes);
   log->mutable_packages()->set_complete(0);
   log->mutable_packages()->set_at_risk(1'410);
-  LogView view = SeenAt("jambi", nodes);
+  common::LogView view = SeenAt("jambi", nodes);
   view.takeover = TakeoverOfDisaster();
   return view;
 }
@@ -200,7 +200,7 @@ LogView AfterTakeover() {
 // ---- status and doctor --------------------------------------------------------------------------
 
 // As `doctor` goes on when its checks and its probe of PostgreSQL have ended.
-std::string Doctor(const LogView& view, std::vector<Check> checks = {},
+std::string Doctor(const common::LogView& view, std::vector<CheckResult> checks = {},
                    const std::vector<LocalFault>& in_postgres = {}) {
   checks.resize(view.here == view.office.application ? 32 : 14);
   const std::vector<NextStep> steps = DoctorSteps(view, view.here, checks, in_postgres);
@@ -209,7 +209,7 @@ std::string Doctor(const LogView& view, std::vector<Check> checks = {},
   return answer.layout(answer.json);
 }
 
-Check TeboIsUnreachable() {
+CheckResult TeboIsUnreachable() {
   return {"peer",
           Status(Code::kUnavailable,
                  Msg("{} is not responding: {}", {"10.1.0.5:7401", Msg("no response")}),
@@ -271,24 +271,26 @@ TEST_F(GoldenScreens, AfterTakeover) {
 TEST_F(GoldenScreens, FilesThatATakeoverLostGetOnlyTheirOwnSteps) {
   Nodes nodes = Office();
   MissTwoBids(&nodes);
-  LogView view = SeenAt("jambi", nodes);
+  common::LogView view = SeenAt("jambi", nodes);
   view.takeover = TakeoverOfDisaster();
   Expect("status-files-lost", [&view] {
     return StatusText(view, StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});
   });
   view.takeover->recovery->RemoveMissing(kLostBid);
-  EXPECT_THAT(StepsText(NextSteps(SituationsIn(view))).English(), HasSubstr("deleted by mistake"));
+  EXPECT_THAT(common::StepsText(NextSteps(common::SituationsIn(view))).English(),
+              HasSubstr("deleted by mistake"));
 }
 
 TEST_F(GoldenScreens, OnlyAPlannedFailbackLeavesNoDoubtWhereSpseWorks) {
   Nodes nodes = Office();
   Alarm replaced{Condition::kWriterReplaced, {"spse-jambi", "/home/file/file_prod"}};
   RaiseAtEachSite(replaced, &nodes);
-  LogView view = SeenAt("tebo", nodes);
+  common::LogView view = SeenAt("tebo", nodes);
   view.takeover = TakeoverRecord{.site = "tebo", .from = "jambi"};
   Expect("status-after-failback", [&view] { return StatusText(view); });
   view.takeover->until_us = Ago(740);
-  EXPECT_THAT(StepsText(NextSteps(SituationsIn(view))).English(), HasSubstr("--spse-is-here"));
+  EXPECT_THAT(common::StepsText(NextSteps(common::SituationsIn(view))).English(),
+              HasSubstr("--spse-is-here"));
 }
 
 TEST_F(GoldenScreens, StatusLosesRowsOrRepeatsItsVerdictOnlyOnALowScreen) {
@@ -303,8 +305,9 @@ TEST_F(GoldenScreens, StatusLosesRowsOrRepeatsItsVerdictOnlyOnALowScreen) {
 
 // ---- takeover -----------------------------------------------------------------------------------
 
-TakeoverFacts FactsOfJambi() {
-  TakeoverFacts facts{.site = "jambi", .lost = {"tebo"}, .switches = true, .starts_agent = true};
+office::TakeoverFacts FactsOfJambi() {
+  office::TakeoverFacts facts{
+      .site = "jambi", .lost = {"tebo"}, .switches = true, .starts_agent = true};
   facts.database = {.name = "epns_prod", .office_version = 150'004, .version = 150'004};
   facts.directory = {.dir = "/home/file/file_prod",
                      .files = 5'388,
@@ -313,40 +316,41 @@ TakeoverFacts FactsOfJambi() {
   return facts;
 }
 
-TakeoverPreview PreviewOfDisaster(const TakeoverFacts& facts) {
+office::TakeoverPreview PreviewOfDisaster(const office::TakeoverFacts& facts) {
   const std::set<std::string> lost = {kLostBid, kOtherLostBid};
   const std::set<std::string> differing = {"2023/10/Daftar%20Harga.xlsx"};
-  const Losses losses = {
-      {LossKind::kMissingFiles,
-       Msg("the log lacks these needed files: {}", {FirstNames(lost)}),
+  const restore::Losses losses = {
+      {restore::LossKind::kMissingFiles,
+       Msg("the log lacks these needed files: {}", {restore::AbbreviatedList(lost)}),
        lost,
        {.files = 2, .packages = {"paket/4711", "paket/4760"}}},
-      {LossKind::kPassedOver,
+      {restore::LossKind::kPassedOver,
        Msg("these files come back in an earlier version, because the rows of their last change "
            "have not arrived: {}",
-           {FirstNames(differing)}),
+           {restore::AbbreviatedList(differing)}),
        differing,
        {.files = 1, .packages = {"paket/4698"}}}};
   return {.site = "jambi",
-          .agenda = MakeAgenda(facts, losses),
+          .agenda = office::MakeAgenda(facts, losses),
           .account = AccountOfDisaster(),
           .losses = losses,
           .more_may_come = true};
 }
 
-std::string DryRun(const TakeoverFacts& facts, const TakeoverPreview& preview) {
-  const PastDrills past = {{80, PassedDrill(DrillKind::kWhole)}};
-  return Say(DryRunText(preview, ExpectTakeoverTime(past, facts).text, ""));
+std::string DryRun(const office::TakeoverFacts& facts, const office::TakeoverPreview& preview) {
+  const office::DrillRecords drill_records = {{80, PassedDrill(DrillKind::kWhole)}};
+  return Say(
+      office::DryRunText(preview, office::ExpectTakeoverTime(drill_records, facts).text, ""));
 }
 
 TEST_F(GoldenScreens, DryRun) {
-  TakeoverFacts facts = FactsOfJambi();
+  office::TakeoverFacts facts = FactsOfJambi();
   const auto after_disaster = [&facts] { return DryRun(facts, PreviewOfDisaster(facts)); };
   Expect("takeover-dry-run", after_disaster, 2 * kLines);
   facts.lost.clear();
-  facts.database->occupant = Occupant::kForeign;
+  facts.database->occupant = common::Occupant::kForeign;
   Expect("takeover-dry-run-not-ready", [&facts] {
-    return DryRun(facts, {"jambi", MakeAgenda(facts)});
+    return DryRun(facts, {"jambi", office::MakeAgenda(facts)});
   });
 }
 
@@ -357,8 +361,8 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
   std::filesystem::create_directories(programs);
   std::ofstream(programs / "psql").put('\n');
   Set("PATH", programs);
-  const TakeoverPreview preview = PreviewOfDisaster(FactsOfJambi());
-  TakeoverJournal journal;
+  const office::TakeoverPreview preview = PreviewOfDisaster(FactsOfJambi());
+  office::TakeoverJournal journal;
   journal.site = "jambi";
   journal.site_lost = journal.newest = journal.progress.agent_started = true;
   journal.database = "epns_prod";
@@ -368,12 +372,13 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
   journal.recovery = AccountOfDisaster();
   journal.safe_until_us = journal.recovery.safe_until_us;
   journal.shown = journal.losses = preview.losses;
-  journal.shown_account = AccountText(journal.Account(), journal.site);
+  journal.shown_account = office::AccountText(journal.Account(), journal.site);
   const auto end = [&journal](bool below_plan) {
-    return LastLines(journal, {}, {.config_dir = "/srv/kembar"}, 0, below_plan).text;
+    return office::TakeoverFinalReport(journal, {}, {.config_dir = "/srv/kembar"}, 0, below_plan)
+        .text;
   };
   Expect(
-      "takeover-plan", [&preview] { return Say(QuestionText(preview, {})); }, 2 * kLines);
+      "takeover-plan", [&preview] { return Say(office::QuestionText(preview, {})); }, 2 * kLines);
   Expect("takeover-end", [&end] { return Say(end(/*below_plan=*/true)); });
   Expect(
       "takeover-end-without-plan", [&end] { return Say(end(/*below_plan=*/false)); }, 2 * kLines);
@@ -388,8 +393,8 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
 
 // ---- package show -------------------------------------------------------------------------------
 
-Json StoredDocument(const std::string& path, int64_t time_us, uint64_t bytes, const char* sha256,
-                    const Json& sites) {
+common::Json StoredDocument(const std::string& path, int64_t time_us, uint64_t bytes,
+                            const char* sha256, const common::Json& sites) {
   return {{"item", "document/" + path},
           {"time", JsonTime(time_us)},
           {"bytes", bytes},
@@ -397,18 +402,18 @@ Json StoredDocument(const std::string& path, int64_t time_us, uint64_t bytes, co
           {"stored_in", sites}};
 }
 
-Json PackageStoredIn(const std::vector<std::string>& sites) {
-  Json json = {{"title", "Jembatan Sumay"},
-               {"unit", "Dinas PUPR"},
-               {"value", "625000000"},
-               {"state", "complete"},
-               {"assignment", "by-rows"},
-               {"arriving_documents", 0},
-               {"rows", 9U},
-               {"deleted", nullptr},
-               {"earlier", nullptr}};
+common::Json PackageStoredIn(const std::vector<std::string>& sites) {
+  common::Json json = {{"title", "Jembatan Sumay"},
+                       {"unit", "Dinas PUPR"},
+                       {"value", "625000000"},
+                       {"state", "complete"},
+                       {"assignment", "by-rows"},
+                       {"arriving_documents", 0},
+                       {"rows", 9U},
+                       {"deleted", nullptr},
+                       {"earlier", nullptr}};
   for (const char* list : {"earlier_files", "replaced_files", "removed_documents"})
-    json[list] = Json::array();
+    json[list] = common::Json::array();
   for (const std::string& site : sites) json["sites"].push_back({{"name", site}, {"error", ""}});
   json["items"] = {StoredDocument("2023/10/Dokumen%20Pemilihan.pdf", Ago(20 * 86'400), 1'480'000,
                                   "60232349e565a1", sites),
@@ -421,11 +426,12 @@ TEST_F(GoldenScreens, PackageShow) {
   Expect("package-complete", [] {
     return PackageLayout("", "", {})(PackageStoredIn({"jambi", "tebo"}));
   });
-  Json json = PackageStoredIn({"jambi"});
+  common::Json json = PackageStoredIn({"jambi"});
   const std::string item = std::string("document/") + kLostBid;
   json["state"] = "incomplete";
   json["sites"].push_back({{"name", "tebo"}, {"error", Msg("nothing listens there")}});
-  json["items"].push_back({{"item", item}, {"missing", true}, {"stored_in", Json::array()}});
+  json["items"].push_back(
+      {{"item", item}, {"missing", true}, {"stored_in", common::Json::array()}});
   NeededDocument lost;
   lost.item = item;
   lost.flaw = Flaw::kNoFile;
@@ -435,4 +441,4 @@ TEST_F(GoldenScreens, PackageShow) {
 
 }  // namespace
 }  // namespace screens
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -11,7 +11,7 @@
 #include "tests/unit/common/node_views.h"
 #include "tools/kembarctl/status_text.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 using ::testing::HasSubstr;
@@ -28,19 +28,19 @@ class StatusTextTest : public ::testing::Test {
     unsetenv("KEMBAR_LANG");
   }
   static std::string Text(const std::vector<client::NodeView>& nodes) {
-    return StatusText(MakeLogView(nodes, "lpse"));
+    return StatusText(common::MakeLogView(nodes, "lpse"));
   }
 };
 
 std::vector<client::NodeView> Well() {
-  std::vector<client::NodeView> nodes = Both();
+  std::vector<client::NodeView> nodes = common::Both();
   for (client::NodeView& node : nodes) {
-    v1::SourceStatus* source = LogOf(&node)->add_sources();
+    v1::SourceStatus* source = common::LogOf(&node)->add_sources();
     source->set_source("postgres/epns");
     source->set_last_index(90);
-    source->set_last_time_us(kNow - 3'000'000);
+    source->set_last_time_us(common::kNow - 3'000'000);
     source->set_silent_ms(3'000);
-    LogOf(&node)->mutable_packages()->set_complete(1'412);
+    common::LogOf(&node)->mutable_packages()->set_complete(1'412);
   }
   return nodes;
 }
@@ -61,15 +61,15 @@ TEST_F(StatusTextTest, Safe) {
 TEST_F(StatusTextTest, CountsThePackagesOfEachState) {
   std::vector<client::NodeView> nodes = Well();
   for (client::NodeView& node : nodes) {
-    LogOf(&node)->mutable_packages()->set_unproven(40);
-    LogOf(&node)->mutable_packages()->set_arriving(2);
+    common::LogOf(&node)->mutable_packages()->set_unproven(40);
+    common::LogOf(&node)->mutable_packages()->set_arriving(2);
   }
   EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete  40 unproven, 2 arriving\n"));
 }
 
 TEST_F(StatusTextTest, ShowsTheOldCountBehindTheAlarmOfAMirror) {
   std::vector<client::NodeView> nodes = Well();
-  v1::PackageTotals* const jambi = LogOf(&nodes[0])->mutable_packages();
+  v1::PackageTotals* const jambi = common::LogOf(&nodes[0])->mutable_packages();
   jambi->set_complete(12);
   jambi->set_incomplete(400);
   jambi->set_outdated(true);
@@ -80,22 +80,22 @@ TEST_F(StatusTextTest, ShowsTheOldCountBehindTheAlarmOfAMirror) {
 
 TEST_F(StatusTextTest, TakesTheWordOfAMirrorThatHasJustCaughtUp) {
   std::vector<client::NodeView> nodes = Well();
-  v1::PackageTotals* const tebo = LogOf(&nodes[1])->mutable_packages();
+  v1::PackageTotals* const tebo = common::LogOf(&nodes[1])->mutable_packages();
   tebo->set_complete(0);
   tebo->set_at_risk(1'412);
   EXPECT_THAT(Text(nodes), HasSubstr("\nPackages  1,412 complete\n"));
-  LogOf(&nodes[0])->mutable_packages()->set_outdated(true);
+  common::LogOf(&nodes[0])->mutable_packages()->set_outdated(true);
   EXPECT_THAT(Text(nodes), HasSubstr("1,412 perhaps at one site only"));
   EXPECT_THAT(Text(nodes), HasSubstr("this count is out of date, or has newer data"));
 }
 
 TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   std::vector<client::NodeView> nodes = Well();
-  nodes[1] = Silent("tebo");
-  LogOf(&nodes[0])->set_state(v1::LOG_STATE_NO_PRIMARY);
-  LogOf(&nodes[0])->set_primary_contact_ms_ago(540'000);
-  LogOf(&nodes[0])->set_in_sync_ms_ago(541'000);
-  SetProof(LogOf(&nodes[0]), kNow - 541'000'000);
+  nodes[1] = common::Silent("tebo");
+  common::LogOf(&nodes[0])->set_state(v1::LOG_STATE_NO_PRIMARY);
+  common::LogOf(&nodes[0])->set_primary_contact_ms_ago(540'000);
+  common::LogOf(&nodes[0])->set_in_sync_ms_ago(541'000);
+  common::SetProof(common::LogOf(&nodes[0]), common::kNow - 541'000'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(
       text,
@@ -116,14 +116,15 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
 
 TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
   std::vector<client::NodeView> nodes = Well();
-  nodes[0] = Silent("jambi");
-  LogOf(&nodes[1])->set_state(v1::LOG_STATE_STALLED);
-  v1::PeerStatus* peer = LogOf(&nodes[1])->mutable_peers(0);
+  nodes[0] = common::Silent("jambi");
+  common::LogOf(&nodes[1])->set_state(v1::LOG_STATE_STALLED);
+  v1::PeerStatus* peer = common::LogOf(&nodes[1])->mutable_peers(0);
   peer->set_connected(false);
   peer->set_durable_index(80);
   peer->set_contact_ms_ago(180'000);
   peer->set_in_sync_ms_ago(181'000);
-  LogOf(&nodes[1])->mutable_proof()->mutable_sites(1)->set_until_us(kNow - 181'000'000);
+  common::LogOf(&nodes[1])->mutable_proof()->mutable_sites(1)->set_until_us(common::kNow -
+                                                                            181'000'000);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: Jambi has not responded since 15 Nov 2023 05:10:20 WIB.\n"
                                "What SPSE accepted after 15 Nov 2023 05:10:19 WIB is in Tebo only, "
@@ -137,14 +138,14 @@ TEST_F(StatusTextTest, TheMirrorSiteIsAway) {
 TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
   std::vector<client::NodeView> nodes = Well();
   for (client::NodeView& node : nodes) {
-    SetProof(LogOf(&node), 0);
-    LogOf(&node)->mutable_proof()->mutable_captures(0)->set_copied(400);
-    LogOf(&node)->mutable_proof()->mutable_captures(0)->set_to_copy(1'000);
+    common::SetProof(common::LogOf(&node), 0);
+    common::LogOf(&node)->mutable_proof()->mutable_captures(0)->set_copied(400);
+    common::LogOf(&node)->mutable_proof()->mutable_captures(0)->set_to_copy(1'000);
   }
   EXPECT_THAT(Text(nodes),
               StartsWith("Warning: not protected yet: the initial sync of postgres/epns "
                          "is not finished (40 %).\n\n"));
-  const Json json = StatusJson(MakeLogView(nodes, "lpse"));
+  const common::Json json = common::StatusJson(common::MakeLogView(nodes, "lpse"));
   EXPECT_EQ(json["safe"], false);
   EXPECT_TRUE(json["safe_until"].is_null());
   EXPECT_TRUE(json["alarms"].empty());
@@ -153,21 +154,21 @@ TEST_F(StatusTextTest, TheFirstCopyIsNotFinished) {
 TEST_F(StatusTextTest, AMirrorThatHasLostTheLogHasNoMoment) {
   std::vector<client::NodeView> nodes = Well();
   nodes[0].status.clear_logs();
-  const LogVerdict verdict = MakeLogView(nodes, "lpse").verdict;
+  const LogVerdict verdict = common::MakeLogView(nodes, "lpse").verdict;
   EXPECT_FALSE(verdict.safe);
   EXPECT_EQ(verdict.safe_until_us, 0);
 }
 
 TEST_F(StatusTextTest, OldNodesProveAMomentFiveMinutesEarlier) {
   std::vector<client::NodeView> nodes = Well();
-  for (client::NodeView& node : nodes) LogOf(&node)->clear_proof();
+  for (client::NodeView& node : nodes) common::LogOf(&node)->clear_proof();
   EXPECT_THAT(Text(nodes), StartsWith("Safe: all tender data up to 15 Nov 2023 05:08:06 WIB"));
 }
 
 TEST_F(StatusTextTest, TwoPrimarySites) {
   std::vector<client::NodeView> nodes = Well();
-  LogOf(&nodes[0])->set_role(v1::ROLE_PRIMARY);
-  LogOf(&nodes[0])->set_epoch(2 * kFirstEpoch);
+  common::LogOf(&nodes[0])->set_role(v1::ROLE_PRIMARY);
+  common::LogOf(&nodes[0])->set_epoch(2 * kFirstEpoch);
   const std::string text = Text(nodes);
   EXPECT_THAT(text, StartsWith("Critical: there are two primary sites, Tebo and Jambi.\n"
                                "Nothing is lost: "));
@@ -211,4 +212,4 @@ TEST_F(StatusTextTest, AnotherAlarmIsTheVerdictWithItsAdvice) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -25,7 +25,7 @@ namespace {
 
 using ::testing::HasSubstr;
 
-constexpr char kHome[] = "tebo.go.id";
+constexpr char kOwnInstitution[] = "tebo.go.id";
 
 Identity Who(const std::string& uri) { return *ParseIdentity(uri); }
 
@@ -50,7 +50,7 @@ TEST(AccessTest, EveryMethodNeedsARight) {
 TEST(AccessTest, WithoutAFileEachKindMayDoWhatItNeeds) {
   const AccessRules none;
   const auto may = [&none](const char* who, Right right) {
-    return none.Judge(Who(who), {.right = right}, kHome, 0).allowed;
+    return none.Judge(Who(who), {.right = right}, kOwnInstitution, 0).allowed;
   };
   EXPECT_TRUE(may("spiffe://jambi.go.id/node/jambi", Right::kReplicate));
   EXPECT_FALSE(may("spiffe://jambi.go.id/node/jambi", Right::kRead));
@@ -105,7 +105,7 @@ who = "spiffe://jambi.go.id/*"
 may = []
 )");
   const auto may = [&rules](const char* who, Right right, int64_t now_us = 0) {
-    return rules.Judge(Who(who), {.right = right, .log = "tebo"}, kHome, now_us);
+    return rules.Judge(Who(who), {.right = right, .log = "tebo"}, kOwnInstitution, now_us);
   };
   const char* const budi = "spiffe://jambi.go.id/person/budi";
   const int64_t end = *ParseTime("2027-03-01T00:00:00Z");
@@ -127,7 +127,8 @@ TEST(AccessTest, TheEntriesOfEarlierReleasesWorkAndAreCalledTooWide) {
   };
   const std::string agents = entry("agent/*", R"("read", "append")");
   const Identity drill = Who("spiffe://prov.go.id/agent/drill");
-  EXPECT_TRUE(Parse(agents.c_str()).Judge(drill, {Right::kReport, "tebo"}, kHome, 0).allowed);
+  EXPECT_TRUE(
+      Parse(agents.c_str()).Judge(drill, {Right::kReport, "tebo"}, kOwnInstitution, 0).allowed);
   EXPECT_THAT(excess(agents), HasSubstr("spiffe://prov.go.id/agent/drill write rows"));
   EXPECT_EQ(excess(entry("agent/drill", R"("read", "report")") + agents), "");
   EXPECT_THAT(excess(entry("person/*", R"("append")")), HasSubstr("person/* append data"));
@@ -150,8 +151,8 @@ who = "*"
 may = []
 )");
   const auto may = [&rules](Right right, const char* log, const char* source = "") {
-    const Wish wish{.right = right, .log = log, .source = source};
-    return rules.Judge(Who("spiffe://tebo.go.id/agent/spse"), wish, kHome, 0).allowed;
+    const AccessRequest wish{.right = right, .log = log, .source = source};
+    return rules.Judge(Who("spiffe://tebo.go.id/agent/spse"), wish, kOwnInstitution, 0).allowed;
   };
   EXPECT_TRUE(may(Right::kAppend, "tebo", "postgres/epns"));
   EXPECT_FALSE(may(Right::kAppend, "tebo", "documents/file"));
@@ -185,7 +186,7 @@ TEST(AccessTest, AFileThatBecomesWrongIsNamedAndChangesNothing) {
         file, std::filesystem::file_time_type::clock::now() + std::chrono::hours(++changes));
   };
   write("[[caller]]\nwho = \"spiffe://tebo.go.id/person/agus\"\nmay = [\"read\"]\n");
-  Access access(kHome, file);
+  AccessControl access(kOwnInstitution, file);
   ASSERT_OK(access.trouble());
   const auto reads = [&access] {
     return access.Judge(Who("spiffe://tebo.go.id/person/agus"), {.right = Right::kRead});

@@ -495,17 +495,17 @@ TEST(Link, OnlyNodesOfALogAreHeardAboutItsDocuments) {
 TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   const int port = FreePort();
   std::mutex mutex;
-  std::vector<uint64_t> told;
+  std::vector<uint64_t> reported;
   const auto heard = [&] {
     std::lock_guard lock(mutex);
-    return told.size();
+    return reported.size();
   };
   int ups = 0;
   std::function<void()> when_replaced;
   More more;
   more.on_documents = [&](const std::string&, const std::string&, const LinkPayload& payload) {
     std::lock_guard lock(mutex);
-    told.push_back(std::get<Holding>(payload).known_to);
+    reported.push_back(std::get<Holding>(payload).known_to);
   };
   more.on_link = [&](const std::string&, bool up) {
     std::function<void()> act;
@@ -537,7 +537,7 @@ TEST(Link, WhatAReplacedStreamStillSaysOfDocumentsDoesNotCount) {
   ASSERT_TRUE(WaitUntil([&] { return heard() > 0; }));
   {
     std::lock_guard lock(mutex);
-    EXPECT_THAT(told, ElementsAre(2));
+    EXPECT_THAT(reported, ElementsAre(2));
   }
   second.Cancel();
 }

@@ -340,11 +340,11 @@ TEST_F(NodeBlobTest, DocumentsLeaveTheDiskToRecords) {
 TEST_F(NodeBlobTest, WhatWasFoundLostAtTheStartIsMendedUnaskedAndNamedAllTheSame) {
   const auto digests = Record("file_prod/a.pdf", 1, 2);
   Restart(jambi_, [&] { RemovePacks(jambi_.blobs()); });
-  const auto mended = [&] {
+  const auto repaired = [&] {
     const auto packs = FilesBelow(jambi_.blobs(), ".pack");
     return !packs.empty() && std::filesystem::file_size(packs.back()) > kChunkBytesMax + 100'000;
   };
-  ASSERT_TRUE(WaitUntil([&] { return mended() && Missing(jambi_, digests) == 0; }));
+  ASSERT_TRUE(WaitUntil([&] { return repaired() && Missing(jambi_, digests) == 0; }));
   uint64_t blobs = 0;
   const std::vector<std::string> errors = Verify(jambi_, &blobs);
   ASSERT_EQ(errors.size(), 1u);

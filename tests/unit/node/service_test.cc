@@ -78,7 +78,7 @@ struct Served {
   }
 
   TestNode* const node;
-  Gate gate;
+  AccessGate gate;
   RpcServer server;
   std::unique_ptr<grpc::Service> log_service, admin_service;
   std::unique_ptr<v1::Log::Stub> log;
@@ -298,9 +298,9 @@ TEST_F(ServiceTest, MessagesThatCouldGrowWithoutBoundAreRefused) {
 
 TEST_F(ServiceTest, AStreamThatWaitsTooLongSaysSo) {
   Create();
-  Served hurried(&tebo_node_, /*append_wait_ms=*/100);
+  Served impatient(&tebo_node_, /*append_wait_ms=*/100);
   ClientContext context;
-  auto stream = hurried.log->AppendStream(&context);
+  auto stream = impatient.log->AppendStream(&context);
   for (uint64_t i = 1; i <= 3; ++i) stream->Write(Request(i));
   v1::AppendResponse response;
   EXPECT_FALSE(stream->Read(&response));

@@ -95,7 +95,7 @@ class TenderServiceTest : public ::testing::Test {
 
   Nodes nodes_;
   TestNode& node_ = nodes_.Add("tebo");
-  Gate gate_{node_.engine.get(), nullptr};
+  AccessGate gate_{node_.engine.get(), nullptr};
   const std::unique_ptr<grpc::Service> service_ =
       NewTenderService({.engine = node_.engine.get(), .gate = &gate_, .entries_per_answer = 2});
   std::unique_ptr<grpc::Server> server_;
@@ -121,7 +121,7 @@ TEST(TenderService, ARecordWithABadNameHidesNoOther) {
   write.batch = batch;
   ASSERT_OK(node.store.Write(std::span(&write, 1)));
   ASSERT_OK(node.engine->Start());
-  Gate gate(node.engine.get(), nullptr);
+  AccessGate gate(node.engine.get(), nullptr);
   const auto service = NewTenderService({.engine = node.engine.get(), .gate = &gate});
   grpc::ServerBuilder builder;
   builder.RegisterService(service.get());

@@ -8,10 +8,10 @@
 #include "replicator/health/conditions.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/notify/config.h"
-#include "tools/notify/letter.h"
-#include "tools/notify/memory.h"
+#include "tools/notify/message.h"
 #include "tools/notify/post.h"
 #include "tools/notify/receiver_scope.h"
+#include "tools/notify/state.h"
 
 namespace kembar::notify {
 namespace {
@@ -25,35 +25,35 @@ constexpr int64_t kFirstRun = 1'800'000'000;
 constexpr char kWatched[] = "site = \"tebo\"\nnodes = \"a:1, b:2\"\n";
 constexpr char kOneMail[] = "[[mail]]\nfrom = \"k@x.id\"\nto = [\"a@x.id\"]\nverify = true\n";
 
-Result<Config> NotifyConfig(const std::string& text) {
+Result<NotifierConfig> NotifyConfig(const std::string& text) {
   return ParseConfig(text, "notify.toml", {}, Language::kEnglish);
 }
 
-Seen SeenAlarm(const std::string& severity, const std::string& id, const std::string& text) {
-  Seen seen;
+Observation SeenAlarm(const std::string& severity, const std::string& id, const std::string& text) {
+  Observation seen;
   seen.alarms[AlarmKey("tebo", id, text)] = {severity, "tebo", id, {text, text}, {"do it", "ayo"}};
   return seen;
 }
 
 // One run in which everything is delivered. Returns the letter, or nothing.
-std::string LetterAt(int64_t minute, const Seen& seen, std::string* state) {
+std::string LetterAt(int64_t minute, const Observation& seen, std::string* state) {
   const int64_t now = kFirstRun + minute * 60;
-  Memory memory = DecodeMemory(*state);
+  NotifyState memory = DecodeNotifyState(*state);
   memory.Remember(seen, now);
   const News news = memory.NewsFor("r", seen, now);
   std::string text;
   for (const std::string& line :
-       WriteLetter("tebo", memory, news, Language::kEnglish, {}, seen.notes)) {
+       ComposeMessage("tebo", memory, news, Language::kEnglish, {}, seen.notes)) {
     text += line + "\n";
   }
-  memory.Told("r", news, now);
+  memory.NoteDelivered("r", news, now);
   memory.Tidy({"r"}, now);
-  *state = EncodeMemory(memory);
+  *state = EncodeNotifyState(memory);
   return text;
 }
 
 TEST(NotifyConfigTest, TheSampleHasNoFaultAndNoWarning) {
-  const Result<Config> config =
+  const Result<NotifierConfig> config =
       NotifyConfig(*ReadConfigFile(KEMBAR_SOURCE_DIR "/deploy/notify/notify.toml"));
   ASSERT_OK(config);
   EXPECT_THAT(config->faults, IsEmpty());
@@ -62,7 +62,7 @@ TEST(NotifyConfigTest, TheSampleHasNoFaultAndNoWarning) {
 }
 
 TEST(NotifyConfigTest, ReadsWhatPeopleWrite) {
-  const Result<Config> config = NotifyConfig(
+  const Result<NotifierConfig> config = NotifyConfig(
       "\xef\xbb\xbfsite = \"tebo\"\nnodes = [\"a:1\", \"b:2\"]\nlogs = \"tebo\"\nlanguage = "
       "\"id\"\n"
       "[[mail]]\nfrom = 'Kembar Tebo <k@x.id>'\nto = '\"Aminah, S.E.\" <a@x.id>, b@x.id'\n"
@@ -93,7 +93,7 @@ TEST(NotifyConfigTest, WhatCannotMeanWhatItSaysIsAFault) {
       {top + "language = \"jv\"\n" + kOneMail, "language: must be"},
       {top + "[[mail]]\nfrom = \"k@x.id\"\nto = []\n", "mail.to: has no address"}};
   for (const auto& [text, fault] : cases) {
-    const Result<Config> config = NotifyConfig(text);
+    const Result<NotifierConfig> config = NotifyConfig(text);
     ASSERT_OK(config) << text << config.status().ToString();
     ASSERT_EQ(config->faults.size(), 1U) << text;
     EXPECT_THAT(config->faults.front().ToString(), HasSubstr(fault));
@@ -106,19 +106,20 @@ TEST(NotifyMemoryTest, EachKindOfAlarmIsToldOnceAndEnds) {
   for (const ConditionInfo& info : Conditions()) {
     const std::string severity(SeverityName(info.severity));
     std::string state;
-    std::vector<std::pair<int, std::string>> told;
+    std::vector<std::pair<int, std::string>> delivered;
     for (const int minute : {0, 1, 2, 15, 16, 17, 18, 26, 27, 28}) {
       const std::string text = "behind by " + std::to_string(minute) + ",000.5 s";
       const bool there = minute >= 1 && minute <= 17;
-      const Seen seen = there ? SeenAlarm(severity, std::string(info.id), text) : Seen();
+      const Observation seen =
+          there ? SeenAlarm(severity, std::string(info.id), text) : Observation();
       const std::string letter = LetterAt(minute, seen, &state);
-      if (!letter.empty()) told.emplace_back(minute, letter);
+      if (!letter.empty()) delivered.emplace_back(minute, letter);
     }
     const bool at_once = severity == "critical" && info.condition != Condition::kWriterStopped;
     using testing::Pair;
-    EXPECT_THAT(told, ElementsAre(Pair(0, HasSubstr("all is well")),
-                                  Pair(at_once ? 1 : 16, HasSubstr("Next: do it")),
-                                  Pair(27, HasSubstr("OVER since"))))
+    EXPECT_THAT(delivered, ElementsAre(Pair(0, HasSubstr("all is well")),
+                                       Pair(at_once ? 1 : 16, HasSubstr("Next: do it")),
+                                       Pair(27, HasSubstr("OVER since"))))
         << info.id;
   }
 }
@@ -141,26 +142,26 @@ TEST(NotifyMemoryTest, ReadsTheStateOfVersion01AndSurvivesADamagedOne) {
       "text": "t", "advice": "a", "first": 1800000000, "last": 1800000000}},
       "receivers": {"r": {"known": ["tebo a lpse7 is # s behind"], "weekly": 1800000000}},
       "undelivered": {"webhook w": ["critical", "webhook w could not be delivered: 500", "a"]}})";
-  EXPECT_EQ(DecodeMemory(state).undelivered.at("webhook w"), "500");
+  EXPECT_EQ(DecodeNotifyState(state).undelivered.at("webhook w"), "500");
   EXPECT_EQ(LetterAt(1, SeenAlarm("critical", "a", "lpse7 is 1,200 s behind"), &state), "");
   for (const char* damaged : {"", "[]", "{\"alarms\": {\"a\": 1}}", "{\"alarms\""}) {
-    EXPECT_THAT(DecodeMemory(damaged).alarms, IsEmpty());
+    EXPECT_THAT(DecodeNotifyState(damaged).alarms, IsEmpty());
   }
 }
 
-Seen SeenIncomplete(const std::vector<std::string>& subjects) {
-  Seen seen = SeenAlarm("warning", "packages-incomplete", "some are incomplete");
+Observation SeenIncomplete(const std::vector<std::string>& subjects) {
+  Observation seen = SeenAlarm("warning", "packages-incomplete", "some are incomplete");
   for (const std::string& subject : subjects) seen.alarms.begin()->second.subjects[subject] = {};
   return seen;
 }
 
-Seen SeenAway(int64_t away_s) {
-  Seen seen = SeenAlarm("critical", "no-primary", "no answer");
+Observation SeenAway(int64_t away_s) {
+  Observation seen = SeenAlarm("critical", "no-primary", "no answer");
   seen.alarms.begin()->second.away_s = away_s;
   return seen;
 }
 
-Seen SeenBoth(Seen one, Seen other) {
+Observation SeenBoth(Observation one, Observation other) {
   one.alarms.merge(other.alarms);
   return one;
 }
@@ -176,7 +177,7 @@ TEST(NotifyMemoryTest, ANewSubjectIsNewsWithItsName) {
   std::string state = QuietState();
   LetterAt(1, SeenIncomplete({"paket/1\ta"}), &state);
   EXPECT_THAT(LetterAt(16, SeenIncomplete({"paket/1\ta"}), &state), HasSubstr("New: paket/1. "));
-  const Seen more = SeenIncomplete({"paket/1\ta", "paket/2\ta", "paket/2\tb"});
+  const Observation more = SeenIncomplete({"paket/1\ta", "paket/2\ta", "paket/2\tb"});
   EXPECT_EQ(LetterAt(20, more, &state), "");
   EXPECT_THAT(LetterAt(35, more, &state), HasSubstr("New: paket/2. "));
   EXPECT_EQ(LetterAt(60, more, &state), "");
@@ -189,7 +190,8 @@ TEST(NotifyMemoryTest, AnAcceptedGapIsNotOverAndStandsInTheWeeklyReport) {
   std::string state = QuietState();
   LetterAt(1, SeenIncomplete({"paket/1"}), &state);
   ASSERT_NE(LetterAt(16, SeenIncomplete({"paket/1"}), &state), "");
-  const Seen accepted{.notes = {{"tebo", "packages-incomplete", {"an old gap", ""}, {"paket/1"}}}};
+  const Observation accepted{
+      .notes = {{"tebo", "packages-incomplete", {"an old gap", ""}, {"paket/1"}}}};
   EXPECT_EQ(LetterAt(30, accepted, &state), "");
   EXPECT_EQ(LetterAt(kWeekS / 60, accepted, &state),
             "Kembar at tebo: Weekly report: all is well.\nNote: tebo: an old gap.\n");
@@ -201,8 +203,8 @@ TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
     EXPECT_EQ(LetterAt(minute, SeenAway(3), &state), "");
     EXPECT_EQ(LetterAt(minute + 1, {}, &state), "");
   }
-  EXPECT_FALSE(DecodeMemory(state).WantsAnotherLook(SeenAway(3)));
-  EXPECT_TRUE(DecodeMemory(state).WantsAnotherLook(SeenAway(-1)));
+  EXPECT_FALSE(DecodeNotifyState(state).WantsAnotherPoll(SeenAway(3)));
+  EXPECT_TRUE(DecodeNotifyState(state).WantsAnotherPoll(SeenAway(-1)));
   std::string again = state;
   EXPECT_THAT(LetterAt(9, SeenAway(30), &state), HasSubstr("CRITICAL"));
   EXPECT_EQ(LetterAt(9, SeenAway(3), &again), "");
@@ -212,21 +214,22 @@ TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
 
 TEST(NotifyMemoryTest, APlannedTakeoverIsToldOnlyIfItLasts) {
   std::string state = QuietState();
-  const Seen silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
-  const Seen both = SeenBoth(SeenAlarm("critical", "writer-stopped", "told to stop"), silent);
+  const Observation silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
+  const Observation both =
+      SeenBoth(SeenAlarm("critical", "writer-stopped", "told to stop"), silent);
   for (const int minute : {1, 5}) EXPECT_EQ(LetterAt(minute, both, &state), "");
 
-  std::string finished = state, no_agent = state, line_cut = state;
+  std::string finished = state, no_agent = state, link_cut = state;
   for (const int minute : {6, 20}) EXPECT_EQ(LetterAt(minute, {}, &finished), "");
   EXPECT_THAT(LetterAt(8, silent, &no_agent), HasSubstr("it has sent nothing"));
-  EXPECT_THAT(LetterAt(6, SeenBoth(both, SeenAway(60)), &line_cut), HasSubstr("no answer"));
+  EXPECT_THAT(LetterAt(6, SeenBoth(both, SeenAway(60)), &link_cut), HasSubstr("no answer"));
   EXPECT_EQ(LetterAt(15, both, &state), "");
   EXPECT_THAT(LetterAt(16, both, &state), HasSubstr("told to stop"));
 }
 
 TEST(NotifyMemoryTest, AWarningThatOneRunMissesKeepsItsAge) {
   std::string state = QuietState();
-  Seen seen = SeenAlarm("warning", "not-held", "not held");
+  Observation seen = SeenAlarm("warning", "not-held", "not held");
   seen.alarms.begin()->second.away_s = 60;
   for (const int minute : {1, 13}) EXPECT_EQ(LetterAt(minute, seen, &state), "");
   EXPECT_EQ(LetterAt(14, {}, &state), "");
@@ -235,33 +238,34 @@ TEST(NotifyMemoryTest, AWarningThatOneRunMissesKeepsItsAge) {
 
 TEST(NotifyMemoryTest, AStandingGapDoesNotHideACaptureThatFallsBehind) {
   std::string state = QuietState();
-  const Seen gap = SeenAlarm("critical", "tables-not-captured", "not captured");
+  const Observation gap = SeenAlarm("critical", "tables-not-captured", "not captured");
   ASSERT_NE(LetterAt(1, gap, &state), "");
-  const Seen old = SeenAlarm("critical", "canary-old", "the canary is old");
+  const Observation old = SeenAlarm("critical", "canary-old", "the canary is old");
   EXPECT_THAT(LetterAt(2, SeenBoth(gap, old), &state), HasSubstr("the canary is old"));
 }
 
 TEST(NotifyMemoryTest, WhatAsksForTheSameActSendsNoSecondMessage) {
   std::string state = QuietState();
   ASSERT_NE(LetterAt(1, SeenAway(60), &state), "");
-  const Seen silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
+  const Observation silent = SeenAlarm("critical", "source-silent", "it has sent nothing");
   EXPECT_EQ(LetterAt(31, SeenBoth(SeenAway(1'860), silent), &state), "");
-  const Seen other = SeenAlarm("critical", "disk-full", "the disk is full");
+  const Observation other = SeenAlarm("critical", "disk-full", "the disk is full");
   EXPECT_THAT(LetterAt(32, SeenBoth(SeenAway(1'920), other), &state), HasSubstr("disk is full"));
   EXPECT_EQ(LetterAt(33, silent, &state), "");
   EXPECT_THAT(LetterAt(35, silent, &state), HasSubstr("sent nothing")) << "its cause has ended";
 
   state = QuietState();
-  const Seen loss = SeenBoth(SeenAlarm("critical", "files-lost", "lost"), SeenIncomplete({"p/1"}));
+  const Observation loss =
+      SeenBoth(SeenAlarm("critical", "files-lost", "lost"), SeenIncomplete({"p/1"}));
   EXPECT_THAT(LetterAt(1, loss, &state), HasSubstr("New: p/1"));
   EXPECT_EQ(LetterAt(20, loss, &state), "");
 }
 
 TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
   std::string state = QuietState();
-  const Seen before = SeenAlarm("critical", "files-lost", "incident 7");
+  const Observation before = SeenAlarm("critical", "files-lost", "incident 7");
   ASSERT_NE(LetterAt(1, before, &state), "");
-  Seen now;
+  Observation now;
   now.alarms["new key"] = before.alarms.begin()->second;
   now.alarms["new key"].former_key = before.alarms.begin()->first;
   now.alarms["new key"].former_text = before.alarms.begin()->second.text.english;
@@ -273,8 +277,8 @@ TEST(NotifyMemoryTest, AnAlarmOfAnOlderStateFileKeepsItsPlace) {
 
 TEST(NotifyMemoryTest, AnUpgradedAgentsCauseIsNoNewsButAnotherCauseIs) {
   std::string state = QuietState();
-  Seen seen = SeenAlarm("critical", "capture-blocked", "old words");
-  Notice notice = seen.alarms.begin()->second;
+  Observation seen = SeenAlarm("critical", "capture-blocked", "old words");
+  AlarmNotice notice = seen.alarms.begin()->second;
   notice.source = seen.alarms.begin()->second.source = "postgres/epns";
   ASSERT_NE(LetterAt(1, seen, &state), "");
   notice.cause = "login-refused";
@@ -286,17 +290,17 @@ TEST(NotifyMemoryTest, AnUpgradedAgentsCauseIsNoNewsButAnotherCauseIs) {
 }
 
 TEST(NotifyLetterTest, ManyAlarmsAreSummedUpAndNameEveryLog) {
-  Seen seen;
+  Observation seen;
   for (int n = 0; n < 600; ++n) {
     const std::string log = "lpse-kabupaten-" + std::to_string(n) + "x";
     seen.alarms[log] = {"critical", log, "silent", {log + ": no answer", ""}, {"call", ""}};
   }
-  Memory memory;
+  NotifyState memory;
   memory.Remember(seen, kFirstRun);
   const News news = memory.NewsFor("r", seen, kFirstRun);
   std::string all;
   for (const std::string& message :
-       ChatMessages(WriteLetter("hub", memory, news, Language::kEnglish), Language::kEnglish)) {
+       ChatMessages(ComposeMessage("hub", memory, news, Language::kEnglish), Language::kEnglish)) {
     EXPECT_LE(message.size(), kChatBytesMax);
     all += message + "\n";
   }
@@ -317,14 +321,15 @@ TEST(NotifyMemoryTest, ARefusedLoginIsTriedOnceAnHourInTheEnd) {
   std::string state;
   std::vector<int64_t> tried;
   for (int64_t minute = 0; minute < 180; ++minute) {
-    Memory memory = DecodeMemory(state);
+    NotifyState memory = DecodeNotifyState(state);
     if (memory.LoginWaits("a", kFirstRun + minute * 60) != nullptr) continue;
     memory.RefuseLogin("a", "535", kFirstRun + minute * 60);
     tried.push_back(minute);
-    state = EncodeMemory(memory);
+    state = EncodeNotifyState(memory);
   }
   EXPECT_THAT(tried, ElementsAre(0, 15, 45, 105, 165));
-  EXPECT_EQ(DecodeMemory(state).LoginWaits("a", kFirstRun), nullptr) << "the clock was set back";
+  EXPECT_EQ(DecodeNotifyState(state).LoginWaits("a", kFirstRun), nullptr)
+      << "the clock was set back";
 }
 
 // The first body is that of Telegram, as github.com/monicahq/chandler/issues/391 quotes it.
@@ -346,11 +351,11 @@ TEST(NotifyPostTest, AWebhookGivesItsReasonButNotItsAddress) {
 }
 
 TEST(NotifyLetterTest, TextStaysText) {
-  const Seen seen = SeenAlarm("critical", "a", "t\r\nBcc: x@y.id\x1b[2J @channel a@x.id");
-  Memory memory;
+  const Observation seen = SeenAlarm("critical", "a", "t\r\nBcc: x@y.id\x1b[2J @channel a@x.id");
+  NotifyState memory;
   memory.Remember(seen, kFirstRun);
-  const Letter letter =
-      WriteLetter("tebo", memory, memory.NewsFor("r", seen, kFirstRun), Language::kEnglish);
+  const MessageLines letter =
+      ComposeMessage("tebo", memory, memory.NewsFor("r", seen, kFirstRun), Language::kEnglish);
   const std::string mail = MailMessage({.from = "k@x.id", .to = {"a@x.id"}}, letter, 0, "1");
   const std::string chat = ChatMessages(letter, Language::kEnglish, {"a@x.id"}).at(0);
   for (const std::string& text : {mail, chat}) {
@@ -362,12 +367,12 @@ TEST(NotifyLetterTest, TextStaysText) {
 }
 
 TEST(NotifyConfigTest, AReceiverWithLogsSharesTheSitesSender) {
-  const Result<Config> config =
+  const Result<NotifierConfig> config =
       NotifyConfig(std::string(kWatched) + "[[mail]]\nlogs = 'tebo'\nto = 't@x.id'\n" + kOneMail +
                    "user = 'k'\npassword = 'p'\nlanguage = 'id'\n");
   ASSERT_OK(config);
   EXPECT_THAT(config->faults, IsEmpty());
-  const Mail& mail = config->mails.at(0);
+  const MailConfig& mail = config->mails.at(0);
   EXPECT_THAT(mail.logs, ElementsAre("tebo"));
   EXPECT_THAT(mail.to, ElementsAre("t@x.id"));
   EXPECT_EQ(mail.password, "p");
@@ -382,7 +387,8 @@ TEST(NotifyConfigTest, AMistakeInLogsNeverMeansAll) {
        {"logs = []", "logs = ''", "logs = ['']", "logs = ['*']", "logs = 7", "loggs = ['tebo']"}) {
     for (const char* section : {kOneMail, "[[mail]]\nto = 't@x.id'\n",
                                 "[[webhook]]\nname = 'w'\nurl = 'https://x.id'\n"}) {
-      const Result<Config> config = NotifyConfig(std::string(kWatched) + kOneMail + section + line);
+      const Result<NotifierConfig> config =
+          NotifyConfig(std::string(kWatched) + kOneMail + section + line);
       ASSERT_OK(config) << line;
       EXPECT_EQ(config->faults.size(), 1U) << line;
       EXPECT_EQ(config->mails.size() + config->webhooks.size(), 1U) << line;
@@ -391,7 +397,8 @@ TEST(NotifyConfigTest, AMistakeInLogsNeverMeansAll) {
 }
 
 TEST(NotifyReceiverScopeTest, NoLetterNamesAnotherOffice) {
-  Seen seen{.logs = {{"tebo", {}}, {"bungo", {}}}, .notes = {{"bungo", "paused", {"a", "a"}}}};
+  Observation seen{.logs = {{"tebo", {}}, {"bungo", {}}},
+                   .notes = {{"bungo", "paused", {"a", "a"}}}};
   for (const auto& [log, id] :
        std::vector<std::pair<std::string, std::string>>{{"bungo", "no-primary"},
                                                         {"", "clocks-far-apart"},
@@ -400,22 +407,23 @@ TEST(NotifyReceiverScopeTest, NoLetterNamesAnotherOffice) {
                                                         {"tebo", "access-mistaken"}}) {
     seen.alarms[AlarmKey(log, id, "")] = {"critical", log, id, {"bungo", "bungo"}, {}};
   }
-  Memory memory;
+  NotifyState memory;
   memory.Remember(seen, kFirstRun);
-  const auto tell = [&](const std::vector<std::string>& logs, const char* receiver, int64_t now) {
-    const ReceiverScope sight = SightOf(logs, memory, seen);
-    const News news = NewsInScope(sight, receiver, now, &memory);
-    memory.Told(receiver, news, now);
-    return testing::PrintToString(WriteLetter("hub", sight.memory, news, Language::kEnglish,
-                                              sight.seen.logs, sight.seen.notes));
+  const auto deliver = [&](const std::vector<std::string>& logs, const char* receiver,
+                           int64_t now) {
+    const ReceiverScope scope = ScopeOfReceiver(logs, memory, seen);
+    const News news = NewsInScope(scope, receiver, now, &memory);
+    memory.NoteDelivered(receiver, news, now);
+    return testing::PrintToString(ComposeMessage("hub", scope.state, news, Language::kEnglish,
+                                                 scope.seen.logs, scope.seen.notes));
   };
   const auto only_own =
       testing::AllOf(HasSubstr("access.toml has no effect"), HasSubstr("not known"),
                      HasSubstr("do not reach everybody"), Not(HasSubstr("bungo")));
-  EXPECT_THAT(tell({"tebo"}, "office", kFirstRun), only_own);
-  EXPECT_THAT(tell({}, "narrowed later", kFirstRun), HasSubstr("bungo"));
+  EXPECT_THAT(deliver({"tebo"}, "office", kFirstRun), only_own);
+  EXPECT_THAT(deliver({}, "narrowed later", kFirstRun), HasSubstr("bungo"));
   seen.alarms.clear();
-  EXPECT_THAT(tell({"tebo"}, "narrowed later", kFirstRun + kWeekS), only_own);
+  EXPECT_THAT(deliver({"tebo"}, "narrowed later", kFirstRun + kWeekS), only_own);
   EXPECT_THAT(memory.receivers["narrowed later"].known, IsEmpty());
 }
 

@@ -33,9 +33,9 @@ std::string Reworded(const Msg& message) {
 v1::Alarm Sent(const ConditionInfo& info, Cause cause, const std::string& source, Wording wording) {
   Alarm alarm{.condition = info.condition, .log = "lpse", .source = source, .cause = cause};
   for (const Field field : info.fields) {
-    const bool has_words =
+    const bool has_text =
         field == Field::kReason || field == Field::kExamples || field == Field::kDetails;
-    alarm.values.push_back(has_words                 ? wording(info.meaning)
+    alarm.values.push_back(has_text                  ? wording(info.meaning)
                            : field == Field::kSite   ? "jambi"
                            : field == Field::kSource ? "postgres/epns"
                                                      : "7");
@@ -48,14 +48,14 @@ v1::Alarm Sent(const ConditionInfo& info, Cause cause, const std::string& source
 
 // All that is decided about these alarms.
 std::vector<std::string> Decided(const std::vector<v1::Alarm>& alarms, bool mirror_answers) {
-  std::vector<client::NodeView> nodes = admin::Both();
-  if (!mirror_answers) nodes[0] = admin::Silent("jambi");
+  std::vector<client::NodeView> nodes = common::Both();
+  if (!mirror_answers) nodes[0] = common::Silent("jambi");
   for (const v1::Alarm& alarm : alarms) *nodes[1].status.add_alarms() = alarm;
-  const admin::LogView view = admin::MakeLogView(nodes, "lpse");
-  std::vector<std::string> decided = {std::string(SeverityName(WorstOf(view)))};
-  for (const admin::AlarmRow& row : view.alarms) decided.push_back(KeyOfRow("lpse", row));
-  for (const Situation& one : admin::SituationsIn(view)) {
-    decided.push_back(std::to_string(one.alarms.size()) + admin::StepsJson(one.steps).dump());
+  const common::LogView view = common::MakeLogView(nodes, "lpse");
+  std::vector<std::string> decided = {std::string(SeverityName(common::WorstOf(view)))};
+  for (const common::AlarmRow& row : view.alarms) decided.push_back(KeyOfRow("lpse", row));
+  for (const Situation& one : common::SituationsIn(view)) {
+    decided.push_back(std::to_string(one.alarms.size()) + common::StepsJson(one.steps).dump());
   }
   return decided;
 }

@@ -24,19 +24,19 @@ namespace kembar::agent {
 namespace {
 
 // When the log got the last audit of this source. Without one, when the log began.
-Result<int64_t> AuditOwedSince(const AgentConfig& config, const std::string& source) {
+Result<int64_t> AuditOwedSince(const common::AgentConfig& config, const std::string& source) {
   LogClient log(config, source, client::Millis(3'000));
   RETURN_IF_ERROR(log.Connect());
   const std::string item = kAuditPrefix + source;
   int64_t since_us = 0;
   RETURN_IF_ERROR(
-      log.List({.package = kNoPackage, .item_prefix = item}, [&](const restore::Version& version) {
+      log.List({.package = kNoPackage, .item_prefix = item}, [&](const history::Version& version) {
         if (version.item == item) since_us = version.time_us;
         return Status::Ok();
       }));
   if (since_us == 0) {
     client::Cluster cluster(config.nodes);
-    cluster.LookOnlyFor(log.log());
+    cluster.LimitToLog(log.log());
     RETURN_IF_ERROR(cluster.Refresh());
     const client::NodeView* const node = cluster.BestReader(log.log());
     if (node != nullptr) since_us = node->Log(log.log())->begun_us();
@@ -46,10 +46,10 @@ Result<int64_t> AuditOwedSince(const AgentConfig& config, const std::string& sou
 }
 
 // Runs until `stop`. `since_us` receives the result of AuditOwedSince.
-void AskForOwedAudit(const std::stop_token& stop, const AgentConfig& config,
+void AskForOwedAudit(const std::stop_token& stop, const common::AgentConfig& config,
                      const std::string& source, int64_t every_s, const std::function<void()>& ask,
                      std::atomic<int64_t>* since_us) {
-  constexpr int64_t kAgainS = 5, kLookEveryS = 600;
+  constexpr int64_t kAgainS = 5, kPollEveryS = 600;
   int64_t asked_for_us = 0, wait_s = 0;
   do {
     const Result<int64_t> since = AuditOwedSince(config, source);
@@ -63,15 +63,15 @@ void AskForOwedAudit(const std::stop_token& stop, const AgentConfig& config,
     if (before_us != 0 && *since > before_us) return since_us->store(0);
     const int64_t rest_s = every_s - (WallUs() - *since) / 1'000'000;
     if (rest_s <= 0 && std::exchange(asked_for_us, *since) != *since) ask();
-    wait_s = rest_s > 0 ? std::min(rest_s, kLookEveryS) : 6 * kAgainS;
+    wait_s = rest_s > 0 ? std::min(rest_s, kPollEveryS) : 6 * kAgainS;
   } while (client::WaitUnlessStopped(
       stop, std::chrono::steady_clock::now() + std::chrono::seconds(wait_s)));
 }
 
 }  // namespace
 
-Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
-                         int64_t every_s) {
+Component WithAuditsOwed(Component capture, const common::AgentConfig& config,
+                         const std::string& source, int64_t every_s) {
   if (every_s == 0) return capture;
   struct Owed {
     std::atomic<int64_t> since_us{0};    // 0: not known, or nothing is owed
@@ -86,21 +86,23 @@ Component WithAuditsOwed(Component capture, const AgentConfig& config, const std
   };
   const auto report = [=](MetricsPage* page) {
     constexpr double kFirstAuditS = 3'600;  // the audit that was asked for has this time
-    Report said = capture.report(page);
-    if (said.captured_us != 0 && owed->working_us == 0) owed->working_us = WallUs();
-    const bool told = std::ranges::count(said.alarms, Condition::kAuditLate, &Alarm::condition) > 0;
-    if (!told && owed->working_us != 0 && AgeSeconds(owed->working_us, WallUs()) > kFirstAuditS) {
-      AddAuditAlarms(0, owed->since_us, every_s, WallUs(), &said.alarms);
+    ComponentReport current = capture.report(page);
+    if (current.captured_us != 0 && owed->working_us == 0) owed->working_us = WallUs();
+    const bool has_alarm =
+        std::ranges::count(current.alarms, Condition::kAuditLate, &Alarm::condition) > 0;
+    if (!has_alarm && owed->working_us != 0 &&
+        AgeSeconds(owed->working_us, WallUs()) > kFirstAuditS) {
+      AddAuditAlarms(0, owed->since_us, every_s, WallUs(), &current.alarms);
     }
-    return said;
+    return current;
   };
   return {run, report, capture.ask_audit};
 }
 
-HttpAnswer HealthOf(const std::vector<Report>& reports) {
+HttpAnswer HealthOf(const std::vector<ComponentReport>& reports) {
   std::string text;
   bool critical = false;
-  for (const Report& report : reports) {
+  for (const ComponentReport& report : reports) {
     text += PlainLine(report.component + ": " + report.state) + "\n";
     for (const Alarm& alarm : report.alarms) {
       text += AlarmLines(alarm);
@@ -110,13 +112,13 @@ HttpAnswer HealthOf(const std::vector<Report>& reports) {
   return {.body = (critical ? "" : "ok\n") + text, .status = critical ? 503 : 200};
 }
 
-HttpAnswer AlarmsJsonOf(const std::vector<Report>& reports) {
+HttpAnswer AlarmsJsonOf(const std::vector<ComponentReport>& reports) {
   using Json = nlohmann::ordered_json;
   const auto text_or_null = [](std::string_view text) {
     return text.empty() ? Json() : Json(text);
   };
   Json page = {{"alarms", Json::array()}, {"notes", Json::array()}};
-  for (const Report& report : reports) {
+  for (const ComponentReport& report : reports) {
     for (const Alarm& alarm : report.alarms) {
       Json one = {
           {"task", report.component},
@@ -136,7 +138,8 @@ HttpAnswer AlarmsJsonOf(const std::vector<Report>& reports) {
           .type = "application/json"};
 }
 
-void SourceMetrics::Health(const Report& report, std::initializer_list<const char*> states) const {
+void SourceMetrics::Health(const ComponentReport& report,
+                           std::initializer_list<const char*> states) const {
   for (const char* state : states) {
     page->Gauge(prefix + "state", "1 for the state of this task.", report.state == state,
                 {{"source", source}, {"state", state}});

@@ -26,10 +26,10 @@ namespace kembar::agent {
 // What the cross check adds to the report of a capture (cross_checker.h).
 struct CheckedCapture {
   LastWrite wrote;
-  Doubt doubt;
+  SourceDoubt doubt;
 };
 
-struct Report {
+struct ComponentReport {
   std::string component;  // its name, such as "source postgres/epns_prod"
   std::string state;
   std::vector<Alarm> alarms;  // the worst first
@@ -63,7 +63,7 @@ struct Component {
   // retried, and appear in the report meanwhile.
   std::function<Status(const std::stop_token& stop)> run;
   // Returns the current state, and adds the metrics to `page`. Any thread may call it.
-  std::function<Report(MetricsPage* page)> report;
+  std::function<ComponentReport(MetricsPage* page)> report;
   // Asks for an audit now. Any thread may call it.
   std::function<void()> ask_audit = [] {};
 };
@@ -77,13 +77,13 @@ struct FirstStart {
 // A capture counts the period of its audits from its own start. This asks for its first audit when
 // that is due by the log, and raises the alarm if none comes. So a server that restarts every day
 // has audits too.
-Component WithAuditsOwed(Component capture, const AgentConfig& config, const std::string& source,
-                         int64_t every_s);
+Component WithAuditsOwed(Component capture, const common::AgentConfig& config,
+                         const std::string& source, int64_t every_s);
 
 // Returns the answer of /healthz. Its status is 503 when an alarm is critical.
-HttpAnswer HealthOf(const std::vector<Report>& reports);
+HttpAnswer HealthOf(const std::vector<ComponentReport>& reports);
 // Returns the answer of /alarms: the same alarms as JSON (docs/reference/monitoring.md).
-HttpAnswer AlarmsJsonOf(const std::vector<Report>& reports);
+HttpAnswer AlarmsJsonOf(const std::vector<ComponentReport>& reports);
 
 // Adds the metrics of one component to a page. All names begin with `prefix`, and all samples have
 // the label `source`.
@@ -104,7 +104,7 @@ struct SourceMetrics {
     Gauge(name, help, AgeSeconds(then_us, now_us));
   }
   // Adds the number of alarms of each severity, and a sample for each of `states`.
-  void Health(const Report& report, std::initializer_list<const char*> states) const;
+  void Health(const ComponentReport& report, std::initializer_list<const char*> states) const;
 };
 
 // Adds alarms if the last audit found differences, and if the next one is overdue. `audit_us` is

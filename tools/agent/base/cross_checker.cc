@@ -30,13 +30,13 @@ constexpr int64_t kFileCensusLastMs = 86'400'000;
 // Runs ReadFileCensus on a thread and a connection of its own, because it may take a minute.
 class FileCensusJob {
  public:
-  FileCensusJob(const AgentConfig& config, uint64_t as_of) : as_of_(as_of) {
+  FileCensusJob(const common::AgentConfig& config, uint64_t as_of) : as_of_(as_of) {
     std::packaged_task<Result<FileCensus>(const std::stop_token&)> task(
         [&config, as_of](const std::stop_token& stop) -> Result<FileCensus> {
           LogClient log(config, "agent/" + config.name, kReadingMax);
           RETURN_IF_ERROR(log.Connect());
           Result<FileCensus> known = FileCensus();
-          RETURN_IF_ERROR(log.Read([&](restore::LogReader* reader, const v1::AsOf&) {
+          RETURN_IF_ERROR(log.Read([&](history::LogReader* reader, const v1::AsOf&) {
             known = ReadFileCensus(reader, as_of, stop);
             return known.status();
           }));
@@ -67,13 +67,13 @@ class CrossChecker::Witness {
 
   uint64_t read_to() const { return read_to_; }
   // Whether records may have come that its next report must not pass unchecked.
-  bool MustRead(const Report& report) const {
-    return work_ != report.work || (check_->state().doubt != Doubt{});
+  bool MustRead(const ComponentReport& report) const {
+    return work_ != report.work || (check_->state().doubt != SourceDoubt{});
   }
-  void NoteRead(const Report& report) { work_ = report.work; }
+  void NoteRead(const ComponentReport& report) { work_ = report.work; }
 
   // Goes on where the source's newest report has left off.
-  Status Begin(restore::LogReader* log) {
+  Status Begin(history::LogReader* log) {
     ASSIGN_OR_RETURN(const auto own, log->Get(kNoPackage, kProgressPrefix + source_, {}));
     if (!own) return {Code::kUnavailable, Msg("the log has no report of {} yet", {source_})};
     const CaptureReport report = DecodeCaptureReport(own->payload).value_or(CaptureReport{});
@@ -83,9 +83,10 @@ class CrossChecker::Witness {
   }
 
   // Begins again when the listing is ready, or when the last one is old.
-  Status Refresh(restore::LogReader* log) {
-    const Doubt doubt = check_->state().doubt;
-    if (check_->state().known && doubt == Doubt{} && MonoMs() - listed_ms_ > kFileCensusLastMs)
+  Status Refresh(history::LogReader* log) {
+    const SourceDoubt doubt = check_->state().doubt;
+    if (check_->state().known && doubt == SourceDoubt{} &&
+        MonoMs() - listed_ms_ > kFileCensusLastMs)
       return BeginAfter(log, read_to_, doubt, {});
     if (!job_ || !job_->done()) return {};
     const std::unique_ptr<FileCensusJob> job = std::move(job_);
@@ -112,16 +113,17 @@ class CrossChecker::Witness {
   }
 
   // `reports` are those of this agent's captures. They are newer than the log's.
-  CheckedCapture Decide(const AgentConfig& config, const std::vector<Report>& reports) {
+  CheckedCapture Decide(const common::AgentConfig& config,
+                        const std::vector<ComponentReport>& reports) {
     TakeLastDeletion();
     int64_t other_until_us = others_.empty() ? 0 : INT64_MAX;
     for (const auto& [source, other] : others_) {
-      const auto here = std::ranges::find(reports, source, &Report::source);
+      const auto here = std::ranges::find(reports, source, &ComponentReport::source);
       const int64_t here_us = here == reports.end() ? 0 : here->captured_us;
       other_until_us = std::min(other_until_us, std::max(other.until_us, here_us));
     }
     if (others_.empty()) check_.emplace(CrossCheck::Start{.witness = side()});
-    const Doubt& doubt = check_->Decide(other_until_us, WallUs());
+    const SourceDoubt& doubt = check_->Decide(other_until_us, WallUs());
     if (!check_->needs_census()) census_fault_ = {};
     if (check_->needs_census() && !job_ &&
         (census_fault_.ok() || MonoMs() - listed_ms_ > kCensusRetryMs))
@@ -154,15 +156,15 @@ class CrossChecker::Witness {
   }
 
   // Learns the other sources as of this record. After an error, nothing has changed.
-  Status BeginAfter(restore::LogReader* log, uint64_t index, const Doubt& doubt,
+  Status BeginAfter(history::LogReader* log, uint64_t index, const SourceDoubt& doubt,
                     std::optional<FileCensus> known) {
-    std::map<uint64_t, restore::Version> facts;
+    std::map<uint64_t, history::Version> facts;
     for (const char* prefix : {kProgressPrefix, kRetiredPrefix, kWriterPrefix}) {
-      const restore::ListQuery query{.package = kNoPackage,
+      const history::ListQuery query{.package = kNoPackage,
                                      .item_prefix = prefix,
-                                     .as_of = restore::AtIndex(index),
+                                     .as_of = history::AtIndex(index),
                                      .with_payload = true};
-      const Status listed = log->List(query, [&facts](restore::Version fact) {
+      const Status listed = log->List(query, [&facts](history::Version fact) {
         facts[fact.index] = std::move(fact);
         return Status::Ok();
       });
@@ -260,13 +262,13 @@ class CrossChecker::Witness {
     } else if (const std::string claimed = SourceOfWriterItem(item, WriterItem::kClaim);
                IsOther(claimed)) {
       // The id changes only when a person has moved the source.
-      const Claim claim = DecodeWriterClaim(payload);
+      const WriterClaim claim = DecodeWriterClaim(payload);
       if (std::exchange(others_[claimed].writer, claim.id).value_or(claim.id) == claim.id) return;
       claim.plain_move_us != 0 ? check_->TakeConfirmation(read_to_, time_us)
                                : check_->TakeReplacement(time_us);
     } else if (item.starts_with(kWriterPrefix) && AuthorOf(author) == kByPerson) {
       for (const auto& [source, other] : others_) {
-        if (item == PlaceConfirmedItem(source)) check_->TakeConfirmation(read_to_, time_us);
+        if (item == common::PlaceConfirmedItem(source)) check_->TakeConfirmation(read_to_, time_us);
       }
     }
   }
@@ -285,7 +287,7 @@ class CrossChecker::Witness {
   std::string deleted_;  // the last record has deleted this file
 };
 
-CrossChecker::CrossChecker(const AgentConfig& config) : config_(config) {}
+CrossChecker::CrossChecker(const common::AgentConfig& config) : config_(config) {}
 CrossChecker::~CrossChecker() = default;
 
 void CrossChecker::Forget() {
@@ -294,7 +296,7 @@ void CrossChecker::Forget() {
 }
 
 // The last record is read once more. If the log has another one there, a failover has cut it off.
-Status CrossChecker::ReadToEnd(restore::LogReader* log) {
+Status CrossChecker::ReadToEnd(history::LogReader* log) {
   uint64_t from = end_.index == 0 ? UINT64_MAX : end_.index;
   for (const auto& [source, witness] : witnesses_) from = std::min(from, witness->read_to() + 1);
   auto request = client::RequestFor<v1::ReadRequest>(log->name());
@@ -320,9 +322,9 @@ Status CrossChecker::ReadToEnd(restore::LogReader* log) {
   return {Code::kUnavailable, Msg("the end of the log has changed")};
 }
 
-Status CrossChecker::Follow(restore::LogReader* log, const std::vector<Report>& reports) {
+Status CrossChecker::Follow(history::LogReader* log, const std::vector<ComponentReport>& reports) {
   bool must_read = read_ms_ == 0 || MonoMs() - read_ms_ >= kIdleReadEveryMs;
-  for (const Report& report : reports) {
+  for (const ComponentReport& report : reports) {
     if (report.source.empty()) continue;
     if (!witnesses_.contains(report.source)) {
       auto witness = std::make_unique<Witness>(report.source);
@@ -340,14 +342,14 @@ Status CrossChecker::Follow(restore::LogReader* log, const std::vector<Report>& 
   return {};
 }
 
-void CrossChecker::Check(LogClient* log, std::vector<Report>* reports) {
+void CrossChecker::Check(LogClient* log, std::vector<ComponentReport>* reports) {
   std::erase_if(witnesses_, [reports](const auto& one) {
-    return std::ranges::count(*reports, one.first, &Report::source) == 0;
+    return std::ranges::count(*reports, one.first, &ComponentReport::source) == 0;
   });
   const Status read = log->Read(
-      [&](restore::LogReader* reader, const v1::AsOf&) { return Follow(reader, *reports); });
+      [&](history::LogReader* reader, const v1::AsOf&) { return Follow(reader, *reports); });
   if (!read.ok()) LogDebug("the captures are not compared: {}", read.ToString());
-  for (Report& report : *reports) {
+  for (ComponentReport& report : *reports) {
     if (report.source.empty()) continue;
     const auto witness = witnesses_.find(report.source);
     if (read.ok()) {

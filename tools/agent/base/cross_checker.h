@@ -21,12 +21,12 @@ namespace kembar::agent {
 
 class CrossChecker {
  public:
-  explicit CrossChecker(const AgentConfig& config);
+  explicit CrossChecker(const common::AgentConfig& config);
   ~CrossChecker();
 
   // Sets ComponentReport::checked for each capture. If the log cannot be read to its end now, it
   // clears ComponentReport::captured_us instead, so that the recovery point waits.
-  void Check(LogClient* log, std::vector<Report>* reports);
+  void Check(LogClient* log, std::vector<ComponentReport>* reports);
   // Call it instead while this agent writes no source. Another agent may do so meanwhile.
   void Forget();
 
@@ -37,10 +37,10 @@ class CrossChecker {
     int64_t time_us = 0;
   };
 
-  Status Follow(restore::LogReader* log, const std::vector<Report>& reports);
-  Status ReadToEnd(restore::LogReader* log);
+  Status Follow(history::LogReader* log, const std::vector<ComponentReport>& reports);
+  Status ReadToEnd(history::LogReader* log);
 
-  const AgentConfig& config_;
+  const common::AgentConfig& config_;
   std::map<std::string, std::unique_ptr<Witness>> witnesses_;  // by source
   Position end_;                                               // the last record that was read
   int64_t read_ms_ = 0;  // when the end was last reached, by the steady clock; 0: it must be read

@@ -6,7 +6,7 @@
 namespace kembar::agent {
 
 v1::Draft PutDraft(const std::string& item, std::string payload,
-                   const capture::Placement& placement) {
+                   const mapping::Placement& placement) {
   v1::Draft draft =
       client::MakeDraft(v1::RECORD_KIND_PUT, placement.package, item, std::move(payload));
   // Protobuf would allocate memory even for an empty text.

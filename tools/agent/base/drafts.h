@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/follower.h"
 #include "tools/common/mapping/mapping.h"
@@ -16,7 +16,7 @@ using capture::TableShape;
 
 // Returns a PUT of an item, with the package and the package's details from `placement`.
 v1::Draft PutDraft(const std::string& item, std::string payload,
-                   const capture::Placement& placement = {});
+                   const mapping::Placement& placement = {});
 v1::Draft DeleteDraft(const std::string& item, const std::string& package = kNoPackage);
 // Returns the record that describes a table's shape.
 v1::Draft TableDraft(const TableShape& table);

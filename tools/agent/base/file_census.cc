@@ -19,7 +19,7 @@ constexpr size_t kAssignedFilesExamined = 24, kMissedFilesExamined = 5'000;
 
 class FileCensusReader {
  public:
-  FileCensusReader(restore::LogReader* log, uint64_t as_of, const std::stop_token& stop)
+  FileCensusReader(history::LogReader* log, uint64_t as_of, const std::stop_token& stop)
       : log_(log), as_of_(as_of), stop_(stop) {}
 
   Result<FileCensus> Run() {
@@ -36,7 +36,7 @@ class FileCensusReader {
  private:
   v1::ListItemsRequest Request(const std::string& package, std::string_view prefix) const {
     v1::ListItemsRequest request =
-        client::ItemsRequest(log_->name(), restore::AtIndex(as_of_), package, prefix);
+        client::ItemsRequest(log_->name(), history::AtIndex(as_of_), package, prefix);
     request.set_past_damage(true);
     return request;
   }
@@ -88,11 +88,11 @@ class FileCensusReader {
   // Whether all captures had finished their initial sync before this record.
   Result<bool> WasSynced(uint64_t index) const {
     size_t captures = 0, synced = 0;
-    const restore::ListQuery query{.package = kNoPackage,
+    const history::ListQuery query{.package = kNoPackage,
                                    .item_prefix = kProgressPrefix,
-                                   .as_of = restore::AtIndex(index),
+                                   .as_of = history::AtIndex(index),
                                    .with_payload = true};
-    const Status listed = log_->List(query, [&](const restore::Version& report) {
+    const Status listed = log_->List(query, [&](const history::Version& report) {
       ++captures;
       if (DecodeCaptureReport(report.payload).value_or(CaptureReport{}).until_us != 0) ++synced;
       return Status::Ok();
@@ -103,7 +103,7 @@ class FileCensusReader {
   }
 
   // Whether a row of its package changed when this file was written.
-  Result<bool> CameWithRow(const restore::Version& file) const {
+  Result<bool> CameWithRow(const history::Version& file) const {
     constexpr uint32_t kRowVersions = 8;
     const Result<Document> document = DecodeDocument(file.payload);
     if (!document.ok()) return false;
@@ -126,10 +126,10 @@ class FileCensusReader {
     for (const auto& [index, name] : assigned_) {
       ASSIGN_OR_RETURN(const bool synced, WasSynced(index));
       if (!synced || stop_.stop_requested()) continue;
-      const auto read = log_->Get(name.first, name.second, restore::AtIndex(index));
+      const auto read = log_->Get(name.first, name.second, history::AtIndex(index));
       if (read.status().code() == Code::kCorrupt) continue;
       RETURN_IF_ERROR(read.status());
-      const std::optional<restore::Version>& file = *read;
+      const std::optional<history::Version>& file = *read;
       if (!file) continue;
       ASSIGN_OR_RETURN(const bool came_with_row, CameWithRow(*file));
       came_with_row ? with_row.push_back(file->item)
@@ -140,7 +140,7 @@ class FileCensusReader {
     return {};
   }
 
-  restore::LogReader* const log_;
+  history::LogReader* const log_;
   const uint64_t as_of_;
   const std::stop_token stop_;
   FileCensus known_;
@@ -150,7 +150,7 @@ class FileCensusReader {
 
 }  // namespace
 
-Result<FileCensus> ReadFileCensus(restore::LogReader* log, uint64_t as_of,
+Result<FileCensus> ReadFileCensus(history::LogReader* log, uint64_t as_of,
                                   const std::stop_token& stop) {
   return FileCensusReader(log, as_of, stop).Run();
 }

@@ -12,12 +12,12 @@
 #include <string_view>
 
 #include "replicator/health/cross_check.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::agent {
 
 // Lists all files and all references to files up to `as_of`.
-Result<FileCensus> ReadFileCensus(restore::LogReader* log, uint64_t as_of,
+Result<FileCensus> ReadFileCensus(history::LogReader* log, uint64_t as_of,
                                   const std::stop_token& stop);
 
 // When this content appeared in its folder. A program may have set the time of its modification.

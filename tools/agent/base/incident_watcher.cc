@@ -18,12 +18,12 @@
 #include "replicator/schema/percent.h"
 #include "replicator/schema/takeover_note.h"
 #include "replicator/schema/writer.h"
-#include "tools/agent/base/deletions.h"
+#include "tools/agent/base/deletion_mailbox.h"
 #include "tools/common/client/failure_cause.h"
 #include "tools/common/client/follower.h"
-#include "tools/common/client/incident_book.h"
+#include "tools/common/client/read_incidents.h"
 #include "tools/common/incidents/expiry.h"
-#include "tools/common/incidents/inquiry.h"
+#include "tools/common/incidents/incident_reader.h"
 
 namespace kembar::agent {
 namespace {
@@ -33,28 +33,28 @@ constexpr client::Millis kWatcherRetry{1'000};
 constexpr client::Millis kWatcherTimeout{3'000};  // short, so that a stop is noticed
 constexpr int64_t kIncidentRewriteNs = 2 * kSecondNs;
 constexpr size_t kIncidentTablesMax = 20;
-constexpr size_t kPassedMomentsMax = 14'400;  // those of an hour
+constexpr size_t kPassedPointsMax = 14'400;  // those of an hour
 
 class IncidentWatcher {
  public:
-  IncidentWatcher(const AgentConfig& config, std::string source, const IncidentRules& rules,
-                  std::shared_ptr<documents::DeletionDesk> desk)
+  IncidentWatcher(const common::AgentConfig& config, std::string source, const IncidentRules& rules,
+                  std::shared_ptr<DeletionMailbox> mailbox)
       : source_(std::move(source)),
         writer_(IncidentsWriter(config, source_)),
         rules_(rules),
-        desk_(std::move(desk)),
+        mailbox_(std::move(mailbox)),
         cluster_(config.nodes),
         follower_(&cluster_, config.log) {}
 
   // `look` returns the capture's report. It names the source only while this agent is its writer.
-  void Run(const std::stop_token& stop, const std::function<Report()>& look) {
+  void Run(const std::stop_token& stop, const std::function<ComponentReport()>& get_report) {
     do {
-      const Status ended = Follow(stop, look);
+      const Status ended = Follow(stop, get_report);
       if (ended.ok() || stop.stop_requested()) continue;
       follower_.Failed();
       // The capture raises the alarm when the nodes cannot be reached.
       const bool lasts = !IsRetryable(ended.code()) && ended.code() != Code::kGap &&
-                         ended.code() != Code::kCancelled && !look().source.empty();
+                         ended.code() != Code::kCancelled && !get_report().source.empty();
       NoteTrouble(lasts ? ended.Prepend(Msg("incidents are not noticed")) : Status());
       LogDebug("source={} the watcher of incidents starts again: {}", source_, ended.ToString());
     } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherRetry));
@@ -73,7 +73,7 @@ class IncidentWatcher {
   }
 
   // One thread reads the log. This one lets time pass, and writes what the detector has found.
-  Status Follow(const std::stop_token& stop, const std::function<Report()>& look) {
+  Status Follow(const std::stop_token& stop, const std::function<ComponentReport()>& get_report) {
     RETURN_IF_ERROR(Connect(stop));
     ended_.reset();
     const std::jthread reader([this](const std::stop_token& ends) {
@@ -86,16 +86,17 @@ class IncidentWatcher {
     while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kWatcherTick)) {
       const int64_t passed_ns = MonoNs() - ticked_ns;
       ticked_ns += passed_ns;
-      ASSIGN_OR_RETURN(const std::vector<incidents::Finding> findings, Tick(passed_ns));
+      ASSIGN_OR_RETURN(const std::vector<incidents::DetectedIncident> findings, Tick(passed_ns));
       if (!noted_ || !findings.empty()) {
-        const Report report = look();
+        const ComponentReport report = get_report();
         if (report.source.empty()) continue;
         // An agent that is about to refuse its start leaves nothing in the log.
         if (!noted_ && report.state != "starting" && report.state != "waiting") {
           RETURN_IF_ERROR(Append(kIncidentWatchPrefix + source_, EncodeWatchNote(note_)));
           noted_ = true;
         }
-        for (const incidents::Finding& finding : findings) RETURN_IF_ERROR(Write(finding, stop));
+        for (const incidents::DetectedIncident& finding : findings)
+          RETURN_IF_ERROR(Write(finding, stop));
       }
       NoteTrouble({});
     }
@@ -107,7 +108,7 @@ class IncidentWatcher {
   Result<const client::NodeView*> FindPrimary() {
     RETURN_IF_ERROR(follower_.FindLog());
     const std::string& log = follower_.log();
-    cluster_.LookOnlyFor(log);
+    cluster_.LimitToLog(log);
     if (const client::NodeView* const node = cluster_.Primary(log)) return node;
     return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}));
   }
@@ -115,48 +116,50 @@ class IncidentWatcher {
   // Keeps the detector if the log still has the last record that it took.
   Status Connect(const std::stop_token& stop) {
     const Result<const client::NodeView*> primary = FindPrimary();
-    if (!primary.ok() && desk_) desk_->Give(std::nullopt);  // an announcement may end meanwhile
+    if (!primary.ok() && mailbox_)
+      mailbox_->Grant(std::nullopt);  // an announcement may end meanwhile
     RETURN_IF_ERROR(primary.status());
     const client::NodeView* const node = *primary;
     const std::string log = follower_.log();
     newest_ = node->Log(log)->commit_index();
     if (newest_ == 0)
       return {Code::kUnavailable, Msg("no node has committed a record of log {}", {log})};
-    inquiry_ = {cluster_.Stubs(node->address), log};
+    incident_reader_ = {cluster_.Stubs(node->address), log};
     cluster_.HangUpExcept(node->address);
-    if (judge_ && !moved_) {
+    if (detector_ && !moved_) {
       ASSIGN_OR_RETURN(const v1::Record last,
-                       inquiry_.RecordAt(std::min(newest_, judge_->moment().index)));
-      if (judge_->moment() == LogMoment{last.index(), RecordTime(last)}) return {};
+                       incident_reader_.RecordAt(std::min(newest_, detector_->point().index)));
+      if (detector_->point() == incidents::LogPoint{last.index(), RecordTime(last)}) return {};
     }
-    judge_.reset();
-    ASSIGN_OR_RETURN(const v1::Record last, inquiry_.RecordAt(newest_));
-    const LogMoment newest{newest_, RecordTime(last)};
-    ASSIGN_OR_RETURN(const IncidentBook book,
-                     client::ReadIncidentBook(inquiry_.node.get(), log, restore::AtIndex(newest_)));
-    const auto known = book.watched().find(source_);
-    noted_ = known != book.watched().end() && known->second.rules == rules_;
+    detector_.reset();
+    ASSIGN_OR_RETURN(const v1::Record last, incident_reader_.RecordAt(newest_));
+    const incidents::LogPoint newest{newest_, RecordTime(last)};
+    ASSIGN_OR_RETURN(
+        const IncidentRegistry registry,
+        client::ReadIncidentRegistry(incident_reader_.node.get(), log, history::AtIndex(newest_)));
+    const auto known = registry.watched().find(source_);
+    noted_ = known != registry.watched().end() && known->second.rules == rules_;
     note_ = noted_ ? known->second : WatchNote{rules_, newest_};
     passed_ = {{MonoNs(), newest}};
     news_ = 0;
     written_.clear();
-    if (desk_) RETURN_IF_ERROR(GiveFirstLeave(book, newest));
-    ASSIGN_OR_RETURN(judge_, inquiry_.Prepare(source_, note_, book, newest, stop));
+    if (mailbox_) RETURN_IF_ERROR(GrantFirstPermission(registry, newest));
+    ASSIGN_OR_RETURN(detector_, incident_reader_.Prepare(source_, note_, registry, newest, stop));
     return {};
   }
 
   // Deletions need not wait for the detector, unless it must say what a takeover has left out.
-  Status GiveFirstLeave(const IncidentBook& book, const LogMoment& newest) {
-    restore::LogReader log(inquiry_.node, inquiry_.log);
+  Status GrantFirstPermission(const IncidentRegistry& registry, const incidents::LogPoint& newest) {
+    history::LogReader log(incident_reader_.node, incident_reader_.log);
     ASSIGN_OR_RETURN(const auto order,
-                     log.Get(kNoPackage, move_item_, restore::AtIndex(newest.index)));
+                     log.Get(kNoPackage, move_item_, history::AtIndex(newest.index)));
     taken_over_at_ = order && !TakeoverNoteIn(order->payload).site.empty() ? order->index : 0;
     orders_read_to_ = newest.index;
     moved_ = false;
     left_out_.reset();
-    const incidents::GoingBackReader reader{&log, source_};
+    const incidents::TakeoverRewindReader reader{&log, source_};
     ASSIGN_OR_RETURN(const auto awaited, reader.AwaitedOrder(newest.index));
-    awaited ? desk_->Give(std::nullopt) : GiveLeave(book, newest.time_us);
+    awaited ? mailbox_->Grant(std::nullopt) : GrantPermission(registry, newest.time_us);
     return {};
   }
 
@@ -164,12 +167,12 @@ class IncidentWatcher {
     grpc::ClientContext context;
     context.AddMetadata(kGatherKey, "1");  // findings are written only at each tick
     const std::stop_callback cancel(ends, [&context] { context.TryCancel(); });
-    auto request = client::RequestFor<v1::ReadRequest>(inquiry_.log);
+    auto request = client::RequestFor<v1::ReadRequest>(incident_reader_.log);
     {
       const std::lock_guard lock(mutex_);
-      request.set_from(judge_->moment().index + 1);
+      request.set_from(detector_->point().index + 1);
     }
-    const auto stream = inquiry_.node->log->Watch(&context, request);
+    const auto stream = incident_reader_.node->log->Watch(&context, request);
     const auto is_new_epoch = [this](const v1::Record& record) {
       return record.kind() == v1::RECORD_KIND_EPOCH_START && record.index() > newest_;
     };
@@ -193,67 +196,68 @@ class IncidentWatcher {
   bool Take(const v1::ReadResponse& response) {
     const std::lock_guard lock(mutex_);
     for (const v1::Record& record : response.records()) {
-      moved_ = desk_ && record.index() > orders_read_to_ && record.item() == move_item_;
+      moved_ = mailbox_ && record.index() > orders_read_to_ && record.item() == move_item_;
       if (moved_) break;
-      judge_->Take(record);
+      detector_->Take(record);
     }
-    if (moved_) desk_->Give(std::nullopt);
-    return judge_->moment().index >= response.commit_index();
+    if (moved_) mailbox_->Grant(std::nullopt);
+    return detector_->point().index >= response.commit_index();
   }
 
   // Returns the findings, once the detector has reached the end of the log.
-  Result<std::vector<incidents::Finding>> Tick(int64_t passed_ns) {
+  Result<std::vector<incidents::DetectedIncident>> Tick(int64_t passed_ns) {
     const std::lock_guard lock(mutex_);
     if (ended_) return *ended_;
-    if (moved_ || judge_->moment().index < newest_) return std::vector<incidents::Finding>();
-    if (passed_.back().second == judge_->moment()) {
-      judge_->Wait(passed_ns / 1'000);
+    if (moved_ || detector_->point().index < newest_)
+      return std::vector<incidents::DetectedIncident>();
+    if (passed_.back().second == detector_->point()) {
+      detector_->Wait(passed_ns / 1'000);
     } else {
-      passed_.emplace_back(MonoNs(), judge_->moment());
-      if (passed_.size() > kPassedMomentsMax) passed_.pop_front();
+      passed_.emplace_back(MonoNs(), detector_->point());
+      if (passed_.size() > kPassedPointsMax) passed_.pop_front();
     }
-    if (!judge_->goes_back()) {
+    if (!detector_->is_rewinding()) {
       left_out_.reset();
     } else if (!left_out_) {
-      left_out_ = std::make_shared<const std::set<std::string>>(judge_->LeftOut());
+      left_out_ = std::make_shared<const std::set<std::string>>(detector_->LeftOut());
     }
-    GiveLeave(judge_->book(), judge_->log_time_us());
-    if (const auto held = desk_ ? desk_->News(&news_) : std::nullopt) TakeHeld(*held);
-    return judge_->findings();
+    GrantPermission(detector_->registry(), detector_->log_time_us());
+    if (const auto held = mailbox_ ? mailbox_->TakeChange(&news_) : std::nullopt) TakeHeld(*held);
+    return detector_->findings();
   }
 
-  void GiveLeave(const IncidentBook& book, int64_t now_us) const {
-    if (!desk_) return;
-    documents::DeletionDesk::Leave leave{.expected = book.Expects(source_, now_us),
-                                         .left_out = left_out_};
+  void GrantPermission(const IncidentRegistry& registry, int64_t now_us) const {
+    if (!mailbox_) return;
+    DeletionMailbox::Permission permission{.expected = registry.Expects(source_, now_us),
+                                           .left_out = left_out_};
     // The capture writes an acceptance when it has used an approval. A takeover closes incidents
     // too, but it brings their held files back.
-    const uint64_t used_at = std::max(book.AcceptanceOf(source_).index, taken_over_at_);
+    const uint64_t used_at = std::max(registry.AcceptanceOf(source_).index, taken_over_at_);
     bool holds = false;  // an open incident is about held deletions
-    for (const Incident& incident : book.All(source_)) {
+    for (const Incident& incident : registry.All(source_)) {
       const std::optional<IncidentEnd>& end = incident.end;
-      if (!end && incident.kind == IncidentKind::kHidden) leave.hidden = true;
-      if (!end) leave.expected = false;  // an announcement does not excuse an earlier loss
+      if (!end && incident.kind == IncidentKind::kHidden) permission.hidden = true;
+      if (!end) permission.expected = false;  // an announcement does not excuse an earlier loss
       const bool closed = end && !end->by.empty() && end->index > used_at;
-      if (closed) leave.released = std::max(leave.released, incident.held);
+      if (closed) permission.approved = std::max(permission.approved, incident.held);
       holds = holds || (!end && incident.held > 0);
     }
-    for (const Incident& expiry : book.Expiries(source_)) {
+    for (const Incident& expiry : registry.Expiries(source_)) {
       if (expiry.end || expiry.index < used_at) continue;
-      leave.released = std::max(leave.released, expiry.held);
+      permission.approved = std::max(permission.approved, expiry.held);
     }
-    if (holds) leave.released = 0;
-    desk_->Give(leave);
+    if (holds) permission.approved = 0;
+    mailbox_->Grant(permission);
   }
 
   // The last good recovery point is the last one that had passed when the files vanished. It must
   // not be that of an earlier incident, because it gives the incident its id.
-  void TakeHeld(const documents::HeldDeletions& held) {
-    LogMoment before = passed_.front().second;
-    for (const auto& [seen_ns, moment] : passed_) {
-      if (seen_ns <= held.noticed_ns) before = moment;
+  void TakeHeld(const HeldDeletions& held) {
+    incidents::LogPoint before = passed_.front().second;
+    for (const auto& [seen_ns, point] : passed_) {
+      if (seen_ns <= held.noticed_ns) before = point;
     }
-    for (const Incident& incident : judge_->book().All(source_)) {
+    for (const Incident& incident : detector_->registry().All(source_)) {
       if (incident.end && incident.end->index > before.index) {
         before = {incident.end->index, incident.end->time_us};
       }
@@ -261,11 +265,11 @@ class IncidentWatcher {
     std::vector<std::string> items;
     items.reserve(held.paths.size());
     for (const std::string& path : held.paths) items.push_back(DocumentItem(EncodePath(path)));
-    judge_->Hold(std::move(items), before, held.hidden);
+    detector_->Hold(std::move(items), before, held.hidden);
   }
 
   // Writes a new incident, a loss that has grown, or the end.
-  Status Write(const incidents::Finding& finding, const std::stop_token& stop) {
+  Status Write(const incidents::DetectedIncident& finding, const std::stop_token& stop) {
     const auto written = written_.find(finding.incident.id);
     Incident incident = written != written_.end() ? written->second : finding.incident;
     const bool is_new = finding.incident.index == 0 && written == written_.end();
@@ -290,7 +294,7 @@ class IncidentWatcher {
     incident.tables.resize(std::min(incident.tables.size(), kIncidentTablesMax));
     incident.held = std::max(incident.held, finding.incident.held);
     Status described =
-        appraiser_.Describe(inquiry_, finding.loss.packages, finding.loss.files, &incident);
+        appraiser_.Describe(incident_reader_, finding.loss.packages, finding.loss.files, &incident);
     if (IsRetryable(described.code())) return described;
     if (!described.ok()) {  // the alarm matters more than its numbers
       LogError("source={} the value of a loss is not known: {}", source_, described.ToString());
@@ -301,7 +305,7 @@ class IncidentWatcher {
     if (was_harmless && described.ok()) {
       const std::optional<incidents::ExpiryQuestion> question = QuestionAbout(finding);
       if (!question) return {};
-      restore::LogReader log(inquiry_.node, inquiry_.log, stop);
+      history::LogReader log(incident_reader_.node, incident_reader_.log, stop);
       Status judged = incidents::JudgeExpiry(&log, *question, &incident);
       if (IsRetryable(judged.code()) || stop.stop_requested()) return judged;
       if (!judged.ok())
@@ -320,12 +324,13 @@ class IncidentWatcher {
   }
 
   // Nothing: the finding has ended meanwhile.
-  std::optional<incidents::ExpiryQuestion> QuestionAbout(const incidents::Finding& finding) {
+  std::optional<incidents::ExpiryQuestion> QuestionAbout(
+      const incidents::DetectedIncident& finding) {
     const std::lock_guard lock(mutex_);
-    auto deleted = judge_->DeletedDuring(finding);
+    auto deleted = detector_->DeletedDuring(finding);
     if (!deleted) return std::nullopt;
-    return incidents::ExpiryQuestion{finding.loss, *std::move(deleted), judge_->book().routines(),
-                                     rules_};
+    return incidents::ExpiryQuestion{finding.loss, *std::move(deleted),
+                                     detector_->registry().routines(), rules_};
   }
 
   Status Append(const std::string& item, std::string payload) {
@@ -337,16 +342,16 @@ class IncidentWatcher {
   const std::string source_, writer_;
   const std::string move_item_ = WriterItemName(source_, WriterItem::kMove);
   const IncidentRules rules_;
-  const std::shared_ptr<documents::DeletionDesk> desk_;
+  const std::shared_ptr<DeletionMailbox> mailbox_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
   uint64_t position_ = 0;
-  incidents::Inquiry inquiry_;
-  incidents::Appraiser appraiser_;
+  incidents::IncidentReader incident_reader_;
+  incidents::LossAppraiser appraiser_;
   uint64_t newest_ = 0;  // the end of the log when the watcher connected
   WatchNote note_;
-  bool noted_ = false;                                // the log has note_
-  std::deque<std::pair<int64_t, LogMoment>> passed_;  // each with the steady clock's time
+  bool noted_ = false;                                          // the log has note_
+  std::deque<std::pair<int64_t, incidents::LogPoint>> passed_;  // each with the steady clock's time
   uint64_t news_ = 0;
   std::map<std::string, Incident> written_;  // what this watcher appended last, by id
   int64_t written_ns_ = 0;
@@ -357,7 +362,7 @@ class IncidentWatcher {
 
   std::mutex mutex_;    // guards these three while the reading thread runs
   bool moved_ = false;  // a later order has come, so a new detector is needed
-  std::unique_ptr<incidents::Judge> judge_;
+  std::unique_ptr<incidents::IncidentDetector> detector_;
   std::optional<Status> ended_;
   mutable std::mutex trouble_mutex_;
   Status trouble_;
@@ -365,19 +370,20 @@ class IncidentWatcher {
 
 }  // namespace
 
-Component WithIncidents(Component capture, const AgentConfig& config, const std::string& source,
-                        const IncidentRules& rules, std::shared_ptr<documents::DeletionDesk> desk) {
-  const auto watcher = std::make_shared<IncidentWatcher>(config, source, rules, std::move(desk));
-  const auto look = [report = capture.report] {
+Component WithIncidents(Component capture, const common::AgentConfig& config,
+                        const std::string& source, const IncidentRules& rules,
+                        std::shared_ptr<DeletionMailbox> mailbox) {
+  const auto watcher = std::make_shared<IncidentWatcher>(config, source, rules, std::move(mailbox));
+  const auto get_report = [report = capture.report] {
     MetricsPage unused;
     return report(&unused);
   };
-  capture.run = [watcher, look, run = capture.run](const std::stop_token& stop) {
-    const std::jthread thread([&](const std::stop_token& ends) { watcher->Run(ends, look); });
+  capture.run = [watcher, get_report, run = capture.run](const std::stop_token& stop) {
+    const std::jthread thread([&](const std::stop_token& ends) { watcher->Run(ends, get_report); });
     return run(stop);
   };
   capture.report = [watcher, report = capture.report](MetricsPage* page) {
-    Report answer = report(page);
+    ComponentReport answer = report(page);
     if (const Status trouble = watcher->trouble(); !trouble.ok()) {
       answer.alarms.push_back({.condition = Condition::kCaptureFails,
                                .values = {trouble.ToString()},

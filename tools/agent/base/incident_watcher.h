@@ -10,18 +10,19 @@
 #include <string>
 
 #include "tools/agent/base/component.h"
-#include "tools/agent/base/deletions.h"
+#include "tools/agent/base/deletion_mailbox.h"
 
 namespace kembar::agent {
 
 // The name under which the agent appends the incidents of `source`.
-inline std::string IncidentsWriter(const AgentConfig& config, const std::string& source) {
+inline std::string IncidentsWriter(const common::AgentConfig& config, const std::string& source) {
   return FittingName("agent/", config.name + "/" + source + "/incidents");
 }
 
 // Returns a component that runs `capture` and the watcher of its source. `mailbox` is null for a
 // database.
-Component WithIncidents(Component capture, const AgentConfig& config, const std::string& source,
-                        const IncidentRules& rules, std::shared_ptr<documents::DeletionDesk> desk);
+Component WithIncidents(Component capture, const common::AgentConfig& config,
+                        const std::string& source, const IncidentRules& rules,
+                        std::shared_ptr<DeletionMailbox> mailbox);
 
 }  // namespace kembar::agent

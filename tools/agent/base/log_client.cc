@@ -23,7 +23,7 @@ static_assert(kSessionPositions > 2 * kBatchesInFlightMax);
 
 Status LogClient::Connect() {
   RETURN_IF_ERROR(follower_.FindLog());
-  cluster_.LookOnlyFor(log());  // further logs may be created later
+  cluster_.LimitToLog(log());  // further logs may be created later
   return follower_.Get(Deadline::After(timeout_)).status();
 }
 
@@ -32,11 +32,12 @@ Result<v1::StatusResponse> LogClient::PrimaryStatus() {
   ASSIGN_OR_RETURN(const auto node, follower_.Get(Deadline::After(kWait)));
   auto request = client::RequestFor<v1::StatusRequest>(log());
   ToProto(ThisRelease(), request.mutable_caller());
-  Result<v1::StatusResponse> said = client::Call(node->admin.get(), &v1::Admin::Stub::Status,
-                                                 request, kWait, Msg::Plain(node->address));
-  if (said.ok() && said->logs_size() == 1 && said->logs(0).role() == v1::ROLE_PRIMARY) return said;
+  Result<v1::StatusResponse> response = client::Call(node->admin.get(), &v1::Admin::Stub::Status,
+                                                     request, kWait, Msg::Plain(node->address));
+  if (response.ok() && response->logs_size() == 1 && response->logs(0).role() == v1::ROLE_PRIMARY)
+    return response;
   follower_.Failed();
-  RETURN_IF_ERROR(said.status());
+  RETURN_IF_ERROR(response.status());
   return Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log()}));
 }
 
@@ -48,11 +49,11 @@ Status LogClient::Append(std::vector<v1::Draft> drafts) {
   return {};
 }
 
-Result<LogStanding> LogClient::Standing() {
+Result<SourceCursor> LogClient::ReadCursor() {
   const Deadline deadline = Deadline::After(timeout_);
   ASSIGN_OR_RETURN(const v1::SourcePositionResponse last,
                    client::ReadSourcePosition(&follower_, source_, deadline));
-  LogStanding standing{
+  SourceCursor standing{
       .position = last.position(), .marker = {.part = 0, .last = false}, .index = last.index()};
   if (last.position() == 0) return standing;
   auto request = client::RequestFor<v1::ReadRequest>(log());
@@ -77,13 +78,13 @@ Result<LogStanding> LogClient::Standing() {
   return standing;
 }
 
-Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts,
-                                     std::optional<capture::Continuity> discontinued,
-                                     uint64_t seen) {
+Result<SourceCursor> LogClient::Fence(const std::vector<v1::Draft>& drafts,
+                                      std::optional<capture::Continuity> discontinued,
+                                      uint64_t seen) {
   const Deadline deadline = Deadline::After(timeout_);
   client::Backoff backoff;
   while (true) {
-    ASSIGN_OR_RETURN(LogStanding standing, Standing());
+    ASSIGN_OR_RETURN(SourceCursor standing, ReadCursor());
     if (standing.position >= seen + kSessionPositions) {
       return Status(Code::kUnavailable,
                     Msg("another session of source {} has just begun", {source_}));
@@ -112,10 +113,10 @@ Result<LogStanding> LogClient::Fence(const std::vector<v1::Draft>& drafts,
   }
 }
 
-Status LogClient::Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read) {
-  const v1::AsOf as_of = as_of_ > 0 ? restore::AtIndex(as_of_) : v1::AsOf();
+Status LogClient::Read(const std::function<Status(history::LogReader*, const v1::AsOf&)>& read) {
+  const v1::AsOf as_of = as_of_ > 0 ? history::AtIndex(as_of_) : v1::AsOf();
   return client::ReadCommitted(&follower_, Deadline::After(timeout_), [&](client::NodeStubs* node) {
-    restore::LogReader reader(cluster_.Stubs(node->address), log());
+    history::LogReader reader(cluster_.Stubs(node->address), log());
     return read(&reader, as_of);
   });
 }
@@ -123,16 +124,16 @@ Status LogClient::Read(const std::function<Status(restore::LogReader*, const v1:
 Result<std::optional<std::string>> LogClient::Get(const std::string& package,
                                                   const std::string& item) {
   std::optional<std::string> payload;
-  RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf& as_of) -> Status {
-    ASSIGN_OR_RETURN(std::optional<restore::Version> found, log->Get(package, item, as_of));
+  RETURN_IF_ERROR(Read([&](history::LogReader* log, const v1::AsOf& as_of) -> Status {
+    ASSIGN_OR_RETURN(std::optional<history::Version> found, log->Get(package, item, as_of));
     if (found) payload = std::move(found->payload);
     return {};
   }));
   return payload;
 }
 
-Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachVersion& each) {
-  return Read([&](restore::LogReader* log, const v1::AsOf& as_of) {
+Status LogClient::List(history::ListQuery query, const history::LogReader::EachVersion& each) {
+  return Read([&](history::LogReader* log, const v1::AsOf& as_of) {
     if (query.as_of.index() == 0 || query.as_of.index() > as_of_) query.as_of = as_of;
     return log->List(query, each);
   });
@@ -140,40 +141,41 @@ Status LogClient::List(restore::ListQuery query, const restore::LogReader::EachV
 
 Result<capture::SchemaHistory> LogClient::ReadSchemaHistory() {
   capture::SchemaHistory history;
-  RETURN_IF_ERROR(Read([&history](restore::LogReader* log, const v1::AsOf& as_of) -> Status {
-    ASSIGN_OR_RETURN(history, restore::ReadSchemaHistory(log, as_of, restore::kRecentTableRecords));
+  RETURN_IF_ERROR(Read([&history](history::LogReader* log, const v1::AsOf& as_of) -> Status {
+    ASSIGN_OR_RETURN(history, history::ReadSchemaHistory(log, as_of, history::kRecentTableRecords));
     return {};
   }));
   return history;
 }
 
 Status LogClient::ReadFrom(uint64_t from, uint64_t to,
-                           const std::function<Status(const restore::Version&)>& each) {
-  const auto take = [&](const restore::Version& version) {
+                           const std::function<Status(const history::Version&)>& each) {
+  const auto take = [&](const history::Version& version) {
     from = version.index + 1;  // a repeated reading goes on there
     return each(version);
   };
   return Read(
-      [&](restore::LogReader* log, const v1::AsOf&) { return log->ReadRange(from, to, take); });
+      [&](history::LogReader* log, const v1::AsOf&) { return log->ReadRange(from, to, take); });
 }
 
-Result<StartFacts> LogClient::CompareWith(const PostgresConfig& config,
-                                          postgres::Connection* database,
-                                          const postgres::SystemIdentity& known,
-                                          const postgres::SystemIdentity& server) {
-  ASSIGN_OR_RETURN(const LogStanding standing, Standing());
-  StartFacts facts;
-  RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf&) -> Status {
-    ASSIGN_OR_RETURN(facts, ReadStartFacts({config, database, log, standing.index}, known, server));
+Result<common::StartFacts> LogClient::CompareWith(const common::PostgresConfig& config,
+                                                  postgres::Connection* database,
+                                                  const postgres::SystemIdentity& known,
+                                                  const postgres::SystemIdentity& server) {
+  ASSIGN_OR_RETURN(const SourceCursor standing, ReadCursor());
+  common::StartFacts facts;
+  RETURN_IF_ERROR(Read([&](history::LogReader* log, const v1::AsOf&) -> Status {
+    ASSIGN_OR_RETURN(
+        facts, common::ReadStartFacts({config, database, log, standing.index}, known, server));
     return {};
   }));
   return facts;
 }
 
-Result<restore::Captured> LogClient::ReadCaptured() {
-  Result<restore::Captured> captured = restore::Captured();
-  RETURN_IF_ERROR(Read([&](restore::LogReader* log, const v1::AsOf& as_of) {
-    captured = restore::ReadCaptured(log, {.source = source_, .index = as_of.index()});
+Result<history::CapturedDatabase> LogClient::ReadCaptured() {
+  Result<history::CapturedDatabase> captured = history::CapturedDatabase();
+  RETURN_IF_ERROR(Read([&](history::LogReader* log, const v1::AsOf& as_of) {
+    captured = history::ReadCaptured(log, {.source = source_, .index = as_of.index()});
     return captured.status();
   }));
   return captured;
@@ -181,7 +183,7 @@ Result<restore::Captured> LogClient::ReadCaptured() {
 
 Status LogClient::CheckOnlyDatabase() {
   std::map<std::string, std::pair<uint64_t, ItemKind>> newest;  // by source
-  const auto take = [&newest](const restore::Version& version) {
+  const auto take = [&newest](const history::Version& version) {
     const ItemName name = ParseItem(version.item);
     newest[name.key] = std::max(newest[name.key], {version.index, name.kind});
     return Status::Ok();

@@ -7,7 +7,7 @@
 
 #include "tools/agent/base/drafts.h"
 #include "tools/common/client/appender.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/target/start_facts.h"
 
@@ -16,7 +16,7 @@ namespace kembar::agent {
 // At most this many batches are in flight. After a kill, they may still reach the log.
 inline constexpr size_t kBatchesInFlightMax = 512;
 
-struct LogStanding {
+struct SourceCursor {
   uint64_t position = 0;  // the position of the source's last batch
   Marker marker;  // the marker of that batch; its LSN is 0 if this source has written nothing yet
   uint64_t index = 0;  // of that marker; Fence does not renew it
@@ -27,7 +27,7 @@ struct LogStanding {
 // Thread-safety: none; belongs to the thread of its session.
 class LogClient {
  public:
-  LogClient(const AgentConfig& config, std::string source,
+  LogClient(const common::AgentConfig& config, std::string source,
             client::Millis timeout = client::Millis(15'000))
       : source_(std::move(source)),
         timeout_(timeout),
@@ -52,10 +52,10 @@ class LogClient {
   // ignores batches of earlier sessions that are still in flight. With `discontinued`, the batch's
   // marker says that the log is not complete at any LSN, and why; later sessions see that, too.
   // kUnavailable: another session has begun since the source was at position `seen`.
-  Result<LogStanding> Fence(const std::vector<v1::Draft>& drafts,
-                            std::optional<capture::Continuity> discontinued, uint64_t seen);
+  Result<SourceCursor> Fence(const std::vector<v1::Draft>& drafts,
+                             std::optional<capture::Continuity> discontinued, uint64_t seen);
   // Returns the source's position without appending anything.
-  Result<LogStanding> Standing();
+  Result<SourceCursor> ReadCursor();
 
   // Later reads show the log as of this index, the last one that this source has committed. Without
   // it, a restarted primary could answer with an older state.
@@ -64,18 +64,19 @@ class LogClient {
   // Returns the item's payload; nullopt: the item does not exist or is deleted.
   Result<std::optional<std::string>> Get(const std::string& package, const std::string& item);
   // Calls `read` with a reader of the log and with the AsOf that `read` must ask for.
-  Status Read(const std::function<Status(restore::LogReader*, const v1::AsOf&)>& read);
-  // Like restore::LogReader::List, but never beyond as_of(). `query.as_of` must be an index.
-  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each);
+  Status Read(const std::function<Status(history::LogReader*, const v1::AsOf&)>& read);
+  // Like history::LogReader::List, but never beyond as_of(). `query.as_of` must be an index.
+  Status List(history::ListQuery query, const history::LogReader::EachVersion& each);
   // Passes the records from index `from` up to `to` to `each`, as LogReader::Watch does.
   Status ReadFrom(uint64_t from, uint64_t to,
-                  const std::function<Status(const restore::Version&)>& each);
+                  const std::function<Status(const history::Version&)>& each);
   // As ReadStartFacts.
-  Result<StartFacts> CompareWith(const PostgresConfig& config, postgres::Connection* database,
-                                 const postgres::SystemIdentity& known,
-                                 const postgres::SystemIdentity& server);
+  Result<common::StartFacts> CompareWith(const common::PostgresConfig& config,
+                                         postgres::Connection* database,
+                                         const postgres::SystemIdentity& known,
+                                         const postgres::SystemIdentity& server);
   // Reads the tables, sequences, SQL and mapping. Call it after Fence.
-  Result<restore::Captured> ReadCaptured();
+  Result<history::CapturedDatabase> ReadCaptured();
   // Reads the recent records of the tables.
   Result<capture::SchemaHistory> ReadSchemaHistory();
   // kInvalid: the log holds another database whose capture is not retired. That is not allowed,

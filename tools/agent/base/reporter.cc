@@ -21,12 +21,12 @@
 namespace kembar::agent {
 namespace {
 
-constexpr std::chrono::seconds kLookEvery{1};
+constexpr std::chrono::seconds kReportPollEvery{1};
 constexpr int64_t kLastsUs = 5'000'000;  // an alarm that ends sooner is not recorded
 constexpr int64_t kRewriteMs = 30'000;   // the pause before a changed text is written
 constexpr int64_t kProgressEveryS = 30;  // for a capture without its own period
 // A newer recovery point is written this often, and sooner if it covers new data.
-constexpr int64_t kMomentEveryMs = 30'000, kMomentSoonMs = 5'000;
+constexpr int64_t kRecoveryPointEveryMs = 30'000, kRecoveryPointSoonMs = 5'000;
 constexpr int64_t kBacklogEveryMs = 20'000;
 constexpr int64_t kRaiseEveryMs = 10'000;
 constexpr int64_t kRaisedForMs = 150'000;  // the guard's timer tells them every minute
@@ -34,13 +34,13 @@ constexpr int64_t kAwayAfterMs = 7'000;    // less than the timer allows the wat
 constexpr int64_t kDeniedPauseMs = 60'000;
 
 // The agents of two institutions may have the same name.
-std::string StandbyItemsOf(const AgentConfig& config) {
+std::string StandbyItemsOf(const common::AgentConfig& config) {
   const Identity* const self = OwnIdentity();
   return kStandbyPrefix + (self == nullptr ? "" : self->institution + "/") + config.name + "/";
 }
 
 // Somebody who has chosen so short a period wants to see each step of this capture.
-bool ReportsBriskly(const Report& report) {
+bool ReportsBriskly(const ComponentReport& report) {
   return report.every_s > 0 && report.every_s < kProgressEveryS;
 }
 
@@ -49,7 +49,7 @@ Condition MildFormOf(Condition condition) {
   switch (condition) {
     case Condition::kCaptureBlocked: return Condition::kCaptureFails;
     case Condition::kCaptureFarBehind: return Condition::kCaptureBehind;
-    case Condition::kNotCopied: return Condition::kFirstCopy;
+    case Condition::kNotCopied: return Condition::kInitialSync;
     case Condition::kWalFillsDisk: return Condition::kWalKept;
     default: return condition;
   }
@@ -66,10 +66,10 @@ bool AllNodesRead(const Feature& feature, const v1::StatusResponse& primary) {
 
 class LogReporter {
  public:
-  explicit LogReporter(const AgentConfig& config) : config_(config), checker_(config) {}
+  explicit LogReporter(const common::AgentConfig& config) : config_(config), checker_(config) {}
 
-  void Tell(std::vector<Report> reports) {
-    const LookTime now{WallUs(), MonoMs()};
+  void Publish(std::vector<ComponentReport> reports) {
+    const PollTime now{WallUs(), MonoMs()};
     if (now.mono_ms < denied_until_ms_) return;
     const Status written = Write(&reports, now);
     if (!written.ok()) {
@@ -77,25 +77,25 @@ class LogReporter {
       log_.reset();
       const bool denied = written.code() == Code::kDenied;
       if (denied) denied_until_ms_ = now.mono_ms + kDeniedPauseMs;
-      LogAt(denied ? Loudness::kWarning : Loudness::kDebug, "cannot write reports to the log: {}",
-            written.ToString());
+      LogAt(denied ? LogSeverity::kWarning : LogSeverity::kDebug,
+            "cannot write reports to the log: {}", written.ToString());
     }
-    for (const Report& report : reports) {
+    for (const ComponentReport& report : reports) {
       if (report.source.starts_with(kDatabaseSources)) RaiseHarm(report, !written.ok(), now);
-      if (written.ok()) TellAccepted(report, now);
+      if (written.ok()) PassAcceptedGaps(report, now);
     }
   }
 
   // When the agent ends, the log gets the newest recovery points, unless it has just failed to take
   // records.
-  void TellLast(std::vector<Report> reports) {
+  void PublishLast(std::vector<ComponentReport> reports) {
     if (log_ != nullptr) CrossCheckIfSynced(&reports);
     std::vector<v1::Draft> drafts;
-    const LookTime now{WallUs(), MonoMs()};
-    for (const Report& report : reports) {
+    const PollTime now{WallUs(), MonoMs()};
+    for (const ComponentReport& report : reports) {
       if (report.source.empty()) continue;
-      if (log_ == nullptr || !diaries_[report.source].known()) return;
-      if (auto draft = diaries_[report.source].LastLook(report, now)) drafts.push_back(*draft);
+      if (log_ == nullptr || !schedulers_[report.source].known()) return;
+      if (auto draft = schedulers_[report.source].LastPoll(report, now)) drafts.push_back(*draft);
     }
     const Status written = drafts.empty() ? Status::Ok() : log_->Append(std::move(drafts));
     if (!written.ok()) LogInfo("the last report was not written: {}", written.ToString());
@@ -118,11 +118,11 @@ class LogReporter {
     for (const std::string& source : loaded_) {
       if (source.starts_with(kStandbyPrefix)) continue;  // each of its reports has all its alarms
       ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
-      diaries_[source].TakeRecorded(trouble.value_or(""));
+      schedulers_[source].TakeRecorded(trouble.value_or(""));
     }
     standbys_.clear();
     return log_->List({.package = kNoPackage, .item_prefix = StandbyItemsOf(config_)},
-                      [this](const restore::Version& version) {
+                      [this](const history::Version& version) {
                         if (!version.deleted) standbys_.insert(version.item);
                         return Status::Ok();
                       });
@@ -135,7 +135,7 @@ class LogReporter {
     const CaptureReport own = DecodeCaptureReport(*progress).value_or(CaptureReport{});
     if (own.doubt.limit_us != 0) return progress;  // a later recovery point may be an older report
     const int64_t own_us = own.until_us;
-    const auto take = [&](const restore::Version& version) {
+    const auto take = [&](const history::Version& version) {
       const CaptureReport carried = DecodeCarriedReports(version.item, version.payload)[source];
       if (version.source == "agent/" + config_.name && own_us != 0 && carried.until_us > own_us) {
         progress = EncodeCaptureReport(carried);
@@ -152,20 +152,20 @@ class LogReporter {
     return progress;
   }
 
-  Status Load(const std::string& source, LookTime now) {
+  Status Load(const std::string& source, PollTime now) {
     if (loaded_.contains(source)) return {};
     ASSIGN_OR_RETURN(const auto trouble, log_->Get(kNoPackage, kTroublePrefix + source));
     ASSIGN_OR_RETURN(const auto progress, LastProgress(source));
-    diaries_[source].Load(trouble.value_or(""), progress, now);
+    schedulers_[source].Load(trouble.value_or(""), progress, now);
     loaded_.insert(source);
     return {};
   }
 
   // Learns its rate limit, and whether the reports may share a record. If the primary does not say
   // it, they do not.
-  void AskPrimary(LookTime now) {
+  void AskPrimary(PollTime now) {
     if (now.mono_ms < ask_primary_ms_) return;
-    ask_primary_ms_ = now.mono_ms + kMomentEveryMs;
+    ask_primary_ms_ = now.mono_ms + kRecoveryPointEveryMs;
     const Result<v1::StatusResponse> primary = log_->PrimaryStatus();
     joint_ = primary.ok() && AllNodesRead(kJointReportsFeature, *primary);
     if (!primary.ok()) return LogDebug("cannot ask the primary: {}", primary.status().ToString());
@@ -174,61 +174,62 @@ class LogReporter {
         std::ranges::count(primary->logs(0).peers(), true, &v1::PeerStatus::connected);
     link_limit_ = primary->blob_limit() / static_cast<uint64_t>(std::max<int64_t>(mirrors, 1));
     if (std::exchange(epoch_, epoch) == epoch) return;
-    for (auto& [source, diary] : diaries_) diary.ForgetOwnReport();
+    for (auto& [source, scheduler] : schedulers_) scheduler.ForgetOwnReport();
   }
 
   // An agent has at most one capture of each kind.
-  std::vector<v1::Draft> LookAtCaptures(const std::vector<Report>& reports, LookTime now) {
-    const Report *files = nullptr, *rows = nullptr;
-    for (const Report& report : reports) {
+  std::vector<v1::Draft> PollCaptures(const std::vector<ComponentReport>& reports, PollTime now) {
+    const ComponentReport *files = nullptr, *rows = nullptr;
+    for (const ComponentReport& report : reports) {
       if (report.source.empty()) continue;
       (report.source.starts_with(kDatabaseSources) ? rows : files) = &report;
     }
     if (files == nullptr || rows == nullptr) {
-      const Report* const only = files != nullptr ? files : rows;
-      return only == nullptr ? std::vector<v1::Draft>() : diaries_[only->source].Look(*only, now);
+      const ComponentReport* const only = files != nullptr ? files : rows;
+      return only == nullptr ? std::vector<v1::Draft>()
+                             : schedulers_[only->source].Poll(*only, now);
     }
     AskPrimary(now);
-    return ReportDiary::LookAtBoth({&diaries_[files->source], files},
-                                   {&diaries_[rows->source], rows}, joint_, now);
+    return ReportScheduler::PollBoth({&schedulers_[files->source], files},
+                                     {&schedulers_[rows->source], rows}, joint_, now);
   }
 
   // An initial sync has no recovery point, and its records need not be read again.
-  void CrossCheckIfSynced(std::vector<Report>* reports) {
+  void CrossCheckIfSynced(std::vector<ComponentReport>* reports) {
     size_t captures = 0;
-    for (const Report& report : *reports) {
+    for (const ComponentReport& report : *reports) {
       if (report.source.empty()) continue;
-      if (!diaries_[report.source].IsSynced(report)) return;
+      if (!schedulers_[report.source].IsSynced(report)) return;
       ++captures;
     }
     captures == 0 ? checker_.Forget() : checker_.Check(log_.get(), reports);
   }
 
-  Status Write(std::vector<Report>* reports, LookTime now) {
+  Status Write(std::vector<ComponentReport>* reports, PollTime now) {
     if (log_ == nullptr) RETURN_IF_ERROR(Connect());
     RETURN_IF_ERROR(ReadAgainIfUnsure());
     // A recovery point of one capture would pass for that of the whole log, while another is not
     // named yet.
     bool all_known = true;
-    for (const Report& report : *reports) {
+    for (const ComponentReport& report : *reports) {
       all_known = all_known && !report.undecided;
       if (report.source.empty()) continue;
       RETURN_IF_ERROR(Load(report.source, now));
-      all_known = all_known && diaries_[report.source].known();
+      all_known = all_known && schedulers_[report.source].known();
     }
-    for (Report& report : *reports) {
+    for (ComponentReport& report : *reports) {
       if (!all_known) report.captured_us = 0;
       if (report.backlog.seconds != 0) AskPrimary(now);
       report.backlog.BlameLimit(link_limit_, Cause::kLinkLimit);
     }
     CrossCheckIfSynced(reports);
-    std::vector<v1::Draft> drafts = LookAtCaptures(*reports, now);
+    std::vector<v1::Draft> drafts = PollCaptures(*reports, now);
     std::set<std::string> standbys;
-    for (const Report& report : *reports) {
+    for (const ComponentReport& report : *reports) {
       if (report.standby.empty()) continue;
       const std::string& item = *standbys.insert(StandbyItemsOf(config_) + report.standby).first;
-      if (loaded_.insert(item).second) diaries_[item].Load({}, std::nullopt, now);
-      std::vector<v1::Draft> more = diaries_[item].LookAtStandby(item, report, now);
+      if (loaded_.insert(item).second) schedulers_[item].Load({}, std::nullopt, now);
+      std::vector<v1::Draft> more = schedulers_[item].PollStandby(item, report, now);
       std::ranges::move(more, std::back_inserter(drafts));
     }
     // A standby that has left the configuration is not missed. During a reload, all may be away.
@@ -246,15 +247,15 @@ class LogReporter {
   }
 
   // The primary site decides, as it does by `exclude`. Its node knows who may accept a gap.
-  void TellAccepted(const Report& report, LookTime now) {
+  void PassAcceptedGaps(const ComponentReport& report, PollTime now) {
     const auto& alarms = report.alarms;
     if (!report.on_accepted || now.mono_ms < ask_accepted_ms_ ||
         std::ranges::count(alarms, Condition::kTablesNotCaptured, &Alarm::condition) == 0) {
       return;
     }
-    ask_accepted_ms_ = now.mono_ms + kMomentSoonMs;
+    ask_accepted_ms_ = now.mono_ms + kRecoveryPointSoonMs;
     client::Cluster cluster(config_.nodes);
-    cluster.LookOnlyFor(log_->log());
+    cluster.LimitToLog(log_->log());
     const Status asked = cluster.Refresh();
     if (!asked.ok()) return LogDebug("cannot ask for accepted gaps: {}", asked.ToString());
     const client::NodeView* const node = cluster.BestReader(log_->log());
@@ -272,7 +273,7 @@ class LogReporter {
 
   // The guard's timer raises the same alarms while this agent does not look. So they are corrected
   // when it looks again, and when one ends.
-  void RaiseHarm(const Report& report, bool log_is_closed, LookTime now) {
+  void RaiseHarm(const ComponentReport& report, bool log_is_closed, PollTime now) {
     std::vector<Alarm> alarms = report.alarms;
     std::erase_if(alarms, [](const Alarm& alarm) { return !IsHarm(alarm.condition); });
     const std::optional<int64_t> before_ms = std::exchange(sure_ms_, report.sure_ms);
@@ -288,12 +289,12 @@ class LogReporter {
     if (!raised.ok()) LogDebug("cannot tell any node of alarms: {}", raised.ToString());
   }
 
-  const AgentConfig& config_;
+  const common::AgentConfig& config_;
   CrossChecker checker_;
-  std::unique_ptr<LogClient> log_;              // null: not connected
-  std::map<std::string, ReportDiary> diaries_;  // by source, or by the item of a standby
-  std::set<std::string> loaded_;                // the diaries that know what the log holds
-  std::set<std::string> standbys_;              // the items of standbys that the log holds
+  std::unique_ptr<LogClient> log_;                     // null: not connected
+  std::map<std::string, ReportScheduler> schedulers_;  // by source, or by the item of a standby
+  std::set<std::string> loaded_;                       // the diaries that know what the log holds
+  std::set<std::string> standbys_;                     // the items of standbys that the log holds
   uint64_t read_in_ = 0;              // LogClient::acknowledged_in, when the alarms were read
   size_t last_count_ = 0;             // how many reports the last poll had
   std::optional<int64_t> raised_ms_;  // when the nodes were last notified of harm directly
@@ -309,8 +310,8 @@ class LogReporter {
 
 }  // namespace
 
-void ReportDiary::Load(const std::string& trouble, const std::optional<std::string>& progress,
-                       LookTime now) {
+void ReportScheduler::Load(const std::string& trouble, const std::optional<std::string>& progress,
+                           PollTime now) {
   recorded_ = trouble;
   has_progress_ = progress.has_value();
   progress_us_ = 0;
@@ -329,7 +330,7 @@ void ReportDiary::Load(const std::string& trouble, const std::optional<std::stri
   for (const Alarm& alarm : DecodeTrouble(trouble, "")) since_us_[alarm.condition] = alarm.since_us;
 }
 
-std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
+std::vector<Alarm> ReportScheduler::Lasting(const ComponentReport& report, int64_t now_us) {
   std::map<Condition, int64_t> since_us;
   std::vector<Alarm> lasting;
   std::vector<Alarm> alarms = report.alarms;
@@ -369,7 +370,7 @@ std::vector<Alarm> ReportDiary::Lasting(const Report& report, int64_t now_us) {
 
 // A new recovery point is put on the steady clock at once, so that it stays right if the wall clock
 // is set.
-void ReportDiary::NoteMoment(const Report& report, LookTime now) {
+void ReportScheduler::NoteRecoveryPoint(const ComponentReport& report, PollTime now) {
   if (std::exchange(work_, report.work) != report.work) worked_us_ = now.wall_us;
   worked_us_ = std::min(worked_us_, now.wall_us);  // the clock may have been set back
   if (report.checked) checked_ = *report.checked;
@@ -383,61 +384,62 @@ void ReportDiary::NoteMoment(const Report& report, LookTime now) {
 }
 
 // A restarted agent takes these from the capture's own report, so they are never only carried.
-bool ReportDiary::HasDoubtChanged() const {
-  const Doubt &is = checked_.doubt, &was = written_.doubt;
+bool ReportScheduler::HasDoubtChanged() const {
+  const SourceDoubt &is = checked_.doubt, &was = written_.doubt;
   return is.level != was.level || is.ended_us != was.ended_us ||
          (is.limit_us != 0 && is.limit_us < written_.until_us);
 }
 
 // A report counts as progress, so a backlog that has stalled is reported only once.
-bool ReportDiary::IsBacklogDue(const UploadBacklog& backlog, int64_t waited_ms) const {
+bool ReportScheduler::IsBacklogDue(const UploadBacklog& backlog, int64_t waited_ms) const {
   const UploadBacklog& written = written_.backlog;
   if (!backlog.moving && !written.moving) return false;
   const auto state = [](const UploadBacklog& one) {
     return std::tuple(one.moving, one.cause, one.seconds != 0);
   };
   const bool is_news = until_us_ == 0 ? backlog != written : state(backlog) != state(written);
-  return waited_ms >= (is_news ? kMomentSoonMs : kBacklogEveryMs);
+  return waited_ms >= (is_news ? kRecoveryPointSoonMs : kBacklogEveryMs);
 }
 
-bool ReportDiary::IsProgressDue(const Report& report, LookTime now) const {
+bool ReportScheduler::IsProgressDue(const ComponentReport& report, PollTime now) const {
   if (HasDoubtChanged()) return true;
   if (report.backlog_unknown && written_.backlog.moving) return false;  // that report still holds
   // Use half of the period, because it is not exact. The clock may also be set back.
   const int64_t every_s = report.every_s > 0 ? report.every_s : kProgressEveryS;
-  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kMomentEveryMs;
+  const int64_t waited_ms = written_ms_ ? now.mono_ms - *written_ms_ : kRecoveryPointEveryMs;
   if (std::abs(report.progress_us - progress_us_) >= every_s * 500'000 &&
-      (ReportsBriskly(report) || until_us_ == 0 || waited_ms >= kMomentEveryMs)) {
+      (ReportsBriskly(report) || until_us_ == 0 || waited_ms >= kRecoveryPointEveryMs)) {
     return true;
   }
   // A capture that cannot begin is named by its alarm instead.
   if (!has_progress_) return report.state != "starting" && report.state != "waiting";
-  if (report.waits_for != written_.waits_for && waited_ms >= kMomentSoonMs) return true;
+  if (report.waits_for != written_.waits_for && waited_ms >= kRecoveryPointSoonMs) return true;
   // While a doubt holds the recovery point back, new data does not bring a newer one.
-  if (checked_.doubt.limit_us != 0 && waited_ms >= kMomentSoonMs &&
+  if (checked_.doubt.limit_us != 0 && waited_ms >= kRecoveryPointSoonMs &&
       (checked_.wrote != written_.wrote || checked_.doubt != written_.doubt)) {
     return true;
   }
   if (IsBacklogDue(report.backlog, waited_ms)) return true;
-  if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kMomentSoonMs;
+  if (until_us_ == 0) return report.copied > written_.copied && waited_ms >= kRecoveryPointSoonMs;
   if (until_us_ == written_.until_us) return false;
   // The first recovery point, or the first after a long time.
-  if (std::abs(until_us_ - written_.until_us) >= 2 * kMomentEveryMs * 1'000) return true;
-  return waited_ms >= (written_.until_us < worked_us_ ? kMomentSoonMs : kMomentEveryMs);
+  if (std::abs(until_us_ - written_.until_us) >= 2 * kRecoveryPointEveryMs * 1'000) return true;
+  return waited_ms >=
+         (written_.until_us < worked_us_ ? kRecoveryPointSoonMs : kRecoveryPointEveryMs);
 }
 
-bool ReportDiary::HasNews(const Report& report) const {
+bool ReportScheduler::HasNews(const ComponentReport& report) const {
   return until_us_ != 0 && (until_us_ != written_.until_us || report.progress_us != progress_us_);
 }
 
 // A record of its own tells readers where a pause or the initial sync has ended.
-bool ReportDiary::MayBeCarried(LookTime now) const {
+bool ReportScheduler::MayBeCarried(PollTime now) const {
   return !HasDoubtChanged() && written_.until_us != 0 &&
          std::abs(now.wall_us - own_us_) < kOwnReportEveryUs && written_ms_ &&
-         now.mono_ms - *written_ms_ < 2 * kMomentEveryMs;
+         now.mono_ms - *written_ms_ < 2 * kRecoveryPointEveryMs;
 }
 
-CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
+CaptureReport ReportScheduler::NoteWritten(const ComponentReport& report, PollTime now) {
   has_progress_ = true;
   progress_us_ = report.progress_us;
   written_ms_ = now.mono_ms;
@@ -454,61 +456,64 @@ CaptureReport ReportDiary::NoteWritten(const Report& report, LookTime now) {
   return written_;
 }
 
-v1::Draft ReportDiary::Progress(const Report& report, LookTime now, const CarriedReports& carried) {
+v1::Draft ReportScheduler::Progress(const ComponentReport& report, PollTime now,
+                                    const CarriedReports& carried) {
   own_us_ = now.wall_us;
   return PutDraft(kProgressPrefix + report.source,
                   EncodeCaptureReport(NoteWritten(report, now), carried));
 }
 
-std::optional<v1::Draft> ReportDiary::LastLook(const Report& report, LookTime now) {
-  NoteMoment(report, now);
+std::optional<v1::Draft> ReportScheduler::LastPoll(const ComponentReport& report, PollTime now) {
+  NoteRecoveryPoint(report, now);
   if (until_us_ == 0 || until_us_ == written_.until_us) return std::nullopt;
   return Progress(report, now);
 }
 
-std::vector<v1::Draft> ReportDiary::Look(const Report& report, LookTime now) {
+std::vector<v1::Draft> ReportScheduler::Poll(const ComponentReport& report, PollTime now) {
   std::vector<v1::Draft> drafts;
-  NoteMoment(report, now);
+  NoteRecoveryPoint(report, now);
   if (IsProgressDue(report, now)) drafts.push_back(Progress(report, now));
   AddTrouble(report, now, &drafts);
   return drafts;
 }
 
-std::vector<v1::Draft> ReportDiary::LookAtBoth(Capture files, Capture rows, bool joint,
-                                               LookTime now) {
+std::vector<v1::Draft> ReportScheduler::PollBoth(Capture files, Capture rows, bool joint,
+                                                 PollTime now) {
   joint = joint && !ReportsBriskly(*files.report) && !ReportsBriskly(*rows.report);
-  files.diary->NoteMoment(*files.report, now);
-  rows.diary->NoteMoment(*rows.report, now);
-  joint = joint && files.diary->checked_.doubt.packages.empty();  // a carrier must be small
+  files.scheduler->NoteRecoveryPoint(*files.report, now);
+  rows.scheduler->NoteRecoveryPoint(*rows.report, now);
+  joint = joint && files.scheduler->checked_.doubt.packages.empty();  // a carrier must be small
   // New data is safe only when the recovery points of both captures cover it. Rows change so often
   // that the directory follows them only if that costs no record.
-  rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->worked_us_);
+  rows.scheduler->worked_us_ = std::max(rows.scheduler->worked_us_, files.scheduler->worked_us_);
   // A directory without events has departures at each scan, which are no reason to write sooner.
   if (files.report->slack_s == 0) {
-    rows.diary->worked_us_ = std::max(rows.diary->worked_us_, files.diary->written_.departed_us);
+    rows.scheduler->worked_us_ =
+        std::max(rows.scheduler->worked_us_, files.scheduler->written_.departed_us);
   }
-  if (joint) files.diary->worked_us_ = rows.diary->worked_us_;
-  files.diary->worked_us_ = std::max(files.diary->worked_us_, rows.report->departed_us);
-  bool files_due = files.diary->IsProgressDue(*files.report, now);
-  bool rows_due = rows.diary->IsProgressDue(*rows.report, now);
+  if (joint) files.scheduler->worked_us_ = rows.scheduler->worked_us_;
+  files.scheduler->worked_us_ = std::max(files.scheduler->worked_us_, rows.report->departed_us);
+  bool files_due = files.scheduler->IsProgressDue(*files.report, now);
+  bool rows_due = rows.scheduler->IsProgressDue(*rows.report, now);
   if (joint && (files_due || rows_due)) {
-    files_due = files_due || files.diary->HasNews(*files.report);
-    rows_due = rows_due || rows.diary->HasNews(*rows.report);
+    files_due = files_due || files.scheduler->HasNews(*files.report);
+    rows_due = rows_due || rows.scheduler->HasNews(*rows.report);
   }
   std::vector<v1::Draft> drafts;
   CarriedReports carried;
-  if (joint && files_due && rows_due && rows.diary->MayBeCarried(now)) {
-    carried[rows.report->source] = rows.diary->NoteWritten(*rows.report, now);
+  if (joint && files_due && rows_due && rows.scheduler->MayBeCarried(now)) {
+    carried[rows.report->source] = rows.scheduler->NoteWritten(*rows.report, now);
   } else if (rows_due) {
-    drafts.push_back(rows.diary->Progress(*rows.report, now));
+    drafts.push_back(rows.scheduler->Progress(*rows.report, now));
   }
-  if (files_due) drafts.push_back(files.diary->Progress(*files.report, now, carried));
-  rows.diary->AddTrouble(*rows.report, now, &drafts);
-  files.diary->AddTrouble(*files.report, now, &drafts);
+  if (files_due) drafts.push_back(files.scheduler->Progress(*files.report, now, carried));
+  rows.scheduler->AddTrouble(*rows.report, now, &drafts);
+  files.scheduler->AddTrouble(*files.report, now, &drafts);
   return drafts;
 }
 
-void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts) {
+void ReportScheduler::AddTrouble(const ComponentReport& report, PollTime now,
+                                 std::vector<v1::Draft>* drafts) {
   const std::vector<Alarm> lasting = Lasting(report, now.wall_us);
   std::string trouble = lasting.empty() ? std::string() : EncodeTrouble(lasting);
   if (trouble == recorded_) return;
@@ -525,8 +530,8 @@ void ReportDiary::AddTrouble(const Report& report, LookTime now, std::vector<v1:
 }
 
 // That a standby is not filled is reported at once: its first report must not say that it works.
-std::vector<v1::Draft> ReportDiary::LookAtStandby(const std::string& item, const Report& report,
-                                                  LookTime now) {
+std::vector<v1::Draft> ReportScheduler::PollStandby(const std::string& item,
+                                                    const ComponentReport& report, PollTime now) {
   StandbyHeartbeat heartbeat{.every_s = report.every_s, .alarms = Lasting(report, now.wall_us)};
   if (heartbeat.alarms.empty() && report.state != "following") heartbeat.alarms = report.alarms;
   std::string kinds;
@@ -537,16 +542,16 @@ std::vector<v1::Draft> ReportDiary::LookAtStandby(const std::string& item, const
   return {PutDraft(item, EncodeStandbyHeartbeat(heartbeat))};
 }
 
-void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
-                 const std::function<std::vector<Report>()>& look) {
+void ReportToLog(const std::stop_token& stop, const common::AgentConfig& config,
+                 const std::function<std::vector<ComponentReport>()>& get_reports) {
   LogReporter reporter(config);
   do {
-    reporter.Tell(look());
-  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kLookEvery));
-  reporter.TellLast(look());
+    reporter.Publish(get_reports());
+  } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kReportPollEvery));
+  reporter.PublishLast(get_reports());
 }
 
-Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
+Status RaiseAtNodes(const common::AgentConfig& config, const std::string& source,
                     const std::vector<Alarm>& alarms) {
   auto request = client::RequestFor<v1::RaiseAlarmsRequest>(config.log);
   request.set_reporter("agent/" + config.name);
@@ -556,9 +561,9 @@ Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
     request.set_for_ms(kRaisedForMs);
   }
   client::Cluster cluster(config.nodes);
-  cluster.LookOnlyFor(config.log);
-  cluster.LookNoFurther();
-  RETURN_IF_ERROR(cluster.Refresh(client::kBriefLook));
+  cluster.LimitToLog(config.log);
+  cluster.DisableDiscovery();
+  RETURN_IF_ERROR(cluster.Refresh(client::kBriefRefresh));
   Status last(Code::kUnavailable, Msg("no node is known"));
   bool taken = false;
   for (const client::NodeView& node : cluster.nodes()) {

@@ -30,52 +30,55 @@
 namespace kembar::agent {
 
 // The time of one poll, by both clocks.
-struct LookTime {
+struct PollTime {
   int64_t wall_us = 0;
   int64_t mono_ms = 0;
 };
 
 // Decides what must be written about one capture or standby. It is pure, so that tests can run it.
-class ReportDiary {
+class ReportScheduler {
  public:
   // Takes what the log holds of a capture: the payloads of "trouble/SOURCE" (empty: there is none)
   // and of "progress/SOURCE". Call it again when it is not known which records have arrived.
-  void Load(const std::string& trouble, const std::optional<std::string>& progress, LookTime now);
+  void Load(const std::string& trouble, const std::optional<std::string>& progress, PollTime now);
   // Takes only the first of these. The next poll corrects it, if the capture has other alarms.
   void TakeRecorded(std::string trouble) { recorded_ = std::move(trouble); }
   // Whether the log names this capture, so that the nodes wait for its recovery point.
   bool known() const { return has_progress_ || !recorded_.empty(); }
   // Whether the log names this capture, and its initial sync is finished.
-  bool IsSynced(const Report& report) const {
+  bool IsSynced(const ComponentReport& report) const {
     return has_progress_ && (until_us_ != 0 || report.captured_us != 0);
   }
 
   // These return the records to append, and assume from now on that they were written.
-  std::vector<v1::Draft> Look(const Report& report, LookTime now);
-  std::vector<v1::Draft> LookAtStandby(const std::string& item, const Report& report, LookTime now);
-  std::optional<v1::Draft> LastLook(const Report& report, LookTime now);  // before the agent ends
+  std::vector<v1::Draft> Poll(const ComponentReport& report, PollTime now);
+  std::vector<v1::Draft> PollStandby(const std::string& item, const ComponentReport& report,
+                                     PollTime now);
+  std::optional<v1::Draft> LastPoll(const ComponentReport& report,
+                                    PollTime now);  // before the agent ends
 
   struct Capture {
-    ReportDiary* diary;
-    const Report* report;
+    ReportScheduler* scheduler;
+    const ComponentReport* report;
   };
   // Poll, for the two captures of one agent. `joint`: all nodes can read a report that another one
   // carries.
-  static std::vector<v1::Draft> LookAtBoth(Capture files, Capture rows, bool joint, LookTime now);
+  static std::vector<v1::Draft> PollBoth(Capture files, Capture rows, bool joint, PollTime now);
   // The next report is a record of its own. It marks the end of an outage.
   void ForgetOwnReport() { own_us_ = 0; }
 
  private:
   // Returns the alarms that have lasted long enough to be reported.
-  std::vector<Alarm> Lasting(const Report& report, int64_t now_us);
-  void AddTrouble(const Report& report, LookTime now, std::vector<v1::Draft>* drafts);
-  CaptureReport NoteWritten(const Report& report, LookTime now);
-  v1::Draft Progress(const Report& report, LookTime now, const CarriedReports& carried = {});
-  void NoteMoment(const Report& report, LookTime now);
-  bool IsProgressDue(const Report& report, LookTime now) const;
+  std::vector<Alarm> Lasting(const ComponentReport& report, int64_t now_us);
+  void AddTrouble(const ComponentReport& report, PollTime now, std::vector<v1::Draft>* drafts);
+  CaptureReport NoteWritten(const ComponentReport& report, PollTime now);
+  v1::Draft Progress(const ComponentReport& report, PollTime now,
+                     const CarriedReports& carried = {});
+  void NoteRecoveryPoint(const ComponentReport& report, PollTime now);
+  bool IsProgressDue(const ComponentReport& report, PollTime now) const;
   bool IsBacklogDue(const UploadBacklog& backlog, int64_t waited_ms) const;
-  bool HasNews(const Report& report) const;
-  bool MayBeCarried(LookTime now) const;
+  bool HasNews(const ComponentReport& report) const;
+  bool MayBeCarried(PollTime now) const;
   bool HasDoubtChanged() const;
 
   std::map<Condition, int64_t> since_us_;  // when each alarm began
@@ -95,12 +98,12 @@ class ReportDiary {
 };
 
 // Calls `get_reports` every second until `stop`, and writes its reports to the log.
-void ReportToLog(const std::stop_token& stop, const AgentConfig& config,
-                 const std::function<std::vector<Report>()>& look);
+void ReportToLog(const std::stop_token& stop, const common::AgentConfig& config,
+                 const std::function<std::vector<ComponentReport>()>& get_reports);
 
 // Makes every node that answers raise these alarms of a capture for a few minutes. No alarms: ends
 // those of the last call. An error: no node has taken them.
-Status RaiseAtNodes(const AgentConfig& config, const std::string& source,
+Status RaiseAtNodes(const common::AgentConfig& config, const std::string& source,
                     const std::vector<Alarm>& alarms);
 
 }  // namespace kembar::agent

@@ -16,7 +16,7 @@
 namespace kembar::agent {
 namespace {
 
-constexpr client::Millis kWriterLookEvery{1'000};
+constexpr client::Millis kWriterPollEvery{1'000};
 constexpr client::Millis kWriterCallWait{3'000};
 // A writer that lives answers within two seconds. The rest is for a slow link.
 constexpr client::Millis kClaimantWait{10'000};
@@ -28,32 +28,32 @@ v1::Draft WriterDraft(const std::string& item, std::string payload) {
 
 }  // namespace
 
-WriterWatch::WriterWatch(const AgentConfig& config, std::string source, bool accept)
+WriterWatch::WriterWatch(const common::AgentConfig& config, std::string source, bool accept)
     : source_(std::move(source)),
       appends_as_("agent/" + config.name + "/" + source_),
       cluster_(config.nodes),
       follower_(&cluster_, config.log),
       reader_(&follower_, source_),
-      self_{.instance = InstanceOfThisProcess()},
+      self_{.instance = common::InstanceOfThisProcess()},
       accept_(accept) {}
 
 Component WriterWatch::Around(const std::shared_ptr<WriterWatch>& watch, Component capture,
                               std::function<void()> wake) {
-  const auto look = [watch, wake = std::move(wake)](const std::stop_token& ends) {
-    while (client::WaitUnlessStopped(ends, std::chrono::steady_clock::now() + kWriterLookEvery)) {
-      const Status looked = watch->Look(wake);
-      if (!looked.ok()) LogDebug("source={} {}", watch->source_, looked.ToString());
+  const auto poll_loop = [watch, wake = std::move(wake)](const std::stop_token& ends) {
+    while (client::WaitUnlessStopped(ends, std::chrono::steady_clock::now() + kWriterPollEvery)) {
+      const Status polled = watch->Poll(wake);
+      if (!polled.ok()) LogDebug("source={} {}", watch->source_, polled.ToString());
     }
   };
-  capture.run = [watch, look, run = std::move(capture.run)](const std::stop_token& stop) {
-    std::jthread thread(look);
+  capture.run = [watch, poll_loop, run = std::move(capture.run)](const std::stop_token& stop) {
+    std::jthread thread(poll_loop);
     Status ended = run(stop);
     thread = {};  // this joins it
     watch->Leave(/*failed=*/!ended.ok());
     return ended;
   };
   capture.report = [watch, report = std::move(capture.report)](MetricsPage* page) {
-    Report amended = report(page);
+    ComponentReport amended = report(page);
     watch->Amend(&amended);
     return amended;
   };
@@ -72,47 +72,47 @@ Result<WriterWatch::Admission> WriterWatch::Admit(const Reading& reading,
   self_.bare = reading.bare;
   self_.confirmed = reading.confirmed || accept_;
   follower_.Failed();  // the node that was asked last may be a primary that was replaced
-  ASSIGN_OR_RETURN(const Ruling ruling, Decide(stop));
-  if (ruling != Ruling::kGoOn && ruling != Ruling::kTake) return Refuse(ruling);
+  ASSIGN_OR_RETURN(const WriterDecision ruling, Decide(stop));
+  if (ruling != WriterDecision::kGoOn && ruling != WriterDecision::kTake) return Refuse(ruling);
 
-  Admission admission{.taken = ruling == Ruling::kTake};
-  const Claim before = items_.claim.value_or(Claim());
-  Claim claim{before.id, self_.instance, before.former};
+  Admission admission{.taken = ruling == WriterDecision::kTake};
+  const WriterClaim before = items_.claim.value_or(WriterClaim());
+  WriterClaim claim{before.id, self_.instance, before.former};
   if (admission.taken || claim.id.empty()) claim.id = RandomUuid();
   if (admission.taken) claim.former = before.instance;
   if (admission.taken && !self_.confirmed && items_.move && items_.move->plain) {
     claim.plain_move_us = items_.move->time_us;
   }
   claim.astray =
-      !admission.taken && (self_.trace == Trace::kNone ||
+      !admission.taken && (self_.trace == SourceTrace::kNone ||
                            (before.astray && before.instance.object == self_.instance.object));
   // Two agents that read the same directory are one writer. They do not claim it in turns.
   const bool claimed = self_.held == claim.id && ReadSameObject(before.instance, self_.instance);
   if (!claimed) {
     admission.claim = {
-        WriterDraft(WriterItemName(source_, WriterItem::kClaim), EncodeClaim(claim))};
+        WriterDraft(WriterItemName(source_, WriterItem::kClaim), EncodeWriterClaim(claim))};
   }
   admitted_id_ = claim.id;
   const MutexLock lock(&mutex_);
   shared_.refusal.reset();
-  shared_.speaks = true;
+  shared_.may_report = true;
   return admission;
 }
 
-Result<Ruling> WriterWatch::Decide(const std::stop_token& stop) {
+Result<WriterDecision> WriterWatch::Decide(const std::stop_token& stop) {
   RETURN_IF_ERROR(ReadItems());
-  const Claim claim = items_.claim.value_or(Claim());
+  const WriterClaim claim = items_.claim.value_or(WriterClaim());
   // An agent that has once met the living writer is a second one, even when the writer goes down.
-  self_.claimant = has_rival_                                 ? Liveness::kAlive
-                   : HasEnded(claim.instance, self_.instance) ? Liveness::kGone
-                                                              : Liveness::kUnknown;
-  const Ruling ruling = JudgeApplicant(items_, self_, WallUs());
-  if (ruling != Ruling::kAsk) return ruling;
+  self_.claimant = has_rival_                                         ? Liveness::kAlive
+                   : common::HasEnded(claim.instance, self_.instance) ? Liveness::kGone
+                                                                      : Liveness::kUnknown;
+  const WriterDecision ruling = JudgeApplicant(items_, self_, WallUs());
+  if (ruling != WriterDecision::kAsk) return ruling;
   LogInfo("source={} asking whether the agent on {} still records it", source_,
           claim.instance.host);
   ASSIGN_OR_RETURN(self_.claimant, AskClaimant(stop));
   has_rival_ = self_.claimant == Liveness::kAlive;
-  if (has_rival_ || items_.claim.value_or(Claim()).instance.run == claim.instance.run) {
+  if (has_rival_ || items_.claim.value_or(WriterClaim()).instance.run == claim.instance.run) {
     return JudgeApplicant(items_, self_, WallUs());
   }
   return Status(Code::kUnavailable, Msg("another agent has just begun to record {}", {source_}));
@@ -126,7 +126,7 @@ Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
   RETURN_IF_ERROR(asked.status());
   const client::Deadline deadline = client::Deadline::After(kClaimantWait);
   while (!deadline.expired()) {
-    if (!client::WaitUnlessStopped(stop, deadline.Within(kWriterLookEvery / 2).when())) {
+    if (!client::WaitUnlessStopped(stop, deadline.Within(kWriterPollEvery / 2).when())) {
       return Status(Code::kCancelled, Msg("stopping"));
     }
     RETURN_IF_ERROR(ReadItems());
@@ -135,32 +135,32 @@ Result<Liveness> WriterWatch::AskClaimant(const std::stop_token& stop) {
   return Liveness::kGone;
 }
 
-Status WriterWatch::Refuse(Ruling ruling) {
+Status WriterWatch::Refuse(WriterDecision ruling) {
   const WriterInstance& instance = self_.instance;
-  const WriterInstance writer = items_.claim.value_or(Claim()).instance;
+  const WriterInstance writer = items_.claim.value_or(WriterClaim()).instance;
   const Msg other = Msg("the agent on {} ({})", {writer.host, writer.place});
   Condition condition = Condition::kWriterRefused;
   Msg why = Msg("{} belongs to {}", {source_, other});
   Msg hint =
       Msg("if this is a copy, stop this agent; to bring the application here with all safe data: "
           "kembarctl takeover");
-  if (ruling == Ruling::kStopped) {
+  if (ruling == WriterDecision::kStopped) {
     self_.held = items_.id();
     condition = Condition::kWriterStopped;
     why = Msg("this agent was told to stop for a takeover");
     hint = Msg("to give the takeover up: kembarctl source resume {}", {ShellWord(source_)});
-  } else if (ruling == Ruling::kReplaced) {
+  } else if (ruling == WriterDecision::kReplaced) {
     condition = Condition::kWriterReplaced;
     why = Msg("{} has moved to {}", {source_, other});
     hint = Msg(
         "stop this agent; to bring the application back with all safe data: kembarctl takeover");
-  } else if (self_.trace == Trace::kOlder) {
+  } else if (self_.trace == SourceTrace::kOlder) {
     why = Msg("{}, and the log has a newer canary or newer files than {}", {why, instance.place});
   }
   const MutexLock lock(&mutex_);
-  shared_.holds = shared_.speaks = false;
+  shared_.holds = shared_.may_report = false;
   shared_.refusal = Alarm{condition, {instance.host, instance.place}};
-  shared_.refused_item = RefusedItem(source_, instance);
+  shared_.refused_item = common::RefusedItem(source_, instance);
   return {Code::kPrecondition, Msg("nothing is recorded: {}", {why}), hint};
 }
 
@@ -198,10 +198,10 @@ std::optional<Condition> WriterWatch::refusal() const {
 }
 
 // The reports of any other agent would overwrite those of the writer.
-void WriterWatch::Amend(Report* report) const {
+void WriterWatch::Amend(ComponentReport* report) const {
   const MutexLock lock(&mutex_);
-  if (!shared_.speaks) report->source.clear();
-  report->undecided = !shared_.speaks && !shared_.looked;
+  if (!shared_.may_report) report->source.clear();
+  report->undecided = !shared_.may_report && !shared_.polled;
   if (shared_.refusal) report->alarms.insert(report->alarms.begin(), *shared_.refusal);
 }
 
@@ -210,7 +210,7 @@ void WriterWatch::Amend(Report* report) const {
 Status WriterWatch::ReadItems() {
   if (!log_found_) {
     RETURN_IF_ERROR(follower_.FindLog());
-    cluster_.LookOnlyFor(follower_.log());
+    cluster_.LimitToLog(follower_.log());
     log_found_ = true;
   }
   ASSIGN_OR_RETURN(items_, reader_.Read(client::Deadline::After(kWriterCallWait)));
@@ -227,25 +227,25 @@ Result<uint64_t> WriterWatch::Append(v1::Draft draft) {
   return appended.index();
 }
 
-Status WriterWatch::Look(const std::function<void()>& wake) {
+Status WriterWatch::Poll(const std::function<void()>& wake) {
   const MutexLock log_lock(&log_mutex_);
   RETURN_IF_ERROR(ReadItems());
-  const WriterInstance claimant = items_.claim.value_or(Claim()).instance;
+  const WriterInstance claimant = items_.claim.value_or(WriterClaim()).instance;
   const bool ours = self_.held == items_.id() && (claimant.run == self_.instance.run ||
                                                   ReadSameObject(claimant, self_.instance));
   const bool flush_open = items_.flush_index > items_.reply.flush ||
                           (items_.flush_index == items_.reply.flush && items_.reply.left > 0);
   MutexLock lock(&mutex_);
-  shared_.looked = true;
+  shared_.polled = true;
   bool changed = shared_.holds && (!ours || items_.IsStopped());
-  if (changed) shared_.holds = shared_.speaks = false;
+  if (changed) shared_.holds = shared_.may_report = false;
   // An agent that cannot reach its source is never admitted. Its trouble must be reported all the
   // same, unless the source is that of another machine.
-  if (!self_.held && !shared_.refusal && !shared_.speaks) {
+  if (!self_.held && !shared_.refusal && !shared_.may_report) {
     const bool near =
         claimant.machine == self_.instance.machine &&
-        (claimant.system != self_.instance.system || HasEnded(claimant, self_.instance));
-    shared_.speaks = !items_.claim || near;
+        (claimant.system != self_.instance.system || common::HasEnded(claimant, self_.instance));
+    shared_.may_report = !items_.claim || near;
   }
   if (ours && flush_open && items_.flush_index != shared_.flush_index) {
     shared_.flush_index = items_.flush_index;
@@ -295,8 +295,8 @@ Status WriterWatch::Announce(const Shared& now) {
 void WriterWatch::Leave(bool failed) {
   const MutexLock log_lock(&log_mutex_);
   const bool stays = failed && self_.claimant != Liveness::kGone;
-  const Status told = Announce(stays ? shared() : Shared());
-  if (!told.ok()) LogWarning("source={} {}", source_, told.ToString());
+  const Status announced = Announce(stays ? shared() : Shared());
+  if (!announced.ok()) LogWarning("source={} {}", source_, announced.ToString());
 }
 
 }  // namespace kembar::agent

@@ -23,7 +23,7 @@ namespace kembar::agent {
 class WriterWatch final : public client::WriterGate {
  public:
   // `accept`: the agent was started with --accept-new-database.
-  WriterWatch(const AgentConfig& config, std::string source, bool accept);
+  WriterWatch(const common::AgentConfig& config, std::string source, bool accept);
 
   // Returns `capture` with the thread of the watch beside it. `wake` must make the capture look at
   // the gate soon.
@@ -43,8 +43,8 @@ class WriterWatch final : public client::WriterGate {
   // What the capture and the watch tell each other.
   struct Shared {
     bool holds = false;
-    bool looked = false;  // the watch has read the log at least once
-    bool speaks = false;  // its reports about the source belong into the log
+    bool polled = false;      // the watch has read the log at least once
+    bool may_report = false;  // its reports about the source belong into the log
     std::optional<Alarm> refusal;
     std::string refused_item;
     uint64_t flush_index = 0;
@@ -52,16 +52,16 @@ class WriterWatch final : public client::WriterGate {
     uint64_t left = 0;
   };
 
-  Result<Ruling> Decide(const std::stop_token& stop) REQUIRES(log_mutex_);
+  Result<WriterDecision> Decide(const std::stop_token& stop) REQUIRES(log_mutex_);
   Result<Liveness> AskClaimant(const std::stop_token& stop) REQUIRES(log_mutex_);
-  Status Refuse(Ruling ruling) REQUIRES(log_mutex_);
+  Status Refuse(WriterDecision ruling) REQUIRES(log_mutex_);
   Status ReadItems() REQUIRES(log_mutex_);
   Result<uint64_t> Append(v1::Draft draft) REQUIRES(log_mutex_);
-  Status Look(const std::function<void()>& wake);
+  Status Poll(const std::function<void()>& wake);
   Status Reply(const Shared& now) REQUIRES(log_mutex_);
   Status Announce(const Shared& now) REQUIRES(log_mutex_);
   void Leave(bool failed);
-  void Amend(Report* report) const;
+  void Amend(ComponentReport* report) const;
   Shared shared() const;
 
   const std::string source_;
@@ -73,7 +73,7 @@ class WriterWatch final : public client::WriterGate {
   client::WriterItemsReader reader_ GUARDED_BY(log_mutex_);
   bool log_found_ GUARDED_BY(log_mutex_) = false;
   WriterItems items_ GUARDED_BY(log_mutex_);
-  Applicant self_ GUARDED_BY(log_mutex_);
+  WriterApplicant self_ GUARDED_BY(log_mutex_);
   bool accept_ GUARDED_BY(log_mutex_);
   std::string admitted_id_ GUARDED_BY(log_mutex_);  // it is held once the claim is in the log
   bool has_rival_ GUARDED_BY(log_mutex_) = false;   // another agent has answered as the writer

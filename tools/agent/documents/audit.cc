@@ -18,7 +18,7 @@ constexpr int64_t kCoarseClockUs = 2'000'000;
 
 }  // namespace
 
-Auditor::Auditor(const SourceOptions& options, const NoteFn& note, Recorder* recorder,
+Auditor::Auditor(const files::SourceOptions& options, const NoteFn& note, Recorder* recorder,
                  Candidates* candidates, SourceStatus* facts)
     : options_(options), note_(note), recorder_(recorder), candidates_(candidates), facts_(facts) {
   PlanNext();
@@ -34,7 +34,7 @@ Status Auditor::Load() {
   if (loaded_) return {};
   const std::string item = kAuditPrefix + options_.Source();
   ASSIGN_OR_RETURN(auto found, recorder_->ReadFacts(item));
-  const AuditReport logged = DecodeAuditMemory(found[item]);
+  const files::AuditReport logged = files::DecodeAuditMemory(found[item]);
   last_ = {.time_us = logged.time_us, .files = logged.files, .troubles = {}};
   verified_us_ = logged.verified_us <= WallUs() ? std::max<int64_t>(logged.verified_us, 0) : 0;
   for (const auto& [path, file] : recorder_->known()) {
@@ -57,7 +57,7 @@ void Auditor::NoteCtime(const std::string& path, int64_t ctime_ns) {
   if (damaged_.contains(path)) AddDamaged(path, ctime_ns);
 }
 
-bool Auditor::IsStillDamaged(const std::string& path, const FileFacts& facts) const {
+bool Auditor::IsStillDamaged(const std::string& path, const files::FileFacts& facts) const {
   const auto file = damaged_.find(path);
   const auto known = recorder_->known().find(path);
   return file != damaged_.end() && file->second == facts.ctime_ns &&
@@ -75,21 +75,21 @@ void Auditor::AddDamaged(const std::string& path, int64_t ctime_ns) {
 }
 
 // A file that is only hidden, as by a mount, is still damaged.
-void Auditor::ForgetMended(const Tree& tree) {
-  const auto is_mended = [&](const auto& file) {
+void Auditor::ForgetRepaired(const files::Tree& tree) {
+  const auto is_repaired = [&](const auto& file) {
     const auto known = recorder_->known().find(file.first);
     if (known == recorder_->known().end()) return true;
-    const Result<FileFacts> facts = tree.Stat(file.first);
+    const Result<files::FileFacts> facts = tree.Stat(file.first);
     if (!facts.ok()) return false;
     // A new ctime repairs nothing, until the file has had the log's content with it.
     const bool is_read =
-        facts->ctime_ns <= known->second.until_ns && !WentBack(known->second, *facts);
+        facts->ctime_ns <= known->second.until_ns && !files::WentBack(known->second, *facts);
     return (facts->ctime_ns != file.second && is_read) || !HasSizeAndTime(known->second, *facts);
   };
   for (auto next = damaged_.begin(); next != damaged_.end();) {
     const auto file = next++;
-    if (!is_mended(*file)) continue;
-    recorder_->NoteMended(file->first);
+    if (!is_repaired(*file)) continue;
+    recorder_->NoteRepaired(file->first);
     damaged_.erase(file);
     unwritten_ = true;
   }
@@ -97,11 +97,12 @@ void Auditor::ForgetMended(const Tree& tree) {
 
 // An alarm has space for few names, so the journal has them all.
 void Auditor::NameSuspects() {
-  const auto told = std::exchange(doubtful_, recorder_->suspects().Recorded(recorder_->known()));
+  const auto reported =
+      std::exchange(doubtful_, recorder_->suspects().Recorded(recorder_->known()));
   facts_->damaged.clear();
   for (const auto& [path, options] : doubtful_) {
     facts_->damaged.push_back(EncodePath(path) + " (" + options + ")");
-    if (told.contains(path)) continue;
+    if (reported.contains(path)) continue;
     note_(false,
           EncodePath(path) + " may be damaged, and is recorded; the version before: " + options);
   }
@@ -110,39 +111,40 @@ void Auditor::NameSuspects() {
   }
 }
 
-Status Auditor::Begin(const Tree& tree) {
+Status Auditor::Begin(const files::Tree& tree) {
   const int64_t time_us = WallUs();
-  std::vector<Difference> found;
-  RETURN_IF_ERROR(recorder_->Load([&](const std::string& path, const Known& file, bool in_log) {
-    const bool there = tree.Stat(path).ok();
-    if (in_log) found.push_back({file.package, path, there ? "content" : kExtraInLog});
-    if (!in_log && there) found.push_back({file.package, path, kMissingInLog});
-  }));
-  running_ = AuditReport{.time_us = time_us};
-  for (Difference& trouble : found) AddTrouble(std::move(trouble));
+  std::vector<files::Difference> found;
+  RETURN_IF_ERROR(
+      recorder_->Load([&](const std::string& path, const files::KnownVersion& file, bool in_log) {
+        const bool there = tree.Stat(path).ok();
+        if (in_log) found.push_back({file.package, path, there ? "content" : files::kExtraInLog});
+        if (!in_log && there) found.push_back({file.package, path, files::kMissingInLog});
+      }));
+  running_ = files::AuditReport{.time_us = time_us};
+  for (files::Difference& trouble : found) AddTrouble(std::move(trouble));
   // What an earlier audit found may still wait for an operator.
-  for (const Difference& trouble : last_.troubles) {
-    if (trouble.why != kCannotBeRead) running_->troubles.push_back(trouble);
+  for (const files::Difference& trouble : last_.troubles) {
+    if (trouble.why != files::kCannotBeRead) running_->troubles.push_back(trouble);
   }
   next_.clear();
   due_ns_ = 0;
   return {};
 }
 
-Status Auditor::Continue(const Tree& tree, const IsHeldFn& is_held) {
+Status Auditor::Continue(const files::Tree& tree, const IsHeldFn& is_held) {
   if (running_ && MonoNs() >= due_ns_) RETURN_IF_ERROR(ReadSlice(tree, is_held));
   // When everything that differed is recorded again, the log is equal to the directory.
-  const auto repaired = std::erase_if(last_.troubles, [this](const Difference& trouble) {
-    return trouble.why != kCannotBeRead && !differing.contains(trouble.path);
+  const auto repaired = std::erase_if(last_.troubles, [this](const files::Difference& trouble) {
+    return trouble.why != files::kCannotBeRead && !differing.contains(trouble.path);
   });
   if (repaired > 0 && differing.empty()) unwritten_ = true;
-  ForgetMended(tree);
+  ForgetRepaired(tree);
   NameSuspects();
   return unwritten_ ? Write() : Status::Ok();
 }
 
 Status Auditor::Write() {
-  AuditReport report = last_;
+  files::AuditReport report = last_;
   if (report.time_us == 0) report.time_us = WallUs();  // damage was found before the first audit
   report.damaged = damaged_;
   report.verified_us = verified_us_;
@@ -150,7 +152,7 @@ Status Auditor::Write() {
     report.troubles.push_back({recorder_->known().at(path).package, path, "content"});
   }
   RETURN_IF_ERROR(recorder_->RecordFact(kAuditPrefix + options_.Source(),
-                                        EncodeAudit(report, kTroublesRecorded)));
+                                        files::EncodeAudit(report, kTroublesRecorded)));
   unwritten_ = false;
   note_(report.equal(), "audit: " + std::to_string(report.files) + " files compared, " +
                             std::to_string(report.troubles.size()) + " differ");
@@ -160,19 +162,19 @@ Status Auditor::Write() {
   return {};
 }
 
-void Auditor::AddTrouble(Difference trouble) {
-  if (trouble.why != kCannotBeRead) {
+void Auditor::AddTrouble(files::Difference trouble) {
+  if (trouble.why != files::kCannotBeRead) {
     differing.insert(trouble.path);
     recorder_->SetUntil(trouble.path, 0);  // what the directory has is no damage
-    if (trouble.why != kExtraInLog) candidates_->Add(trouble.path);
+    if (trouble.why != files::kExtraInLog) candidates_->Add(trouble.path);
   }
   running_->troubles.push_back(std::move(trouble));
 }
 
 // Continues where the last turn stopped. The pause before the next slice enforces audit_limit.
-Status Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
+Status Auditor::ReadSlice(const files::Tree& tree, const IsHeldFn& is_held) {
   uint64_t bytes = 0;
-  while (bytes < kSliceBytes) {
+  while (bytes < files::kSliceBytes) {
     const auto file = recorder_->known().lower_bound(next_);
     if (file == recorder_->known().end()) {
       Finish();
@@ -190,26 +192,28 @@ Status Auditor::ReadSlice(const Tree& tree, const IsHeldFn& is_held) {
     reader_.reset();
     RETURN_IF_ERROR(compared);
     next_ += '\0';
-    bytes += kOpenBytes;
+    bytes += files::kOpenBytes;
   }
-  due_ns_ = MonoNs() + PauseNs(bytes, options_.audit_limit);
+  due_ns_ = MonoNs() + files::PauseNs(bytes, options_.audit_limit);
   return {};
 }
 
 // Compares the file next_ with the log. `read` says how reading it has ended.
-Status Auditor::Compare(const Tree& tree, const Status& read, const Known& known, bool is_held) {
-  if (IsOwnFile(next_) || differing.contains(next_)) return {};
-  const bool is_settled = IsAsKnown(known, reader_->facts()) && !WentBack(known, reader_->facts());
+Status Auditor::Compare(const files::Tree& tree, const Status& read,
+                        const files::KnownVersion& known, bool is_held) {
+  if (files::IsOwnFile(next_) || differing.contains(next_)) return {};
+  const bool is_settled =
+      files::IsAsKnown(known, reader_->facts()) && !files::WentBack(known, reader_->facts());
   if (read.ok() && (is_settled || IsStillDamaged(next_, reader_->facts()))) {
     const Digest sha256 = reader_->Finish();
     ASSIGN_OR_RETURN(const bool damaged,
                      recorder_->CheckForDamage(next_, sha256, reader_->facts()));
     if (!damaged && damaged_.erase(next_) > 0) {
-      recorder_->NoteMended(next_);
+      recorder_->NoteRepaired(next_);
       unwritten_ = true;
     }
     if (sha256 == known.sha256) {
-      if (MayBeRewritten(known, reader_->facts())) recorder_->disk().Note(next_);
+      if (files::MayBeRewritten(known, reader_->facts())) recorder_->disk().Note(next_);
       recorder_->SetUntil(next_, reader_->facts().ctime_ns);
     } else if (damaged) {
       AddDamaged(next_, reader_->facts().ctime_ns);
@@ -217,7 +221,7 @@ Status Auditor::Compare(const Tree& tree, const Status& read, const Known& known
       AddTrouble({known.package, next_, "content"});
     }
   } else if (read.code() == Code::kIo || is_held || !tree.LinkOnTheWayTo(next_).empty()) {
-    AddTrouble({known.package, next_, is_held ? kExtraInLog : kCannotBeRead});
+    AddTrouble({known.package, next_, is_held ? files::kExtraInLog : files::kCannotBeRead});
   } else {
     ++running_->unsettled;  // it is changing, and will be recorded
   }
@@ -232,7 +236,7 @@ void Auditor::Finish() {
   if (last_.equal()) verified_us_ = last_.time_us - kCoarseClockUs;
   PlanNext();
   for (size_t i = 0; i < std::min(last_.troubles.size(), kTroublesNoted); ++i) {
-    const Difference& trouble = last_.troubles[i];
+    const files::Difference& trouble = last_.troubles[i];
     note_(false, "audit: package " + trouble.package + ", " + EncodePath(trouble.path) + ": " +
                      trouble.why);
   }

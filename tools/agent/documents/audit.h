@@ -27,7 +27,7 @@ namespace kembar::documents {
 class Auditor {
  public:
   // All arguments outlive the auditor. It sets the fields of `facts` that concern audits.
-  Auditor(const SourceOptions& options, const NoteFn& note, Recorder* recorder,
+  Auditor(const files::SourceOptions& options, const NoteFn& note, Recorder* recorder,
           Candidates* candidates, SourceStatus* facts);
 
   // Reads what the last audit of the log has found, once. The recorder is loaded.
@@ -37,43 +37,45 @@ class Auditor {
   // Takes a file that has got a new ctime, and no new content.
   void NoteCtime(const std::string& path, int64_t ctime_ns);
   // Whether the file was found damaged, and nothing has happened to it since.
-  bool IsStillDamaged(const std::string& path, const FileFacts& facts) const;
+  bool IsStillDamaged(const std::string& path, const files::FileFacts& facts) const;
 
   // When the next audit, or the next slice of the running one, is due; by the steady clock.
   int64_t due_ns() const { return due_ns_; }
   bool running() const { return running_.has_value(); }
   // Reads the log's list again, because another client may have changed it. Reconcile afterwards.
-  Status Begin(const Tree& tree);
+  Status Begin(const files::Tree& tree);
   // Reads the next slice if it is due, and records the result if it is new. `is_held` says whether
   // the deletion of a file is held back.
   using IsHeldFn = std::function<bool(const std::string& path)>;
-  Status Continue(const Tree& tree, const IsHeldFn& is_held);
+  Status Continue(const files::Tree& tree, const IsHeldFn& is_held);
 
   // Files that must be recorded or deleted even if they look unchanged. The source removes them
   // when that is done.
   std::set<std::string> differing;
 
  private:
-  void AddTrouble(Difference trouble);
-  Status ReadSlice(const Tree& tree, const IsHeldFn& is_held);
-  Status Compare(const Tree& tree, const Status& read, const Known& known, bool is_held);
+  void AddTrouble(files::Difference trouble);
+  Status ReadSlice(const files::Tree& tree, const IsHeldFn& is_held);
+  Status Compare(const files::Tree& tree, const Status& read, const files::KnownVersion& known,
+                 bool is_held);
   void AddDamaged(const std::string& path, int64_t ctime_ns);
-  void ForgetMended(const Tree& tree);
+  void ForgetRepaired(const files::Tree& tree);
   void NameSuspects();
   Status Write();
   void Finish();
   void PlanNext();
 
-  const SourceOptions& options_;
+  const files::SourceOptions& options_;
   const NoteFn& note_;
   Recorder* const recorder_;
   Candidates* const candidates_;
   SourceStatus* const facts_;
   int64_t due_ns_ = 0;
-  std::optional<AuditReport> running_;
-  std::string next_;                        // the first file that was not read to its end
-  std::optional<ContentReader> reader_;     // reads the file next_; unset: reading has not begun
-  AuditReport last_;                        // the last result, without repaired troubles and damage
+  std::optional<files::AuditReport> running_;
+  std::string next_;  // the first file that was not read to its end
+  std::optional<files::ContentReader>
+      reader_;                              // reads the file next_; unset: reading has not begun
+  files::AuditReport last_;                 // the last result, without repaired troubles and damage
   std::map<std::string, int64_t> damaged_;  // as in AuditReport
   std::map<std::string, std::string> doubtful_;  // of SuspectContents::Recorded
   int64_t verified_us_ = 0;                      // as in AuditReport

@@ -28,7 +28,7 @@ void BacklogMeter::NoteMovement(const Sample& now, int64_t now_ns) {
 }
 
 bool BacklogMeter::IsMoving(int64_t now_ns) const {
-  return now_ns - moved_ns_ < kStalledAfterNs + PauseNs(kChunkBytesMax, upload_limit_);
+  return now_ns - moved_ns_ < kStalledAfterNs + files::PauseNs(kChunkBytesMax, upload_limit_);
 }
 
 UploadBacklog BacklogMeter::Measure(const Sample& now, int64_t now_ns) {

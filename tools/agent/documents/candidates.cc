@@ -10,7 +10,7 @@
 
 namespace kembar::documents {
 
-bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns) {
+bool SettleTimer::IsStable(const files::FileFacts& facts, int64_t now_ns, int64_t wall_ns) {
   if (since_ns_ == 0 || !(facts == seen_)) {
     rewritten_ = rewritten_ || (since_ns_ != 0 && facts.size <= seen_.size);
     seen_ = facts;
@@ -22,19 +22,19 @@ bool Settling::IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns)
   return old || now_ns - since_ns_ >= settle_ns_;
 }
 
-bool Settling::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
+bool SettleTimer::IsLongStable(int64_t now_ns, int64_t wall_ns) const {
   const int64_t long_ns = std::max(10 * settle_ns_, 30 * kSecondNs);
   return now_ns - since_ns_ >= long_ns || wall_ns - long_ns >= seen_.ctime_ns;
 }
 
 // A file that was changed once while it waited behind a backlog is not restless. One that only
 // grows may be an upload on a slow link.
-bool Settling::IsRestless(int64_t now_ns) const {
+bool SettleTimer::IsRestless(int64_t now_ns) const {
   return changes_ > 3 &&
          now_ns - first_ns_ >= std::max(30 * settle_ns_, (rewritten_ ? 90 : 1'800) * kSecondNs);
 }
 
-bool Settling::KeepsChanging() const {
+bool SettleTimer::KeepsChanging() const {
   return changes_ > 3 && since_ns_ - first_ns_ >= 25 * kSecondNs;
 }
 
@@ -54,12 +54,12 @@ void Candidates::Add(const std::string& path) {
 void Candidates::Touch(const std::string& path) {
   const auto at = ready_.find(path);
   if (at == ready_.end()) {
-    if (settling_.try_emplace(path, Entry{Settling(settle_ns_), added_}).second) ++added_;
+    if (settling_.try_emplace(path, Entry{SettleTimer(settle_ns_), added_}).second) ++added_;
     return;
   }
   at->second.noticed_again = true;
   queue_.Erase(at->second.place);
-  aside_.erase(path);
+  deferred_.erase(path);
   settling_.insert(ready_.extract(at));
 }
 
@@ -67,7 +67,7 @@ void Candidates::Erase(const std::string& path) {
   if (const Entry* const entry = Find(path)) Depart(entry->owes, 0);
   settling_.erase(path);
   restless_.erase(path);
-  aside_.erase(path);
+  deferred_.erase(path);
   if (const auto ready = ready_.extract(path)) queue_.Erase(ready.mapped().place);
 }
 
@@ -76,7 +76,7 @@ void Candidates::Move(const std::string& from, const std::string& to) {
   for (const Entries* entries : {&settling_, &ready_}) {
     for (auto at = entries->lower_bound(from); at != entries->end() && at->first.starts_with(from);
          ++at) {
-      if (IsBelow(at->first, from)) moved.insert(*at);
+      if (files::IsBelow(at->first, from)) moved.insert(*at);
     }
   }
   for (const auto& [old_path, old] : moved) {
@@ -95,13 +95,13 @@ void Candidates::Move(const std::string& from, const std::string& to) {
   }
 }
 
-void Candidates::Compare(const std::string& directory, const TreeScan& scan) {
+void Candidates::Compare(const std::string& directory, const files::TreeScan& scan) {
   for (auto next = ready_.lower_bound(directory);
        next != ready_.end() && next->first.starts_with(directory);) {
     const auto& [path, entry] = *next++;
     const auto found = scan.files.find(path);
     if (found != scan.files.end() && found->second == entry.settling.seen()) continue;
-    if (IsBelow(path, directory)) Touch(std::string(path));
+    if (files::IsBelow(path, directory)) Touch(std::string(path));
   }
 }
 
@@ -201,7 +201,7 @@ bool Candidates::HasOneOfFirst(uint64_t count) const {
 bool Candidates::HasCalmOneOfFirst(uint64_t count) const {
   const auto is_one = [&](const auto& file) {
     return file.second.age.waits < count && file.first != kCanaryFile &&
-           !aside_.contains(file.first);
+           !deferred_.contains(file.first);
   };
   const auto is_calm_one = [&](const auto& file) {
     return is_one(file) && !restless_.contains(file.first) &&
@@ -229,7 +229,7 @@ std::string Candidates::HolderOfFirst(uint64_t count) const {
 
 // ---- Files without space -----------------------------------------------------------------------
 
-void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
+void Candidates::Defer(const std::string& largest, int64_t now_ns) {
   constexpr int64_t kPauseNs = 2 * kSecondNs;
   for (auto& [path, entry] : ready_) {
     entry.refused = true;
@@ -241,20 +241,20 @@ void Candidates::SetAside(const std::string& largest, int64_t now_ns) {
       const auto most_s = static_cast<int64_t>(std::min<uint64_t>(10 + (bytes >> 20), 3'600));
       entry.pause_ns = std::min(4 * entry.pause_ns + kPauseNs, most_s * kSecondNs);
     }
-    aside_.try_emplace(path, now_ns + kPauseNs + (path == largest ? entry.pause_ns : 0));
+    deferred_.try_emplace(path, now_ns + kPauseNs + (path == largest ? entry.pause_ns : 0));
   }
 }
 
-void Candidates::TakeBack(uint64_t room, int64_t now_ns) {
+void Candidates::ResumeDeferred(uint64_t free_bytes, int64_t now_ns) {
   for (const SendQueue::File& file : queue_.files()) {
-    const auto paused = aside_.find(file.path);
-    const uint64_t bytes = file.bytes + kOpenBytes;
-    if (paused != aside_.end()) {
-      if (now_ns < paused->second + (bytes <= room ? 0 : 3'600 * kSecondNs)) continue;
-      aside_.erase(paused);
+    const auto paused = deferred_.find(file.path);
+    const uint64_t bytes = file.bytes + files::kOpenBytes;
+    if (paused != deferred_.end()) {
+      if (now_ns < paused->second + (bytes <= free_bytes ? 0 : 3'600 * kSecondNs)) continue;
+      deferred_.erase(paused);
       queue_.Resume(ready_.at(file.path).place);
     }
-    room -= std::min(room, bytes);
+    free_bytes -= std::min(free_bytes, bytes);
   }
 }
 
@@ -318,14 +318,14 @@ void Candidates::NoteRecorded(const std::string& path) {
 // Also finds the losses that no event has reported.
 Candidates::Verdict Candidates::JudgeOne(const JudgeFn& judge, const std::string& path,
                                          Entry* entry) {
-  const Settling before = entry->settling;
+  const SettleTimer before = entry->settling;
   const Verdict verdict = judge(path, &entry->settling);
   if (verdict == Verdict::kGone) {
     if (entry->heard && !std::exchange(entry->missed, true)) return Verdict::kWait;
     NoteLoss(path, {}, /*removed=*/true);
     return verdict;
   }
-  const FileFacts &then = before.seen(), &now = entry->settling.seen();
+  const files::FileFacts &then = before.seen(), &now = entry->settling.seen();
   const bool changed = before.was_seen() && (verdict == Verdict::kDrop || now != then);
   const bool grows = now.inode == then.inode && now.size > then.size && !entry->settled;
   if (changed && !entry->heard && grows) {
@@ -371,9 +371,9 @@ Candidates::Totals Candidates::Sum() const {
 
 void Candidates::Enqueue(const std::vector<Entries::iterator>& files) {
   std::vector<std::string> paths;
-  std::vector<FileToCopy> to_copy;
+  std::vector<files::FileToCopy> to_copy;
   for (const Entries::iterator& file : files) {
-    const FileFacts& facts = file->second.settling.seen();
+    const files::FileFacts& facts = file->second.settling.seen();
     paths.push_back(file->first);
     to_copy.push_back({facts.size, facts.mtime_ns});
   }

@@ -17,24 +17,24 @@
 #include <vector>
 
 #include "tools/agent/documents/send_queue.h"
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
 namespace kembar::documents {
 
 // Watches one file that may have changed, until it is stable.
-class Settling {
+class SettleTimer {
  public:
-  explicit Settling(int64_t settle_ns) : settle_ns_(settle_ns) {}
+  explicit SettleTimer(int64_t settle_ns) : settle_ns_(settle_ns) {}
 
   // Takes the file's current `facts`, with the time by the steady clock and by the wall clock.
   // True: the file has not changed for `settle_ns`.
-  bool IsStable(const FileFacts& facts, int64_t now_ns, int64_t wall_ns);
+  bool IsStable(const files::FileFacts& facts, int64_t now_ns, int64_t wall_ns);
   // Whether the file was stable so long that it is recorded even if a process still has it open.
   bool IsLongStable(int64_t now_ns, int64_t wall_ns = 0) const;
   // Whether the file has changed again and again, for so long that the recovery point of the
   // capture is old.
   bool IsRestless(int64_t now_ns) const;
-  const FileFacts& seen() const { return seen_; }
+  const files::FileFacts& seen() const { return seen_; }
   int64_t since_ns() const { return since_ns_; }
   int64_t first_ns() const { return first_ns_; }
   bool was_seen() const { return changes_ > 0; }
@@ -43,7 +43,7 @@ class Settling {
 
  private:
   const int64_t settle_ns_;
-  FileFacts seen_;
+  files::FileFacts seen_;
   int64_t since_ns_ = 0;  // when seen_ last changed, by the steady clock; 0: never seen
   int64_t first_ns_ = 0;  // when it was first seen
   uint64_t changes_ = 0;
@@ -52,7 +52,7 @@ class Settling {
 
 struct WaitingFile {
   std::string path;
-  FileFacts facts;         // as they were last seen
+  files::FileFacts facts;  // as they were last seen
   int64_t changed_ns = 0;  // since this steady time
   bool refused = false;    // it was deferred at some time
   bool read = false;       // one of its versions was read to its end
@@ -81,7 +81,7 @@ class Candidates {
   void Move(const std::string& from, const std::string& to);
 
   // Touches the ready files below `directory` that a scan has not found as they were.
-  void Compare(const std::string& directory, const TreeScan& scan);
+  void Compare(const std::string& directory, const files::TreeScan& scan);
 
   // A program begins to write this file. From now on, events tell all that happens to it.
   void NoteBegun(const std::string& path);
@@ -91,7 +91,7 @@ class Candidates {
 
   // kDrop: the file needs no record. kGone: it is not there any more.
   enum class Verdict : uint8_t { kDrop, kGone, kWait, kReady };
-  using JudgeFn = std::function<Verdict(const std::string& path, Settling* settling)>;
+  using JudgeFn = std::function<Verdict(const std::string& path, SettleTimer* settling)>;
   // Calls `judge` for each file that is not ready yet.
   void Judge(const JudgeFn& judge);
   // A scan has ended. It has missed a file that was moved meanwhile, which an event will name.
@@ -107,11 +107,11 @@ class Candidates {
 
   // A site has no space, so no ready file is offered any more. The `largest` one that was on its
   // way pauses longer each time.
-  void SetAside(const std::string& largest, int64_t now_ns);
+  void Defer(const std::string& largest, int64_t now_ns);
   // Offers those files again that have paused, and fit into `free_bytes` together. After an hour it
   // offers any, because the sites may have most of its chunks.
-  void TakeBack(uint64_t room, int64_t now_ns);
-  size_t aside() const { return aside_.size(); }
+  void ResumeDeferred(uint64_t free_bytes, int64_t now_ns);
+  size_t deferred() const { return deferred_.size(); }
   bool HasRefused() const;
   std::vector<WaitingFile> Waiting() const;  // all candidates but the canary
   bool Has(const std::string& path) const {
@@ -125,7 +125,7 @@ class Candidates {
   std::vector<ReadyFile> NextFiles(size_t most) const { return queue_.Next(most); }
 
   // The version of a ready file that has settled.
-  const FileFacts& Settled(const std::string& path) const {
+  const files::FileFacts& Settled(const std::string& path) const {
     return ready_.at(path).settling.seen();
   }
   // These tell of a ready file: that a part of it has travelled, and that it was read to its end.
@@ -157,7 +157,7 @@ class Candidates {
   };
   // Without the canary, and without files that are restless or deferred. Slow for many candidates.
   Totals Sum() const;
-  bool has_ready() const { return ready_.size() > aside_.size(); }
+  bool has_ready() const { return ready_.size() > deferred_.size(); }
   size_t size() const { return settling_.size() + ready_.size(); }
   bool empty() const { return size() == 0; }
 
@@ -172,7 +172,7 @@ class Candidates {
     }
   };
   struct Entry {
-    Settling settling;
+    SettleTimer settling;
     uint64_t own = 0;  // the number of its newest content
     Age age = {own, own};
     Age since_read = {};          // the age of what may have come after it was read to its end
@@ -205,8 +205,8 @@ class Candidates {
   Entries settling_, ready_;
   SendQueue queue_;  // of ready_
   std::set<std::string> restless_;
-  std::map<std::string, int64_t> aside_;  // ready files, each with the end of its pause
-  std::map<int64_t, Age> departures_;     // by the steady time at which a copy would be there
+  std::map<std::string, int64_t> deferred_;  // ready files, each with the end of its pause
+  std::map<int64_t, Age> departures_;        // by the steady time at which a copy would be there
   int64_t departed_ns_ = 0;
   struct Passing {
     std::string path;

@@ -19,7 +19,7 @@
 namespace kembar::agent {
 namespace {
 
-constexpr std::chrono::seconds kChurnLookEvery{3};
+constexpr std::chrono::seconds kChurnPollEvery{3};
 constexpr int64_t kChurnConnectedMs = 600'000;
 // A smaller file costs much only if it changes often. So it is looked up from its second version
 // on.
@@ -28,11 +28,11 @@ constexpr size_t kChurnSeenMax = 50'000, kChurnWaitingMax = 200;
 
 class ChurnWatch {
  public:
-  explicit ChurnWatch(AgentConfig config) : config_(std::move(config)) {}
+  explicit ChurnWatch(common::AgentConfig config) : config_(std::move(config)) {}
 
   // When very many files come at once, some are not looked up. One that keeps changing comes again.
-  void OnRecorded(const std::string& path, const documents::Known& known) {
-    if (documents::IsOwnFile(path)) return;
+  void OnRecorded(const std::string& path, const files::KnownVersion& known) {
+    if (files::IsOwnFile(path)) return;
     const MutexLock lock(&mutex_);
     if (seen_.size() >= kChurnSeenMax) seen_.clear();
     const bool again = !seen_.insert(std::hash<std::string>()(path)).second;
@@ -42,14 +42,14 @@ class ChurnWatch {
 
   void Run(const std::stop_token& stop) {
     do {
-      const Status looked = Look(stop);
+      const Status polled = Poll(stop);
       started_ = true;
-      if (!looked.ok()) LogDebug("cannot read the versions of files: {}", looked.ToString());
-      if (!looked.ok() || MonoMs() > used_ms_ + kChurnConnectedMs) log_.reset();
-    } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kChurnLookEvery));
+      if (!polled.ok()) LogDebug("cannot read the versions of files: {}", polled.ToString());
+      if (!polled.ok() || MonoMs() > used_ms_ + kChurnConnectedMs) log_.reset();
+    } while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kChurnPollEvery));
   }
 
-  void Amend(Report* report) const {
+  void Amend(ComponentReport* report) const {
     // A report without the alarm would end it in the log.
     if (!started_) {
       report->source.clear();
@@ -62,7 +62,7 @@ class ChurnWatch {
   }
 
  private:
-  const documents::SourceOptions& options() const { return config_.documents->options; }
+  const files::SourceOptions& options() const { return config_.documents->options; }
 
   Result<LogClient*> Connected() {
     used_ms_ = MonoMs();
@@ -74,7 +74,7 @@ class ChurnWatch {
   }
 
   Status Resume() {
-    ASSIGN_OR_RETURN(const auto exclude, capture::Exclusion::Parse(options().exclude));
+    ASSIGN_OR_RETURN(const auto exclude, mapping::Exclusion::Parse(options().exclude));
     ASSIGN_OR_RETURN(LogClient* const log, Connected());
     ASSIGN_OR_RETURN(const auto trouble, log->Get(kNoPackage, kTroublePrefix + options().Source()));
     for (const Alarm& alarm : DecodeTrouble(trouble.value_or("[]"), "")) {
@@ -93,7 +93,7 @@ class ChurnWatch {
     const std::string item = DocumentItem(EncodePath(path));
     std::map<uint64_t, TimedDocument> by_index;
     std::pair<uint64_t, bool> newest_of_package;
-    const auto take = [&](const restore::Version& version) {
+    const auto take = [&](const history::Version& version) {
       Result<Document> document = DecodeDocument(version.payload);
       if (version.item != item || !document.ok()) return Status();
       by_index[version.index] = {version.time_us, *std::move(document)};
@@ -117,7 +117,7 @@ class ChurnWatch {
     return {};
   }
 
-  Status Look(const std::stop_token& stop) {
+  Status Poll(const std::stop_token& stop) {
     if (!resumed_) RETURN_IF_ERROR(Resume());
     MutexLock lock(&mutex_);
     const std::map<std::string, std::string> waiting = std::exchange(waiting_, {});
@@ -136,7 +136,7 @@ class ChurnWatch {
     std::map<std::string, Churn> files = churning_;
     lock.Unlock();
     if (files.empty()) return;
-    const Result<documents::Tree> tree = documents::Tree::Open(options().dir);
+    const Result<files::Tree> tree = files::Tree::Open(options().dir);
     std::erase_if(files, [&tree](const auto& file) {
       return WallUs() > file.second.until_us ||
              (tree.ok() && tree->Stat(file.first).status().code() == Code::kNotFound);
@@ -145,7 +145,7 @@ class ChurnWatch {
     churning_ = std::move(files);
   }
 
-  const AgentConfig config_;
+  const common::AgentConfig config_;
   std::atomic<bool> started_ = false;  // the first poll is over
   // Only Run's thread uses these three.
   std::unique_ptr<LogClient> log_;
@@ -160,7 +160,7 @@ class ChurnWatch {
 
 }  // namespace
 
-Component WithChurnWatch(Component capture, const AgentConfig& config,
+Component WithChurnWatch(Component capture, const common::AgentConfig& config,
                          documents::DocumentsSource* source) {
   const auto watch = std::make_shared<ChurnWatch>(config);
   source->on_recorded = std::bind_front(&ChurnWatch::OnRecorded, watch);
@@ -169,9 +169,9 @@ Component WithChurnWatch(Component capture, const AgentConfig& config,
     return capture.run(stop);
   };
   const auto report = [=](MetricsPage* page) {
-    Report said = capture.report(page);
-    watch->Amend(&said);
-    return said;
+    ComponentReport current = capture.report(page);
+    watch->Amend(&current);
+    return current;
   };
   return {run, report, capture.ask_audit};
 }

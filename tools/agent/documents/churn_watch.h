@@ -12,7 +12,7 @@
 namespace kembar::agent {
 
 // Returns `capture` with that thread and that alarm. It sets `source->on_recorded`.
-Component WithChurnWatch(Component capture, const AgentConfig& config,
+Component WithChurnWatch(Component capture, const common::AgentConfig& config,
                          documents::DocumentsSource* source);
 
 }  // namespace kembar::agent

@@ -11,29 +11,29 @@
 #include <cstdint>
 #include <optional>
 
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
 namespace kembar::documents {
 
 class ConfirmationFile {
  public:
   // Whether the directory has one that was not used yet. This process began at `started_us`.
-  bool IsNew(const Tree& tree, int64_t started_us) const {
-    const Result<FileFacts> facts = tree.Stat(kConfirmFile);
+  bool IsNew(const files::Tree& tree, int64_t started_us) const {
+    const Result<files::FileFacts> facts = tree.Stat(files::kConfirmFile);
     if (!facts.ok() || spent_ == *facts) return false;
     // An earlier run may have used this confirmation, and could not remove it either.
     return facts->ctime_ns / 1'000 >= started_us || faccessat(tree.root(), ".", W_OK, 0) == 0;
   }
 
-  void Spend(const Tree& tree) {
-    const Result<FileFacts> facts = tree.Stat(kConfirmFile);
+  void Spend(const files::Tree& tree) {
+    const Result<files::FileFacts> facts = tree.Stat(files::kConfirmFile);
     if (!facts.ok()) return;
     spent_ = *facts;  // it is used now, even if we cannot remove the file
-    unlinkat(tree.root(), kConfirmFile, 0);
+    unlinkat(tree.root(), files::kConfirmFile, 0);
   }
 
  private:
-  std::optional<FileFacts> spent_;
+  std::optional<files::FileFacts> spent_;
 };
 
 }  // namespace kembar::documents

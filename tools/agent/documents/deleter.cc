@@ -15,12 +15,12 @@ namespace {
 // After this time, deletions are judged although files still wait.
 constexpr int64_t kLateNs = 30 * kSecondNs;
 constexpr size_t kOfferedFiles = 1'024;  // so many ready files are checked for moves
-constexpr int64_t kRestsPerLookAtExcluded = 100;
+constexpr int64_t kRestsPerExcludedCheck = 100;
 
 }  // namespace
 
-void Deleter::NoteScan(const std::string& directory, const TreeScan& scan) {
-  for (const std::string& path : Vanished(known_, directory, scan)) {
+void Deleter::NoteScan(const std::string& directory, const files::TreeScan& scan) {
+  for (const std::string& path : files::Vanished(known_, directory, scan)) {
     if (parts_.skips(path)) {
       excluded_.insert(path);
     } else {
@@ -29,34 +29,34 @@ void Deleter::NoteScan(const std::string& directory, const TreeScan& scan) {
   }
 }
 
-void Deleter::LookAtExcluded(const Tree& tree, TreeScan* scan) {
+void Deleter::CheckExcluded(const files::Tree& tree, files::TreeScan* scan) {
   const int64_t began_ns = MonoNs();
-  if (scan == nullptr && began_ns < look_at_ns_) return;
+  if (scan == nullptr && began_ns < check_at_ns_) return;
   std::erase_if(excluded_, [this](const std::string& path) { return !known_.contains(path); });
   for (const std::string& path : excluded_) {
-    const Result<FileFacts> there = tree.Stat(path);
+    const Result<files::FileFacts> there = tree.Stat(path);
     if (there.ok() && scan != nullptr) scan->files.emplace(path, *there);
     if (!there.ok() && there.status().code() != Code::kIo && tree.LinkOnTheWayTo(path).empty())
       vanished_.try_emplace(path, began_ns);
   }
-  look_at_ns_ = MonoNs() + kRestsPerLookAtExcluded * (MonoNs() - began_ns);
+  check_at_ns_ = MonoNs() + kRestsPerExcludedCheck * (MonoNs() - began_ns);
 }
 
 std::set<std::string> Deleter::MountsOfExcluded(std::set<std::string> mounts) const {
   std::erase_if(mounts, [this](const std::string& mount) {
     const auto first = excluded_.lower_bound(mount + "/");
-    return first == excluded_.end() || !IsBelow(*first, mount);
+    return first == excluded_.end() || !files::IsBelow(*first, mount);
   });
   return mounts;
 }
 
-Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn& turn) {
+Result<std::vector<std::string>> Deleter::Continue(const files::Tree& tree, const Turn& turn) {
   using Paths = std::vector<std::string>;
   Paths paths = SurelyVanished(tree);
   const bool all_are_sure = paths.size() == vanished_.size();
   SpareCopied(turn.confirmed, &paths);
   if (vanished_.empty()) {
-    TellHeld("", 0);
+    ReportHeld("", 0);
     RETURN_IF_ERROR(gate_.NoteNoneMissing(parts_.candidates, turn.rereading));
     return Paths();
   }
@@ -91,13 +91,13 @@ Result<std::vector<std::string>> Deleter::Continue(const Tree& tree, const Turn&
   RETURN_IF_ERROR(left_out.empty() ? gate_.Delete(paths, turn.confirmed)
                                    : gate_.DeleteLeftOut(paths));
   for (const std::string& path : paths) vanished_.erase(path);
-  if (left_out.empty()) TellHeld("", 0);
+  if (left_out.empty()) ReportHeld("", 0);
   return paths;
 }
 
 // Returns the files that have been missing for long enough. Removes files from vanished_ that
 // came back, or that a symbolic link has replaced: those may have moved to another disk.
-std::vector<std::string> Deleter::SurelyVanished(const Tree& tree) {
+std::vector<std::string> Deleter::SurelyVanished(const files::Tree& tree) {
   const int64_t since_ns = MonoNs() - parts_.options.settle_ms * kMsNs;
   std::vector<std::string> paths;
   std::erase_if(vanished_, [&](const auto& entry) {
@@ -122,12 +122,13 @@ void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
   if (paths->empty() || (before.empty() && !parts_.candidates.HasRefused())) return;
   const LikelyCopies copies(parts_.candidates.Waiting(), parts_.options.settle_ms * kMsNs);
   std::erase_if(*paths, [&](const std::string& path) {
-    const Known& file = known_.at(path);
+    const files::KnownVersion& file = known_.at(path);
     const auto last = before.find(path);
     const std::optional<uint64_t> copy =
         copies.FindConverted(path, file.size, vanished_.at(path),
                              last == before.end() ? std::nullopt : std::optional(last->second));
-    if (copy && !confirmed && !parts_.skips(path) && !IsOwnFile(path)) converted_[path] = *copy;
+    if (copy && !confirmed && !parts_.skips(path) && !files::IsOwnFile(path))
+      converted_[path] = *copy;
     return converted_.contains(path) || copies.HasMoved(file);
   });
   if (!before.empty() || converted_.empty()) return;
@@ -135,20 +136,21 @@ void Deleter::SpareCopied(bool confirmed, std::vector<std::string>* paths) {
       false,
       EncodePath(converted_.begin()->first) +
           " stays in the log, because a file without room may be its copy; if it is none: touch " +
-          ShellWord(parts_.options.dir + "/" + kConfirmFile));
+          ShellWord(parts_.options.dir + "/" + files::kConfirmFile));
 }
 
-void Deleter::TellHeld(const std::string& why, uint64_t held) const {
+void Deleter::ReportHeld(const std::string& why, uint64_t held) const {
   const Msg text =
       Msg("{}; {} {deletion is|deletions are} held; only if {that file was|those files were} "
           "deleted on purpose: {}",
-          {why, held, "touch " + ShellWord(parts_.options.dir + "/" + kConfirmFile)});
+          {why, held, "touch " + ShellWord(parts_.options.dir + "/" + files::kConfirmFile)});
   parts_.on_held(why.empty() ? why : text.English(), held);
 }
 
 // If too many files vanished, the deletions are held back until an operator confirms them. In a
 // wrong directory, they are held back only until the right one returns.
-bool Deleter::Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root) {
+bool Deleter::Holds(const files::Tree& tree, const std::vector<std::string>& paths,
+                    bool other_root) {
   // Another directory that has most of the files is no bare mount point. The rest can be restored.
   const bool lacks_few = other_root && !gate_.lacks_mount() && 2 * vanished_.size() < known_.size();
   std::string why = lacks_few ? gate_.WhyCovered(paths) : "";
@@ -162,7 +164,7 @@ bool Deleter::Holds(const Tree& tree, const std::vector<std::string>& paths, boo
     if (!hidden) why = gate_.WhyTooMany(paths, parts_.candidates.empty());
   }
   if (why.empty()) return false;
-  TellHeld(why, paths.size());
+  ReportHeld(why, paths.size());
   gate_.Hold(paths, hidden);
   return true;
 }

@@ -22,8 +22,8 @@ class Deleter {
  public:
   // All of these outlive the deleter.
   struct Parts {
-    const SourceOptions& options;
-    const KnownFiles& known;
+    const files::SourceOptions& options;
+    const files::KnownFiles& known;
     DeletionGate& gate;
     DeletionGate::Missing& vanished;
     Candidates& candidates;
@@ -36,10 +36,10 @@ class Deleter {
   explicit Deleter(Parts parts) : parts_(std::move(parts)) {}
 
   // Takes a scan of `directory`, and notes the recorded files that it lacks.
-  void NoteScan(const std::string& directory, const TreeScan& scan);
+  void NoteScan(const std::string& directory, const files::TreeScan& scan);
   // No scan and no event shows an excluded file. So this checks those that the log has, and adds
   // those that are there to `scan`. Without a scan, it does so only when it has rested.
-  void LookAtExcluded(const Tree& tree, TreeScan* scan);
+  void CheckExcluded(const files::Tree& tree, files::TreeScan* scan);
   // Those of the `mounts` that hold such files.
   std::set<std::string> MountsOfExcluded(std::set<std::string> mounts) const;
 
@@ -50,22 +50,22 @@ class Deleter {
     int64_t deletable_ns = 0;  // from Watermark::AdvanceDeletions
   };
   // Returns the paths whose deletions it has recorded.
-  Result<std::vector<std::string>> Continue(const Tree& tree, const Turn& turn);
+  Result<std::vector<std::string>> Continue(const files::Tree& tree, const Turn& turn);
 
  private:
-  std::vector<std::string> SurelyVanished(const Tree& tree);
+  std::vector<std::string> SurelyVanished(const files::Tree& tree);
   void SpareCopied(bool confirmed, std::vector<std::string>* paths);
-  bool Holds(const Tree& tree, const std::vector<std::string>& paths, bool other_root);
-  void TellHeld(const std::string& why, uint64_t held) const;
-  bool IsSettled() const { return parts_.candidates.size() == parts_.candidates.aside(); }
+  bool Holds(const files::Tree& tree, const std::vector<std::string>& paths, bool other_root);
+  void ReportHeld(const std::string& why, uint64_t held) const;
+  bool IsSettled() const { return parts_.candidates.size() == parts_.candidates.deferred(); }
 
   const Parts parts_;
-  const KnownFiles& known_ = parts_.known;
+  const files::KnownFiles& known_ = parts_.known;
   DeletionGate& gate_ = parts_.gate;
   DeletionGate::Missing& vanished_ = parts_.vanished;
   std::set<std::string> excluded_;
   std::map<std::string, uint64_t> converted_;  // spared files, each with the size of its copy
-  int64_t look_at_ns_ = 0;
+  int64_t check_at_ns_ = 0;
 };
 
 }  // namespace kembar::documents

@@ -12,16 +12,17 @@
 
 namespace kembar::documents {
 
-DeletionDesk::Leave DeletionGate::Leave() const {
-  return (desk_ == nullptr ? std::nullopt : desk_->leave()).value_or(DeletionDesk::Leave());
+agent::DeletionMailbox::Permission DeletionGate::CurrentPermission() const {
+  return (mailbox_ == nullptr ? std::nullopt : mailbox_->permission())
+      .value_or(agent::DeletionMailbox::Permission());
 }
 
-Status DeletionGate::NoteScan(const Tree& tree, const TreeScan& scan) {
-  const std::optional<Tree::Id> before = std::exchange(root_, tree.id());
+Status DeletionGate::NoteScan(const files::Tree& tree, const files::TreeScan& scan) {
+  const std::optional<files::Tree::Id> before = std::exchange(root_, tree.id());
   for (const auto& entry : missing_) {
     const std::string& path = entry.first;
     const auto covers = [&](const std::string& mount) {
-      return IsBelow(path, mount) && !recorder_.mounts().contains(mount);
+      return files::IsBelow(path, mount) && !recorder_.mounts().contains(mount);
     };
     if (!before) at_start_.insert(path);
     if ((before && before != root_) || std::ranges::any_of(scan.mounts, covers)) {
@@ -34,8 +35,8 @@ Status DeletionGate::NoteScan(const Tree& tree, const TreeScan& scan) {
 // Finds directories that are no longer mounted: all their files seem to be deleted. The log
 // remembers what was mounted, because a disk can be missing after a restart. A directory that has
 // all its files without a mount needs none any more, for example at the other site.
-Status DeletionGate::NoteMounts(const TreeScan& scan) {
-  unmounted_ = Unmounted(recorder_.mounts(), recorder_.known(), scan);
+Status DeletionGate::NoteMounts(const files::TreeScan& scan) {
+  unmounted_ = files::Unmounted(recorder_.mounts(), recorder_.known(), scan);
   std::set<std::string> mounts = scan.mounts;
   mounts.insert(unmounted_.begin(), unmounted_.end());
   return mounts == recorder_.mounts() ? Status() : recorder_.RecordMounts(std::move(mounts));
@@ -43,17 +44,17 @@ Status DeletionGate::NoteMounts(const TreeScan& scan) {
 
 bool DeletionGate::LacksFileBelow(const std::string& mount) const {
   return std::ranges::any_of(missing_, [&](const auto& entry) {
-    return IsBelow(entry.first, mount) && recorder_.known().contains(entry.first);
+    return files::IsBelow(entry.first, mount) && recorder_.known().contains(entry.first);
   });
 }
 
-std::string DeletionGate::WhyOtherTree(const Tree& tree, bool other_root) const {
+std::string DeletionGate::WhyOtherTree(const files::Tree& tree, bool other_root) const {
   if (other_root) {
     return Msg("{} is not the directory that was there when the agent started: is it mounted?",
                {options_.dir})
         .English();
   }
-  if (LookAtCanary(tree, recorder_.known()) == Canary::kGone) {
+  if (files::CompareCanary(tree, recorder_.known()) == files::CanaryState::kGone) {
     return Msg("the canary file is gone: is another directory mounted at {}?", {options_.dir})
         .English();
   }
@@ -65,17 +66,17 @@ std::string DeletionGate::WhyOtherTree(const Tree& tree, bool other_root) const 
   return {};
 }
 
-bool DeletionGate::IsReleased(uint64_t held) {
-  const uint64_t released = Leave().released;
-  if (released == 0) release_used_ = false;
-  return released_ = !release_used_ && held > 0 && held <= released;
+bool DeletionGate::IsApproved(uint64_t held) {
+  const uint64_t released = CurrentPermission().approved;
+  if (released == 0) approval_used_ = false;
+  return approved_ = !approval_used_ && held > 0 && held <= released;
 }
 
 // While an incident about hidden files is open, a disk may also come when the agent does not run.
 std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) const {
-  const bool was_hidden = Leave().hidden;
+  const bool was_hidden = CurrentPermission().hidden;
   const auto is_covered = [&](const std::string& path) {
-    return !IsOwnFile(path) &&
+    return !files::IsOwnFile(path) &&
            (covered_.contains(path) || (was_hidden && at_start_.contains(path)));
   };
   const auto found = std::ranges::find_if(paths, is_covered);
@@ -89,12 +90,13 @@ std::string DeletionGate::WhyCovered(const std::vector<std::string>& paths) cons
 // The files that are lost since ResetCount, if these are deleted too.
 uint64_t DeletionGate::CountLost(const std::vector<std::string>& paths) const {
   const uint64_t lost = lost_lately_ + paths.size();
-  return lost >= options_.mass_delete.min ? lost - CountMoved(recorder_.known(), paths) : lost;
+  return lost >= options_.mass_delete.min ? lost - files::CountMoved(recorder_.known(), paths)
+                                          : lost;
 }
 
 std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool settled) {
-  const KnownFiles& known = recorder_.known();
-  if (Leave().expected) return {};
+  const files::KnownFiles& known = recorder_.known();
+  if (CurrentPermission().expected) return {};
   if (!too_many_.empty()) return too_many_;
   std::string why;
   if (known.size() > 1 && paths.size() >= known.size()) {
@@ -107,22 +109,23 @@ std::string DeletionGate::WhyTooMany(const std::vector<std::string>& paths, bool
   return why;
 }
 
-bool DeletionGate::LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const {
-  std::set<std::pair<uint64_t, int64_t>> looks;
+bool DeletionGate::LooksMoved(const files::Tree& tree,
+                              const std::vector<std::string>& waiting) const {
+  std::set<std::pair<uint64_t, int64_t>> sizes_and_times;
   for (const std::string& path : waiting) {
-    const Result<FileFacts> facts = tree.Stat(path);
-    if (facts.ok()) looks.emplace(facts->size, facts->mtime_ns);
+    const Result<files::FileFacts> facts = tree.Stat(path);
+    if (facts.ok()) sizes_and_times.emplace(facts->size, facts->mtime_ns);
   }
   return std::ranges::any_of(missing_, [&](const auto& entry) {
     const auto known = recorder_.known().find(entry.first);
     return known != recorder_.known().end() &&
-           looks.contains({known->second.size, known->second.mtime_ns});
+           sizes_and_times.contains({known->second.size, known->second.mtime_ns});
   });
 }
 
 std::vector<std::string> DeletionGate::TakeLeftOut(std::vector<std::string>* paths) const {
   std::vector<std::string> taken;
-  const auto left_out = Leave().left_out;
+  const auto left_out = CurrentPermission().left_out;
   if (!left_out) return taken;
   std::erase_if(*paths, [&](const std::string& path) {
     if (!at_start_.contains(path) || !left_out->contains(DocumentItem(EncodePath(path))))
@@ -150,31 +153,31 @@ Status DeletionGate::DeleteLeftOut(const std::vector<std::string>& paths) {
 
 void DeletionGate::Hold(const std::vector<std::string>& paths, bool hidden) {
   back_among_.reset();
-  told_none_ = false;
-  if (desk_ == nullptr) return;
+  reported_none_ = false;
+  if (mailbox_ == nullptr) return;
   int64_t noticed_ns = INT64_MAX;
   for (const std::string& path : paths) noticed_ns = std::min(noticed_ns, missing_.at(path));
-  desk_->Tell({paths, noticed_ns, hidden});
+  mailbox_->ReportHeld({paths, noticed_ns, hidden});
 }
 
 Status DeletionGate::Accept(uint64_t deletions, bool everywhere) {
   RETURN_IF_ERROR(recorder_.RecordFact(kIncidentAcceptPrefix + options_.Source(),
                                        EncodeAcceptance({deletions, everywhere})));
-  release_used_ = Leave().released > 0;
+  approval_used_ = CurrentPermission().approved > 0;
   return {};
 }
 
 Status DeletionGate::Delete(const std::vector<std::string>& paths, bool confirmed) {
-  const bool expected = Leave().expected;
-  if (desk_ != nullptr && (confirmed || expected)) {
-    RETURN_IF_ERROR(Accept(paths.size(), released_ || expected));
+  const bool expected = CurrentPermission().expected;
+  if (mailbox_ != nullptr && (confirmed || expected)) {
+    RETURN_IF_ERROR(Accept(paths.size(), approved_ || expected));
   }
   const uint64_t lost = confirmed || expected ? 0 : CountLost(paths);
   RETURN_IF_ERROR(recorder_.Delete(paths));
   lost_lately_ = lost;
   if (confirmed) unmounted_.clear();
   too_many_.clear();
-  if (desk_ != nullptr) desk_->Tell({});
+  if (mailbox_ != nullptr) mailbox_->ReportHeld({});
   return {};
 }
 
@@ -182,11 +185,11 @@ Status DeletionGate::NoteNoneMissing(const Candidates& candidates, bool rereadin
   too_many_.clear();
   covered_.clear();
   at_start_.clear();
-  if (desk_ == nullptr) return {};
+  if (mailbox_ == nullptr) return {};
   if (!back_among_) back_among_ = candidates.added();
-  told_none_ = told_none_ || (!rereading && !candidates.HasOneOfFirst(*back_among_));
-  if (told_none_) desk_->Tell({});
-  return Leave().released > 0 && !release_used_ ? Accept(0, false) : Status::Ok();
+  reported_none_ = reported_none_ || (!rereading && !candidates.HasOneOfFirst(*back_among_));
+  if (reported_none_) mailbox_->ReportHeld({});
+  return CurrentPermission().approved > 0 && !approval_used_ ? Accept(0, false) : Status::Ok();
 }
 
 }  // namespace kembar::documents

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/agent/base/deletions.h"
+#include "tools/agent/base/deletion_mailbox.h"
 #include "tools/agent/documents/recorder.h"
 #include "tools/agent/documents/source.h"
 
@@ -22,23 +22,23 @@ class DeletionGate {
   using Missing = std::map<std::string, int64_t>;  // each path with the steady time of its notice
 
   // All arguments outlive the gate. `mailbox` may be null.
-  DeletionGate(const SourceOptions* options, Recorder* recorder, const Missing* missing,
-               DeletionDesk* desk)
-      : options_(*options), recorder_(*recorder), missing_(*missing), desk_(desk) {}
+  DeletionGate(const files::SourceOptions* options, Recorder* recorder, const Missing* missing,
+               agent::DeletionMailbox* mailbox)
+      : options_(*options), recorder_(*recorder), missing_(*missing), mailbox_(mailbox) {}
 
   // Call it after each scan of the whole tree. It records the mounts.
-  Status NoteScan(const Tree& tree, const TreeScan& scan);
+  Status NoteScan(const files::Tree& tree, const files::TreeScan& scan);
   bool lacks_mount() const { return !unmounted_.empty(); }
   // Says why this may be the wrong directory. Empty: it is the right one. `other_root`: it is not
   // the one with which the capture began.
-  std::string WhyOtherTree(const Tree& tree, bool other_root) const;
+  std::string WhyOtherTree(const files::Tree& tree, bool other_root) const;
   // From now on, earlier deletions do not count towards the limit.
-  void CountAnew() { lost_lately_ = 0; }
+  void ResetCount() { lost_lately_ = 0; }
 
   // False until it is known what people have allowed.
-  bool IsReady() const { return desk_ == nullptr || desk_->leave().has_value(); }
+  bool IsReady() const { return mailbox_ == nullptr || mailbox_->permission().has_value(); }
   // Whether a person has closed the incident about the `held` deletions.
-  bool IsReleased(uint64_t held);
+  bool IsApproved(uint64_t held);
 
   // These two say why the deletions must wait. Empty: they need not. `settled`: no file is waiting
   // to be recorded, so none of them can turn out to be renamed.
@@ -47,7 +47,7 @@ class DeletionGate {
 
   // Whether one of these files, which wait to be recorded, looks like a missing one. A large folder
   // that was moved takes long to be recorded again.
-  bool LooksMoved(const Tree& tree, const std::vector<std::string>& waiting) const;
+  bool LooksMoved(const files::Tree& tree, const std::vector<std::string>& waiting) const;
 
   // Removes the files that a takeover has left out from `paths`, and returns them.
   std::vector<std::string> TakeLeftOut(std::vector<std::string>* paths) const;
@@ -63,26 +63,26 @@ class DeletionGate {
   Status NoteNoneMissing(const Candidates& candidates, bool rereading);
 
  private:
-  DeletionDesk::Leave Leave() const;
+  agent::DeletionMailbox::Permission CurrentPermission() const;
   bool LacksFileBelow(const std::string& mount) const;
-  Status NoteMounts(const TreeScan& scan);
+  Status NoteMounts(const files::TreeScan& scan);
   uint64_t CountLost(const std::vector<std::string>& paths) const;
   Status Accept(uint64_t deletions, bool everywhere);
 
-  const SourceOptions& options_;
+  const files::SourceOptions& options_;
   Recorder& recorder_;
   const Missing& missing_;
-  DeletionDesk* const desk_;
-  std::optional<Tree::Id> root_;        // the directory of the last scan
-  std::set<std::string> covered_;       // files that vanished when another file system came
-  std::set<std::string> at_start_;      // files that were missing at the first scan
-  uint64_t lost_lately_ = 0;            // files deleted since ResetCount, without moved ones
-  std::set<std::string> unmounted_;     // directories where a file system was mounted before
-  std::string too_many_;                // why deletions need an operator; empty: they do not
-  std::optional<uint64_t> back_among_;  // Candidates::added when the last path came back
-  bool told_none_ = false;              // the mailbox knows that nothing is held
-  bool released_ = false;               // the last answer of IsReleased
-  bool release_used_ = false;           // the mailbox still shows an approval that is used
+  agent::DeletionMailbox* const mailbox_;
+  std::optional<files::Tree::Id> root_;  // the directory of the last scan
+  std::set<std::string> covered_;        // files that vanished when another file system came
+  std::set<std::string> at_start_;       // files that were missing at the first scan
+  uint64_t lost_lately_ = 0;             // files deleted since ResetCount, without moved ones
+  std::set<std::string> unmounted_;      // directories where a file system was mounted before
+  std::string too_many_;                 // why deletions need an operator; empty: they do not
+  std::optional<uint64_t> back_among_;   // Candidates::added when the last path came back
+  bool reported_none_ = false;           // the mailbox knows that nothing is held
+  bool approved_ = false;                // the last answer of IsApproved
+  bool approval_used_ = false;           // the mailbox still shows an approval that is used
 };
 
 }  // namespace kembar::documents

@@ -11,27 +11,27 @@
 
 namespace kembar::documents {
 
-Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
+Status DirectoryWriter::Check(const files::Tree& tree, bool confirmed) {
   if (gate_ != nullptr && !gate_->holds()) in_doubt_ = true;
   if (!in_doubt_) return {};
-  const KnownFiles& known = recorder_->known();
+  const files::KnownFiles& known = recorder_->known();
   client::WriterGate::Admission admission;
   if (gate_ != nullptr) {
     const client::WriterGate::Reading reading{
         .place = dir_,
         .object = std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second),
-        .trace = TraceOfDirectory(tree, known, recorder_->mounts()),
+        .trace = files::TraceOfDirectory(tree, known, recorder_->mounts()),
         .confirmed = confirmed,
-        .mark = ReadTakeoverMark(tree),
-        .bare = !known.empty() && !HoldsKnownFiles(tree, known)};
+        .mark = files::ReadTakeoverMark(tree),
+        .bare = !known.empty() && !files::HoldsKnownFiles(tree, known)};
     ASSIGN_OR_RETURN(admission, gate_->Admit(reading, stop_));
   }
   if (!confirmed && !admission.taken) RETURN_IF_ERROR(RefuseOldCopy(tree));
   // A takeover restores the canary of its recovery point. With the former writer's last one in the
   // log, an agent that restarts before it has recorded its own would refuse the directory as an old
   // copy.
-  if (admission.taken && LookAtCanary(tree, known) == Canary::kOlder &&
-      MayHaveGoneBack(tree, known).empty()) {
+  if (admission.taken && files::CompareCanary(tree, known) == files::CanaryState::kOlder &&
+      files::MayHaveGoneBack(tree, known).empty()) {
     RETURN_IF_ERROR(recorder_->Delete({kCanaryFile}));
   }
   for (const v1::Draft& claim : admission.claim) {
@@ -40,7 +40,7 @@ Status DirectoryWriter::Check(const Tree& tree, bool confirmed) {
   if (gate_ != nullptr) gate_->Claimed();
   recorder_->BecomeWriter(dir_, !admission.claim.empty());
   // A bare mount point must not get a canary, or the real directory would look like an old copy.
-  if (admission.taken) new_canary_ = known.size() == 1 || HoldsKnownFiles(tree, known);
+  if (admission.taken) new_canary_ = known.size() == 1 || files::HoldsKnownFiles(tree, known);
   in_doubt_ = false;
   return {};
 }
@@ -55,15 +55,15 @@ int64_t DirectoryWriter::Flushed(int64_t captured_us, uint64_t left) {
 // Only the writer makes canaries, and it puts them into the directory before the log. So if the
 // log's canary is newer, this directory is an old copy. Old files must not become the newest
 // versions in the log.
-Status DirectoryWriter::RefuseOldCopy(const Tree& tree) const {
-  if (LookAtCanary(tree, recorder_->known()) != Canary::kOlder) return {};
+Status DirectoryWriter::RefuseOldCopy(const files::Tree& tree) const {
+  if (files::CompareCanary(tree, recorder_->known()) != files::CanaryState::kOlder) return {};
   return {Code::kPrecondition,
           Msg("nothing is recorded: the log has a newer canary file than {}, so another agent "
               "captures as {}, or this is an old copy of the directory",
               {dir_, source_}),
           Msg("to bring all safe files here: kembarctl takeover. Only if this directory has them "
               "all, stop the other agent, and: touch {}",
-              {ShellWord(dir_ + "/" + kConfirmFile)})};
+              {ShellWord(dir_ + "/" + files::kConfirmFile)})};
 }
 
 }  // namespace kembar::documents

@@ -28,10 +28,10 @@ class DirectoryWriter {
         stop_(std::move(stop)) {}
 
   // The log was read again, or the path leads to another directory.
-  void LookAgain() { in_doubt_ = true; }
+  void Recheck() { in_doubt_ = true; }
   // Call it before each turn. kPrecondition: nothing may be recorded until a person acts.
   // `confirmed`: a person has put kConfirmFile there.
-  Status Check(const Tree& tree, bool confirmed);
+  Status Check(const files::Tree& tree, bool confirmed);
   // Whether the source has just moved to this directory, which may lack the log's canary. It is
   // true only once.
   bool SpendNewCanary() { return std::exchange(new_canary_, false); }
@@ -41,7 +41,7 @@ class DirectoryWriter {
   int64_t Flushed(int64_t captured_us, uint64_t left);
 
  private:
-  Status RefuseOldCopy(const Tree& tree) const;
+  Status RefuseOldCopy(const files::Tree& tree) const;
 
   client::WriterGate* const gate_;
   Recorder* const recorder_;

@@ -47,7 +47,7 @@ void SyncSideBySide(size_t count, const std::function<void(size_t)>& sync) {
 
 // After a failed write, Linux keeps the content in memory, and the next sync succeeds. So this
 // bypasses the page cache, where the file system allows that.
-bool DiskHasContent(int fd, const Known& known) {
+bool DiskHasContent(int fd, const files::KnownVersion& known) {
   struct alignas(4096) Block {
     char bytes[size_t{1} << 20];
   };
@@ -63,7 +63,8 @@ bool DiskHasContent(int fd, const Known& known) {
   return hasher.Finish() == known.sha256;
 }
 
-bool IsOnDiskOrGone(const Tree& tree, const std::string& path, const KnownFiles& known) {
+bool IsOnDiskOrGone(const files::Tree& tree, const std::string& path,
+                    const files::KnownFiles& known) {
   if (const Result<Fd> folder = tree.OpenDirectory(path); folder.ok())
     return SyncWhereSupported(folder->get()).ok();
   const Result<Fd> file = tree.OpenFile(path);
@@ -83,7 +84,7 @@ int64_t DiskSync::FreshSince() {
   return freshness_.Since(WallNs(), uptime.tv_sec * kSecondNs + uptime.tv_nsec);
 }
 
-std::future<void> DiskSync::Begin(const Tree& tree, std::vector<Entry> files) {
+std::future<void> DiskSync::Begin(const files::Tree& tree, std::vector<Entry> files) {
   // The tree of the caller is closed at the end of its turn.
   auto sync = [this, own = tree.Subtree(""), since_ns = FreshSince()](std::vector<Entry> batch) {
     if (own.ok()) return SyncBatch(*own, std::move(batch), since_ns);
@@ -92,14 +93,14 @@ std::future<void> DiskSync::Begin(const Tree& tree, std::vector<Entry> files) {
   return std::async(std::launch::async, std::move(sync), std::move(files));
 }
 
-void DiskSync::SyncNoted(const Tree& tree) {
+void DiskSync::SyncNoted(const files::Tree& tree) {
   const int64_t since_ns = FreshSince();
   std::vector<Entry> batch;
   size_t opened = 0;
   for (const std::string& path : std::exchange(noted_, {})) {
     // With the slash, a folder of this name is among the folders above.
     Entry& entry = batch.emplace_back(Entry{path + "/"});
-    const Result<FileFacts> facts = tree.Stat(path);
+    const Result<files::FileFacts> facts = tree.Stat(path);
     if (facts.status().code() != Code::kInvalid) entry.path = path;
     if (!facts.ok() || facts->ctime_ns < since_ns) continue;
     Result<Fd> fd = tree.OpenFile(path, &entry.facts);
@@ -110,12 +111,12 @@ void DiskSync::SyncNoted(const Tree& tree) {
   SyncBatch(tree, std::move(batch), since_ns);
 }
 
-void DiskSync::SyncBatch(const Tree& tree, std::vector<Entry> files, int64_t since_ns) {
+void DiskSync::SyncBatch(const files::Tree& tree, std::vector<Entry> files, int64_t since_ns) {
   // An old file has a new name if any folder above it was moved.
   std::set<std::string> above;
   for (const Entry& file : files) {
-    std::string folder = ParentOf(file.path);
-    while (above.insert(folder).second) folder = ParentOf(folder);
+    std::string folder = files::ParentOf(file.path);
+    while (above.insert(folder).second) folder = files::ParentOf(folder);
   }
   const std::vector<std::string> folders(above.begin(), above.end());
   std::erase_if(files,
@@ -128,27 +129,28 @@ void DiskSync::SyncBatch(const Tree& tree, std::vector<Entry> files, int64_t sin
     const Status synced = SyncWhereSupported(file.fd.get());
     if (!synced.ok()) Fail(file.path, synced);
     const MutexLock lock(&mutex_);
-    const Tree::Id id{file.facts.device, file.facts.inode};
+    const files::Tree::Id id{file.facts.device, file.facts.inode};
     if (!synced.ok()) failed_files_.insert(id);
     if (failed_files_.contains(id)) failed_.insert(file.path);
   });
 }
 
 // If a folder is gone, that has changed one above it.
-void DiskSync::SyncFolder(const Tree& tree, const std::string& path, int64_t since_ns) {
+void DiskSync::SyncFolder(const files::Tree& tree, const std::string& path, int64_t since_ns) {
   const int64_t began_ns = WallNs();
   const Result<Fd> fd = tree.OpenDirectory(path);
-  const Result<FileFacts> facts = fd.ok() ? FactsOfOpen(fd->get(), path) : fd.status();
+  const Result<files::FileFacts> facts =
+      fd.ok() ? files::FactsOfOpen(fd->get(), path) : fd.status();
   if (facts.status().code() == Code::kIo) Fail(path, facts.status());
   if (!facts.ok() || facts->ctime_ns < since_ns) return;
-  const std::pair version(facts->ctime_ns, Tree::Id{facts->device, facts->inode});
+  const std::pair version(facts->ctime_ns, files::Tree::Id{facts->device, facts->inode});
   MutexLock lock(&mutex_);
   if (synced_folders_.contains(version)) return;
   lock.Unlock();
   if (const Status synced = SyncWhereSupported(fd->get()); !synced.ok()) return Fail(path, synced);
   lock.Lock();
   // A folder that has just changed can change again under the same ctime.
-  if (facts->ctime_ns < began_ns - kCoarseNs) synced_folders_.insert(version);
+  if (facts->ctime_ns < began_ns - files::kCoarseNs) synced_folders_.insert(version);
   synced_folders_.erase(synced_folders_.begin(), synced_folders_.lower_bound({since_ns, {}}));
 }
 
@@ -159,7 +161,7 @@ void DiskSync::Fail(const std::string& path, const Status& why) {
   why_ = why;
 }
 
-void DiskSync::EndTurn(const Tree& tree, const KnownFiles& known, int64_t now_ns) {
+void DiskSync::EndTurn(const files::Tree& tree, const files::KnownFiles& known, int64_t now_ns) {
   SyncNoted(tree);
   if (recheck_.valid()) {
     if (recheck_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return;
@@ -173,12 +175,12 @@ void DiskSync::EndTurn(const Tree& tree, const KnownFiles& known, int64_t now_ns
   }
   if (recheck_at_ns_ == 0) recheck_at_ns_ = now_ns + kRecheckPauseNs;
   if (now_ns < recheck_at_ns_) return;
-  Result<Tree> own = tree.Subtree("");
+  Result<files::Tree> own = tree.Subtree("");
   if (!own.ok()) return;  // all stay named
-  KnownFiles recorded;
+  files::KnownFiles recorded;
   uint64_t bytes = 0;
   for (const std::string& path : failed_) {
-    if (known.contains(path)) bytes += (recorded[path] = known.at(path)).size + kOpenBytes;
+    if (known.contains(path)) bytes += (recorded[path] = known.at(path)).size + files::kOpenBytes;
   }
   const auto reading_s = static_cast<int64_t>(bytes / kRecheckBytesPerS);
   recheck_at_ns_ = now_ns + kRecheckPauseNs + reading_s * kSecondNs;
@@ -187,8 +189,8 @@ void DiskSync::EndTurn(const Tree& tree, const KnownFiles& known, int64_t now_ns
                         std::move(recorded));
 }
 
-void DiskSync::Recheck(const Tree& tree, const std::set<std::string>& paths,
-                       const KnownFiles& known) {
+void DiskSync::Recheck(const files::Tree& tree, const std::set<std::string>& paths,
+                       const files::KnownFiles& known) {
   for (const std::string& path : paths) {
     if (ending_ || !IsOnDiskOrGone(tree, path, known)) continue;
     const MutexLock lock(&mutex_);
@@ -198,7 +200,7 @@ void DiskSync::Recheck(const Tree& tree, const std::set<std::string>& paths,
 
 SyncFailures DiskSync::failures() const {
   const MutexLock lock(&mutex_);
-  return {failed_.size(), FirstPaths({&failed_}), why_.message(), why_.cause()};
+  return {failed_.size(), files::FirstPaths({&failed_}), why_.message(), why_.cause()};
 }
 
 }  // namespace kembar::documents

@@ -14,12 +14,12 @@ LikelyCopies::LikelyCopies(const std::vector<WaitingFile>& waiting, int64_t sett
     if (!file.refused) continue;
     sizes_.insert(file.facts.size);
     inodes_.insert(file.facts.inode);
-    by_name_.emplace(FileName(file.path), file.facts.size);
+    by_name_.emplace(files::FileName(file.path), file.facts.size);
     by_time_.emplace(file.changed_ns, file.facts.size);
   }
 }
 
-bool LikelyCopies::HasMoved(const Known& deleted) const {
+bool LikelyCopies::HasMoved(const files::KnownVersion& deleted) const {
   return sizes_.contains(deleted.size) || (deleted.inode != 0 && inodes_.contains(deleted.inode));
 }
 
@@ -27,7 +27,7 @@ std::optional<uint64_t> LikelyCopies::FindConverted(const std::string& path, uin
                                                     int64_t missed_ns,
                                                     std::optional<uint64_t> before) const {
   // The very same name says nothing, because many bidders choose it.
-  const std::string name = FileName(path), stem = name.substr(0, name.rfind('.')) + ".";
+  const std::string name = files::FileName(path), stem = name.substr(0, name.rfind('.')) + ".";
   for (auto at = by_name_.lower_bound(stem); at != by_name_.end() && at->first.starts_with(stem);
        ++at) {
     if (at->first != name && stem != ".") return at->second;

@@ -22,7 +22,7 @@ class LikelyCopies {
   LikelyCopies(const std::vector<WaitingFile>& waiting, int64_t settle_ns);
 
   // Whether a file that waits for space has its size or its inode.
-  bool HasMoved(const Known& deleted) const;
+  bool HasMoved(const files::KnownVersion& deleted) const;
   // The size of a waiting file into which it may have been converted. It was missed at the steady
   // time `missed_ns`. `before` is the last answer: that copy may have been passed on since.
   std::optional<uint64_t> FindConverted(const std::string& path, uint64_t size, int64_t missed_ns,

@@ -5,7 +5,7 @@
 
 namespace kembar::documents {
 
-std::set<std::string> Lineage::Take(const std::vector<FileEvent>& events, bool whole) {
+std::set<std::string> ContentLineage::Take(const std::vector<FileEvent>& events, bool whole) {
   if (!whole && !traces_.empty()) Forget();
   std::set<std::string> directories;
   for (const FileEvent& event : events) {
@@ -14,13 +14,14 @@ std::set<std::string> Lineage::Take(const std::vector<FileEvent>& events, bool w
       if (!event.from.empty()) candidates_.Move(event.from, event.path);
     } else if (whole ? TakeOne(event) : event.kind == FileEvent::Kind::kMoved && Move(event)) {
       lost_ = now_;
-      if (whole && !event.hears_reads) directories.insert(ParentOf(event.path));
+      if (whole && !event.hears_reads) directories.insert(files::ParentOf(event.path));
     }
   }
   return directories;
 }
 
-void Lineage::NoteMissed(const TreeScan& scan, const Hints& since, int64_t due_ns) {
+void ContentLineage::NoteMissed(const files::TreeScan& scan, const ChangeHints& since,
+                                int64_t due_ns) {
   const auto is_unseen = [&](const FileEvent& event) {
     using Kind = FileEvent::Kind;
     const bool arrives =
@@ -33,14 +34,14 @@ void Lineage::NoteMissed(const TreeScan& scan, const Hints& since, int64_t due_n
   candidates_.NoteUnseenUntil(due_ns);
 }
 
-void Lineage::Forget() {
+void ContentLineage::Forget() {
   traces_.clear();
   begun_.clear();
   deaf_until_ = kNever;
   candidates_.NoteEventsLost();
 }
 
-bool Lineage::TakeOne(const FileEvent& event) {
+bool ContentLineage::TakeOne(const FileEvent& event) {
   using Kind = FileEvent::Kind;
   const auto found = traces_.find(event.path);
   Trace* const trace = found == traces_.end() ? nullptr : &found->second;
@@ -79,19 +80,19 @@ bool Lineage::TakeOne(const FileEvent& event) {
   return false;
 }
 
-void Lineage::NoteGrown(const std::string& path, Trace* trace) {
+void ContentLineage::NoteGrown(const std::string& path, Trace* trace) {
   begun_.erase(std::exchange(trace->grown, now_));
   begun_[now_] = path;
 }
 
 // A new name may be a hard link. That matters once another file has lost its content.
-bool Lineage::IsBlank(const Trace& trace) const {
+bool ContentLineage::IsBlank(const Trace& trace) const {
   if (trace.begun != 0) return !trace.written;
   return (!trace.finished && std::max(lost_, deaf_until_) < trace.created) ||
          (trace.opened != 0 && trace.read == kNever);
 }
 
-bool Lineage::Begin(const FileEvent& event) {
+bool ContentLineage::Begin(const FileEvent& event) {
   const auto found = traces_.find(event.path);
   const bool is_blank = found != traces_.end() && IsBlank(found->second);
   const bool lost = !is_blank && candidates_.NoteLoss(event.path, WhereaboutsOf(event.path, false),
@@ -109,13 +110,13 @@ bool Lineage::Begin(const FileEvent& event) {
   return lost;
 }
 
-bool Lineage::Remove(const std::string& path) {
+bool ContentLineage::Remove(const std::string& path) {
   const bool lost = candidates_.NoteLoss(path, WhereaboutsOf(path, true), /*removed=*/true);
   if (const auto trace = traces_.extract(path)) begun_.erase(trace.mapped().grown);
   return lost;
 }
 
-bool Lineage::Move(const FileEvent& event) {
+bool ContentLineage::Move(const FileEvent& event) {
   const bool lost = Remove(event.path);
   if (event.from.empty() || skips_(event.from)) {
     if (!event.from.empty()) candidates_.Move(event.from, event.path);
@@ -132,13 +133,13 @@ bool Lineage::Move(const FileEvent& event) {
     }
   }
   for (auto at = traces_.lower_bound(event.from + "/");
-       at != traces_.end() && IsBelow(at->first, event.from); at = traces_.erase(at)) {
+       at != traces_.end() && files::IsBelow(at->first, event.from); at = traces_.erase(at)) {
     begun_.erase(at->second.grown);
   }
   return lost;
 }
 
-Whereabouts Lineage::WhereaboutsOf(const std::string& path, bool removed) const {
+Whereabouts ContentLineage::WhereaboutsOf(const std::string& path, bool removed) const {
   constexpr size_t kHeirsMax = 64;
   const auto found = traces_.find(path);
   if (found == traces_.end()) return {};

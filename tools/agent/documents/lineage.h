@@ -21,11 +21,11 @@
 
 namespace kembar::documents {
 
-class Lineage {
+class ContentLineage {
  public:
   using SkipFn = std::function<bool(const std::string& path)>;
   // `candidates` outlives this.
-  Lineage(Candidates* candidates, SkipFn skips)
+  ContentLineage(Candidates* candidates, SkipFn skips)
       : candidates_(*candidates), skips_(std::move(skips)) {}
 
   // Tells the candidates of the events. `whole`: no change has come without one. Returns the
@@ -35,7 +35,7 @@ class Lineage {
   void NoteScanned(size_t waiting) { deaf_until_ = now_ + waiting; }
   // Tells the candidates that `scan` may have missed a content, which shows up until the steady
   // time `due_ns`. The events of `since` have come meanwhile.
-  void NoteMissed(const TreeScan& scan, const Hints& since, int64_t due_ns);
+  void NoteMissed(const files::TreeScan& scan, const ChangeHints& since, int64_t due_ns);
   // Events may be lost from now on, until NoteScanned.
   void Forget();
 

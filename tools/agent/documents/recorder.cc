@@ -17,19 +17,19 @@ namespace kembar::documents {
 namespace {
 
 constexpr size_t kAppendFiles = 256;
-constexpr uint32_t kVersionsLookedAt = 1'000;
+constexpr uint32_t kVersionsChecked = 1'000;
 constexpr client::Millis kPatience(5'000);  // one attempt is short, to notice a stop
 
-v1::Draft DeletionOf(const std::string& path, const Known& known) {
+v1::Draft DeletionOf(const std::string& path, const files::KnownVersion& known) {
   const std::string item = DocumentItem(EncodePath(path));
   return client::MakeDraft(v1::RECORD_KIND_DELETE, known.package, item, {});
 }
 
 // A restore has one file for each path, so the directory that came first keeps it. An equal content
 // does no harm.
-Status CheckSameAs(const Document& other, const Tree& tree) {
+Status CheckSameAs(const Document& other, const files::Tree& tree) {
   Document own;
-  RETURN_IF_ERROR(ReadContent(tree, other.path, nullptr, &own));
+  RETURN_IF_ERROR(files::ReadContent(tree, other.path, nullptr, &own));
   if (own.sha256 == other.sha256) return {};
   return Status(Code::kExists,
                 Msg("{} has another file under this path; mount both folders below one directory",
@@ -40,7 +40,8 @@ Status CheckSameAs(const Document& other, const Tree& tree) {
 }  // namespace
 
 Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string source,
-                   UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop)
+                   files::UploadOptions upload, const mapping::Mapping* mapping,
+                   std::stop_token stop)
     : source_(std::move(source)),
       mapping_(mapping),
       stop_(std::move(stop)),
@@ -75,11 +76,12 @@ Status Recorder::Load(const DiffersFn& differs) {
   if (const uint64_t index = std::max(last.index(), committed); index > 0) as_of.set_index(index);
 
   // Only what differs from the known files is kept, so that an audit needs no second list.
-  KnownFiles others;
+  files::KnownFiles others;
   const int64_t now_us = WallUs();
-  const auto take = [&](const PlacedDocument& placed) {
+  const auto take = [&](const files::PlacedDocument& placed) {
     const Document& document = placed.document;
-    Known file = KnownFrom(placed.package, document, std::min(placed.time_us, now_us) * 1'000);
+    files::KnownVersion file =
+        files::KnownFrom(placed.package, document, std::min(placed.time_us, now_us) * 1'000);
     file.received_us = document.ReceivedUs(placed.time_us);
     file.listed_at = placed.index;
     const auto old = known_.find(document.path);
@@ -88,16 +90,17 @@ Status Recorder::Load(const DiffersFn& differs) {
       file.ctime_ns = old->second.ctime_ns;
       file.inode = old->second.inode;
       old->second = std::move(file);
-    } else if (Known& other = others[document.path]; other.listed_at < placed.index) {
+    } else if (files::KnownVersion& other = others[document.path]; other.listed_at < placed.index) {
       other = std::move(file);
     }
   };
-  std::vector<Trouble> unreadable;
+  std::vector<files::DocumentTrouble> unreadable;
   RETURN_IF_ERROR(ReadLog([&](client::NodeStubs* node) {
     unreadable.clear();
     others.clear();
     for (auto& [path, file] : known_) file.listed_at = 0;
-    return ForEachDocument(node, log, as_of, {.source = source_, .stop = stop_}, take, &unreadable);
+    return files::ForEachDocument(node, log, as_of, {.source = source_, .stop = stop_}, take,
+                                  &unreadable);
   }));
   std::string mounts;  // one encoded path on each line
   const auto take_mounts = [&](const v1::ItemVersion& version) {
@@ -123,7 +126,7 @@ Status Recorder::Load(const DiffersFn& differs) {
 }
 
 // Takes the listed versions that were not known, and forgets the files that were not listed.
-void Recorder::Adopt(KnownFiles listed, const DiffersFn& differs) {
+void Recorder::Adopt(files::KnownFiles listed, const DiffersFn& differs) {
   while (!listed.empty()) {
     auto other = listed.extract(listed.begin());
     const auto old = known_.find(other.key());
@@ -142,7 +145,7 @@ void Recorder::Adopt(KnownFiles listed, const DiffersFn& differs) {
 }
 
 std::string Recorder::PackageOf(const std::string& path) const {
-  if (IsOwnFile(path)) return kNoPackage;
+  if (files::IsOwnFile(path)) return kNoPackage;
   return mapping_->PackageOfDocument(path).value_or(kNoPackage);
 }
 
@@ -168,7 +171,7 @@ Status Recorder::FindLookalikes(std::set<std::string>* paths) {
   }
   v1::ListItemsRequest request =
       client::ItemsRequest(follower_.log(), loaded_as_of_, "", kDocumentPrefix);
-  request.set_versions_max(kVersionsLookedAt);
+  request.set_versions_max(kVersionsChecked);
   request.set_with_payload(true);
   const auto take = [&](const v1::ItemVersion& version) {
     const Result<Document> old = DecodeDocument(version.payload());
@@ -208,9 +211,11 @@ Status Recorder::FindOtherDirectories() {
     if (others == others_) return {};
     packages_of_others_.clear();
     for (const std::string& other : others) {
-      ASSIGN_OR_RETURN(const std::vector<PlacedDocument> listed,
-                       ListDocuments(node, follower_.log(), {}, {.source = other, .stop = stop_}));
-      for (const PlacedDocument& one : listed) packages_of_others_[one.document.path] = one.package;
+      ASSIGN_OR_RETURN(
+          const std::vector<files::PlacedDocument> listed,
+          files::ListDocuments(node, follower_.log(), {}, {.source = other, .stop = stop_}));
+      for (const files::PlacedDocument& one : listed)
+        packages_of_others_[one.document.path] = one.package;
     }
     others_ = std::move(others);
     return {};
@@ -221,7 +226,7 @@ Status Recorder::FindOtherDirectories() {
 // The document that another directory has under this path now.
 Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& path) {
   std::optional<Document> found;
-  if (others_.empty() || IsOwnFile(path)) return found;
+  if (others_.empty() || files::IsOwnFile(path)) return found;
   std::set<std::string> packages = {PackageOf(path)};
   if (const auto listed = packages_of_others_.find(path); listed != packages_of_others_.end()) {
     packages.insert(listed->second);
@@ -240,8 +245,8 @@ Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& pa
   return found;
 }
 
-bool Recorder::IsOutdated(const std::string& path, const Known& known) const {
-  const capture::AttachmentRules& rules = mapping_->attachments();
+bool Recorder::IsOutdated(const std::string& path, const files::KnownVersion& known) const {
+  const mapping::AttachmentRules& rules = mapping_->attachments();
   return known.package != PackageOf(path) || (!known.md5 && rules.Uses(HashKind::kMd5)) ||
          (!known.sha1 && rules.Uses(HashKind::kSha1));
 }
@@ -250,7 +255,7 @@ Result<std::vector<Document>> Recorder::ReadVersions(const std::string& package,
                                                      const std::string& path) {
   const std::string item = DocumentItem(EncodePath(path));
   v1::ListItemsRequest request = client::ItemsRequest(follower_.log(), {}, package, item);
-  request.set_versions_max(kVersionsLookedAt);
+  request.set_versions_max(kVersionsChecked);
   request.set_with_payload(true);
   std::vector<Document> versions;
   const auto take = [&](const v1::ItemVersion& version) {
@@ -295,11 +300,11 @@ void Recorder::Put(const Document& document, Batch* batch) const {
   *batch->request.add_drafts() =
       client::MakeDraft(v1::RECORD_KIND_PUT, package, DocumentItem(EncodePath(document.path)),
                         EncodeDocument(document));
-  batch->changes.emplace_back(document.path, KnownFrom(package, document));
+  batch->changes.emplace_back(document.path, files::KnownFrom(package, document));
 }
 
-Result<Outcomes> Recorder::Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
-                                  const VanishedFiles& vanished) {
+Result<Outcomes> Recorder::Record(const files::Tree& tree, Candidates* candidates,
+                                  const IsOpenFn& is_open, const VanishedFiles& vanished) {
   bool knows_others = false;
   const auto admit = [&](const std::string& path, Status* refusal) -> Status {
     if (!std::exchange(knows_others, true)) RETURN_IF_ERROR(FindOtherDirectories());
@@ -351,25 +356,25 @@ Status Recorder::AppendArrived(const VanishedFiles& vanished, std::vector<ReadFi
   return {};
 }
 
-Status Recorder::SetAside(const Status& why, Candidates* candidates) {
+Status Recorder::Defer(const Status& why, Candidates* candidates) {
   const std::string largest = transfers_.Abandon();
-  candidates->SetAside(largest, MonoNs());
+  candidates->Defer(largest, MonoNs());
   return largest.empty() ? why : why.Prepend(Msg::Plain(EncodePath(largest)));
 }
 
 // If no site reports its free space, another attempt shows it.
 void Recorder::OfferWhatFits(Candidates* candidates) {
   is_writer_ = true;
-  if (candidates->aside() == 0 || MonoNs() < ask_room_ns_) return;
-  const bool told = cluster_.Refresh(client::kBriefLook).ok();
-  const std::optional<uint64_t> room =
-      told ? client::RoomForContents(cluster_, follower_.log()) : std::nullopt;
-  candidates->TakeBack(room.value_or(UINT64_MAX), MonoNs());
-  ask_room_ns_ = MonoNs() + 2 * kSecondNs;
+  if (candidates->deferred() == 0 || MonoNs() < ask_space_ns_) return;
+  const bool refreshed = cluster_.Refresh(client::kBriefRefresh).ok();
+  const std::optional<uint64_t> free_bytes =
+      refreshed ? client::SpaceForContents(cluster_, follower_.log()) : std::nullopt;
+  candidates->ResumeDeferred(free_bytes.value_or(UINT64_MAX), MonoNs());
+  ask_space_ns_ = MonoNs() + 2 * kSecondNs;
 }
 
-void Recorder::BecomeWriter(const std::string& dir, bool anew) {
-  if (!uploader_.name.empty() && !anew) return;
+void Recorder::BecomeWriter(const std::string& dir, bool after_other_writer) {
+  if (!uploader_.name.empty() && !after_other_writer) return;
   if (uploader_.name.empty())
     uploader_ = TakeUploaderName(follower_.log() + "/" + source_ + "/" + dir);
   claims_.BeginRun(uploader_.name);
@@ -380,14 +385,14 @@ void Recorder::BecomeWriter(const std::string& dir, bool anew) {
 Status Recorder::GiveUpLeftovers(const Candidates& candidates) {
   if (!is_writer_ || !loaded_) return {};
   if (transfers_.ForgetLeftovers(candidates, MonoNs())) claims_.GiveUpAllBut(transfers_.Needed());
-  return claims_.Tell(&follower_, stop_);
+  return claims_.Send(&follower_, stop_);
 }
 
 // If another directory still has this path, makes its version the newest one, and returns true.
 Result<bool> Recorder::LeaveToOther(const std::string& package, const std::string& path) {
-  if (others_.empty() || IsOwnFile(path)) return false;
+  if (others_.empty() || files::IsOwnFile(path)) return false;
   ASSIGN_OR_RETURN(const std::vector<Document> before, ReadVersions(package, path));
-  const Document* const held = StillHeld(before, others_);
+  const Document* const held = files::StillHeld(before, others_);
   if (held == nullptr) return false;
   Document kept = *held;
   kept.left_by = source_;
@@ -397,7 +402,7 @@ Result<bool> Recorder::LeaveToOther(const std::string& package, const std::strin
   RETURN_IF_ERROR(Append(std::move(batch)));
   // The other directory may have left the path to this one at the same time.
   ASSIGN_OR_RETURN(const std::vector<Document> after, ReadVersions(package, path));
-  return StillHeld(after, others_) != nullptr;
+  return files::StillHeld(after, others_) != nullptr;
 }
 
 Status Recorder::Delete(const std::vector<std::string>& paths) {

@@ -22,7 +22,7 @@
 #include "tools/agent/documents/uploader_name.h"
 #include "tools/agent/documents/watcher.h"
 #include "tools/common/client/claims.h"
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 #include "tools/common/mapping/mapping.h"
 
 namespace kembar::documents {
@@ -31,15 +31,16 @@ class Recorder {
  public:
   // An empty `log` means the only log. `source` is "documents/NAME". `mapping` must outlive this.
   Recorder(std::vector<std::string> nodes, std::string log, std::string source,
-           UploadOptions upload, const capture::Mapping* mapping, std::stop_token stop);
+           files::UploadOptions upload, const mapping::Mapping* mapping, std::stop_token stop);
 
   // Reads the newest list of documents from the log. Call it again when loaded() is false.
   // `differs` is called with each version in the log that was not known, and each known file that
   // the log lacks.
-  using DiffersFn = std::function<void(const std::string& path, const Known& file, bool in_log)>;
+  using DiffersFn =
+      std::function<void(const std::string& path, const files::KnownVersion& file, bool in_log)>;
   Status Load(const DiffersFn& differs = {});
   bool loaded() const { return loaded_; }
-  const KnownFiles& known() const { return known_; }
+  const files::KnownFiles& known() const { return known_; }
   // How many records of documents, of all sources, Load could not read.
   uint64_t unreadable() const { return unreadable_; }
   // The directories of this source where a file system is mounted, as the log knows them.
@@ -58,19 +59,19 @@ class Recorder {
 
   // Whether a file must be recorded again although it has not changed: the mapping puts it into
   // another package, or compares it by a hash that its record lacks.
-  bool IsOutdated(const std::string& path, const Known& known) const;
+  bool IsOutdated(const std::string& path, const files::KnownVersion& known) const;
 
   // Notes which files a program has written. That counts until their content or deletion is
   // recorded. A version that is on its way to the log counts like one that is there.
-  void NoteEvents(const Tree& tree, const std::vector<FileEvent>& events);
+  void NoteEvents(const files::Tree& tree, const std::vector<FileEvent>& events);
   void ForgetWrites(const Candidates& candidates, const std::map<std::string, int64_t>& vanished);
   // Whether this content of a known file is damage (JudgeContent). The log then remembers its hash.
   Result<bool> CheckForDamage(const std::string& path, const Digest& sha256,
-                              const FileFacts& facts);
+                              const files::FileFacts& facts);
   // An earlier process has found this file damaged. If it has left no hash, the content that is
   // read next is taken for that damage, unless the file is repaired before.
   void RecallDamage(const std::string& path, int64_t ctime_ns);
-  void NoteMended(const std::string& path) { unhashed_.erase(path); }
+  void NoteRepaired(const std::string& path) { unhashed_.erase(path); }
   const SuspectContents& suspects() const { return suspects_; }
 
   // Sends one slice of the ready `candidates`, and records the files of one slice that has arrived.
@@ -85,16 +86,16 @@ class Recorder {
   // with.
   using VanishedFiles = std::map<std::string, int64_t>;
   using IsOpenFn = std::function<bool(const std::string& path)>;
-  Result<Outcomes> Record(const Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
+  Result<Outcomes> Record(const files::Tree& tree, Candidates* candidates, const IsOpenFn& is_open,
                           const VanishedFiles& vanished = {});
   // After kFull from Record: stops all transfers, and defers the ready files. Returns `why` with
   // the name of the largest one that was on its way.
-  Status SetAside(const Status& why, Candidates* candidates);
+  Status Defer(const Status& why, Candidates* candidates);
   // Now and then asks the sites for their free space, and resumes the files that fit.
   void OfferWhatFits(Candidates* candidates);
   // This agent was admitted as the writer of `dir`. `after_other_writer`: another agent may have
   // been the writer meanwhile, such as one on a clone of this machine.
-  void BecomeWriter(const std::string& dir, bool anew);
+  void BecomeWriter(const std::string& dir, bool after_other_writer);
   // Call it after each turn. The sites then delete the chunks for which no record will come.
   Status GiveUpLeftovers(const Candidates& candidates);
   const Transfers& transfers() const { return transfers_; }
@@ -118,7 +119,8 @@ class Recorder {
  private:
   struct Batch {
     v1::AppendRequest request;
-    std::vector<std::pair<std::string, std::optional<Known>>> changes;  // nullopt: deleted
+    std::vector<std::pair<std::string, std::optional<files::KnownVersion>>>
+        changes;  // nullopt: deleted
     std::vector<SuspectContent> suspects;
   };
 
@@ -128,7 +130,7 @@ class Recorder {
                        const std::function<Status(const v1::ItemVersion&)>& each);
   // The newest versions of a document, the newest first. A deletion is a Document without a path.
   Result<std::vector<Document>> ReadVersions(const std::string& package, const std::string& path);
-  void Adopt(KnownFiles listed, const DiffersFn& differs);
+  void Adopt(files::KnownFiles listed, const DiffersFn& differs);
   Status FindOtherDirectories();
   Result<std::optional<Document>> OfOtherDirectory(const std::string& path);
   Result<bool> LeaveToOther(const std::string& package, const std::string& path);
@@ -138,7 +140,7 @@ class Recorder {
   TrustedVersion LastTrusted(const KnownFile& file) const;
   // Adds a content that is newly suspected to `batch`.
   Result<ContentVerdict> Judge(const std::string& path, const Digest& sha256,
-                               const FileFacts& facts,
+                               const files::FileFacts& facts,
                                const std::vector<const KnownFile*>& vanished, Batch* batch);
   Status AppendArrived(const VanishedFiles& vanished, std::vector<ReadFileVersion>* arrived,
                        Outcomes* outcomes);
@@ -146,21 +148,21 @@ class Recorder {
   Status Append(Batch batch);
 
   const std::string source_;
-  const capture::Mapping* const mapping_;
+  const mapping::Mapping* const mapping_;
   const std::stop_token stop_;
   client::Cluster cluster_;
   client::PrimaryFollower follower_;
-  client::Claims claims_;
+  client::ChunkClaims claims_;
   UploaderName uploader_;
   DiskSync disk_;
   Transfers transfers_;
-  int64_t ask_room_ns_ = 0;
+  int64_t ask_space_ns_ = 0;
   bool is_writer_ = false;  // OfferWhatFits was called. Another agent must give nothing up
   bool knows_lookalikes_ = false;
   bool loaded_ = false;
   uint64_t position_ = 0;
   v1::AsOf loaded_as_of_;
-  KnownFiles known_;
+  files::KnownFiles known_;
   uint64_t known_at_ = 0;  // known_ is the state as of this record
   SuspectContents suspects_;
   std::set<std::string> written_;   // see NoteEvents

@@ -13,7 +13,7 @@ namespace kembar::documents {
 namespace {
 
 std::string SuspectsPrefix(const std::string& source) {
-  return capture::OfficeItem(source) + "/suspect/";
+  return mapping::OfficeItem(source) + "/suspect/";
 }
 
 }  // namespace
@@ -29,13 +29,13 @@ Status Recorder::LoadSuspects(const v1::AsOf& as_of) {
   return {};
 }
 
-void Recorder::NoteEvents(const Tree& tree, const std::vector<FileEvent>& events) {
+void Recorder::NoteEvents(const files::Tree& tree, const std::vector<FileEvent>& events) {
   const auto is_another_file = [&](const std::string& path) {
     const auto known = known_.find(path);
     const auto sent = transfers_.finished().find(path);
     const bool travels = sent != transfers_.finished().end();
     if (!travels && known == known_.end()) return false;
-    const Result<FileFacts> facts = tree.Stat(path);
+    const Result<files::FileFacts> facts = tree.Stat(path);
     return facts.ok() && facts->inode != (travels ? sent->second : known->second.inode);
   };
   for (const FileEvent& event : events) {
@@ -47,7 +47,7 @@ void Recorder::NoteEvents(const Tree& tree, const std::vector<FileEvent>& events
     if (is_another_file(event.path)) moved.insert(event.path);
     for (auto at = written_.lower_bound(event.from);
          !event.from.empty() && at != written_.end() && at->starts_with(event.from); ++at) {
-      if (IsBelow(*at, event.from)) moved.insert(event.path + at->substr(event.from.size()));
+      if (files::IsBelow(*at, event.from)) moved.insert(event.path + at->substr(event.from.size()));
     }
     written_.merge(moved);
   }
@@ -67,7 +67,7 @@ void Recorder::RecallDamage(const std::string& path, int64_t ctime_ns) {
 }
 
 Result<bool> Recorder::CheckForDamage(const std::string& path, const Digest& sha256,
-                                      const FileFacts& facts) {
+                                      const files::FileFacts& facts) {
   Batch batch;
   ASSIGN_OR_RETURN(const ContentVerdict verdict, Judge(path, sha256, facts, {}, &batch));
   // A doubt goes into the log together with its version.
@@ -77,7 +77,7 @@ Result<bool> Recorder::CheckForDamage(const std::string& path, const Digest& sha
 }
 
 Result<bool> Recorder::IsEarlierVersion(const KnownFile& file, const Digest& sha256) {
-  const Known& known = file.second;
+  const files::KnownVersion& known = file.second;
   const SuspectContent* const newest = suspects_.Find(file.first, known.sha256, known.mtime_ns);
   if (newest != nullptr && newest->good.sha256 == sha256) return true;
   ASSIGN_OR_RETURN(const std::vector<Document> versions, ReadVersions(known.package, file.first));
@@ -94,10 +94,10 @@ TrustedVersion Recorder::LastTrusted(const KnownFile& file) const {
 }
 
 Result<ContentVerdict> Recorder::Judge(const std::string& path, const Digest& sha256,
-                                       const FileFacts& facts,
+                                       const files::FileFacts& facts,
                                        const std::vector<const KnownFile*>& vanished,
                                        Batch* batch) {
-  if (IsOwnFile(path)) return ContentVerdict::kSound;
+  if (files::IsOwnFile(path)) return ContentVerdict::kSound;
   const auto own = known_.find(path);
   const KnownFile* const before = own != known_.end() && HasSizeAndTime(own->second, facts)
                                       ? &*own

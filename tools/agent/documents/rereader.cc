@@ -16,22 +16,22 @@ constexpr int64_t kAwaitedNs = 8 * kSecondNs;
 
 }  // namespace
 
-Rereader::Rereader(const KnownFiles* known, uint64_t bytes_per_s)
+Rereader::Rereader(const files::KnownFiles* known, uint64_t bytes_per_s)
     : known_(*known), bytes_per_s_(bytes_per_s), due_ns_(MonoNs() + kRereadAfterStartNs) {}
 
-bool Rereader::IsSuspect(const std::string& path, const FileFacts& facts) const {
+bool Rereader::IsSuspect(const std::string& path, const files::FileFacts& facts) const {
   const auto known = known_.find(path);
-  if (known == known_.end() || !MayBeRewritten(known->second, facts)) return false;
+  if (known == known_.end() || !files::MayBeRewritten(known->second, facts)) return false;
   const auto read = read_.find(path);
   return read == read_.end() || read->second != facts.ctime_ns;
 }
 
-bool Rereader::Consider(const std::string& path, const FileFacts& facts, bool written) {
+bool Rereader::Consider(const std::string& path, const files::FileFacts& facts, bool written) {
   if (!IsSuspect(path, facts)) return false;
   const int64_t since_ns = doubts_.try_emplace(path, facts.ctime_ns).first->second;
   if (first_.contains(path) || (reader_ && reads_first_ && path == path_)) return true;
-  const uint64_t bytes = first_bytes_ + facts.size + kOpenBytes;
-  if (!written && (bytes > kAwaitedBytes || PauseNs(bytes, bytes_per_s_) > kAwaitedNs)) {
+  const uint64_t bytes = first_bytes_ + facts.size + files::kOpenBytes;
+  if (!written && (bytes > kAwaitedBytes || files::PauseNs(bytes, bytes_per_s_) > kAwaitedNs)) {
     later_.emplace(since_ns, path);
     return false;
   }
@@ -56,7 +56,7 @@ int64_t Rereader::due_ns() const {
 }
 
 // False: the next file need not be read any more.
-bool Rereader::OpenNext(const Tree& tree, std::vector<std::string>* unreadable) {
+bool Rereader::OpenNext(const files::Tree& tree, std::vector<std::string>* unreadable) {
   reads_first_ = !first_.empty();
   path_ = reads_first_ ? first_.extract(first_.begin()).value()
                        : later_.extract(later_.begin()).value().second;
@@ -68,13 +68,13 @@ bool Rereader::OpenNext(const Tree& tree, std::vector<std::string>* unreadable) 
   return false;
 }
 
-std::vector<std::string> Rereader::Continue(const Tree& tree) {
+std::vector<std::string> Rereader::Continue(const files::Tree& tree) {
   std::vector<std::string> rewritten;
   if (MonoNs() < due_ns()) return rewritten;
   uint64_t bytes = 0;
-  while (bytes < kSliceBytes && due_ns() != INT64_MAX) {
+  while (bytes < files::kSliceBytes && due_ns() != INT64_MAX) {
     if (!reader_) {
-      bytes += kOpenBytes;
+      bytes += files::kOpenBytes;
       if (!OpenNext(tree, &rewritten)) continue;
     }
     const Result<std::string> chunk = reader_->Next();
@@ -94,10 +94,10 @@ std::vector<std::string> Rereader::Continue(const Tree& tree) {
     }
     reader_.reset();
     // A file that was changed or replaced meanwhile stays in doubt.
-    if (const Result<FileFacts> now = tree.Stat(path_); now.ok())
+    if (const Result<files::FileFacts> now = tree.Stat(path_); now.ok())
       Consider(path_, *now, reads_first_);
   }
-  due_ns_ = MonoNs() + PauseNs(bytes, bytes_per_s_);
+  due_ns_ = MonoNs() + files::PauseNs(bytes, bytes_per_s_);
   if (due_ns() == INT64_MAX) {
     first_bytes_ = 0;
     std::erase_if(read_, [this](const auto& file) { return !known_.contains(file.first); });

@@ -20,19 +20,19 @@ namespace kembar::documents {
 
 class RollbackWatch {
  public:
-  void NoteScan(const TreeScan& scan);  // of the whole tree
+  void NoteScan(const files::TreeScan& scan);  // of the whole tree
   // The log has just got this file, or its deletion.
-  void NoteRecorded(const Tree& tree, const std::string& path);
+  void NoteRecorded(const files::Tree& tree, const std::string& path);
 
   // Call Probe before the events are read, so that they explain each ordinary change that it sees.
-  void Look(const Tree& tree);
-  bool WentBack(const Hints& hints);
+  void Probe(const files::Tree& tree);
+  bool WentBack(const ChangeHints& hints);
 
  private:
   enum class Kind : uint8_t { kFile, kDirectory, kAbsent };
   using Witnesses = std::set<std::pair<int64_t, std::string>>;  // ctimes and paths
 
-  void Add(Kind kind, const std::string& path, const FileFacts& facts);
+  void Add(Kind kind, const std::string& path, const files::FileFacts& facts);
 
   std::map<std::pair<uint64_t, Kind>, Witnesses> newest_;  // by device
   std::set<std::string> undone_;

@@ -5,7 +5,7 @@
 #include <iterator>
 #include <utility>
 
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
 namespace kembar::documents {
 namespace {
@@ -18,24 +18,25 @@ constexpr uint64_t kOthersPerOldest = 8, kOthersBytesLeast = uint64_t{16} << 20;
 }  // namespace
 
 std::vector<SendQueue::Place> SendQueue::Add(std::vector<std::string> paths,
-                                             const std::vector<FileToCopy>& files,
+                                             const std::vector<files::FileToCopy>& files,
                                              int64_t wall_ns) {
   std::list<File> added;
   std::vector<Place> places(files.size()), bulk, uploads;
   uint64_t together = 0;
-  for (const size_t number : CopyOrder(files, wall_ns)) {
-    const FileToCopy& file = files[number];
-    together += file.bytes + kOpenBytes;
+  for (const size_t number : files::CopyOrder(files, wall_ns)) {
+    const files::FileToCopy& file = files[number];
+    together += file.bytes + files::kOpenBytes;
     const auto place = added.insert(
-        added.end(), File{{std::move(paths[number]), file.bytes, together <= kUrgentBytes}});
-    place->is_new = files.size() <= kUploadsAtOnceMax && file.mtime_ns > wall_ns - kNewFileNs;
+        added.end(), File{{std::move(paths[number]), file.bytes, together <= files::kUrgentBytes}});
+    place->is_new =
+        files.size() <= kUploadsAtOnceMax && file.mtime_ns > wall_ns - files::kNewFileNs;
     place->arrival = arrivals_++;
     places[number] = unsent_[place->arrival] = place;
     (place->is_new ? uploads : bulk).push_back(place);
   }
   // The smallest files keep the order of their paths, as in CopyOrder.
   std::ranges::stable_sort(
-      uploads, {}, [](Place file) { return SizeClass(file->bytes) == 0 ? 0 : file->bytes; });
+      uploads, {}, [](Place file) { return files::SizeClass(file->bytes) == 0 ? 0 : file->bytes; });
   Insert(bulk, &added);
   Insert(uploads, &added);
   return places;
@@ -54,8 +55,8 @@ void SendQueue::Insert(std::span<const Place> files, std::list<File>* added) {
         if (place->bytes > weight) break;
         ++uploads_ahead;
       } else {
-        if (bulk_ahead + place->bytes + kOpenBytes > file->bytes) break;
-        bulk_ahead += place->bytes + kOpenBytes;
+        if (bulk_ahead + place->bytes + files::kOpenBytes > file->bytes) break;
+        bulk_ahead += place->bytes + files::kOpenBytes;
       }
     }
     order_.splice(place, *added, file);
@@ -71,7 +72,7 @@ void SendQueue::Erase(Place file) {
 void SendQueue::CountSent(Place file, uint64_t bytes) {
   const bool is_oldest = !unsent_.empty() && unsent_.begin()->second == file;
   if (is_oldest) sent_by_oldest_ = bytes;
-  sent_by_others_ = is_oldest ? 0 : sent_by_others_ + bytes + kOpenBytes;
+  sent_by_others_ = is_oldest ? 0 : sent_by_others_ + bytes + files::kOpenBytes;
 }
 
 void SendQueue::NoteRest(Place file, uint64_t bytes) {

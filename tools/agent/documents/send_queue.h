@@ -37,8 +37,8 @@ class SendQueue {
   using Place = std::list<File>::iterator;  // valid until Erase
 
   // Adds files that became ready together, and returns their places in the order of `paths`.
-  std::vector<Place> Add(std::vector<std::string> paths, const std::vector<FileToCopy>& files,
-                         int64_t wall_ns);
+  std::vector<Place> Add(std::vector<std::string> paths,
+                         const std::vector<files::FileToCopy>& files, int64_t wall_ns);
   void Erase(Place file);
 
   // A part of the file was sent, and `bytes` remain.

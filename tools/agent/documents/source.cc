@@ -14,12 +14,12 @@
 #include "tools/agent/documents/audit.h"
 #include "tools/agent/documents/backlog_meter.h"
 #include "tools/agent/documents/confirmation.h"
-#include "tools/agent/documents/ctime_keeper.h"
+#include "tools/agent/documents/ctime_filter.h"
 #include "tools/agent/documents/deleter.h"
 #include "tools/agent/documents/deletion_gate.h"
 #include "tools/agent/documents/directory_writer.h"
 #include "tools/agent/documents/lineage.h"
-#include "tools/agent/documents/place_keeper.h"
+#include "tools/agent/documents/place_recorder.h"
 #include "tools/agent/documents/recorder.h"
 #include "tools/agent/documents/rereader.h"
 #include "tools/agent/documents/rollback.h"
@@ -31,9 +31,11 @@
 namespace kembar::documents {
 namespace {
 
+using files::CanaryState, files::CompareCanary, files::OpenForWriting, files::PutCanary,
+    files::Tree;
+
 constexpr int64_t kRetryMs = 1'000;
-// An idle source still takes a turn this often. New rows are safe only when its recovery point has
-// moved.
+// An idle source takes a turn this often, because new rows are safe only after its recovery point.
 constexpr int64_t kIdleNs = 2 * kSecondNs;
 // A tree that other machines can change is scanned this often, but only a fifth of the time.
 constexpr int64_t kRemoteScanNs = 10 * kSecondNs;
@@ -55,13 +57,13 @@ class DocumentsSource::Capture {
     while (!stop.stop_requested()) {
       const Status status = Turn();
       if (stop.stop_requested()) break;
-      if (const Status told = recorder_.GiveUpLeftovers(candidates_); !told.ok() && status.ok()) {
-        source_->on_note(false, "half-sent files could not be given up: " + told.ToString());
+      if (const Status ended = recorder_.GiveUpLeftovers(candidates_); !ended.ok() && status.ok()) {
+        source_->on_note(false, "half-sent files could not be given up: " + ended.ToString());
       }
       Report(status);
       watcher_.Wait(status.ok() ? WaitMs() : kRetryMs, &hints_);
     }
-    no_room_ = {};
+    no_space_ = {};
     Report({}, "stopped");
   }
 
@@ -72,7 +74,7 @@ class DocumentsSource::Capture {
     if (!recorder_.loaded()) {
       RETURN_IF_ERROR(recorder_.Load());
       reconcile_at_ns_ = std::min(reconcile_at_ns_, MonoNs());  // not 0: the events still hold
-      writer_.LookAgain();
+      writer_.Recheck();
       places_.Forget();
     }
     RETURN_IF_ERROR(auditor_.Load());
@@ -83,7 +85,7 @@ class DocumentsSource::Capture {
     Result<Tree> opened = source_->directory_.Open();
     facts_.needs_operator = opened.status().code() == Code::kDenied;
     ASSIGN_OR_RETURN(const Tree tree, std::move(opened));
-    if (HearsAll()) rollback_.Look(tree);
+    if (HearsAll()) rollback_.Probe(tree);
     watcher_.Wait(0, &hints_);  // so that this turn knows of every change before `began_us`
     if (rollback_.WentBack(hints_)) reconcile_at_ns_ = 0;
     Recognize(tree);
@@ -96,9 +98,9 @@ class DocumentsSource::Capture {
       canary_at_ns_ = MonoNs() + options_.canary_every_s * kSecondNs;
     }
     if (!other_root_ && vanished_.empty()) RETURN_IF_ERROR(places_.Record(tree));
-    const Status room = source_->check_room();
-    facts_.needs_operator = !room.ok();
-    RETURN_IF_ERROR(RecordReady(tree, room));
+    const Status space = source_->check_space();
+    facts_.needs_operator = !space.ok();
+    RETURN_IF_ERROR(RecordReady(tree, space));
     watermark_.Follow(HearsAll() ? began_ns : scan_began_ns_, &candidates_);
     RETURN_IF_ERROR(DeleteVanished(tree));
     // Without events, only the next scan shows where a file has gone.
@@ -114,12 +116,12 @@ class DocumentsSource::Capture {
     // Removes an unused confirmation. Otherwise it would confirm the next loss.
     if (confirmed_ && vanished_.empty() && MonoNs() < reconcile_at_ns_) SpendConfirmation(tree);
     recorder_.disk().EndTurn(tree, known_, MonoNs());
-    AdvanceMoment(began_us);
-    if (other_root_ || !vanished_.empty() || !no_room_.ok()) return {};
+    AdvanceRecoveryPoint(began_us);
+    if (other_root_ || !vanished_.empty() || !no_space_.ok()) return {};
     return ctimes_.Save(tree, HearsAll() ? began_us : scan_began_us_);
   }
 
-  void AdvanceMoment(int64_t began_us) {
+  void AdvanceRecoveryPoint(int64_t began_us) {
     if (IsCaughtUp()) facts_.caught_up_us = facts_.remote ? scan_began_us_ : WallUs();
     const std::string unread = rereader_.Unread();
     blind_ = other_root_ || !unread.empty() || !facts_.held.empty() || !unreadable_.empty();
@@ -166,22 +168,22 @@ class DocumentsSource::Capture {
 
   void Recognize(const Tree& tree) {
     confirmed_ = confirmation_.IsNew(tree, facts_.started_us);
-    if (deletions_.IsReleased(facts_.held_deletions)) confirmed_ = true;
+    if (deletions_.IsApproved(facts_.held_deletions)) confirmed_ = true;
     // A directory that was mounted late or restored has the log's canary, or lacks no file.
     const bool is_whole = last_root_ == tree.id() && reconcile_at_ns_ != 0 && vanished_.empty();
-    other_root_ = root_ && root_ != tree.id() && LookAtCanary(tree, known_) != Canary::kSame &&
-                  !confirmed_ && !is_whole;
+    other_root_ = root_ && root_ != tree.id() &&
+                  CompareCanary(tree, known_) != CanaryState::kSame && !confirmed_ && !is_whole;
     if (!other_root_ && root_ != tree.id()) {
       root_ = tree.id();
-      if (is_whole) writer_.LookAgain();  // it may have been filled from an old copy
-      canary_at_ns_ = 0;                  // write a canary now: it may have been refused before
+      if (is_whole) writer_.Recheck();  // it may have been filled from an old copy
+      canary_at_ns_ = 0;                // write a canary now: it may have been refused before
     }
     // A mount raises no inotify event, so look at everything again.
     if (std::exchange(last_root_, tree.id()) != tree.id()) {
       reconcile_at_ns_ = 0;
-      writer_.LookAgain();
+      writer_.Recheck();
     }
-    const std::set<std::string> mounts = MountsBelow(tree.root());
+    const std::set<std::string> mounts = files::MountsBelow(tree.root());
     if (std::exchange(last_mounts_, mounts) != mounts) reconcile_at_ns_ = 0;
   }
 
@@ -194,7 +196,7 @@ class DocumentsSource::Capture {
   void SpendConfirmation(const Tree& tree) {
     confirmed_ = false;
     confirmation_.Spend(tree);
-    recorder_.disk().Note(kConfirmFile);  // or a power cut would bring it back
+    recorder_.disk().Note(files::kConfirmFile);  // or a power cut would bring it back
   }
 
   // Writes a small file. Its age in the mirror's log shows how far behind the capture is.
@@ -205,7 +207,8 @@ class DocumentsSource::Capture {
                     Msg("not written, because this is not the known directory"))
           .Because(Cause::kFolderGone);
     }
-    if (!writer_.SpendNewCanary() && LookAtCanary(tree, known_) == Canary::kGone && !confirmed_) {
+    if (!writer_.SpendNewCanary() && CompareCanary(tree, known_) == CanaryState::kGone &&
+        !confirmed_) {
       return {Code::kPrecondition, Msg("not written, because the last one was deleted")};
     }
     ASSIGN_OR_RETURN(facts_.may_write, PutCanary(tree, options_.Source(), &files_behind_us_));
@@ -217,14 +220,14 @@ class DocumentsSource::Capture {
   // ---- Finding changes --------------------------------------------------------------------------
 
   bool Skips(const std::string& path) const {
-    return (IsOwnFile(path) && path != kCanaryFile) || exclude_.Covers(path);
+    return (files::IsOwnFile(path) && path != kCanaryFile) || exclude_.Covers(path);
   }
 
-  bool Differs(const std::string& path, const FileFacts& facts) const {
+  bool Differs(const std::string& path, const files::FileFacts& facts) const {
     if (auditor_.IsStillDamaged(path, facts)) return false;
     const auto known = known_.find(path);
-    return known == known_.end() || !IsAsKnown(known->second, facts) ||
-           WentBack(known->second, facts) || recorder_.IsOutdated(path, known->second) ||
+    return known == known_.end() || !files::IsAsKnown(known->second, facts) ||
+           files::WentBack(known->second, facts) || recorder_.IsOutdated(path, known->second) ||
            auditor_.differing.contains(path) || rewritten_.contains(path);
   }
 
@@ -233,12 +236,12 @@ class DocumentsSource::Capture {
     return known != known_.end() && known->second.open;
   }
 
-  Writer WriterOf(const Tree& tree, const std::string& path) const {
-    const Writer writer = tree.WriterOf(path);
-    return writer == Writer::kUnknown ? watcher_.WriterOf(path) : writer;
+  OpenForWriting WriterOf(const Tree& tree, const std::string& path) const {
+    const OpenForWriting writer = tree.WriterOf(path);
+    return writer == OpenForWriting::kUnknown ? watcher_.WriterOf(path) : writer;
   }
 
-  void TakeHints(const Tree& tree, const Hints& hints) {
+  void TakeHints(const Tree& tree, const ChangeHints& hints) {
     if (hints.lost) {
       reconcile_at_ns_ = 0;
       ++facts_.events_lost;
@@ -264,7 +267,7 @@ class DocumentsSource::Capture {
       if (IsPlainPath(path)) {
         candidates_.Touch(path);
       } else {
-        troubles_.NoteLongPath(ShortPath(path));
+        troubles_.NoteLongPath(files::ShortPath(path));
       }
     }
     if (reconcile_at_ns_ == 0) return;  // everything is scanned anyway
@@ -278,17 +281,17 @@ class DocumentsSource::Capture {
   // A path that is a link is reported at once, and what is gone is not reported any more.
   void Reconsider(const Tree& tree, const std::string& path) {
     if (!path.empty() && tree.LinkOnTheWayTo(path) == path) return troubles_.NoteLink(path);
-    ForgetGonePaths(tree, path, &unreadable_);
+    files::ForgetGonePaths(tree, path, &unreadable_);
   }
 
   // Watches a directory with everything in it, and compares it with the log. Files and deletions
   // that were noticed before keep their time, so that a file that never settles cannot delay
   // deletions for ever.
-  TreeScan Scan(const Tree& tree, const std::string& directory) {
+  files::TreeScan Scan(const Tree& tree, const std::string& directory) {
     const Tree::Visitor visitor{
         .skip = [this](const std::string& path) { return Skips(path); },
         .entered = [this](const std::string& path, int fd) { watcher_.Watch(path, fd); }};
-    TreeScan scan = tree.Scan(directory, visitor);
+    files::TreeScan scan = tree.Scan(directory, visitor);
     // A file that is moved during a scan may be missed under both names.
     const bool deaf = scan.remote || watcher_.unwatched() > 0;
     if (deaf) tree.ScanChanged(visitor, &scan);
@@ -325,17 +328,17 @@ class DocumentsSource::Capture {
     Publish("reconciling");
     scan_began_us_ = WallUs();
     const int64_t began_ns = scan_began_ns_ = MonoNs();
-    if (vanished_.empty() && (!facts_.remote || began_ns >= count_anew_at_ns_)) {
-      deletions_.CountAnew();
-      count_anew_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
+    if (vanished_.empty() && (!facts_.remote || began_ns >= reset_count_at_ns_)) {
+      deletions_.ResetCount();
+      reset_count_at_ns_ = began_ns + options_.reconcile_every_s * kSecondNs;
     }
-    rewritten_.merge(MayHaveGoneBack(tree, known_));
-    TreeScan scan = Scan(tree, "");
+    rewritten_.merge(files::MayHaveGoneBack(tree, known_));
+    files::TreeScan scan = Scan(tree, "");
     rollback_.NoteScan(scan);
-    deleter_.LookAtExcluded(tree, &scan);
+    deleter_.CheckExcluded(tree, &scan);
     scan.mounts.merge(deleter_.MountsOfExcluded(last_mounts_));
     std::erase_if(vanished_, [&](const auto& entry) {
-      return !known_.contains(entry.first) || !HasVanished(entry.first, scan);
+      return !known_.contains(entry.first) || !files::HasVanished(entry.first, scan);
     });
     // A file that waits for another attempt stays reported, so that the alarm has no gap.
     std::erase_if(unreadable_, [&](const auto& path) {
@@ -366,11 +369,11 @@ class DocumentsSource::Capture {
   // ---- Recording files --------------------------------------------------------------------------
 
   // Decides whether a file that may have changed is ready to be recorded.
-  Candidates::Verdict Judge(const Tree& tree, const std::string& path, Settling* settling) {
+  Candidates::Verdict Judge(const Tree& tree, const std::string& path, SettleTimer* settling) {
     using Verdict = Candidates::Verdict;
     if (Skips(path) || !IsPlainPath(path)) return Verdict::kGone;  // it was moved there
     const int64_t now = MonoNs();
-    const Result<FileFacts> facts = tree.Stat(path);
+    const Result<files::FileFacts> facts = tree.Stat(path);
     if (!facts.ok()) {
       if (facts.status().code() == Code::kIo) {
         troubles_.NoteUnreadable(path, facts.status());  // a later reconciliation checks it again
@@ -384,14 +387,15 @@ class DocumentsSource::Capture {
     }
     // Never record the canary of a wrong directory, which would then look like the right one.
     if (other_root_ && path == kCanaryFile) return Verdict::kDrop;
-    const bool closed_since = WasRecordedOpen(path) && WriterOf(tree, path) == Writer::kNone;
+    const bool closed_since =
+        WasRecordedOpen(path) && WriterOf(tree, path) == OpenForWriting::kNone;
     if (!Differs(path, *facts) && !closed_since) {
       unreadable_.erase(path);
-      const bool written = watcher_.WriterOf(path) != Writer::kUnknown;
+      const bool written = watcher_.WriterOf(path) != OpenForWriting::kUnknown;
       return rereader_.Consider(path, *facts, written) ? Verdict::kWait : Verdict::kDrop;
     }
     if (!settling->IsStable(*facts, now, WallNs())) return Verdict::kWait;
-    if (!settling->IsLongStable(now, WallNs()) && WriterOf(tree, path) != Writer::kNone) {
+    if (!settling->IsLongStable(now, WallNs()) && WriterOf(tree, path) != OpenForWriting::kNone) {
       return Verdict::kWait;
     }
     return Verdict::kReady;
@@ -399,26 +403,26 @@ class DocumentsSource::Capture {
 
   // Sends one slice of the ready files. The next turn sends the next one, so that events and the
   // canary wait neither behind a long backlog nor behind a large file.
-  Status RecordReady(const Tree& tree, const Status& room) {
+  Status RecordReady(const Tree& tree, const Status& space) {
     candidates_.Judge(
-        [&](const std::string& path, Settling* settling) { return Judge(tree, path, settling); });
+        [&](const std::string& path, SettleTimer* timer) { return Judge(tree, path, timer); });
     judged_ = true;
-    if (!room.ok()) {
-      no_room_ = room;
-      candidates_.SetAside("", MonoNs());
+    if (!space.ok()) {
+      no_space_ = space;
+      candidates_.Defer("", MonoNs());
       return {};
     }
     recorder_.OfferWhatFits(&candidates_);
-    if (!no_room_.ok() && candidates_.aside() == 0 && !candidates_.HasRefused()) no_room_ = {};
+    if (!no_space_.ok() && candidates_.deferred() == 0 && !candidates_.HasRefused()) no_space_ = {};
     if (!candidates_.has_ready() && !recorder_.transfers().busy()) return {};
     const auto is_open = [&](const std::string& path) {
-      return WriterOf(tree, path) == Writer::kSome;
+      return WriterOf(tree, path) == OpenForWriting::kSome;
     };
     const Result<Outcomes> outcomes = recorder_.Record(tree, &candidates_, is_open, vanished_);
     if (outcomes.status().code() == Code::kFull) {
       // Deletions and smaller files go on.
-      no_room_ = recorder_.SetAside(outcomes.status(), &candidates_);
-      return recorder_.loaded() ? Status() : no_room_;
+      no_space_ = recorder_.Defer(outcomes.status(), &candidates_);
+      return recorder_.loaded() ? Status() : no_space_;
     }
     RETURN_IF_ERROR(outcomes.status());
     for (const auto& [path, status] : *outcomes) {
@@ -444,7 +448,7 @@ class DocumentsSource::Capture {
     // If its folder was moved while it travelled, no event has named this file.
     if (!tree.Stat(path).ok()) candidates_.Touch(path);
     rollback_.NoteRecorded(tree, path);
-    if (candidates_.aside() == 0) no_room_ = {};
+    if (candidates_.deferred() == 0) no_space_ = {};
     candidates_.NoteRecorded(path);
     vanished_.erase(path);
     unreadable_.erase(path);
@@ -456,7 +460,7 @@ class DocumentsSource::Capture {
     const int64_t mtime_ns = known_.at(path).mtime_ns;
     if (path == kCanaryFile) facts_.canary_us = mtime_ns / 1'000 + files_behind_us_;
     if (path == kCanaryFile) ++facts_.canaries;
-    if (!IsTimeLimit(mtime_ns)) return;
+    if (!files::IsTimeLimit(mtime_ns)) return;
     source_->on_note(false, EncodePath(path) + ": its time is not within the years 1677 to 2262, " +
                                 "so the nearest of these is recorded");
   }
@@ -464,7 +468,7 @@ class DocumentsSource::Capture {
   // ---- Recording deletions ----------------------------------------------------------------------
 
   Status DeleteVanished(const Tree& tree) {
-    deleter_.LookAtExcluded(tree, nullptr);
+    deleter_.CheckExcluded(tree, nullptr);
     const Deleter::Turn turn{
         confirmed_, other_root_, rereader_.due_ns() != INT64_MAX,
         watermark_.AdvanceDeletions(options_.settle_ms * kMsNs, candidates_, vanished_)};
@@ -483,7 +487,7 @@ class DocumentsSource::Capture {
 
   // Publishes the result of the last step, and logs it if it is new.
   void Report(const Status& result, const char* state = "watching") {
-    const Status& trouble = result.ok() ? no_room_ : result;
+    const Status& trouble = result.ok() ? no_space_ : result;
     failing_ = !trouble.ok();
     troubles_.NoteFailure(trouble.ok() ? canary_trouble_ : trouble);
     Publish(trouble.ok() ? state : "waiting");
@@ -504,7 +508,7 @@ class DocumentsSource::Capture {
   void Publish(const char* state) {
     facts_.state = state;
     const int64_t now_ns = MonoNs();
-    facts_.captured_us = watermark_.Moment(now_ns, WallUs());
+    facts_.captured_us = watermark_.RecoveryPoint(now_ns, WallUs());
     facts_.departed_us = watermark_.DepartedUs();
     facts_.files = known_.size();
     facts_.pending = candidates_.size();
@@ -512,7 +516,7 @@ class DocumentsSource::Capture {
     facts_.upload = recorder_.transfers().totals();
     troubles_.CountUnreadable();
     facts_.restless = candidates_.restless().size();
-    facts_.unrecorded = FirstPaths({&unreadable_, &candidates_.restless()});
+    facts_.unrecorded = files::FirstPaths({&unreadable_, &candidates_.restless()});
     facts_.unreadable_records = recorder_.unreadable();
     facts_.unsynced = recorder_.disk().failures();
     facts_.watches = watcher_.watches();
@@ -523,34 +527,34 @@ class DocumentsSource::Capture {
   }
 
   DocumentsSource* const source_;
-  const SourceOptions& options_ = source_->options_;
-  Watcher& watcher_ = source_->watcher_;
+  const files::SourceOptions& options_ = source_->options_;
+  InotifyWatcher& watcher_ = source_->watcher_;
   SourceStatus facts_ = source_->status();
-  const capture::Exclusion exclude_ = *capture::Exclusion::Parse(options_.exclude);
+  const mapping::Exclusion exclude_ = *mapping::Exclusion::Parse(options_.exclude);
   std::set<std::string> unreadable_;
-  Troubles troubles_{&source_->on_note, &facts_, &unreadable_};
+  CaptureTroubles troubles_{&source_->on_note, &facts_, &unreadable_};
   Recorder recorder_;
   DirectoryWriter writer_;
-  const KnownFiles& known_ = recorder_.known();
-  PlaceKeeper places_{&recorder_, options_.Source(), options_.settle_ms* kMsNs,
-                      [this](const std::string& path) { return Skips(path); }};
+  const files::KnownFiles& known_ = recorder_.known();
+  PlaceRecorder places_{&recorder_, options_.Source(), options_.settle_ms* kMsNs,
+                        [this](const std::string& path) { return Skips(path); }};
   Candidates candidates_{options_.settle_ms * kMsNs};
   Auditor auditor_{options_, source_->on_note, &recorder_, &candidates_, &facts_};
   Rereader rereader_{&known_, options_.audit_limit};
   std::set<std::string> rewritten_;  // they look as in the log, but may have another content
-  Hints hints_;
+  ChangeHints hints_;
   std::map<std::string, int64_t> vanished_;  // when each was noticed, by the steady clock
-  DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->desk.get()};
+  DeletionGate deletions_{&options_, &recorder_, &vanished_, source_->mailbox.get()};
   Deleter deleter_{{options_, known_, deletions_, vanished_, candidates_, recorder_.disk(),
                     std::bind_front(&Capture::Skips, this),
-                    std::bind_front(&Troubles::NoteLink, &troubles_),
-                    std::bind_front(&Troubles::NoteHeld, &troubles_), source_->on_note}};
-  Lineage lineage_{&candidates_, [this](const std::string& path) {
-                     return IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
-                   }};
+                    std::bind_front(&CaptureTroubles::NoteLink, &troubles_),
+                    std::bind_front(&CaptureTroubles::NoteHeld, &troubles_), source_->on_note}};
+  ContentLineage lineage_{&candidates_, [this](const std::string& path) {
+                            return files::IsOwnFile(path) || Skips(path) || !IsPlainPath(path);
+                          }};
   RollbackWatch rollback_;
-  Status no_room_;  // why files are deferred
-  CtimeKeeper ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
+  Status no_space_;  // why files are deferred
+  CtimeFilter ctimes_{{options_, recorder_, auditor_, rereader_, candidates_, unreadable_}};
   std::optional<Tree::Id> root_;       // only deletions in this directory are recorded
   std::optional<Tree::Id> last_root_;  // the last turn's directory
   std::set<std::string> last_mounts_;  // what was mounted below it
@@ -566,14 +570,14 @@ class DocumentsSource::Capture {
   int64_t scan_began_ns_ = 0;  // this time and the next ones are by the steady clock
   int64_t rested_at_ns_ = 0;   // another scan is no burden from then on
   int64_t reconcile_at_ns_ = 0;
-  int64_t count_anew_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
+  int64_t reset_count_at_ns_ = 0;  // a remote tree's frequent scans keep the count of deletions
   int64_t canary_at_ns_ = 0;
   int64_t files_behind_us_ = 0;  // see PutCanary
   Status canary_trouble_;
 };
 
-DocumentsSource::DocumentsSource(SourceOptions options, std::vector<std::string> nodes,
-                                 std::string log, capture::Mapping mapping)
+DocumentsSource::DocumentsSource(files::SourceOptions options, std::vector<std::string> nodes,
+                                 std::string log, mapping::Mapping mapping)
     : options_(std::move(options)),
       nodes_(std::move(nodes)),
       log_(std::move(log)),
@@ -591,11 +595,6 @@ SourceStatus DocumentsSource::status() const {
   // Run's thread may hang, as on a file server that is gone.
   status.backlog = status.backlog.Aged((MonoNs() - status.measured_ns) / kMsNs, /*flows=*/true);
   return status;
-}
-
-void DocumentsSource::AskAudit() {
-  audit_asked_ = true;
-  watcher_.Wake();
 }
 
 }  // namespace kembar::documents

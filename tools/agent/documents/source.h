@@ -26,11 +26,14 @@
 #include "replicator/schema/items.h"
 #include "tools/agent/documents/disk_sync.h"
 #include "tools/agent/documents/watcher.h"
+#include "tools/common/files/known_files.h"
 #include "tools/common/files/options.h"
-#include "tools/common/files/plan.h"
 #include "tools/common/files/upload.h"
 #include "tools/common/mapping/mapping.h"
 
+namespace kembar::agent {
+class DeletionMailbox;
+}
 namespace kembar::client {
 class WriterGate;
 }
@@ -51,7 +54,7 @@ struct SourceStatus {
   uint64_t deleted = 0;
   UploadBacklog backlog = {};
   int64_t measured_ns = 0;  // the steady time of `backlog`; 0: it is not known yet
-  UploadTotals upload;
+  files::UploadTotals upload;
   uint64_t symlinks = 0;    // links that the last reconciliation skipped
   uint64_t special = 0;     // pipes, sockets and devices that it skipped
   uint64_t unreadable = 0;  // files and directories that could not be read
@@ -88,18 +91,19 @@ struct SourceStatus {
 
 using NoteFn = std::function<void(bool good, const std::string& text)>;
 
-class DeletionDesk;
-
 class DocumentsSource {
  public:
-  DocumentsSource(SourceOptions options, std::vector<std::string> nodes, std::string log,
-                  capture::Mapping mapping);
+  DocumentsSource(files::SourceOptions options, std::vector<std::string> nodes, std::string log,
+                  mapping::Mapping mapping);
 
   // Runs until `stop`. Errors are reported by status() and on_note, and the work is tried again.
   void Run(const std::stop_token& stop);
   SourceStatus status() const;
   // Asks for an audit. It begins when the log can be reached and no other audit is running.
-  void AskAudit();
+  void AskAudit() {
+    audit_asked_ = true;
+    watcher_.Wake();
+  }
   // Makes Run look at `gate` soon.
   void Wake() { watcher_.Wake(); }
 
@@ -110,22 +114,22 @@ class DocumentsSource {
   // Called by Run when something fails (`good` is false) or works again. Set it before Run.
   NoteFn on_note = [](bool, const std::string&) {};
   // Receives the deletions that are held back, and may allow them. Null: none. Set it before Run.
-  std::shared_ptr<DeletionDesk> desk;
+  std::shared_ptr<agent::DeletionMailbox> mailbox;
   // Called by Run with each version that it has recorded. Set it before Run.
-  std::function<void(const std::string& path, const Known&)> on_recorded = [](const std::string&,
-                                                                              const Known&) {};
+  std::function<void(const std::string& path, const files::KnownVersion&)> on_recorded =
+      [](const std::string&, const files::KnownVersion&) {};
   // Called by Run before it stores anything. After an error it does not. Set it before Run.
-  std::function<Status()> check_room = [] { return Status(); };
+  std::function<Status()> check_space = [] { return Status(); };
 
  private:
   class Capture;  // everything that only Run's thread uses
 
-  const SourceOptions options_;
+  const files::SourceOptions options_;
   const std::vector<std::string> nodes_;
   const std::string log_;
-  const capture::Mapping mapping_;
-  ConfiguredTree directory_{options_.dir};
-  Watcher watcher_;
+  const mapping::Mapping mapping_;
+  files::ConfiguredTree directory_{options_.dir};
+  InotifyWatcher watcher_;
   std::atomic<bool> audit_asked_ = false;
   mutable std::mutex mutex_;
   SourceStatus shown_;  // guarded by mutex_

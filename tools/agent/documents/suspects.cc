@@ -17,12 +17,12 @@ int64_t LikenessOfPaths(const std::string& a, const std::string& b) {
 
 }  // namespace
 
-bool HasSizeAndTime(const Known& known, const FileFacts& facts) {
-  return known.size == facts.size && HasTime(facts, known.mtime_ns);
+bool HasSizeAndTime(const files::KnownVersion& known, const files::FileFacts& facts) {
+  return known.size == facts.size && files::HasTime(facts, known.mtime_ns);
 }
 
 ContentVerdict JudgeContent(const ContentEvidence& evidence) {
-  const Known* const before = evidence.before;
+  const files::KnownVersion* const before = evidence.before;
   if (before == nullptr || before->sha256 == evidence.sha256 ||
       !HasSizeAndTime(*before, evidence.facts)) {
     return evidence.suspected ? ContentVerdict::kDoubtful : ContentVerdict::kSound;
@@ -30,19 +30,20 @@ ContentVerdict JudgeContent(const ContentEvidence& evidence) {
   if (evidence.suspected) {
     // Under a new name, the log has nothing better to keep.
     const bool put_back =
-        evidence.earlier && (evidence.written || WentBack(*before, evidence.facts));
+        evidence.earlier && (evidence.written || files::WentBack(*before, evidence.facts));
     return evidence.renamed || put_back ? ContentVerdict::kDoubtful : ContentVerdict::kDamaged;
   }
   // A file that was open may have been changed through a mapping of memory.
   if (evidence.earlier || before->open) return ContentVerdict::kSound;
-  if (!evidence.renamed && IsUntouched(*before, evidence.facts)) return ContentVerdict::kDamaged;
+  if (!evidence.renamed && files::IsUntouched(*before, evidence.facts))
+    return ContentVerdict::kDamaged;
   return evidence.written ? ContentVerdict::kSound : ContentVerdict::kDoubtful;
 }
 
 // Nobody knows the inode of a file that has left while the agent was stopped.
 const KnownFile* FindFormerName(const std::vector<const KnownFile*>& vanished,
                                 const std::string& path, const Digest& sha256,
-                                const FileFacts& facts) {
+                                const files::FileFacts& facts) {
   const auto equal = std::ranges::find_if(vanished, [&](const KnownFile* file) {
     return file->second.sha256 == sha256 && HasSizeAndTime(file->second, facts);
   });
@@ -94,7 +95,7 @@ bool SuspectContents::HasPath(const std::string& path) const {
   return std::ranges::any_of(all_, [&path](const auto& one) { return one.second.path == path; });
 }
 
-std::map<std::string, std::string> SuspectContents::Recorded(const KnownFiles& known) const {
+std::map<std::string, std::string> SuspectContents::Recorded(const files::KnownFiles& known) const {
   std::map<std::string, std::string> files;
   for (const auto& [key, one] : all_) {
     const auto file = known.find(one.path);

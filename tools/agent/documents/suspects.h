@@ -14,23 +14,24 @@
 #include <tuple>
 #include <vector>
 
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
 namespace kembar::documents {
 
 // A write changes one of these two, unless its program takes care. `chown`, `chmod`, a new name and
 // damage change neither.
-bool HasSizeAndTime(const Known& known, const FileFacts& facts);
+bool HasSizeAndTime(const files::KnownVersion& known, const files::FileFacts& facts);
 
 // What is known of a content that was read.
 struct ContentEvidence {
   Digest sha256{};
-  FileFacts facts = {};
-  const Known* before = nullptr;  // the file's newest version in the log; null: it has none
-  bool renamed = false;           // that version has another path
-  bool written = false;           // an event has reported that a program wrote or replaced the file
-  bool earlier = false;           // an earlier version has this content and this mtime
-  bool suspected = false;         // this content with this mtime was not trusted before
+  files::FileFacts facts = {};
+  const files::KnownVersion* before =
+      nullptr;             // the file's newest version in the log; null: it has none
+  bool renamed = false;    // that version has another path
+  bool written = false;    // an event has reported that a program wrote or replaced the file
+  bool earlier = false;    // an earlier version has this content and this mtime
+  bool suspected = false;  // this content with this mtime was not trusted before
 };
 enum class ContentVerdict : uint8_t {
   kSound,     // it may be recorded
@@ -40,10 +41,10 @@ enum class ContentVerdict : uint8_t {
 ContentVerdict JudgeContent(const ContentEvidence& evidence);
 
 // Which of the `vanished` files has got the name `path`; null: none.
-using KnownFile = KnownFiles::value_type;
+using KnownFile = files::KnownFiles::value_type;
 const KnownFile* FindFormerName(const std::vector<const KnownFile*>& vanished,
                                 const std::string& path, const Digest& sha256,
-                                const FileFacts& facts);
+                                const files::FileFacts& facts);
 
 // The last version of a file that was trusted.
 struct TrustedVersion {
@@ -73,7 +74,7 @@ class SuspectContents {
   bool HasPath(const std::string& path) const;  // slow if there are many
   // The files whose newest version is suspected. Each has the options with which `restore
   // documents` brings its trusted version.
-  std::map<std::string, std::string> Recorded(const KnownFiles& known) const;
+  std::map<std::string, std::string> Recorded(const files::KnownFiles& known) const;
 
  private:
   std::map<std::tuple<Digest, int64_t, std::string>, SuspectContent> all_;

@@ -18,9 +18,9 @@ constexpr size_t kSlicePayloadMax = size_t{2} << 20;  // of the records of its f
 constexpr int64_t kSliceReadNs = kSecondNs;
 // One slice travels while the next is read. An urgent file that passes them counts only the slices
 // of files that are not larger than itself, so that those cannot take its place.
-constexpr size_t kSlicesInLine = 2, kSlicesPassing = 3;
+constexpr size_t kSlicesQueued = 2, kSlicesPassing = 3;
 constexpr size_t kBegunFilesMax = 16;
-constexpr int64_t kLeftoverLookNs = 5 * kSecondNs;  // a moved file is a candidate by then
+constexpr int64_t kLeftoverCheckNs = 5 * kSecondNs;  // a moved file is a candidate by then
 // How long a turn waits for a slice that it has just sent, and for an earlier one.
 constexpr client::Millis kNewSliceWait(500), kOldSliceWait(200);
 // A slice is read this long before the rate limit lets it leave.
@@ -31,8 +31,8 @@ constexpr client::Millis kReadAhead(100);
 // Reads files into one slice, and gives their chunks to the uploader.
 class Transfers::Filler {
  public:
-  Filler(Transfers* owner, const Tree& tree, Candidates* candidates, const Questions& questions,
-         Slice* slice, Outcomes* failed)
+  Filler(Transfers* owner, const files::Tree& tree, Candidates* candidates,
+         const Questions& questions, Slice* slice, Outcomes* failed)
       : owner_(*owner),
         tree_(tree),
         candidates_(*candidates),
@@ -48,8 +48,8 @@ class Transfers::Filler {
       if (!slice_.finished.empty()) {
         if (slice_.finished.size() >= kSliceFilesMax || payload_ >= kSlicePayloadMax) break;
         // An urgent file must not wait for a larger one of its own slice.
-        if (slice_.urgency != 0 && SizeClass(file.bytes) > slice_.size_class) break;
-        ASSIGN_OR_RETURN(const bool fits, HasRoom(file.bytes));
+        if (slice_.urgency != 0 && files::SizeClass(file.bytes) > slice_.size_class) break;
+        ASSIGN_OR_RETURN(const bool fits, HasCapacity(file.bytes));
         if (!fits) break;
       }
       RETURN_IF_ERROR(Take(file.path));
@@ -66,11 +66,11 @@ class Transfers::Filler {
   uint64_t Sent() const { return owner_.totals().bytes_sent - sent_before_; }
 
   // Chunks that the primary has already take no space.
-  Result<bool> HasRoom(uint64_t bytes) {
-    if (counted_ + bytes <= room_) return true;
+  Result<bool> HasCapacity(uint64_t bytes) {
+    if (counted_ + bytes <= capacity_) return true;
     RETURN_IF_ERROR(owner_.uploader_.Flush());
     counted_ = Sent();
-    return counted_ == 0 || counted_ + bytes <= room_;
+    return counted_ == 0 || counted_ + bytes <= capacity_;
   }
 
   // An error concerns the upload, and not this file.
@@ -79,12 +79,13 @@ class Transfers::Filler {
       Status refusal;
       RETURN_IF_ERROR(questions_.admit(path, &refusal));
       if (!refusal.ok()) return Fail(path, refusal);
-      owner_.begun_[path] = std::make_unique<Reading>(Reading{
-          DocumentReader(tree_, path),
-          WeakHashes(owner_.rules_.Uses(HashKind::kMd5), owner_.rules_.Uses(HashKind::kSha1))});
+      owner_.begun_[path] = std::make_unique<Reading>(
+          Reading{files::DocumentReader(tree_, path),
+                  files::WeakHashes(owner_.rules_.Uses(HashKind::kMd5),
+                                    owner_.rules_.Uses(HashKind::kSha1))});
     }
     Reading* const reading = owner_.begun_.at(path).get();
-    DocumentReader& reader = reading->reader;
+    files::DocumentReader& reader = reading->reader;
     slice_.unfinished = path;
     if (path != kCanaryFile) slice_.only_canary = false;
     while (true) {
@@ -96,7 +97,8 @@ class Transfers::Filler {
       reading->hashes.Update(*chunk);
       RETURN_IF_ERROR(owner_.uploader_.Add(reader.document().chunks.back(), *std::move(chunk)));
       if (reader.rest() == 0) continue;
-      ASSIGN_OR_RETURN(const bool fits, HasRoom(std::min<uint64_t>(reader.rest(), kChunkBytesMax)));
+      ASSIGN_OR_RETURN(const bool fits,
+                       HasCapacity(std::min<uint64_t>(reader.rest(), kChunkBytesMax)));
       if (!fits || MonoNs() >= until_ns_) break;
     }
     candidates_.NoteRest(path, reader.rest() + kChunkBytesMax);  // a part is still on the link
@@ -106,11 +108,11 @@ class Transfers::Filler {
   Status Finish(const std::string& path, Reading* reading) {
     ReadFileVersion file{reading->reader.document(), reading->reader.facts()};
     // Its name may belong to a different file by now.
-    const Result<FileFacts> now = tree_.Stat(path);
+    const Result<files::FileFacts> now = tree_.Stat(path);
     if (!now.ok()) return Fail(path, now.status());
     // A program may have begun to write it again after it had settled. Half a file is no version.
     const bool settled = reading->reader.facts() == candidates_.Settled(path);
-    if (!settled || !IsAsKnown(KnownFrom(kNoPackage, file.document), *now)) {
+    if (!settled || !files::IsAsKnown(files::KnownFrom(kNoPackage, file.document), *now)) {
       return Fail(path, Status(Code::kUnavailable, Msg("it changed while it was read")));
     }
     RETURN_IF_ERROR(reading->hashes.Finish(&file.document));
@@ -134,12 +136,12 @@ class Transfers::Filler {
   }
 
   Transfers& owner_;
-  const Tree& tree_;
+  const files::Tree& tree_;
   Candidates& candidates_;
   const Questions& questions_;
   Slice& slice_;
   Outcomes& failed_;
-  const uint64_t room_ = owner_.SliceBytes();
+  const uint64_t capacity_ = owner_.SliceBytes();
   const uint64_t sent_before_ = owner_.totals().bytes_sent;
   const int64_t until_ns_ = MonoNs() + kSliceReadNs;
   uint64_t counted_ = 0;  // bytes that were sent, or may have to be
@@ -150,12 +152,12 @@ class Transfers::Filler {
 
 bool Transfers::Slice::Wait(client::Millis longest) const {
   const auto until = std::chrono::steady_clock::now() + longest;
-  return ensuring->Wait(longest) &&
+  return mirror_wait->Wait(longest) &&
          (!syncing.valid() || syncing.wait_until(until) == std::future_status::ready);
 }
 
-Transfers::Transfers(client::PrimaryFollower* follower, UploadOptions options,
-                     const capture::AttachmentRules* rules, DiskSync* disk, std::stop_token stop)
+Transfers::Transfers(client::PrimaryFollower* follower, files::UploadOptions options,
+                     const mapping::AttachmentRules* rules, DiskSync* disk, std::stop_token stop)
     : follower_(follower),
       options_(options),
       rules_(*rules),
@@ -163,7 +165,8 @@ Transfers::Transfers(client::PrimaryFollower* follower, UploadOptions options,
       stop_(std::move(stop)),
       uploader_(follower, options, stop_) {}
 
-Result<std::vector<ReadFileVersion>> Transfers::Continue(const Tree& tree, Candidates* candidates,
+Result<std::vector<ReadFileVersion>> Transfers::Continue(const files::Tree& tree,
+                                                         Candidates* candidates,
                                                          const Questions& questions,
                                                          Outcomes* failed) {
   DropChanged(tree, failed);
@@ -174,10 +177,10 @@ Result<std::vector<ReadFileVersion>> Transfers::Continue(const Tree& tree, Candi
 }
 
 // A file that was read to its end is a true version, and is recorded whatever has become of it.
-void Transfers::DropChanged(const Tree& tree, Outcomes* failed) {
+void Transfers::DropChanged(const files::Tree& tree, Outcomes* failed) {
   for (auto next = begun_.begin(); next != begun_.end();) {
     const auto file = next++;
-    const Result<FileFacts> now = tree.Stat(file->first);
+    const Result<files::FileFacts> now = tree.Stat(file->first);
     if (now.ok() && *now == file->second->reader.facts()) continue;
     const Status changed(Code::kUnavailable, Msg("it changed while it was read"));
     Drop(failed->emplace_back(file->first, now.ok() ? changed : now.status()).first);
@@ -193,7 +196,7 @@ void Transfers::Drop(const std::string& path) {
 void Transfers::NoteLeftover(const Document& document) {
   Leftover& leftover = leftovers_[document.path];
   leftover.size = document.size;
-  leftover.look_at_ns = MonoNs() + kLeftoverLookNs;
+  leftover.check_at_ns = MonoNs() + kLeftoverCheckNs;
   // An earlier attempt may have come further.
   leftover.chunks.resize(std::max(leftover.chunks.size(), document.chunks.size()));
   std::ranges::copy(document.chunks, leftover.chunks.begin());
@@ -202,13 +205,13 @@ void Transfers::NoteLeftover(const Document& document) {
 bool Transfers::ForgetLeftovers(const Candidates& candidates, int64_t now_ns) {
   for (auto next = leftovers_.begin(); next != leftovers_.end();) {
     const auto one = next++;
-    if (now_ns < one->second.look_at_ns) continue;
-    one->second.look_at_ns = now_ns + kLeftoverLookNs;
+    if (now_ns < one->second.check_at_ns) continue;
+    one->second.check_at_ns = now_ns + kLeftoverCheckNs;
     if (candidates.HasOneLike(one->first, one->second.size)) continue;
     leftovers_.erase(one);
     has_forgotten_ = true;
   }
-  const bool is_idle = candidates.size() <= candidates.restless().size() + candidates.aside();
+  const bool is_idle = candidates.size() <= candidates.restless().size() + candidates.deferred();
   if (is_idle && std::exchange(restarted_, false)) has_forgotten_ = true;
   return std::exchange(has_forgotten_, false);
 }
@@ -272,7 +275,7 @@ uint64_t Transfers::SliceBytes() const {
   return options_.bytes_per_s > 0 ? std::min(slice_bytes_, options_.bytes_per_s) : slice_bytes_;
 }
 
-Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candidates,
+Result<client::Millis> Transfers::SendSlice(const files::Tree& tree, Candidates* candidates,
                                             const Questions& questions, Outcomes* failed) {
   const std::vector<ReadyFile> ready = candidates->NextFiles(kReadyFilesSeen);
   const auto first = std::ranges::find_if(
@@ -280,17 +283,17 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   if (first == ready.end()) return waiting() ? kOldSliceWait : client::Millis(0);
   const bool passes = first->urgent && first == ready.begin() &&
                       std::ranges::count(slices_, first->path, &Slice::unfinished) == 0;
-  const int size_class = SizeClass(first->bytes);
+  const int size_class = files::SizeClass(first->bytes);
   const auto counts = [&](const Slice& one) { return !passes || one.size_class <= size_class; };
   const auto ahead = static_cast<size_t>(std::ranges::count_if(slices_, counts));
-  if (ahead >= (passes ? kSlicesPassing : kSlicesInLine)) return kOldSliceWait;
+  if (ahead >= (passes ? kSlicesPassing : kSlicesQueued)) return kOldSliceWait;
 
   // A small file borrows from the rate limit, so that it need not wait after a large chunk.
   const bool borrows = passes && first->bytes <= kChunkBytesMax;
   const uint64_t credit = borrows ? 2 * std::max<uint64_t>(SliceBytes(), kChunkBytesMax) : 0;
   const client::Millis pause = uploader_.Pause(credit) - kReadAhead;
   if (pause > client::Millis(0)) return std::min(pause, kOldSliceWait);
-  if (borrows) uploader_.Hurry();
+  if (borrows) uploader_.Expedite();
 
   Slice slice{.size_class = size_class, .began_ns = MonoNs()};
   // The mirrors get the slices in the order of the candidates. One that follows another keeps its
@@ -308,7 +311,7 @@ Result<client::Millis> Transfers::SendSlice(const Tree& tree, Candidates* candid
   }
   if (slice.finished.empty() && slice.unfinished.empty()) return client::Millis(0);
 
-  slice.ensuring = std::make_unique<Ensuring>(
+  slice.mirror_wait = std::make_unique<files::MirrorWait>(
       *follower_, *digests, slice.urgency, options_.timeout,
       options_.claims == nullptr ? v1::UploadClaim() : options_.claims->current(), slice.digests);
   for (const ReadFileVersion& file : slice.finished)
@@ -332,7 +335,7 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     client::WaitUnlessStopped(stop_, std::chrono::steady_clock::now() + wait);
     return std::vector<ReadFileVersion>();
   }
-  for (Slice& one : slices_) CountConfirmed(one.ensuring->confirmed(), &one);
+  for (Slice& one : slices_) CountConfirmed(one.mirror_wait->confirmed(), &one);
   const auto has_ended = [](const Slice& one) { return one.Wait(client::Millis(0)); };
   auto slice = std::ranges::max_element(slices_, {}, &Slice::urgency);
   const bool other_has_ended = std::ranges::any_of(slices_, has_ended);
@@ -343,20 +346,21 @@ Result<std::vector<ReadFileVersion>> Transfers::Await(client::Millis wait) {
     RETURN_IF_ERROR(trouble_);
     return std::vector<ReadFileVersion>();
   }
-  trouble_ = slice->ensuring->result();
+  trouble_ = slice->mirror_wait->result();
   if (!trouble_.ok()) {
     // The slice follows the primary automatically. A former primary may still take our chunks.
     follower_->Failed();
     // All that have failed try again, so that none of them reports an old failure later.
     for (Slice& one : slices_) {
-      if (has_ended(one) && IsRetryable(one.ensuring->result().code())) one.ensuring->Repeat();
+      if (has_ended(one) && IsRetryable(one.mirror_wait->result().code()))
+        one.mirror_wait->Repeat();
     }
     Status failure = trouble_;
     if (!IsRetryable(failure.code())) Clear();
     return failure;
   }
   CountConfirmed(1, &*slice);
-  slice_bytes_ = NextSliceBytes(slice_bytes_, slice->sent, MonoNs() - slice->began_ns);
+  slice_bytes_ = files::NextSliceBytes(slice_bytes_, slice->sent, MonoNs() - slice->began_ns);
   std::vector<ReadFileVersion> files = std::move(slice->finished);
   for (const ReadFileVersion& file : files) finished_.erase(file.document.path);
   slices_.erase(slice);

@@ -38,14 +38,14 @@ using Outcomes = std::vector<std::pair<std::string, Status>>;
 // A file that was read to its end.
 struct ReadFileVersion {
   Document document;  // without its source, and without the time when it was received
-  FileFacts facts;
+  files::FileFacts facts;
 };
 
 class Transfers {
  public:
   // `follower`, `rules` and `disk` outlive this. `rules` say which weak hashes a document needs.
-  Transfers(client::PrimaryFollower* follower, UploadOptions options,
-            const capture::AttachmentRules* rules, DiskSync* disk, std::stop_token stop);
+  Transfers(client::PrimaryFollower* follower, files::UploadOptions options,
+            const mapping::AttachmentRules* rules, DiskSync* disk, std::stop_token stop);
 
   struct Questions {
     // Is asked before a file is read. It sets `refusal` if the file must not be recorded.
@@ -56,7 +56,7 @@ class Transfers {
   // briefly. Returns the files of one slice that enough sites hold now. Files that cannot be sent
   // are added to `failed`, with the errors of ContentReader. While the mirrors cannot be reached,
   // each call returns that error, and the files stay on their way.
-  Result<std::vector<ReadFileVersion>> Continue(const Tree& tree, Candidates* candidates,
+  Result<std::vector<ReadFileVersion>> Continue(const files::Tree& tree, Candidates* candidates,
                                                 const Questions& questions, Outcomes* failed);
 
   // A leftover is what was sent of a file that got no record. It stays while a candidate has its
@@ -77,13 +77,13 @@ class Transfers {
   // The files that were read to their end and wait for the mirrors, each with its inode. They will
   // be recorded, whatever has become of them.
   const std::map<std::string, uint64_t>& finished() const { return finished_; }
-  const UploadTotals& totals() const { return uploader_.totals(); }
+  const files::UploadTotals& totals() const { return uploader_.totals(); }
   TransferProgress progress() const;
 
  private:
   struct Reading {
-    DocumentReader reader;
-    WeakHashes hashes;
+    files::DocumentReader reader;
+    files::WeakHashes hashes;
   };
   struct Slice {
     std::vector<ReadFileVersion> finished;
@@ -96,7 +96,7 @@ class Transfers {
     bool only_canary = true;
     int64_t began_ns = 0;
     std::set<std::string> digests = {};  // of its own chunks
-    std::unique_ptr<Ensuring> ensuring;
+    std::unique_ptr<files::MirrorWait> mirror_wait;
     std::future<void> syncing = {};  // of the finished files, if it has any
 
     // Waits at most this long for the mirrors and the disk. True: there is a result.
@@ -104,34 +104,34 @@ class Transfers {
   };
   class Filler;
 
-  void DropChanged(const Tree& tree, Outcomes* failed);
+  void DropChanged(const files::Tree& tree, Outcomes* failed);
   void Drop(const std::string& path);
   void Clear();
   // Returns how long the caller may wait before something more can be sent.
-  Result<client::Millis> SendSlice(const Tree& tree, Candidates* candidates,
+  Result<client::Millis> SendSlice(const files::Tree& tree, Candidates* candidates,
                                    const Questions& questions, Outcomes* failed);
   Result<std::vector<ReadFileVersion>> Await(client::Millis wait);
   void CountConfirmed(double share, Slice* slice);
   uint64_t SliceBytes() const;
 
   client::PrimaryFollower* const follower_;
-  const UploadOptions options_;
-  const capture::AttachmentRules& rules_;
+  const files::UploadOptions options_;
+  const mapping::AttachmentRules& rules_;
   DiskSync& disk_;
   const std::stop_token stop_;
-  Uploader uploader_;
+  files::Uploader uploader_;
   std::map<std::string, std::unique_ptr<Reading>> begun_;  // the files that are read in part
   std::list<Slice> slices_;                                // the oldest first
   std::map<std::string, uint64_t> finished_;               // their finished files
   struct Leftover {
     uint64_t size = 0;
     std::vector<Digest> chunks;
-    int64_t look_at_ns = 0;
+    int64_t check_at_ns = 0;
   };
   std::map<std::string, Leftover> leftovers_;
   bool has_forgotten_ = false;  // since the last ForgetLeftovers
   bool restarted_ = true;       // a candidate may still need what an earlier process has sent
-  uint64_t slice_bytes_ = kFirstSliceBytes;
+  uint64_t slice_bytes_ = files::kFirstSliceBytes;
   TransferProgress progress_;
   Status trouble_;  // why the last wait for the mirrors has failed
 };

@@ -9,13 +9,13 @@
 
 namespace kembar::documents {
 
-void Troubles::NoteUnreadable(const std::string& path, const Status& why) {
+void CaptureTroubles::NoteUnreadable(const std::string& path, const Status& why) {
   causes_[path] = why.cause();
   if (!unreadable_.insert(path).second) return;
   on_note_(false, EncodePath(path) + " cannot be recorded: " + why.message());
 }
 
-void Troubles::NoteLink(const std::string& path) {
+void CaptureTroubles::NoteLink(const std::string& path) {
   NoteUnreadable(
       path,
       Status(Code::kInvalid,
@@ -23,34 +23,35 @@ void Troubles::NoteLink(const std::string& path) {
           .Because(Cause::kSymbolicLink));
 }
 
-void Troubles::NoteLongPath(const std::string& path) {
+void CaptureTroubles::NoteLongPath(const std::string& path) {
   NoteUnreadable(path, Status(Code::kInvalid, ErrnoMsg(ENAMETOOLONG)).Because(Cause::kPathTooLong));
 }
 
-void Troubles::NoteScan(const TreeScan& scan) {
+void CaptureTroubles::NoteScan(const files::TreeScan& scan) {
   unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
   for (const auto& [path, cause] : scan.causes) causes_[path] = cause;
   for (const std::string& path : scan.linked) NoteLink(path);
 }
 
-void Troubles::NoteHeld(const std::string& why, uint64_t held) {
+void CaptureTroubles::NoteHeld(const std::string& why, uint64_t held) {
   NoteChange(&facts_.held, why, "deletions are recorded again");
   facts_.held_deletions = held;
 }
 
-void Troubles::NoteFailure(const Status& why) {
+void CaptureTroubles::NoteFailure(const Status& why) {
   NoteChange(&facts_.trouble, why.ok() ? "" : why.ToString(), "the capture works again");
   facts_.trouble_cause = client::CauseOf(why);
 }
 
-void Troubles::CountUnreadable() {
+void CaptureTroubles::CountUnreadable() {
   std::erase_if(causes_, [this](const auto& one) { return !unreadable_.contains(one.first); });
   facts_.unreadable = unreadable_.size();
-  facts_.unreadable_cause = CauseOfUnreadable(causes_);
+  facts_.unreadable_cause = files::CauseOfUnreadable(causes_);
 }
 
 // Logs the text `over` when the trouble ends.
-void Troubles::NoteChange(std::string* last, const std::string& now, const char* over) const {
+void CaptureTroubles::NoteChange(std::string* last, const std::string& now,
+                                 const char* over) const {
   if (std::exchange(*last, now) != now) on_note_(now.empty(), now.empty() ? over : now);
 }
 

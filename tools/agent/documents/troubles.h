@@ -14,17 +14,17 @@
 
 namespace kembar::documents {
 
-class Troubles {
+class CaptureTroubles {
  public:
   // All of these outlive it. `unreadable` has the paths that cannot be recorded.
-  Troubles(const NoteFn* on_note, SourceStatus* facts, std::set<std::string>* unreadable)
+  CaptureTroubles(const NoteFn* on_note, SourceStatus* facts, std::set<std::string>* unreadable)
       : on_note_(*on_note), facts_(*facts), unreadable_(*unreadable) {}
 
   void NoteUnreadable(const std::string& path, const Status& why);
   // The files behind a link may be used as before, but they are not captured.
   void NoteLink(const std::string& path);
   void NoteLongPath(const std::string& path);
-  void NoteScan(const TreeScan& scan);
+  void NoteScan(const files::TreeScan& scan);
   void NoteHeld(const std::string& why, uint64_t held);
   // Why the capture cannot go on; OK: it can.
   void NoteFailure(const Status& why);

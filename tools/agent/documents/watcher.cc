@@ -45,7 +45,7 @@ std::optional<FileEvent::Kind> KindOfEvent(uint32_t mask) {
 
 }  // namespace
 
-Status Watcher::Reset() {
+Status InotifyWatcher::Reset() {
   if (!wake_.ok()) return {Code::kIo, Msg("the process could not create an eventfd")};
   Fd fd(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
   if (!fd.ok()) {
@@ -61,13 +61,13 @@ Status Watcher::Reset() {
   // The event that closes a file may be lost now, so no file is known to be open any more.
   closed_before_.clear();
   for (const auto& [path, writer] : writers_) {
-    if (writer == Writer::kNone) closed_before_.insert(path);
+    if (writer == files::OpenForWriting::kNone) closed_before_.insert(path);
   }
   writers_.clear();
   return {};
 }
 
-void Watcher::Watch(const std::string& path, int fd) {
+void InotifyWatcher::Watch(const std::string& path, int fd) {
   const int watch = AddWatch(inotify_, fd, kMask);
   if (watch < 0) {
     ++unwatched_;
@@ -76,13 +76,13 @@ void Watcher::Watch(const std::string& path, int fd) {
   }
 }
 
-void Watcher::HearReads(const std::string& path, int fd) {
+void InotifyWatcher::HearReads(const std::string& path, int fd) {
   const auto watch = paths_.find(AddWatch(inotify_, fd, kMask | kReadEvents));
   if (watch != paths_.end() && watch->second == path) hears_reads_soon_.insert(watch->first);
 }
 
 // To read a file changes nothing, so that does not end the wait.
-void Watcher::Wait(int64_t wait_ms, Hints* hints) {
+void InotifyWatcher::Wait(int64_t wait_ms, ChangeHints* hints) {
   const int64_t until_ms = MonoMs() + std::clamp<int64_t>(wait_ms, 0, 3'600'000);
   const auto has_news = [hints] {
     return hints->lost || !hints->files.empty() || !hints->directories.empty();
@@ -105,7 +105,7 @@ void Watcher::Wait(int64_t wait_ms, Hints* hints) {
   hints->lost = true;
 }
 
-void Watcher::Drain(Hints* hints) {
+void InotifyWatcher::Drain(ChangeHints* hints) {
   if (!pump_) return;
   const EventPump::Events events = pump_->Take();
   if (events.lost) hints->lost = true;
@@ -117,12 +117,13 @@ void Watcher::Drain(Hints* hints) {
   }
 }
 
-Writer Watcher::WriterOf(const std::string& path) const {
+files::OpenForWriting InotifyWatcher::WriterOf(const std::string& path) const {
   if (const auto at = writers_.find(path); at != writers_.end()) return at->second;
-  return closed_before_.contains(path) ? Writer::kNone : Writer::kUnknown;
+  return closed_before_.contains(path) ? files::OpenForWriting::kNone
+                                       : files::OpenForWriting::kUnknown;
 }
 
-void Watcher::NoteWriter(const inotify_event& event, const std::string& path) {
+void InotifyWatcher::NoteWriter(const inotify_event& event, const std::string& path) {
   // A new name may be a hard link, which nobody closes.
   if ((event.mask & (IN_CREATE | kLeaves)) != 0) {
     writers_.erase(path);
@@ -130,12 +131,12 @@ void Watcher::NoteWriter(const inotify_event& event, const std::string& path) {
   }
   // An application moves an upload into the tree when it is complete.
   if ((event.mask & IN_MOVED_TO) != 0)
-    writers_[path] = event.cookie == move_ ? moved_ : Writer::kNone;
-  if ((event.mask & IN_MODIFY) != 0) writers_[path] = Writer::kSome;
-  if ((event.mask & IN_CLOSE_WRITE) != 0) writers_[path] = Writer::kNone;
+    writers_[path] = event.cookie == move_ ? moved_ : files::OpenForWriting::kNone;
+  if ((event.mask & IN_MODIFY) != 0) writers_[path] = files::OpenForWriting::kSome;
+  if ((event.mask & IN_CLOSE_WRITE) != 0) writers_[path] = files::OpenForWriting::kNone;
 }
 
-void Watcher::Handle(const inotify_event& event, Hints* hints) {
+void InotifyWatcher::Handle(const inotify_event& event, ChangeHints* hints) {
   const auto is = [&event](uint32_t kinds) { return (event.mask & kinds) != 0; };
   if (is(IN_Q_OVERFLOW)) hints->lost = true;
   if (is(IN_IGNORED)) paths_.erase(event.wd);
@@ -168,7 +169,7 @@ void Watcher::Handle(const inotify_event& event, Hints* hints) {
   if (is(IN_ISDIR) && is(kLeaves)) {
     // A directory that was moved keeps its watches under the old name. Remove them.
     std::erase_if(paths_, [&](const auto& watch) {
-      const bool left = IsBelow(watch.second, path);
+      const bool left = files::IsBelow(watch.second, path);
       if (left) inotify_rm_watch(inotify_.get(), watch.first);
       return left;
     });

@@ -41,7 +41,7 @@ struct FileEvent {
   bool hears_reads = false;  // each later reading of this file gives an event
 };
 
-struct Hints {
+struct ChangeHints {
   std::set<std::string> files;  // relative paths: changed, created or deleted
   // Scan these again, with new watches. They may not exist any more. "" is the root.
   std::set<std::string> directories;
@@ -50,7 +50,7 @@ struct Hints {
   std::vector<FileEvent> events = {};  // in their order
 };
 
-class Watcher {
+class InotifyWatcher {
  public:
   // Removes all watches. Call it before the whole tree is scanned, also the first time.
   // kIo: inotify is not available.
@@ -62,19 +62,19 @@ class Watcher {
   void HearReads(const std::string& path, int fd);
 
   // Waits up to `wait_ms` for events or Wake, then adds the events to `hints`.
-  void Wait(int64_t wait_ms, Hints* hints);
+  void Wait(int64_t wait_ms, ChangeHints* hints);
   void Wake() { Signal(wake_); }
 
   // Whether the file is open for writing, as far as the events up to the last Wait tell it.
-  Writer WriterOf(const std::string& path) const;
+  files::OpenForWriting WriterOf(const std::string& path) const;
 
   size_t watches() const { return paths_.size(); }
   // Directories that could not be watched since Reset (fs.inotify.max_user_watches).
   uint64_t unwatched() const { return unwatched_; }
 
  private:
-  void Handle(const inotify_event& event, Hints* hints);
-  void Drain(Hints* hints);
+  void Handle(const inotify_event& event, ChangeHints* hints);
+  void Drain(ChangeHints* hints);
   void NoteWriter(const inotify_event& event, const std::string& path);
 
   Fd inotify_;
@@ -83,11 +83,12 @@ class Watcher {
   std::unordered_map<int, std::string> paths_;    // watch -> directory
   std::set<int> hears_reads_, hears_reads_soon_;  // watches; older events of the second may wait
   uint64_t unwatched_ = 0;
-  std::unordered_map<std::string, Writer> writers_;  // by path, from the events since Reset
-  std::set<std::string> closed_before_;              // files that were closed before that Reset
-  uint32_t move_ = 0;                                // the cookie of the last path that left
-  std::string moved_from_;                           // that path
-  Writer moved_ = Writer::kUnknown;                  // what was known of that file
+  std::unordered_map<std::string, files::OpenForWriting>
+      writers_;                          // by path, from the events since Reset
+  std::set<std::string> closed_before_;  // files that were closed before that Reset
+  uint32_t move_ = 0;                    // the cookie of the last path that left
+  std::string moved_from_;               // that path
+  files::OpenForWriting moved_ = files::OpenForWriting::kUnknown;  // what was known of that file
 };
 
 }  // namespace kembar::documents

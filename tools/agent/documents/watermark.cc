@@ -58,7 +58,7 @@ void Watermark::ThinOutTargets() {
   targets_.erase(std::unique(targets_.begin(), targets_.end(), same_step), targets_.end());
 }
 
-int64_t Watermark::Moment(int64_t now_ns, int64_t wall_us) {
+int64_t Watermark::RecoveryPoint(int64_t now_ns, int64_t wall_us) {
   constexpr int64_t kJitterUs = 10'000;
   const int64_t by_age_us = wall_us - (now_ns - reached_ns_) / 1'000;
   if (reached_us_ != 0 && reached_us_ > by_age_us + kJitterUs) reached_us_ = by_age_us;

@@ -34,7 +34,7 @@ class Watermark {
 
   // Returns the recovery point that was reached, by the clock that shows `wall_us` at the steady
   // time `now_ns`. If that clock was set back meanwhile, the recovery point goes back with it.
-  int64_t Moment(int64_t now_ns, int64_t wall_us);
+  int64_t RecoveryPoint(int64_t now_ns, int64_t wall_us);
   // CaptureReport::departed_us for that recovery point.
   int64_t DepartedUs() const;
 

@@ -60,25 +60,25 @@ void AttachmentItems::Set(NameId row, const std::optional<NameId>& holder,
 }
 
 std::vector<v1::Draft> AttachmentItems::Change(const std::string& row,
-                                               const capture::Placement& place, UndoLog* undo) {
+                                               const mapping::Placement& place, UndoLog* undo) {
   std::vector<v1::Draft> drafts;
-  const capture::RowAttachments& says = place.attachments;
+  const mapping::RowAttachments& of_row = place.attachments;
   const bool in_package = place.package != kNoPackage;
-  const std::string& package = in_package ? place.package : says.watched_for;
+  const std::string& package = in_package ? place.package : of_row.watched_for;
   const bool for_package =
-      !says.attachment.watched.empty() || (in_package && !says.attachment.numbers.empty());
-  if (!for_package && !says.holder && by_row_.empty()) return drafts;
-  Attachment attachment{.row = row, .package = place.package, .watched = says.attachment.watched};
-  if (in_package) attachment.numbers = says.attachment.numbers;
+      !of_row.attachment.watched.empty() || (in_package && !of_row.attachment.numbers.empty());
+  if (!for_package && !of_row.holder && by_row_.empty()) return drafts;
+  Attachment attachment{.row = row, .package = place.package, .watched = of_row.attachment.watched};
+  if (in_package) attachment.numbers = of_row.attachment.numbers;
   Set(IdOfRow(row, false), for_package ? std::optional(HolderOfPackage(package)) : std::nullopt,
       attachment, &drafts, undo);
-  attachment.numbers = says.attachment.numbers;
+  attachment.numbers = of_row.attachment.numbers;
   attachment.watched = {};
-  attachment.folder = says.attachment.folder;
-  attachment.document = says.attachment.document;
-  attachment.stated = says.attachment.stated;
-  attachment.name = says.attachment.name;
-  Set(IdOfRow(row, true), says.holder, attachment, &drafts, undo);
+  attachment.folder = of_row.attachment.folder;
+  attachment.document = of_row.attachment.document;
+  attachment.stated = of_row.attachment.stated;
+  attachment.name = of_row.attachment.name;
+  Set(IdOfRow(row, true), of_row.holder, attachment, &drafts, undo);
   return drafts;
 }
 

@@ -30,7 +30,7 @@ class AttachmentItems {
 
   // Returns the records that must follow a version of this row. The caller must append them. For a
   // row that is deleted, pass an empty placement.
-  std::vector<v1::Draft> Change(const std::string& row, const capture::Placement& place,
+  std::vector<v1::Draft> Change(const std::string& row, const mapping::Placement& place,
                                 UndoLog* undo);
   // The same for all attachments whose rows the log does not have. They are left if an agent of the
   // first releases has deleted these rows.

@@ -42,14 +42,14 @@ std::set<std::string> CapturedState::TakeOrphans(const std::string& parent) {
   return children;
 }
 
-void CapturedState::ReconcileMembers(const capture::Mapping& mapping, size_t rank) {
+void CapturedState::ReconcileMembers(const mapping::Mapping& mapping, size_t rank) {
   for (const auto& [name, table] : tables) {
     const TableName& rule = mapping.RuleTable(table);
     if (mapping.FindMember(rule) != nullptr && mapping.Rank(rule) >= rank) pending.insert(name);
   }
 }
 
-std::vector<Digest> Touches::KeylessRows(const TableName& table, Lsn since) const {
+std::vector<Digest> TouchedRows::KeylessRows(const TableName& table, Lsn since) const {
   const std::string prefix = RowPrefix(table);
   std::vector<Digest> rows;
   for (const auto& [name, commit] : touched_) {

@@ -71,7 +71,7 @@ class Orphans {
  public:
   // The name by which children await this row: that of the rule's table, not of a partition or
   // heir.
-  static std::string NameOfParent(const capture::Mapping& mapping, const TableShape& table,
+  static std::string NameOfParent(const mapping::Mapping& mapping, const TableShape& table,
                                   const std::string& item) {
     return RowPrefix(mapping.RuleTable(table)) + ParseItem(item).key;
   }
@@ -110,7 +110,7 @@ class Orphans {
 };
 
 struct CapturedState {
-  explicit CapturedState(const capture::Mapping* mapping) : packages(mapping) {}
+  explicit CapturedState(const mapping::Mapping* mapping) : packages(mapping) {}
 
   // Forgets all that a session reads again.
   void BeginSession(std::map<TableName, TableShape> recorded);
@@ -119,14 +119,14 @@ struct CapturedState {
   void SetEqualRows(const TableName& table, const Digest& row, uint32_t count);
   void SetEqualRows(const TableName& table, RowCounts counts);
   std::set<std::string> TakeOrphans(const std::string& parent);
-  std::vector<v1::Draft> Attach(const std::string& item, const capture::Placement& place) {
+  std::vector<v1::Draft> Attach(const std::string& item, const mapping::Placement& place) {
     return attachments.Change(item, place, &undo);
   }
 
   // Asks for a reconciliation of the members from this rank on. It moves the rows that have waited.
-  void ReconcileMembers(const capture::Mapping& mapping, size_t rank);
+  void ReconcileMembers(const mapping::Mapping& mapping, size_t rank);
 
-  capture::PackageIndex packages;
+  mapping::PackageIndex packages;
   AttachmentItems attachments;
   Orphans orphans;
   std::map<TableName, RowCounts> keyless;
@@ -188,7 +188,7 @@ struct CapturedState {
 // The stream continues while the server creates a snapshot, because commits may wait for the
 // stream. So it may already be past the snapshot's LSN when that LSN becomes known. A row changed
 // at or after that LSN is newer in the log than in the snapshot, and a comparison skips it.
-class Touches {
+class TouchedRows {
  public:
   void Row(const std::string& item, Lsn commit) { touched_[NameOf(item)] = commit; }
   // Notes that the log lacked a row of the table at this commit, or that its shape changed.

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/schema/fit.h"
 #include "replicator/schema/row.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/common/client/follower.h"
 #include "tools/common/sql/sql.h"
 
@@ -23,7 +23,7 @@ bool SameKey(const std::vector<std::string>& key, const RelationMessage& relatio
   for (const RelationColumn& column : relation.columns) {
     if (!column.key) continue;
     ++flagged;
-    if (!restore::Contains(key, column.name)) return false;
+    if (!sql::Contains(key, column.name)) return false;
   }
   return flagged == key.size();
 }
@@ -73,14 +73,14 @@ void BatchWriter::Add(v1::Draft draft) {
 
 Status BatchWriter::AddParts(std::string_view payload) {
   for (const auto& [item, bytes] : capture::PartsOf(payload)) {
-    RETURN_IF_ERROR(MakeRoom());
+    RETURN_IF_ERROR(FlushIfFull());
     Add(PutDraft(item, std::string(bytes)));
   }
   return {};
 }
 
 Status BatchWriter::AddChange(v1::Draft draft) {
-  RETURN_IF_ERROR(MakeRoom());
+  RETURN_IF_ERROR(FlushIfFull());
   RETURN_IF_ERROR(AddParts(draft.payload()));
   Add(std::move(draft));
   ++open.marker.changes;
@@ -88,7 +88,7 @@ Status BatchWriter::AddChange(v1::Draft draft) {
 }
 
 Status BatchWriter::AddMove(const std::string& from, v1::Draft put) {
-  RETURN_IF_ERROR(MakeRoom());
+  RETURN_IF_ERROR(FlushIfFull());
   RETURN_IF_ERROR(AddParts(put.payload()));
   Add(DeleteDraft(put.item(), from));
   Add(std::move(put));
@@ -96,7 +96,7 @@ Status BatchWriter::AddMove(const std::string& from, v1::Draft put) {
   return {};
 }
 
-Status BatchWriter::MakeRoom() {
+Status BatchWriter::FlushIfFull() {
   // One place stays free for the marker.
   const bool full = open.drafts.size() + 1 >= config_.transaction_records_max ||
                     open.bytes >= config_.transaction_bytes_max;
@@ -105,7 +105,7 @@ Status BatchWriter::MakeRoom() {
 
 Status BatchWriter::Flush() {
   if (open.drafts.empty()) return {};
-  return in_transaction ? End(false) : EndAside();
+  return in_transaction ? End(false) : EndOutsideTransaction();
 }
 
 Status BatchWriter::End(bool last) {
@@ -114,10 +114,10 @@ Status BatchWriter::End(bool last) {
   if (last) open.marker.stream = {};
   ended = open.marker;
   ++open.marker.part;
-  return EndAside();
+  return EndOutsideTransaction();
 }
 
-Status BatchWriter::EndAside() {
+Status BatchWriter::EndOutsideTransaction() {
   Add(MarkerDraft(config_.Source(), ended));
   Batch batch = std::exchange(open, {.marker = open.marker});
   batch.marker = ended;
@@ -188,7 +188,8 @@ void Capturer::OnRelation(const RelationMessage& message) {
     state_->mixed.insert(relation.message.name);
   // A changed column type may have rewritten rows, and the stream does not show that.
   const bool altered = relation.checked && relation.message.columns != message.columns;
-  relation = {.message = message, .altered = altered, .captured = Captures(config_, message.name)};
+  relation = {
+      .message = message, .altered = altered, .captured = common::Captures(config_, message.name)};
   for (const RelationColumn& column : message.columns) relation.columns.push_back(column.name);
 }
 
@@ -201,9 +202,9 @@ Status Capturer::OnChange(uint32_t id, const postgres::ChangeMessage& change) {
   Relation& relation = found->second;
   if (!relation.captured) return {};
   // End a full batch before a change and not after it, so that the last batch is never empty.
-  RETURN_IF_ERROR(batches_->MakeRoom());
+  RETURN_IF_ERROR(batches_->FlushIfFull());
   if (!relation.checked) Check(&relation);
-  if (before_change && relation.message.name != kCanaryTable)
+  if (before_change && relation.message.name != common::kCanaryTable)
     RETURN_IF_ERROR(before_change(change.kind != postgres::ChangeMessage::Kind::kInsert));
   if (doubts_files) MarkPending(relation.shape);
   const bool takes_row = change.kind == postgres::ChangeMessage::Kind::kTruncate ||
@@ -361,7 +362,7 @@ Result<capture::Row> Capturer::FittedRowBefore(const Relation& relation, const s
   TableShape then;
   for (const std::string& column : row.columns) then.columns.push_back({column, "", false});
   for (const TableShape& shape : state_->former[relation.message.name]) {
-    if (restore::PayloadColumns(shape) == row.columns) then = shape;
+    if (sql::PayloadColumns(shape) == row.columns) then = shape;
   }
   capture::FitNotes notes;
   row = capture::RowFit(then, relation.shape).Apply(row, &notes);
@@ -394,14 +395,14 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   } else {
     ASSIGN_OR_RETURN(item, KeyedItem(relation, row));
   }
-  if (table == kCanaryTable && std::exchange(canary_, payload) == payload && was == item &&
+  if (table == common::kCanaryTable && std::exchange(canary_, payload) == payload && was == item &&
       !relation.key.empty()) {
     ++counts_->echoes;
     return {};
   }
   // The parts come before everything else of this change, because they may end batches.
   RETURN_IF_ERROR(batches_->AddParts(payload));
-  const capture::Placement place =
+  const mapping::Placement place =
       state_->packages.Place(relation.shape, item, relation.columns, row);
   if (place.package == kNoPackage && !place.attachments.holder &&
       !config_.mapping.packages().empty()) {
@@ -415,7 +416,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
   if (existed && (moved || old_item != item)) DeleteRow(old_item, old_package);
   WriteRow(item, std::move(payload), place);
   if (old_item != item) DropAttachments(old_item);
-  if (table == kCanaryTable) batches_->open.canary = true;
+  if (table == common::kCanaryTable) batches_->open.canary = true;
   if (place.package != kNoPackage && (moved || old_item != item))
     RETURN_IF_ERROR(AdoptChildren(relation.shape, item));
   const bool left_package = !was.empty() && moved && old_package != kNoPackage;
@@ -426,7 +427,7 @@ Status Capturer::PutRow(const Relation& relation, const std::string& was, const 
 
 // Moves the rows that came before this parent into its package, and then their own children.
 Status Capturer::AdoptChildren(const TableShape& table, const std::string& item) {
-  const capture::Mapping& mapping = config_.mapping;
+  const mapping::Mapping& mapping = config_.mapping;
   if (!mapping.IsParent(table)) return {};
   const std::string parent = Orphans::NameOfParent(mapping, table, item);
   if (state_->orphans.HasUnlisted(parent))
@@ -437,7 +438,7 @@ Status Capturer::AdoptChildren(const TableShape& table, const std::string& item)
     const Result<capture::Row> row = RowBefore(child);
     if (row.status().code() == Code::kCorrupt) continue;  // it has been deleted
     RETURN_IF_ERROR(row.status());
-    const capture::Placement place = state_->packages.Place(shape->second, child, *row);
+    const mapping::Placement place = state_->packages.Place(shape->second, child, *row);
     std::string payload =
         capture::EncodeRow(row->columns, Values(row->values.begin(), row->values.end()));
     if (place.package == kNoPackage) continue;
@@ -453,7 +454,7 @@ Status Capturer::AdoptChildren(const TableShape& table, const std::string& item)
 Status Capturer::MoveDescendants(const std::string& from) {
   std::map<std::string, std::string> payloads;  // the rows that are still in that package
   RETURN_IF_ERROR(host_->List({.package = from, .item_prefix = kRowPrefix, .with_payload = true},
-                              [&payloads](restore::Version version) {
+                              [&payloads](history::Version version) {
                                 payloads[version.item] = std::move(version.payload);
                                 return Status::Ok();
                               }));
@@ -472,7 +473,7 @@ Status Capturer::MoveDescendants(const std::string& from) {
   for (const auto& [rank, item] : by_rank) {
     const TableShape& table = state_->tables.at(ParseItem(item).table);
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payloads.at(item)));
-    const capture::Placement place = state_->packages.Place(table, item, row);
+    const mapping::Placement place = state_->packages.Place(table, item, row);
     if (place.package == from) continue;
     DeleteRow(item, from);
     WriteRow(item, std::move(payloads.at(item)), place);
@@ -486,8 +487,8 @@ Status Capturer::Truncate(const TableName& table) {
   const auto of_table = [&](const v1::Draft& draft) { return draft.item().starts_with(prefix); };
   if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->Flush());
   if (state_->keyless.contains(table)) state_->SetEqualRows(table, {});
-  return host_->List({.item_prefix = prefix}, [this](const restore::Version& version) {
-    RETURN_IF_ERROR(batches_->MakeRoom());
+  return host_->List({.item_prefix = prefix}, [this](const history::Version& version) {
+    RETURN_IF_ERROR(batches_->FlushIfFull());
     DeleteRow(version.item, version.package);
     DropAttachments(version.item);
     return Status::Ok();
@@ -495,7 +496,7 @@ Status Capturer::Truncate(const TableName& table) {
 }
 
 void Capturer::WriteRow(const std::string& item, std::string payload,
-                        const capture::Placement& place) {
+                        const mapping::Placement& place) {
   state_->SetPackage(item, place.package);
   state_->wide.Put(item, payload);
   state_->NoteChange(item);

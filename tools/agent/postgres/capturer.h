@@ -22,7 +22,7 @@
 
 #include "tools/agent/base/drafts.h"
 #include "tools/agent/postgres/captured_state.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/pgoutput.h"
 #include "tools/common/settings/agent_config.h"
 
@@ -46,7 +46,7 @@ class CaptureHost {
   virtual Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                             const std::string& item) = 0;
   // Lists the items as they are after all emitted batches. `each` may emit more batches.
-  virtual Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) = 0;
+  virtual Status List(history::ListQuery query, const history::LogReader::EachVersion& each) = 0;
 
   // These three probe the catalog. A probe that fails counts as a change of the table.
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.
@@ -62,7 +62,8 @@ class CaptureHost {
 class BatchWriter {
  public:
   // `config` and `host` must outlive the writer.
-  BatchWriter(const PostgresConfig& config, CaptureHost* host) : config_(config), host_(host) {}
+  BatchWriter(const common::PostgresConfig& config, CaptureHost* host)
+      : config_(config), host_(host) {}
 
   Batch open;    // the batch that is being built; its marker describes the current transaction
   Marker ended;  // the marker of the last batch
@@ -79,16 +80,16 @@ class BatchWriter {
   // same batch, so that no reader takes the move for a loss.
   Status AddMove(const std::string& from, v1::Draft put);
   // Emits the batch if it is full.
-  Status MakeRoom();
+  Status FlushIfFull();
   // Emits the batch if it has records. A transaction stays open.
   Status Flush();
   // Emits the batch as a part of its transaction. The `last` part may hold only the marker.
   Status End(bool last);
   // Emits records that belong to no transaction. The batch repeats the last marker.
-  Status EndAside();
+  Status EndOutsideTransaction();
 
  private:
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   CaptureHost* const host_;
 };
 
@@ -104,7 +105,7 @@ struct CaptureCounts {
 class Capturer {
  public:
   // All arguments must outlive the capturer. Between transactions, others may use `batches`.
-  Capturer(const PostgresConfig& config, CapturedState* state, BatchWriter* batches,
+  Capturer(const common::PostgresConfig& config, CapturedState* state, BatchWriter* batches,
            CaptureHost* host, CaptureCounts* counts)
       : config_(config), state_(state), batches_(batches), host_(host), counts_(counts) {}
 
@@ -119,7 +120,7 @@ class Capturer {
     for (auto& [id, relation] : relations_) relation.checked = false;
   }
   // Notes all further changes in `touches`. Null stops this.
-  void NoteTouches(Touches* touches) { touches_ = touches; }
+  void NoteTouches(TouchedRows* touches) { touches_ = touches; }
   // Any table may have been truncated unseen, so each is marked before its next change.
   bool doubts_files = false;
   // If set, it precedes each change of the application's rows. One that `harms` is no insert.
@@ -163,19 +164,19 @@ class Capturer {
   Status MoveDescendants(const std::string& from);
   Status AdoptChildren(const TableShape& table, const std::string& item);
   Status Truncate(const TableName& table);
-  void WriteRow(const std::string& item, std::string payload, const capture::Placement& place);
+  void WriteRow(const std::string& item, std::string payload, const mapping::Placement& place);
   void DeleteRow(const std::string& item, const std::string& package);
   // Call it for a row that is gone, and not for one that only moves.
   void DropAttachments(const std::string& item);
 
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   CapturedState* const state_;
   BatchWriter* const batches_;
   CaptureHost* const host_;
   CaptureCounts* const counts_;
   std::map<uint32_t, Relation> relations_;
   Lsn handled_ = 0;
-  Touches* touches_ = nullptr;
+  TouchedRows* touches_ = nullptr;
   bool expects_resent_ = false;
   std::string canary_;  // the payload of the canary row that was recorded last
 

@@ -52,7 +52,7 @@ void CatalogWatch::NoteChecked(const postgres::CatalogStamp& stamp, std::set<Tab
   uncopied_ = std::move(uncopied);
   blind_ = owes_check_ = false;
   std::erase_if(hidden_,
-                [this](const auto& commit) { return !glance_.hidden.contains(commit.first); });
+                [this](const auto& commit) { return !probe_.hidden.contains(commit.first); });
 }
 
 void CatalogWatch::NoteSql(const postgres::CatalogStamp& stamp, const std::set<TableName>& left_out,
@@ -91,18 +91,18 @@ void CatalogWatch::NoteCopied(const postgres::CatalogStamp& stamp, std::set<Tabl
   if (stamp.files == checked_.files) uncopied_.clear();
   uncopied_.merge(uncopied);
   checked_ = {};
-  glance_ = {};
+  probe_ = {};
 }
 
 bool CatalogWatch::NoteCatalogProbe(CatalogProbe catalog_probe) {
-  glance_ = std::move(catalog_probe);
-  owes_check_ = glance_.files != checked_.files;
+  probe_ = std::move(catalog_probe);
+  owes_check_ = probe_.files != checked_.files;
   return owes_check_;
 }
 
 std::optional<std::set<TableName>> CatalogWatch::NoteHarm(uint32_t xid) {
-  const auto own = glance_.hidden.find(xid);
-  if (own != glance_.hidden.end() && !own->second.empty()) hidden_.insert(*own);
+  const auto own = probe_.hidden.find(xid);
+  if (own != probe_.hidden.end() && !own->second.empty()) hidden_.insert(*own);
   std::set<TableName> tables = uncopied_;
   for (const auto& [commit, created] : hidden_) tables.insert(created.begin(), created.end());
   if (blind_) tables.insert({kUnknownName, kUnknownName});

@@ -54,12 +54,12 @@ class CatalogWatch {
 
   // ---- The mark before the harm ----
   bool NeedsCatalogProbe(capture::Lsn commit) const {
-    return !blind_ && (owes_check_ || commit >= glance_.lsn);
+    return !blind_ && (owes_check_ || commit >= probe_.lsn);
   }
   // Returns whether the schema must be checked before the stream goes on.
   bool NoteCatalogProbe(CatalogProbe catalog_probe);
   // A failed probe counts as a change, until the next check.
-  void NoteFailedLook() { blind_ = true; }
+  void NoteFailedProbe() { blind_ = true; }
   // Whether the mark rests on a commit that the catalog did not show.
   bool AwaitsCommit() const { return !hidden_.empty(); }
 
@@ -78,7 +78,7 @@ class CatalogWatch {
   std::set<TableName> resting_;
   int64_t rest_until_ms_ = 0;
   int64_t confirmed_us_ = 0;
-  CatalogProbe glance_;
+  CatalogProbe probe_;
   bool blind_ = false, owes_check_ = false;
   std::set<TableName> uncopied_, mark_;
   std::map<uint32_t, std::set<TableName>> hidden_;  // those of a CatalogProbe that have done harm

@@ -33,16 +33,16 @@ void ChangeStream::Continue(const Marker& logged, Lsn slot_confirmed) {
   if (slot_confirmed < logged.lsn) capturer.ExpectResent();
 }
 
-Status ChangeStream::Start(const LogStanding& standing) {
-  writer_.emplace(log, standing, &context_->wakeup);
+Status ChangeStream::Start(const SourceCursor& cursor) {
+  writer_.emplace(log, cursor, &context_->wakeup);
   RETURN_IF_ERROR(NoteStreamFailure(connection->Start(postgres_.slot, postgres_.publication)));
-  if (complete_ && standing.marker.stream == capture::Continuity::kUnbroken) {
+  if (complete_ && cursor.marker.stream == capture::Continuity::kUnbroken) {
     // A copy was interrupted. It ends here, and its tables are still marked in the log.
-    batches.open.marker = standing.marker;
+    batches.open.marker = cursor.marker;
     ++batches.open.marker.part;
     RETURN_IF_ERROR(batches.End(true));
-  } else if (complete_ && standing.marker.last) {
-    context_->state.undo.Mark(0, standing.marker);
+  } else if (complete_ && cursor.marker.last) {
+    context_->state.undo.Mark(0, cursor.marker);
     context_->state.undo.Settle(0, log.as_of());
   }
   return {};
@@ -54,8 +54,8 @@ void ChangeStream::Stop() {
   while (!Idle() && progress().status.ok() && Clock::now() < deadline) {
     context_->wakeup.Wait(50);
   }
-  const Status told = Feedback(true);
-  if (!told.ok()) LogWarning("source={} {}", source_, told.ToString());
+  const Status feedback = Feedback(true);
+  if (!feedback.ok()) LogWarning("source={} {}", source_, feedback.ToString());
   LogInfo("source={} stopped at {}, {}", source_, capture::FormatLsn(confirmed_),
           Idle() ? "everything acknowledged" : "the rest is sent again");
 }
@@ -111,7 +111,7 @@ Status ChangeStream::AdvanceIdle() {
   RETURN_IF_ERROR(capturer.VerifyResent());
   advanced_at_ = Clock::now();
   batches.ended = {.lsn = covered_};
-  return batches.EndAside();
+  return batches.EndOutsideTransaction();
 }
 
 // When the stream is empty, the session sends what it has and rests. The next transactions gather
@@ -149,7 +149,7 @@ Result<std::optional<postgres::PgMessage>> ChangeStream::Receive(int timeout_ms)
   RETURN_IF_ERROR(NoteStreamFailure(event.status()));
   if (!*event) {
     if (may_rest) {
-      writer_->Hurry();
+      writer_->Expedite();
       unsent_commit_us_ = 0;
       client::WaitUnlessStopped(stop_, Clock::now() + LogWriter::kGatherFor);
     }
@@ -187,7 +187,7 @@ Status ChangeStream::Fail(Status status) {
   return status;
 }
 
-void ChangeStream::MendConnection() {
+void ChangeStream::Reconnect() {
   if (!database.connection()->is_lost() || Clock::now() < connect_at_) return;
   const Clock::time_point began = Clock::now();
   const Status connected = database.Connect();
@@ -199,7 +199,7 @@ void ChangeStream::MendConnection() {
 }
 
 Status ChangeStream::WaitIdle() {
-  writer_->Hurry();
+  writer_->Expedite();
   while (!Idle()) {
     RETURN_IF_ERROR(Tick());
     context_->wakeup.Wait(100);
@@ -210,12 +210,12 @@ Status ChangeStream::WaitIdle() {
 
 Status ChangeStream::Emit(Batch batch) {
   const bool copies = on_copy && batch.marker.xid == 0 && !batch.marker.last;
-  const auto has_room = [&] {
+  const auto has_capacity = [&] {
     const LogWriter::Progress sent = progress();
-    return sent.HasRoom() &&
-           (!copies || copy_window_.HasRoom(MonoMs(), sent.waiting_bytes, batch.bytes));
+    return sent.HasCapacity() &&
+           (!copies || copy_window_.HasCapacity(MonoMs(), sent.waiting_bytes, batch.bytes));
   };
-  while (!has_room()) {
+  while (!has_capacity()) {
     RETURN_IF_ERROR(Tick());
     context_->wakeup.Wait(100);
   }
@@ -238,9 +238,9 @@ Result<std::optional<std::string>> ChangeStream::CurrentPayload(const std::strin
   return log.Get(package, item);
 }
 
-Status ChangeStream::List(restore::ListQuery query, const restore::LogReader::EachVersion& each) {
+Status ChangeStream::List(history::ListQuery query, const history::LogReader::EachVersion& each) {
   RETURN_IF_ERROR(WaitIdle());
-  return log.List(std::move(query), [&](restore::Version version) {
+  return log.List(std::move(query), [&](history::Version version) {
     RETURN_IF_ERROR(Tick());
     return each(std::move(version));
   });
@@ -248,22 +248,22 @@ Status ChangeStream::List(restore::ListQuery query, const restore::LogReader::Ea
 
 // The capturer takes a failed probe for a change.
 template <class T>
-Result<T> ChangeStream::Looked(Result<T> answer) {
+Result<T> ChangeStream::NoteProbeResult(Result<T> answer) {
   if (answer.ok()) return answer;
   LogWarning("source={} a table counts as changed: {}", source_, answer.status().ToString());
-  MendConnection();
+  Reconnect();
   return answer;
 }
 
 Result<std::optional<TableShape>> ChangeStream::VisibleShape(uint32_t oid) {
-  ASSIGN_OR_RETURN(const auto tables, Looked(postgres::ListTables(database.connection())));
+  ASSIGN_OR_RETURN(const auto tables, NoteProbeResult(postgres::ListTables(database.connection())));
   const auto table = std::ranges::find(tables, oid, &postgres::TableInfo::oid);
   return table == tables.end() ? std::nullopt : std::optional(table->shape);
 }
 
 Result<bool> ChangeStream::IsHeldBy(uint32_t oid, uint32_t xid) {
   ASSIGN_OR_RETURN(const postgres::Value held,
-                   Looked(database.connection()->QueryValue(
+                   NoteProbeResult(database.connection()->QueryValue(
                        "SELECT 1 FROM pg_locks WHERE granted GROUP BY virtualtransaction"
                        " HAVING bool_or(relation = $1::oid AND mode = 'AccessExclusiveLock')"
                        " AND bool_or(transactionid::text = $2)",
@@ -274,7 +274,7 @@ Result<bool> ChangeStream::IsHeldBy(uint32_t oid, uint32_t xid) {
 Result<bool> ChangeStream::MayDiffer(const capture::TableIdentity& table) {
   ASSIGN_OR_RETURN(
       const postgres::Value same,
-      Looked(database.connection()->QueryValue(
+      NoteProbeResult(database.connection()->QueryValue(
           "SELECT 1 FROM pg_class WHERE oid = $1::oid AND relfilenode = $2::oid AND relnatts = "
           "$3::int",
           {std::to_string(table.table), std::to_string(table.file), std::to_string(table.width)})));

@@ -27,7 +27,7 @@ class ChangeStream : private CaptureHost {
 
   // The log has all that was committed up to this marker. The slot is at `slot_confirmed`.
   void Continue(const Marker& logged, Lsn slot_confirmed);
-  Status Start(const LogStanding& standing);
+  Status Start(const SourceCursor& cursor);
   // Waits some seconds for the batches in flight.
   void Stop();
   // Returns the next message for the capturer, if one comes in this time.
@@ -46,7 +46,7 @@ class ChangeStream : private CaptureHost {
   // Makes an error final. Returns `status`.
   Status Fail(Status status);
   // Call it after a query has failed. It fails the stream if the server is gone, or is another one.
-  void MendConnection();
+  void Reconnect();
 
   const Status& failure() const { return failure_; }
   LogWriter::Progress progress() const { return writer_->progress(); }
@@ -67,26 +67,26 @@ class ChangeStream : private CaptureHost {
   Status NoteStreamFailure(Status status);
   bool Idle() const { return progress().waiting == 0; }
   template <class T>
-  Result<T> Looked(Result<T> answer);
+  Result<T> NoteProbeResult(Result<T> answer);
 
   // CaptureHost
   Status Emit(Batch batch) override;
   Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                     const std::string& item) override;
-  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override;
+  Status List(history::ListQuery query, const history::LogReader::EachVersion& each) override;
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
   Result<bool> MayDiffer(const capture::TableIdentity& table) override;
   Result<bool> IsHeldBy(uint32_t oid, uint32_t xid) override;
 
   SessionContext* const context_;
   const std::stop_token stop_;
-  const PostgresConfig& postgres_ = *context_->config.postgres;
+  const common::PostgresConfig& postgres_ = *context_->config.postgres;
   const std::string source_ = postgres_.Source();
   SourceStats& stats_ = context_->stats;
   const uint64_t earlier_shutdowns_ = context_->shutdowns;
 
  public:
-  Database database{postgres_};
+  SourceDatabase database{postgres_};
   std::unique_ptr<postgres::ReplicationStream> connection;
   LogClient log{context_->config, source_};
   BatchWriter batches{postgres_, this};

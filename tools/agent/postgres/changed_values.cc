@@ -32,28 +32,28 @@ void TakeValue(const capture::Row& from, const std::string& column, capture::Row
 }  // namespace
 
 ChangedValues::ChangedValues(const Reconciliation& job, const TableShape& table,
-                             const TablePast& past)
+                             const CapturedTableHistory& table_history)
     : job_(job),
       table_(table),
-      columns_(restore::PayloadColumns(table)),
+      columns_(sql::PayloadColumns(table)),
       incident_(job.damage->IncidentOf(table.name)),
-      past_(past) {}
+      table_history_(table_history) {}
 
 Status ChangedValues::Prepare() {
   constexpr uint64_t kMemoryBytes = uint64_t{4} << 20;
   proof_ = Proof::kNothing;
-  const std::vector<std::string> steady = past_.SteadyColumns(table_);
+  const std::vector<std::string> steady = table_history_.SteadyColumns(table_);
   for (const capture::Column& column : table_.columns) {
-    if (restore::Contains(steady, column.name)) steady_.push_back(column);
+    if (sql::Contains(steady, column.name)) steady_.push_back(column);
   }
   // An incident that cannot name all its rows is about each of them.
   const bool of_all = incident_ != nullptr && incident_->held > incident_->rows.size();
   if (of_all && incident_->end) return {};
   fingerprints_.emplace(kMemoryBytes);
-  if (HasEveryUpdate(past_, table_, StreamOf(job_))) {
+  if (HasEveryUpdate(table_history_, table_, StreamOf(job_))) {
     proof_ = Proof::kAnyChange;
     RETURN_IF_ERROR(NoteNewestVersions());
-  } else if (of_all || IsDoubted(job_, past_)) {
+  } else if (of_all || IsDoubted(job_, table_history_)) {
     proof_ = Proof::kOlderVersion;
     RETURN_IF_ERROR(NoteOlderVersions());
   }
@@ -62,7 +62,7 @@ Status ChangedValues::Prepare() {
 
 // A row that a person has appended proves nothing about the database.
 Status ChangedValues::NoteNewestVersions() {
-  const auto note = [this](const restore::Version& version) {
+  const auto note = [this](const history::Version& version) {
     const auto row = version.source.starts_with(kDatabaseSources) ? Fit(version) : std::nullopt;
     if (row) fingerprints_->Add(version.item, "", LoggedRows::Content::Of(Fingerprint(*row), {}));
     return job_.tick();
@@ -73,7 +73,7 @@ Status ChangedValues::NoteNewestVersions() {
 Status ChangedValues::NoteOlderVersions() {
   std::pair<std::string, std::string> last;  // package and item
   std::optional<Digest> newest;
-  const auto note = [&](const restore::Version& version) {
+  const auto note = [&](const history::Version& version) {
     const std::optional<capture::Row> row = Fit(version);
     const auto print = row ? std::optional(Fingerprint(*row)) : std::nullopt;
     const std::pair name(version.package, version.item);
@@ -82,7 +82,7 @@ Status ChangedValues::NoteOlderVersions() {
     return job_.tick();
   };
   return job_.log->List({.item_prefix = RowPrefix(table_.name),
-                         .versions_max = restore::kAllVersions,
+                         .versions_max = history::kAllVersions,
                          .with_payload = true,
                          .deleted = true},
                         note);
@@ -90,14 +90,14 @@ Status ChangedValues::NoteOlderVersions() {
 
 // Gives the row's columns their present names. Nothing: it is no row of this table, or these are
 // not certain.
-std::optional<capture::Row> ChangedValues::Fit(const restore::Version& version) {
+std::optional<capture::Row> ChangedValues::Fit(const history::Version& version) {
   Result<capture::Row> row = capture::DecodeRow(version.payload);
-  const auto has_it = [&](const capture::Stay& stay) {
+  const auto has_it = [&](const capture::NamePeriod& stay) {
     return stay.name == table_.name && version.index > stay.after && version.index <= stay.until;
   };
-  if (version.deleted || !row.ok() || std::ranges::none_of(past_.stays, has_it))
+  if (version.deleted || !row.ok() || std::ranges::none_of(table_history_.name_periods, has_it))
     return std::nullopt;
-  const TableShape& then = past_.ShapeAt(table_.name, version.index);
+  const TableShape& then = table_history_.ShapeAt(table_.name, version.index);
   if (proof_ == Proof::kOlderVersion) return *std::move(row);
   const capture::RowFit& fit = fits_.try_emplace(&then, then, table_).first->second;
   if (fit.by_name() && then != table_) return std::nullopt;
@@ -129,13 +129,13 @@ Result<bool> ChangedValues::IsSuspect(const std::string& item, const std::string
 Result<ChangedValues::Versions> ChangedValues::ReadVersions(const std::string& item,
                                                             const std::string& package) const {
   Versions versions;
-  const auto take = [&](restore::Version version) {
+  const auto take = [&](history::Version version) {
     if (version.item == item) versions.push_back(std::move(version));
     return job_.tick();
   };
   RETURN_IF_ERROR(job_.log->List({.package = package,
                                   .item_prefix = item,
-                                  .versions_max = restore::kAllVersions,
+                                  .versions_max = history::kAllVersions,
                                   .with_payload = true},
                                  take));
   return versions;
@@ -163,13 +163,13 @@ Result<bool> ChangedValues::UndoKnownDamage(const Versions& versions, capture::R
   return visible;
 }
 
-Result<std::optional<ChangedValues::Good>> ChangedValues::Check(const restore::FoundRow& found,
+Result<std::optional<ChangedValues::Good>> ChangedValues::Check(const sql::FoundRow& found,
                                                                 const std::string& package,
                                                                 bool same) {
   const std::optional<Good> right;
   const bool named = incident_ != nullptr && incident_->rows.contains(IdOfChangedRow(found.item));
   if (named ? incident_->end.has_value() : same) return right;
-  if (table_.key.empty() || table_.name == kCanaryTable) return right;
+  if (table_.key.empty() || table_.name == common::kCanaryTable) return right;
   if (!proof_) RETURN_IF_ERROR(Prepare());
   if (proof_ == Proof::kNothing && !named) return right;
   const capture::Row row{columns_, {found.values.begin(), found.values.end()}};

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/agent/postgres/vanished_rows.h"
 
 namespace kembar::agent {
@@ -28,24 +28,25 @@ class ChangedValues {
   };
 
   // The arguments must outlive this.
-  ChangedValues(const Reconciliation& job, const TableShape& table, const TablePast& past);
+  ChangedValues(const Reconciliation& job, const TableShape& table,
+                const CapturedTableHistory& table_history);
 
   // Reads the log now, instead of at the first row that differs.
   Status Prepare();
   // Takes a row of the database that the log has in `package`. `same`: with the same payload.
   // Nothing: the database is right.
-  Result<std::optional<Good>> Check(const restore::FoundRow& found, const std::string& package,
+  Result<std::optional<Good>> Check(const sql::FoundRow& found, const std::string& package,
                                     bool same);
   const VanishedRows& found() const { return found_; }
 
  private:
-  using Versions = std::vector<restore::Version>;  // the newest first
+  using Versions = std::vector<history::Version>;  // the newest first
   // What shows that a row is damaged.
   enum class Proof : uint8_t { kNothing, kAnyChange, kOlderVersion };
 
   Status NoteNewestVersions();
   Status NoteOlderVersions();
-  std::optional<capture::Row> Fit(const restore::Version& version);
+  std::optional<capture::Row> Fit(const history::Version& version);
   Digest Fingerprint(const capture::Row& row) const;
   Result<bool> IsSuspect(const std::string& item, const std::string& package,
                          const capture::Row& row);
@@ -57,7 +58,7 @@ class ChangedValues {
   const std::vector<std::string> columns_;
   const Incident* const incident_;
   std::optional<Proof> proof_;  // unset until a row differs
-  const TablePast& past_;
+  const CapturedTableHistory& table_history_;
   std::vector<capture::Column> steady_;  // the columns that can be compared
   std::map<const TableShape*, capture::RowFit> fits_;
   std::optional<LoggedRows> fingerprints_;

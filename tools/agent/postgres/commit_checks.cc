@@ -26,7 +26,7 @@ struct WritingRole {
 };
 
 Result<std::vector<WritingRole>> ReadWritingRoles(postgres::Connection* connection,
-                                                  const PostgresConfig& config) {
+                                                  const common::PostgresConfig& config) {
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
       connection->Query(
@@ -68,7 +68,7 @@ Msg AsSuperuser(const std::string& place, const std::string& statement) {
 }
 
 // The setting does not name the agent. That is right if the office has a standby of its own.
-Status CheckOtherStandby(postgres::Connection* connection, const PostgresConfig& config,
+Status CheckOtherStandby(postgres::Connection* connection, const common::PostgresConfig& config,
                          const std::string& names) {
   if (names.empty()) return {};
   ASSIGN_OR_RETURN(const postgres::Rows standbys,
@@ -81,18 +81,18 @@ Status CheckOtherStandby(postgres::Connection* connection, const PostgresConfig&
               "the name {}",
               {names, config.application_name}),
           Msg("start that standby, or correct the name; to go on without waiting: {}",
-              {postgres::ReleaseCommitsHint(connection->where())})};
+              {postgres::UnblockCommitsHint(connection->where())})};
 }
 
-Check CheckConfirming(const WaitSample& look, int version, const std::string& place) {
-  Check check{.what = "commits", .result = {}};
-  if (look.confirmed == 0 || !look.lock.empty()) {
+CheckResult CheckConfirming(const WaitSample& sample, int version, const std::string& place) {
+  CheckResult check{.what = "commits", .result = {}};
+  if (sample.confirmed == 0 || !sample.lock.empty()) {
     check.result = {
         Code::kPrecondition,
         Msg("synchronous commits wait for this agent, and it cannot confirm them: {}",
-            {look.lock.empty() ? Msg("it has no slot yet")
-                               : Msg("its stream waits for a lock on {}", {look.lock})}),
-        Msg("to go on without waiting: {}", {postgres::ReleaseCommitsHint(place)})};
+            {sample.lock.empty() ? Msg("it has no slot yet")
+                                 : Msg("its stream waits for a lock on {}", {sample.lock})}),
+        Msg("to go on without waiting: {}", {postgres::UnblockCommitsHint(place)})};
     return check;
   }
   Msg text =
@@ -103,14 +103,14 @@ Check CheckConfirming(const WaitSample& look, int version, const std::string& pl
                {text});
   }
   check.warning = {Code::kPrecondition, text,
-                   Msg("to end this: {}", {postgres::ReleaseCommitsHint(place)})};
+                   Msg("to end this: {}", {postgres::UnblockCommitsHint(place)})};
   return check;
 }
 
-Check CheckRolesWait(const std::vector<WritingRole>& roles, const std::string& place) {
-  Check check{.what = "synchronous_commit", .result = {}};
+CheckResult CheckRolesWait(const std::vector<WritingRole>& roles, const std::string& place) {
+  CheckResult check{.what = "synchronous_commit", .result = {}};
   for (const WritingRole& role : roles) {
-    if (restore::Contains({"on", "true", "yes", "1", "remote_apply"}, role.commits)) continue;
+    if (sql::Contains({"on", "true", "yes", "1", "remote_apply"}, role.commits)) continue;
     (role.owns && role.commits != "remote_write" ? check.result : check.warning) = {
         Code::kPrecondition,
         Msg("the role {} has synchronous_commit = {}, so its commits do not wait for both sites",
@@ -122,13 +122,13 @@ Check CheckRolesWait(const std::vector<WritingRole>& roles, const std::string& p
   return check;
 }
 
-Check CheckConnectionIsLeft(postgres::Connection* connection,
-                            const std::vector<WritingRole>& roles) {
+CheckResult CheckConnectionIsLeft(postgres::Connection* connection,
+                                  const std::vector<WritingRole>& roles) {
   const Result<postgres::Value> all = connection->QueryValue(
       "SELECT current_setting('max_connections')::int - "
       "current_setting('superuser_reserved_connections')::int"
       " - coalesce(current_setting('reserved_connections', true)::int, 0)");
-  Check check{.what = "max_connections", .result = all.status()};
+  CheckResult check{.what = "max_connections", .result = all.status()};
   if (!all.ok() || roles.empty()) return check;
   const int64_t spare = std::max<int64_t>(postgres::Number<int64_t>(*all) - kAgentConnections, 1);
   const auto most = [spare](const WritingRole& role) {
@@ -142,7 +142,7 @@ Check CheckConnectionIsLeft(postgres::Connection* connection,
       Code::kPrecondition,
       Msg("waiting synchronous commits of {} can take all connections, and then the agent cannot "
           "return",
-          {restore::CommaList(roles, [](const WritingRole& role) { return role.name; })}),
+          {sql::CommaList(roles, [](const WritingRole& role) { return role.name; })}),
       Msg("allow these roles {} connections in all, as with: {}",
           {spare,
            AsSuperuser(connection->where(),
@@ -153,14 +153,15 @@ Check CheckConnectionIsLeft(postgres::Connection* connection,
 
 }  // namespace
 
-std::vector<Check> CheckCommits(postgres::Connection* connection, const PostgresConfig& config) {
-  const Result<WaitSample> look = ReadWaits(connection, config);
-  if (!look.ok()) return {{"commits", look.status()}};
-  if (!postgres::NamesStandby(look->standby_names, config.application_name))
-    return {{"commits", CheckOtherStandby(connection, config, look->standby_names)}};
+std::vector<CheckResult> CheckCommits(postgres::Connection* connection,
+                                      const common::PostgresConfig& config) {
+  const Result<WaitSample> sample = ReadWaits(connection, config);
+  if (!sample.ok()) return {{"commits", sample.status()}};
+  if (!postgres::NamesStandby(sample->standby_names, config.application_name))
+    return {{"commits", CheckOtherStandby(connection, config, sample->standby_names)}};
   const Result<std::vector<WritingRole>> roles = ReadWritingRoles(connection, config);
   if (!roles.ok()) return {{"commits", roles.status()}};
-  return {CheckConfirming(*look, connection->server_version(), connection->where()),
+  return {CheckConfirming(*sample, connection->server_version(), connection->where()),
           CheckRolesWait(*roles, connection->where()), CheckConnectionIsLeft(connection, *roles)};
 }
 

@@ -5,12 +5,13 @@
 
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 
-std::vector<Check> CheckCommits(postgres::Connection* connection, const PostgresConfig& config);
+std::vector<CheckResult> CheckCommits(postgres::Connection* connection,
+                                      const common::PostgresConfig& config);
 
 }  // namespace kembar::agent

@@ -32,7 +32,7 @@ constexpr char kFindCanary[] = "SELECT pg_catalog.to_regclass('kembar.canary')";
 std::string WhyRefused(const postgres::TableInfo& table, int version) {
   const capture::TableShape& shape = table.shape;
   for (const capture::Column& column : shape.columns) {
-    const bool key = restore::Contains(shape.key, column.name);
+    const bool key = sql::Contains(shape.key, column.name);
     if (column.generated && key)
       return Msg("its key has the generated column {}", {column.name}).English();
   }
@@ -49,7 +49,7 @@ std::string WhyRefused(const postgres::TableInfo& table, int version) {
 }
 
 // A key would not help a table that belongs to another role, so its owner is the reason to tell.
-Status NameForeignOwners(postgres::Connection* connection, Inventory* inventory) {
+Status NameForeignOwners(postgres::Connection* connection, TableInventory* inventory) {
   for (const TableName& table : inventory->without_identity) {
     ASSIGN_OR_RETURN(
         const Value owner,
@@ -66,17 +66,17 @@ Status NameForeignOwners(postgres::Connection* connection, Inventory* inventory)
   return {};
 }
 
-postgres::IsCaptured CapturedBy(const PostgresConfig& config) {
-  return [&config](const TableName& table) { return Captures(config, table); };
+postgres::IsCaptured CapturedBy(const common::PostgresConfig& config) {
+  return [&config](const TableName& table) { return common::Captures(config, table); };
 }
 
-std::string SnapshotSlotPrefix(const PostgresConfig& config) {
+std::string SnapshotSlotPrefix(const common::PostgresConfig& config) {
   return config.slot.substr(0, 40) + "_";
 }
 
 }  // namespace
 
-std::vector<postgres::TableInfo> Inventory::Unpublished() const {
+std::vector<postgres::TableInfo> TableInventory::Unpublished() const {
   std::vector<postgres::TableInfo> tables;
   for (const auto& [name, table] : captured) {
     if (table.shape.storage.empty()) tables.push_back(table);
@@ -88,35 +88,35 @@ std::string NamesText(const std::vector<TableName>& tables) {
   std::vector<std::string> names;
   names.reserve(tables.size());
   for (const TableName& table : tables) names.push_back(table.Display());
-  return restore::NamesText(names);
+  return sql::NamesText(names);
 }
 
-std::string SnapshotSlot(const PostgresConfig& config) {
+std::string SnapshotSlot(const common::PostgresConfig& config) {
   return SnapshotSlotPrefix(config) + std::to_string(::getpid()) + "_snapshot";
 }
 
-bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name) {
+bool IsSnapshotSlot(const common::PostgresConfig& config, const std::string& name) {
   const std::string prefix = SnapshotSlotPrefix(config);
   const size_t end = name.find_first_not_of("0123456789", prefix.size());
   return name.starts_with(prefix) && end != std::string::npos && name.substr(end) == "_snapshot";
 }
 
-postgres::ConnectOptions Database::Options(const std::string& role) const {
+postgres::ConnectOptions SourceDatabase::Options(const std::string& role) const {
   // Only the stream uses the plain name. No other connection may look like the synchronous standby.
   return {config_.dsn, config_.application_name + (role.empty() ? "" : "-" + role)};
 }
 
-Result<std::unique_ptr<postgres::Connection>> Database::OpenReader(
-    const std::string& snapshot, const std::stop_token& let_go) const {
+Result<std::unique_ptr<postgres::Connection>> SourceDatabase::OpenReader(
+    const std::string& snapshot, const std::stop_token& cancel) const {
   postgres::ConnectOptions options = Options("copy");
   options.lock_wait_ms = kReaderLockWaitMs;
-  options.let_go = let_go;
+  options.cancel = cancel;
   ASSIGN_OR_RETURN(auto connection, postgres::Connection::Open(options));
   RETURN_IF_ERROR(connection->BeginReading(snapshot));
   return connection;
 }
 
-Status Database::Connect() {
+Status SourceDatabase::Connect() {
   postgres::ConnectOptions options = Options("agent");
   options.lock_wait_ms = kAgentLockWaitMs;
   ASSIGN_OR_RETURN(auto opened, postgres::Connection::Open(options));
@@ -143,7 +143,7 @@ Status Database::Connect() {
   return JudgeAccess(facts).result;
 }
 
-Result<postgres::PostgresFacts> Database::ReadAccess() {
+Result<postgres::PostgresFacts> SourceDatabase::ReadAccess() {
   ASSIGN_OR_RETURN(postgres::PostgresFacts facts,
                    postgres::ReadAccessOfAgent(connection(), role_, config_.publication,
                                                config_.slot, CapturedBy(config_)));
@@ -151,18 +151,18 @@ Result<postgres::PostgresFacts> Database::ReadAccess() {
   return facts;
 }
 
-Check Database::JudgeAccess(const postgres::PostgresFacts& facts) const {
+CheckResult SourceDatabase::JudgeAccess(const postgres::PostgresFacts& facts) const {
   const postgres::AccessRepair repair = postgres::RepairOf(connection_->where(), role_);
-  Check check = postgres::JudgeAccess(facts, repair);
+  CheckResult check = postgres::JudgeAccess(facts, repair);
   if (repair.by_protect) check.warning = {};  // `doctor` has it from a check of its own
   return check;
 }
 
-bool Database::StreamsTruncate() const { return version_ >= kVersionTruncate; }
+bool SourceDatabase::StreamsTruncate() const { return version_ >= common::kVersionTruncate; }
 
-Status Database::CheckKeys() {
+Status SourceDatabase::CheckKeys() {
   if (config_.set_replica_identity) return {};
-  ASSIGN_OR_RETURN(const Inventory tables, ReadInventory(connection(), config_));
+  ASSIGN_OR_RETURN(const TableInventory tables, ReadInventory(connection(), config_));
   if (tables.without_identity.empty()) return {};
   return {Code::kInvalid,
           Msg("tables without a primary key can't be captured as they are: {}",
@@ -171,18 +171,18 @@ Status Database::CheckKeys() {
               "IDENTITY FULL), or name them in postgres.exclude")};
 }
 
-Status Database::CheckNotEmptied() {
-  ASSIGN_OR_RETURN(const bool emptied, IsEmptied(connection(), config_));
+Status SourceDatabase::CheckNotEmptied() {
+  ASSIGN_OR_RETURN(const bool emptied, common::IsEmptied(connection(), config_));
   return emptied ? Emptied() : Status();
 }
 
-Status Database::ExplainOther(const Status& other) {
+Status SourceDatabase::ExplainOther(const Status& other) {
   if (other.ok()) return other;
-  const Result<bool> filled = HasAnyTable(connection());
+  const Result<bool> filled = common::HasAnyTable(connection());
   return filled.ok() && !*filled ? other.Because(Cause::kNoDatabase) : other;
 }
 
-Status Database::Emptied() const {
+Status SourceDatabase::Emptied() const {
   return Status(
              Code::kPrecondition,
              Msg("{}: the database is empty now, so the log keeps what it has",
@@ -193,10 +193,10 @@ Status Database::Emptied() const {
 
 // Everybody may see the name of a session and its locks, but not its statement. A session holds a
 // lock while it runs one. A psql that only waits for its user is never seen twice with one.
-Status Database::CheckNoReload() {
-  constexpr int kLooks = 20;
+Status SourceDatabase::CheckNoReload() {
+  constexpr int kPolls = 20;
   std::map<std::string, int> seen_busy;  // by process
-  for (int look = 0; look < kLooks; ++look) {
+  for (int attempt = 0; attempt < kPolls; ++attempt) {
     ASSIGN_OR_RETURN(
         const Rows sessions,
         connection_->Query(
@@ -215,7 +215,8 @@ Status Database::CheckNoReload() {
   return {};
 }
 
-Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config) {
+Result<TableInventory> ReadInventory(postgres::Connection* connection,
+                                     const common::PostgresConfig& config) {
   ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
   const bool filters = connection->server_version() >= kVersionRowFilter;
   ASSIGN_OR_RETURN(
@@ -228,7 +229,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
                             "JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace "
                             "WHERE p.pubname = $1",
                         {config.publication}));
-  Inventory inventory;
+  TableInventory inventory;
   for (const std::vector<Value>& row : members) {
     inventory.published[{Text(row[0]), Text(row[1])}] = Text(row[2]);
   }
@@ -242,7 +243,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
     const auto member = inventory.published.find(name);
     const bool sent = member != inventory.published.end() && !member->second.empty();
     table.shape.storage = sent ? table.shape.storage + "/" + member->second : "";
-    if (!table.has_rows || !Captures(config, name)) continue;
+    if (!table.has_rows || !common::Captures(config, name)) continue;
     const std::string why = WhyRefused(table, connection->server_version());
     if (table.unlogged) {
       inventory.unlogged.push_back(name);
@@ -260,7 +261,7 @@ Result<Inventory> ReadInventory(postgres::Connection* connection, const Postgres
 // While this statement waits for its lock, it blocks all readers of the table. If a table is busy
 // or belongs to another role, the next schema check tries again. The note that `unprotect` needs is
 // written in the same transaction.
-Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
+Status SourceDatabase::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
   LogInfo("source={} setting REPLICA IDENTITY FULL on {}", config_.Source(), NamesText(tables));
   for (const TableName& table : tables) {
     ASSIGN_OR_RETURN(postgres::PublicationNote note,
@@ -285,14 +286,14 @@ Status Database::SetReplicaIdentityFull(const std::vector<TableName>& tables) {
   return {};
 }
 
-Status Database::PublicationDropped() const {
+Status SourceDatabase::PublicationDropped() const {
   return {Code::kUnavailable, Msg("publication {} was dropped", {config_.publication})};
 }
 
-Result<Inventory> Database::PrepareTables() {
+Result<TableInventory> SourceDatabase::PrepareTables() {
   ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
   if (publication == Publication::kMissing) return PublicationDropped();
-  ASSIGN_OR_RETURN(Inventory inventory, ReadInventory(connection(), config_));
+  ASSIGN_OR_RETURN(TableInventory inventory, ReadInventory(connection(), config_));
   if (!inventory.without_identity.empty() && config_.set_replica_identity) {
     RETURN_IF_ERROR(SetReplicaIdentityFull(inventory.without_identity));
     ASSIGN_OR_RETURN(inventory, ReadInventory(connection(), config_));
@@ -307,7 +308,7 @@ Result<Inventory> Database::PrepareTables() {
 }
 
 // After a change of the options, all tables are read again, because ReadInventory notices it.
-Status Database::PreparePublication(bool ours) {
+Status SourceDatabase::PreparePublication(bool ours) {
   ASSIGN_OR_RETURN(const Publication found, ReadPublication(ours));
   if (found == Publication::kRight) return {};
   if (found == Publication::kWrongOptions) {
@@ -323,18 +324,18 @@ Status Database::PreparePublication(bool ours) {
   return status.Prepend(Msg("create publication {}", {config_.publication}));
 }
 
-Status Database::RepeatCorrection() {
+Status SourceDatabase::RepeatCorrection() {
   const int version = connection_->server_version();
   must_repeat_correction_ = false;
   return connection_->Execute(
       "ALTER PUBLICATION " + QuoteIdent(config_.publication) +
       " SET (publish = 'insert, update, delete" +
-      (version >= kVersionTruncate ? ", truncate'" : "'") +
-      (version >= kVersionViaRoot ? ", publish_via_partition_root = false)" : ")"));
+      (version >= common::kVersionTruncate ? ", truncate'" : "'") +
+      (version >= common::kVersionViaRoot ? ", publish_via_partition_root = false)" : ")"));
 }
 
 // A superuser needs none of this, and the agent could not use what it has given to one.
-Status Database::ShareOwnObjects() {
+Status SourceDatabase::ShareOwnObjects() {
   ASSIGN_OR_RETURN(
       const Rows statements,
       connection_->Query(
@@ -364,7 +365,7 @@ Status Database::ShareOwnObjects() {
   return {};
 }
 
-Status Database::PublishTables(Inventory* inventory) {
+Status SourceDatabase::PublishTables(TableInventory* inventory) {
   for (const auto& [table, version] : inventory->published) {
     if (!version.empty() && inventory->captured.contains(table)) continue;
     Status status = connection_->Execute(UnpublishStatement(config_, table));
@@ -390,7 +391,7 @@ Status Database::PublishTables(Inventory* inventory) {
   return {};
 }
 
-Status Database::PrepareCanary() {
+Status SourceDatabase::PrepareCanary() {
   ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
   if (table) return {};
   return connection_->Execute(
@@ -401,7 +402,7 @@ Status Database::PrepareCanary() {
 }
 
 // A reload drops the publication before the schema, and creates it after the schema.
-Status Database::RestoreCanary() {
+Status SourceDatabase::RestoreCanary() {
   ASSIGN_OR_RETURN(const Value table, connection_->QueryValue(kFindCanary));
   if (table) return {};
   ASSIGN_OR_RETURN(const Publication publication, ReadPublication(/*ours=*/true));
@@ -415,20 +416,21 @@ Status Database::RestoreCanary() {
   return ShareOwnObjects();
 }
 
-Status Database::WriteCanary(bool echo) {
+Status SourceDatabase::WriteCanary(bool echo) {
   const std::string write =
       "INSERT INTO kembar.canary (source, at) VALUES ($1, pg_catalog.clock_timestamp()) "
       "ON CONFLICT (source) DO UPDATE SET at = ";
-  return UseCanary(connection(), write + (echo ? "canary.at" : "excluded.at"), {config_.name})
+  return common::UseCanary(connection(), write + (echo ? "canary.at" : "excluded.at"),
+                           {config_.name})
       .status();
 }
 
-Result<postgres::CatalogStamp> Database::ReadStamp() {
+Result<postgres::CatalogStamp> SourceDatabase::ReadStamp() {
   RETURN_IF_ERROR(postgres::RenewCatalogStamp(connection(), CapturedBy(config_), &stamp_));
   return stamp_;
 }
 
-Result<std::string> Database::OpenTransactions() {
+Result<std::string> SourceDatabase::OpenTransactions() {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection_->Query(
@@ -443,10 +445,10 @@ Result<std::string> Database::OpenTransactions() {
   return Text(rows.at(0).at(0));
 }
 
-SchemaDump BeginSchemaDump(const PostgresConfig& config, const std::string& snapshot,
-                           const std::stop_token& let_go) {
+SchemaDump BeginSchemaDump(const common::PostgresConfig& config, const std::string& snapshot,
+                           const std::stop_token& cancel) {
   return std::async(std::launch::async, postgres::DumpSchema, config.dsn, snapshot,
-                    CapturedBy(config), let_go);
+                    CapturedBy(config), cancel);
 }
 
 }  // namespace kembar::agent

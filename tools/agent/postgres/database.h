@@ -25,10 +25,10 @@ namespace kembar::agent {
 // From this version on, a generated column in a replica identity makes updates and deletes fail.
 inline constexpr int kVersionGeneratedIdentity = 180'000;
 inline constexpr char kNoIdentity[] = "it has neither a primary key nor REPLICA IDENTITY FULL";
-using postgres::ReleaseCommitsHint;
+using postgres::UnblockCommitsHint;
 
 // Lists the tables to capture, and those that cannot be captured.
-struct Inventory {
+struct TableInventory {
   std::map<TableName, postgres::TableInfo> captured;
   std::map<TableName, std::string> refused;  // each with the reason; the log keeps its old rows
   std::set<TableName> denied;                // refused: the role lacks a right
@@ -54,9 +54,9 @@ struct Inventory {
 };
 
 // One ordinary connection. It waits only briefly for a lock, because the stream waits meanwhile.
-class Database {
+class SourceDatabase {
  public:
-  explicit Database(const PostgresConfig& config) : config_(config) {}
+  explicit SourceDatabase(const common::PostgresConfig& config) : config_(config) {}
 
   // Connects, and checks wal_level and the role's privileges. kInvalid: the error says what to set.
   // A later call replaces the connection. kPrecondition: that would lead to another database.
@@ -67,11 +67,11 @@ class Database {
   postgres::ConnectOptions Options(const std::string& role) const;
   // Opens a further connection for a long reading, as of this snapshot or of a new one.
   Result<std::unique_ptr<postgres::Connection>> OpenReader(const std::string& snapshot,
-                                                           const std::stop_token& let_go) const;
+                                                           const std::stop_token& cancel) const;
 
   // What the planner of the agent's access needs, and its verdict. Connect must have been called.
   Result<postgres::PostgresFacts> ReadAccess();
-  Check JudgeAccess(const postgres::PostgresFacts& facts) const;
+  CheckResult JudgeAccess(const postgres::PostgresFacts& facts) const;
 
   bool StreamsTruncate() const;
 
@@ -85,10 +85,10 @@ class Database {
   // kUnavailable: pg_restore or psql is at work in the database. It may take two seconds.
   Status CheckNoReload();
 
-  using Publication = agent::Publication;
+  using Publication = common::Publication;
   // Fails as PreparePublication does, but changes nothing.
   Result<Publication> ReadPublication(bool ours) {
-    return agent::ReadPublication(connection(), config_, ours);
+    return common::ReadPublication(connection(), config_, ours);
   }
   // A reload of the database begins with this error. The next session finds out.
   Status PublicationDropped() const;
@@ -105,7 +105,7 @@ class Database {
   // Lists the tables, and sets REPLICA IDENTITY FULL where it is needed and allowed. Then makes our
   // publication have exactly the captured ones. A table that the server refuses to publish is
   // marked as refused. One that is in use stays unpublished.
-  Result<Inventory> PrepareTables();
+  Result<TableInventory> PrepareTables();
   // Creates the schema and the table of the canary. Fails if the role lacks the rights.
   Status PrepareCanary();
   // The same while the stream runs. kUnavailable: the office may be loading a dump.
@@ -115,15 +115,17 @@ class Database {
   Status WriteCanary(bool echo);
 
   Result<postgres::CatalogStamp> ReadStamp();
-  Result<std::optional<SlotState>> ReadSlot() { return agent::ReadSlot(connection(), config_); }
+  Result<std::optional<common::SlotState>> ReadSlot() {
+    return common::ReadSlot(connection(), config_);
+  }
   // Describes the oldest open transactions that have written something. A snapshot waits for them.
   Result<std::string> OpenTransactions();
 
  private:
   Status SetReplicaIdentityFull(const std::vector<TableName>& tables);
-  Status PublishTables(Inventory* inventory);
+  Status PublishTables(TableInventory* inventory);
 
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   std::unique_ptr<postgres::Connection> connection_;
   postgres::CatalogStamp stamp_;  // the last one that was read
   postgres::Value place_;         // tells its database, and the start of its server
@@ -133,12 +135,13 @@ class Database {
 };
 
 // Lists the tables that `connection` sees, now or in its snapshot.
-Result<Inventory> ReadInventory(postgres::Connection* connection, const PostgresConfig& config);
+Result<TableInventory> ReadInventory(postgres::Connection* connection,
+                                     const common::PostgresConfig& config);
 
 // Names the temporary slot with which this process takes a snapshot.
-std::string SnapshotSlot(const PostgresConfig& config);
+std::string SnapshotSlot(const common::PostgresConfig& config);
 // Whether this is that name, in any process.
-bool IsSnapshotSlot(const PostgresConfig& config, const std::string& name);
+bool IsSnapshotSlot(const common::PostgresConfig& config, const std::string& name);
 
 // Lists tables for a message, such as "a.b, a.c and 3 more".
 std::string NamesText(const std::vector<TableName>& tables);
@@ -148,8 +151,8 @@ std::string NamesText(const std::vector<TableName>& tables);
 // destructor of the last copy of a SchemaDump waits for the thread.
 using SchemaDump = std::shared_future<Result<postgres::SchemaTexts>>;
 // If `snapshot` is empty, a new snapshot is taken. `config` must outlive the dump.
-SchemaDump BeginSchemaDump(const PostgresConfig& config, const std::string& snapshot,
-                           const std::stop_token& let_go);
+SchemaDump BeginSchemaDump(const common::PostgresConfig& config, const std::string& snapshot,
+                           const std::stop_token& cancel);
 inline bool IsDone(const SchemaDump& dump) {
   return dump.valid() && dump.wait_for(std::chrono::seconds(0)) == std::future_status::ready;
 }

@@ -21,8 +21,8 @@
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/base/reporter.h"
 #include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/fatal_settings.h"
 #include "tools/agent/postgres/last_known.h"
-#include "tools/agent/postgres/next_start.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/publication_note.h"
@@ -36,8 +36,8 @@ using postgres::Rows;
 using postgres::Text;
 
 constexpr std::chrono::seconds kWatchEvery{2};
-constexpr int kLooksBetweenPings = 3;
-constexpr client::Millis kLookAgain{500};  // while a session waits
+constexpr int kProbesBetweenPings = 3;
+constexpr client::Millis kProbeAgain{500};  // while a session waits
 constexpr int64_t kLetGoAfterMs = 1'000;
 constexpr int64_t kSettingsEveryMs = 30'000;
 constexpr int64_t kBlindAfterMs = 4'000;
@@ -69,7 +69,8 @@ std::optional<WalDisk> MeasureWalDisk(const std::filesystem::path& wal) {
   return disk;
 }
 
-Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, ServerFacts* facts) {
+Status ReadKembarSlots(Connection* connection, const common::PostgresConfig& config,
+                       ServerFacts* facts) {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection->QueryOften(
@@ -90,15 +91,16 @@ Status ReadKembarSlots(Connection* connection, const PostgresConfig& config, Ser
 }
 
 // An empty `why` removes the note.
-Status NoteGivenUp(Connection* connection, const PostgresConfig& config, const std::string& why) {
+Status NoteGivenUp(Connection* connection, const common::PostgresConfig& config,
+                   const std::string& why) {
   ASSIGN_OR_RETURN(postgres::PublicationNote note,
                    postgres::ReadPublicationNote(connection, config.publication));
   note.given_up = why;
   return connection->Execute(postgres::CommentStatement(config.publication, note));
 }
 
-Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const KembarSlot& slot,
-                  ServerFacts* facts) {
+Status GiveUpSlot(Connection* connection, const common::PostgresConfig& config,
+                  const KembarSlot& slot, ServerFacts* facts) {
   RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name, {.end = slot.own})
                       .status()
                       .Prepend(Msg("give up slot {}", {slot.name})));
@@ -116,7 +118,8 @@ Status GiveUpSlot(Connection* connection, const PostgresConfig& config, const Ke
 }
 
 // Removes the harm that it can, and takes it out of `facts`. One failure does not stop the rest.
-Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFacts* facts) {
+Status RemoveHarm(Connection* connection, const common::PostgresConfig& config,
+                  ServerFacts* facts) {
   Status failure;
   for (const KembarSlot& slot : SlotsToGiveUp(*facts, config)) {
     if (Status status = GiveUpSlot(connection, config, slot, facts); !status.ok()) failure = status;
@@ -134,7 +137,7 @@ Status RemoveHarm(Connection* connection, const PostgresConfig& config, ServerFa
 // Ends reading sessions of the agent. Cancelling would not do: the server ignores that while it
 // waits to send rows, and CREATE INDEX CONCURRENTLY waits for the snapshot itself. Every role may
 // end its own sessions.
-Status LetGo(Connection* connection, const PostgresConfig& config,
+Status LetGo(Connection* connection, const common::PostgresConfig& config,
              const std::vector<std::string>& readers) {
   for (const std::string& reader : readers) {
     LogInfo("source={} a statement waits for the agent, so it lets go and reads on later",
@@ -147,7 +150,7 @@ Status LetGo(Connection* connection, const PostgresConfig& config,
 // A "smart" shutdown lets nobody in, and waits until all clients have gone. The capture goes on
 // while the application works, because its commits may wait for the agent. Every role may see these
 // columns of each session.
-Result<bool> ShutdownWaitsForAgent(Connection* connection, const PostgresConfig& config) {
+Result<bool> ShutdownWaitsForAgent(Connection* connection, const common::PostgresConfig& config) {
   ASSIGN_OR_RETURN(
       const postgres::Value other,
       connection->QueryValue(
@@ -156,12 +159,12 @@ Result<bool> ShutdownWaitsForAgent(Connection* connection, const PostgresConfig&
           " OR application_name !~ '^kembar-' AND strpos(application_name, left($1, 63)) <> 1) "
           "LIMIT 1",
           {config.application_name + "-"}));
-  return !other && postgres::RejectsEverybody(Database(config).Options("watch"));
+  return !other && postgres::RejectsEverybody(SourceDatabase(config).Options("watch"));
 }
 
 // The disk must be guarded even if the settings cannot be read.
 std::vector<FatalSetting> FatalSettingsOrNone(Connection* connection,
-                                              const PostgresConfig& config) {
+                                              const common::PostgresConfig& config) {
   const Result<std::vector<FatalSetting>> fatal = ReadFatalSettings(connection);
   if (fatal.ok()) return *fatal;
   LogWarning("source={} cannot read the settings: {}", config.Source(), fatal.status().ToString());
@@ -169,7 +172,7 @@ std::vector<FatalSetting> FatalSettingsOrNone(Connection* connection,
 }
 
 // Replaces the alarms about harm among those that the log has of this capture.
-Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
+Status ReportHarm(const common::AgentConfig& config, std::vector<Alarm> alarms) {
   LogClient log(config, "agent/" + config.name, client::Millis(3'000));
   RETURN_IF_ERROR(log.Connect());
   const std::string item = kTroublePrefix + config.postgres->Source();
@@ -190,51 +193,53 @@ Status ReportHarm(const AgentConfig& config, std::vector<Alarm> alarms) {
 
 // The log's item belongs to an agent that may still write it. So beside one, only the nodes are
 // notified.
-void TellOfHarm(const AgentConfig& config, std::vector<Alarm> alarms, bool agent_may_run) {
+void RaiseHarmAlarms(const common::AgentConfig& config, std::vector<Alarm> alarms,
+                     bool agent_may_run) {
   const Status tls = UseTls(config.tls);
   if (tls.ok() && !agent_may_run) {
-    const Status told = ReportHarm(config, alarms);
-    if (told.ok()) alarms.clear();
-    if (!told.ok()) LogWarning("cannot write the alarms to the log: {}", told.ToString());
+    const Status reported = ReportHarm(config, alarms);
+    if (reported.ok()) alarms.clear();
+    if (!reported.ok()) LogWarning("cannot write the alarms to the log: {}", reported.ToString());
   }
   const Status raised = tls.ok() ? RaiseAtNodes(config, config.postgres->Source(), alarms) : tls;
   if (!raised.ok()) LogWarning("cannot tell any node of the alarms: {}", raised.ToString());
 }
 
 // While commits wait for the agent, each canary is a transaction in the log.
-Status TellWithoutLook(const AgentConfig& config) {
+Status RaiseWithoutProbe(const common::AgentConfig& config) {
   constexpr int64_t kUsualCanaryS = 30;
-  const PostgresConfig& source = *config.postgres;
+  const common::PostgresConfig& source = *config.postgres;
   RETURN_IF_ERROR(UseTls(config.tls));
   ASSIGN_OR_RETURN(const LastKnown known, ReadLastKnown(config));
   const int64_t canary_s = source.canary_every_s > 0 ? source.canary_every_s : kUsualCanaryS;
-  if ((WallUs() - known.transaction_us) / 1'000 < canary_s * 1'000 + kStandstillMs) return {};
+  if ((WallUs() - known.transaction_us) / 1'000 < canary_s * 1'000 + kStallMs) return {};
   const std::vector<Alarm> alarms =
-      StandstillWithoutLook(known.standby_names, source.application_name);
+      StallAlarmsWithoutProbe(known.standby_names, source.application_name);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
   return alarms.empty() ? Status() : RaiseAtNodes(config, source.Source(), alarms);
 }
 
 // Looks until the answer is sure. An agent that is frozen keeps its locks, so its readers are
 // ended.
-Result<WaitSample> LookUntilSure(const PostgresConfig& config, GuardConnection* guard_connection,
-                                 Standstill* standstill) {
-  const client::Deadline deadline = client::Deadline::After(client::Millis(3 * kStandstillMs));
+Result<WaitSample> ProbeUntilSure(const common::PostgresConfig& config,
+                                  GuardConnection* guard_connection,
+                                  StallDetector* stall_detector) {
+  const client::Deadline deadline = client::Deadline::After(client::Millis(3 * kStallMs));
   while (true) {
-    ASSIGN_OR_RETURN(WaitSample look, guard_connection->Look());
-    standstill->Take(look, MonoMs());
-    const Status freed =
-        LetGo(guard_connection->connection(), config, standstill->ReadersInTheWay(kLetGoAfterMs));
+    ASSIGN_OR_RETURN(WaitSample sample, guard_connection->Probe());
+    stall_detector->Take(sample, MonoMs());
+    const Status freed = LetGo(guard_connection->connection(), config,
+                               stall_detector->ReadersInTheWay(kLetGoAfterMs));
     if (!freed.ok()) LogError("source={} {}", config.Source(), freed.ToString());
     RETURN_IF_ERROR(guard_connection->Rest());
-    if (standstill->sure_ms() || deadline.expired()) return look;
-    client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + kLookAgain);
+    if (stall_detector->sure_ms() || deadline.expired()) return sample;
+    client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + kProbeAgain);
   }
 }
 
 }  // namespace
 
-Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig& config) {
+Result<ServerFacts> ReadServerFacts(Connection* connection, const common::PostgresConfig& config) {
   ASSIGN_OR_RETURN(
       const Rows rows,
       connection->QueryOften(
@@ -267,14 +272,14 @@ Result<ServerFacts> ReadServerFacts(Connection* connection, const PostgresConfig
 
 void ServerWatch::Run(const std::stop_token& stop, const Hooks& hooks) {
   // A probe may hang in a login, so this has a thread of its own.
-  const std::jthread blind(std::bind_front(&ServerWatch::LetGoWhenBlind, this));
-  std::string said;
+  const std::jthread blind(std::bind_front(&ServerWatch::CancelReadsWhenBlind, this));
+  std::string last_message;
   const auto next = [this] {
-    return std::chrono::steady_clock::now() + (reader_in_the_way_ ? kLookAgain : kWatchEvery);
+    return std::chrono::steady_clock::now() + (reader_in_the_way_ ? kProbeAgain : kWatchEvery);
   };
   do {
     const Status watched = Watch(hooks);
-    if (std::exchange(said, watched.message()) != watched.message() && !watched.ok()) {
+    if (std::exchange(last_message, watched.message()) != watched.message() && !watched.ok()) {
       LogWarning("source={} the server is not watched: {}", config_.Source(), watched.ToString());
     }
   } while (client::WaitUnlessStopped(stop, next()));
@@ -282,11 +287,11 @@ void ServerWatch::Run(const std::stop_token& stop, const Hooks& hooks) {
 }
 
 Status ServerWatch::Watch(const Hooks& hooks) {
-  const Result<WaitSample> look = Look();
+  const Result<WaitSample> sample = Probe();
   // The words of a refusal may be in any language, so the server is asked.
-  bool shuts_down = !look.ok() && guard_connection_.is_outside() &&
-                    postgres::RejectsEverybody(Database(config_).Options("watch"));
-  if (look.ok() && !look->catalog_locked && ++looks_ % kLooksBetweenPings == 0) {
+  bool shuts_down = !sample.ok() && guard_connection_.is_outside() &&
+                    postgres::RejectsEverybody(SourceDatabase(config_).Options("watch"));
+  if (sample.ok() && !sample->catalog_locked && ++probes_ % kProbesBetweenPings == 0) {
     ASSIGN_OR_RETURN(shuts_down, ShutdownWaitsForAgent(guard_connection_.connection(), config_));
   }
   if (shuts_down) {
@@ -295,39 +300,39 @@ Status ServerWatch::Watch(const Hooks& hooks) {
     return {Code::kUnavailable, kServerShutsDown};
   }
   RETURN_IF_ERROR(guard_connection_.trouble());
-  return Guard(*look, hooks);
+  return Guard(*sample, hooks);
 }
 
-Result<WaitSample> ServerWatch::Look() {
+Result<WaitSample> ServerWatch::Probe() {
   {
     const MutexLock lock(&mutex_);
-    standstill_.NoteAsking(MonoMs());
+    stall_detector_.NoteAsking(MonoMs());
   }
-  Result<WaitSample> look = guard_connection_.Look();
+  Result<WaitSample> sample = guard_connection_.Probe();
   std::vector<std::string> readers;
   {
     const MutexLock lock(&mutex_);
-    const bool down = look.status().cause() == Cause::kServerDown;
+    const bool down = sample.status().cause() == Cause::kServerDown;
     if (down) {
-      standstill_.NoteDown(MonoMs());
+      stall_detector_.NoteDown(MonoMs());
       seen_.facts.fatal_settings.clear();
     }
-    if (look.ok()) standstill_.Take(*look, MonoMs());
+    if (sample.ok()) stall_detector_.Take(*sample, MonoMs());
     // A role that may never look must still be able to copy.
-    if (look.ok() || down || look.status().code() == Code::kInvalid) {
-      sight_ms_ = MonoMs();
+    if (sample.ok() || down || sample.status().code() == Code::kInvalid) {
+      last_answer_ms_ = MonoMs();
       if (readers_.stop_requested()) readers_ = {};
     }
-    reader_in_the_way_ = look.ok() && !standstill_.ReadersInTheWay(0).empty();
-    if (look.ok()) readers = standstill_.ReadersInTheWay(kLetGoAfterMs);
+    reader_in_the_way_ = sample.ok() && !stall_detector_.ReadersInTheWay(0).empty();
+    if (sample.ok()) readers = stall_detector_.ReadersInTheWay(kLetGoAfterMs);
   }
-  let_go_ += readers.size();
+  cancelled_reads_ += readers.size();
   const Status freed = LetGo(guard_connection_.connection(), config_, readers);
   if (!freed.ok()) LogError("source={} {}", config_.Source(), freed.ToString());
-  return look;
+  return sample;
 }
 
-Status ServerWatch::Guard(const WaitSample& look, const Hooks& hooks) {
+Status ServerWatch::Guard(const WaitSample& sample, const Hooks& hooks) {
   Connection* const connection = guard_connection_.connection();
   ASSIGN_OR_RETURN(ServerFacts facts, ReadServerFacts(connection, config_));
   if (MonoMs() >= settings_due_ms_ || !fatal_settings_.empty()) {
@@ -336,9 +341,9 @@ Status ServerWatch::Guard(const WaitSample& look, const Hooks& hooks) {
   }
   facts.fatal_settings = fatal_settings_;
   // The alarm outlasts the new copy, because it can reach the log only when the link is back.
-  if (facts.given_up.empty() || !look.streams || !hooks.is_copied()) uncopied_ms_ = MonoMs();
-  const bool told = MonoMs() - uncopied_ms_ >= 2 * config_.lag_warn_s * 1'000;
-  Status status = told ? NoteGivenUp(connection, config_, "") : Status::Ok();
+  if (facts.given_up.empty() || !sample.streams || !hooks.is_copied()) uncopied_ms_ = MonoMs();
+  const bool reported = MonoMs() - uncopied_ms_ >= 2 * config_.lag_warn_s * 1'000;
+  Status status = reported ? NoteGivenUp(connection, config_, "") : Status::Ok();
   const size_t failing = facts.failing.size();
   if (Status removed = RemoveHarm(connection, config_, &facts); !removed.ok()) status = removed;
   if (facts.failing.size() < failing) hooks.on_unpublished();
@@ -349,29 +354,29 @@ Status ServerWatch::Guard(const WaitSample& look, const Hooks& hooks) {
   return {};
 }
 
-void ServerWatch::LetGoWhenBlind(const std::stop_token& stop) {
+void ServerWatch::CancelReadsWhenBlind(const std::stop_token& stop) {
   client::Millis left(0);
-  while (client::WaitUnlessStopped(stop,
-                                   std::chrono::steady_clock::now() + std::max(left, kLookAgain))) {
+  while (client::WaitUnlessStopped(
+      stop, std::chrono::steady_clock::now() + std::max(left, kProbeAgain))) {
     const MutexLock lock(&mutex_);
-    left = client::Millis(sight_ms_ + kBlindAfterMs - MonoMs());
+    left = client::Millis(last_answer_ms_ + kBlindAfterMs - MonoMs());
     if (left.count() > 0 || readers_.stop_requested()) continue;
     LogInfo("source={} the watch is blind, so all readers let go", config_.Source());
-    ++let_go_;
+    ++cancelled_reads_;
     readers_.request_stop();
   }
 }
 
 ServerWatch::Seen ServerWatch::seen() {
   const MutexLock lock(&mutex_);
-  seen_.facts.standstill = standstill_.Alarms(MonoMs(), moved_ms_);
-  seen_.sure_ms = standstill_.sure_ms();
+  seen_.facts.stall_alarms = stall_detector_.Alarms(MonoMs(), moved_ms_);
+  seen_.sure_ms = stall_detector_.sure_ms();
   return seen_;
 }
 
 void ServerWatch::Recall(const std::string& standby_names) {
   const MutexLock lock(&mutex_);
-  standstill_.Recall(standby_names);
+  stall_detector_.Recall(standby_names);
 }
 
 std::stop_token ServerWatch::ForReader() const {
@@ -379,17 +384,17 @@ std::stop_token ServerWatch::ForReader() const {
   return readers_.get_token();
 }
 
-Status GuardOnce(const AgentConfig& config) {
+Status GuardOnce(const common::AgentConfig& config) {
   if (!config.postgres) return {};
-  const PostgresConfig& source = *config.postgres;
+  const common::PostgresConfig& source = *config.postgres;
   GuardConnection guard_connection(source, GuardConnection::Kind::kOnce);
-  Standstill standstill(source.application_name);
-  const Result<WaitSample> look = LookUntilSure(source, &guard_connection, &standstill);
-  if (!look.ok() && look.status().cause() != Cause::kServerDown) {
-    const Status told = TellWithoutLook(config);
-    if (!told.ok()) LogWarning("cannot tell whether commits wait: {}", told.ToString());
+  StallDetector stall_detector(source.application_name);
+  const Result<WaitSample> sample = ProbeUntilSure(source, &guard_connection, &stall_detector);
+  if (!sample.ok() && sample.status().cause() != Cause::kServerDown) {
+    const Status reported = RaiseWithoutProbe(config);
+    if (!reported.ok()) LogWarning("cannot tell whether commits wait: {}", reported.ToString());
   }
-  RETURN_IF_ERROR(look.status());
+  RETURN_IF_ERROR(sample.status());
   ServerFacts facts;
   const Status read = guard_connection.Ask([&](Connection* connection) -> Status {
     ASSIGN_OR_RETURN(facts, ReadServerFacts(connection, source));
@@ -399,10 +404,10 @@ Status GuardOnce(const AgentConfig& config) {
   const Status removed =
       read.ok() ? RemoveHarm(guard_connection.connection(), source, &facts) : read;
   const Status committed = guard_connection.Rest();
-  facts.standstill = standstill.Alarms(MonoMs(), MonoMs());
+  facts.stall_alarms = stall_detector.Alarms(MonoMs(), MonoMs());
   const std::vector<Alarm> alarms = HarmAlarms(facts, source);
   for (const Alarm& alarm : alarms) LogWarning("source={} {}", source.Source(), AlarmText(alarm));
-  if (!look->agent_looks) TellOfHarm(config, alarms, look->agent_runs || !read.ok());
+  if (!sample->agent_probes) RaiseHarmAlarms(config, alarms, sample->agent_runs || !read.ok());
   for (const Status& status : {committed, removed, guard_connection.trouble()})
     RETURN_IF_ERROR(status);
   for (const KembarSlot& slot : facts.slots) {
@@ -413,7 +418,7 @@ Status GuardOnce(const AgentConfig& config) {
                                          : Msg("postgres.guard is false")}),
             Msg("free up space on that disk; or, only if the agent cannot return in time, let the "
                 "guard give up the slot: {}",
-                {source.guard ? ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))
+                {source.guard ? UnblockCommitsHint(postgres::PlaceOfDsn(source.dsn))
                               : Msg("set postgres.guard = true")})};
   }
   return {};

@@ -22,12 +22,13 @@
 
 namespace kembar::agent {
 
-inline constexpr Words kServerShutsDown(
+inline constexpr MsgPattern kServerShutsDown(
     "PostgreSQL shuts down, so the agent leaves it; the slot keeps what was not recorded");
 
 // Changes nothing. It leaves `stall_alarms` empty, because one probe cannot tell, and
 // `fatal_settings` (fatal_settings.h).
-Result<ServerFacts> ReadServerFacts(postgres::Connection* connection, const PostgresConfig& config);
+Result<ServerFacts> ReadServerFacts(postgres::Connection* connection,
+                                    const common::PostgresConfig& config);
 
 // Guards the server every two seconds.
 //
@@ -46,7 +47,7 @@ class ServerWatch {
     std::function<void()> on_shutdown;
   };
 
-  explicit ServerWatch(const PostgresConfig& config) : config_(config) {}
+  explicit ServerWatch(const common::PostgresConfig& config) : config_(config) {}
 
   // Works until `stop`.
   void Run(const std::stop_token& stop, const Hooks& hooks);
@@ -57,35 +58,35 @@ class ServerWatch {
   // It is stopped while the watch is blind. A reader cannot know then who waits for it.
   std::stop_token ForReader() const;
   // How often it has ended a read of the agent. It counts before it does so.
-  uint64_t let_go() const { return let_go_; }
+  uint64_t cancelled_reads() const { return cancelled_reads_; }
 
  private:
   Status Watch(const Hooks& hooks);
-  Result<WaitSample> Look();
-  Status Guard(const WaitSample& look, const Hooks& hooks);
-  void LetGoWhenBlind(const std::stop_token& stop);
+  Result<WaitSample> Probe();
+  Status Guard(const WaitSample& sample, const Hooks& hooks);
+  void CancelReadsWhenBlind(const std::stop_token& stop);
 
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   // Only Run uses these six.
   GuardConnection guard_connection_{config_, GuardConnection::Kind::kWatch};
-  uint64_t looks_ = 0;
+  uint64_t probes_ = 0;
   bool reader_in_the_way_ = false;
   int64_t uncopied_ms_ = MonoMs();
   int64_t settings_due_ms_ = 0;
   std::vector<FatalSetting> fatal_settings_;
 
-  std::atomic<uint64_t> let_go_ = 0;
+  std::atomic<uint64_t> cancelled_reads_ = 0;
   std::atomic<int64_t> moved_ms_ = MonoMs();
   mutable Mutex mutex_;
   Seen seen_ GUARDED_BY(mutex_);
-  Standstill standstill_ GUARDED_BY(mutex_){config_.application_name};
-  int64_t sight_ms_ GUARDED_BY(mutex_) = MonoMs();
+  StallDetector stall_detector_ GUARDED_BY(mutex_){config_.application_name};
+  int64_t last_answer_ms_ GUARDED_BY(mutex_) = MonoMs();
   std::stop_source readers_ GUARDED_BY(mutex_);
 };
 
 // Guards the server once. It takes ten seconds if a session waits. Unless the agent probes itself,
 // it also raises the alarms. An error: the server could not be guarded, or its disk fills and the
 // slot must stay.
-Status GuardOnce(const AgentConfig& config);
+Status GuardOnce(const common::AgentConfig& config);
 
 }  // namespace kembar::agent

@@ -58,10 +58,11 @@ Status AskAt(const postgres::ConnectOptions& options, std::unique_ptr<postgres::
 
 }  // namespace
 
-Result<WaitSample> ReadWaits(postgres::Connection* connection, const PostgresConfig& config) {
+Result<WaitSample> ReadWaits(postgres::Connection* connection,
+                             const common::PostgresConfig& config) {
   using postgres::Text;
   const auto name = [&](const char* role) {
-    return Database(config).Options(role).application_name;
+    return SourceDatabase(config).Options(role).application_name;
   };
   ASSIGN_OR_RETURN(
       const postgres::Rows waits,
@@ -70,25 +71,25 @@ Result<WaitSample> ReadWaits(postgres::Connection* connection, const PostgresCon
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    connection->QueryOften(kReadStream, {config.slot, name("watch")}));
   const std::vector<postgres::Value>& row = rows.at(0);
-  WaitSample look{.sees_all = row[0] == "t",
-                  .standby_names = Text(row[1]),
-                  .catalog_locked = row[2] == "t",
-                  .agent_runs = row[3].has_value(),
-                  .agent_looks = row[3] == "t",
-                  .streams = row[4].has_value(),
-                  .confirmed = postgres::Number(row[5]),
-                  .written = postgres::Number(row[6]),
-                  .lock = Text(row[7])};
+  WaitSample sample{.sees_all = row[0] == "t",
+                    .standby_names = Text(row[1]),
+                    .catalog_locked = row[2] == "t",
+                    .agent_runs = row[3].has_value(),
+                    .agent_probes = row[3] == "t",
+                    .streams = row[4].has_value(),
+                    .confirmed = postgres::Number(row[5]),
+                    .written = postgres::Number(row[6]),
+                    .lock = Text(row[7])};
   for (const std::vector<postgres::Value>& wait : waits) {
-    look.waits.push_back(
+    sample.waits.push_back(
         {Text(wait[0]), Text(wait[1]), Text(wait[2]), wait[3] == "t", wait[4] == "t"});
   }
-  return look;
+  return sample;
 }
 
-GuardConnection::GuardConnection(const PostgresConfig& config, Kind kind)
+GuardConnection::GuardConnection(const common::PostgresConfig& config, Kind kind)
     : config_(config),
-      options_(Database(config).Options(kind == Kind::kWatch ? "watch" : "guard")) {
+      options_(SourceDatabase(config).Options(kind == Kind::kWatch ? "watch" : "guard")) {
   options_.one_transaction_will_do = kind == Kind::kOnce;
   options_.lock_wait_ms = postgres::kBelowDeadlockMs;
 }
@@ -106,15 +107,15 @@ Status GuardConnection::Ask(const std::function<Status(postgres::Connection*)>& 
   return AskAt(elsewhere, &other_, question).ok() ? Status() : trouble_;
 }
 
-Result<WaitSample> GuardConnection::Look() {
-  WaitSample look;
+Result<WaitSample> GuardConnection::Probe() {
+  WaitSample sample;
   const Status asked = Ask([&](postgres::Connection* connection) -> Status {
-    ASSIGN_OR_RETURN(look, ReadWaits(connection, config_));
+    ASSIGN_OR_RETURN(sample, ReadWaits(connection, config_));
     return {};
   });
-  logins_hang_ = look.catalog_locked && !trouble_.ok();
+  logins_hang_ = sample.catalog_locked && !trouble_.ok();
   RETURN_IF_ERROR(asked);
-  return look;
+  return sample;
 }
 
 Status GuardConnection::Rest() {

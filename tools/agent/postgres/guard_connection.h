@@ -9,25 +9,26 @@
 #include <functional>
 #include <memory>
 
-#include "tools/agent/postgres/standstill.h"
+#include "tools/agent/postgres/stall_detector.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {
 
 // It works in every database of the server, and changes nothing.
-Result<WaitSample> ReadWaits(postgres::Connection* connection, const PostgresConfig& config);
+Result<WaitSample> ReadWaits(postgres::Connection* connection,
+                             const common::PostgresConfig& config);
 
 class GuardConnection {
  public:
   // The agent refuses a pooler. But an earlier release may have made a slot through one, so a guard
   // that runs once accepts it.
   enum class Kind : uint8_t { kWatch, kOnce };
-  GuardConnection(const PostgresConfig& config, Kind kind);
+  GuardConnection(const common::PostgresConfig& config, Kind kind);
 
   // Asks in one database, and then in the other. An error is that of the captured one.
   Status Ask(const std::function<Status(postgres::Connection*)>& question);
-  Result<WaitSample> Look();
+  Result<WaitSample> Probe();
 
   // The connection that has given the last answer. Behind a pooler it is in a transaction.
   postgres::Connection* connection() const { return trouble_.ok() ? own_.get() : other_.get(); }
@@ -39,7 +40,7 @@ class GuardConnection {
   void Leave();
 
  private:
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   postgres::ConnectOptions options_;
   std::unique_ptr<postgres::Connection> own_, other_;
   Status trouble_;

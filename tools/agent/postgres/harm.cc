@@ -12,7 +12,7 @@ namespace {
 
 // A healthy slot keeps this much, too, and dropping it would free nothing.
 constexpr uint64_t kWorthDroppingBytes = uint64_t{32} << 20;
-constexpr uint64_t kFreeRoomUsualBytes = uint64_t{5} << 30;
+constexpr uint64_t kFreeSpaceUsualBytes = uint64_t{5} << 30;
 constexpr uint64_t kKeptBlindlyBytes = uint64_t{32} << 30;
 
 std::string WholeMiB(uint64_t bytes) { return std::to_string(bytes >> 20); }
@@ -31,26 +31,28 @@ uint64_t ServerFacts::RetainedBytes() const {
   return most;
 }
 
-uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config) {
+uint64_t FreeSpaceLimit(const WalDisk& disk, const common::PostgresConfig& config) {
   if (config.wal_free_min_bytes > 0) return config.wal_free_min_bytes;
-  return std::min(kFreeRoomUsualBytes, disk.total_bytes / 5);
+  return std::min(kFreeSpaceUsualBytes, disk.total_bytes / 5);
 }
 
-uint64_t KeptWalLimit(const ServerFacts& facts, const PostgresConfig& config) {
+uint64_t KeptWalLimit(const ServerFacts& facts, const common::PostgresConfig& config) {
   if (config.retained_wal_max_bytes > 0) return config.retained_wal_max_bytes;
   if (facts.limits_wal || (facts.disk && facts.disk->certain)) return 0;
   return std::max(kKeptBlindlyBytes, 2 * config.retained_wal_critical_bytes);
 }
 
-bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresConfig& config) {
+bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts,
+               const common::PostgresConfig& config) {
   const uint64_t kept = slot.retained_bytes;
   if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0 && kept >= limit) return true;
-  if (!facts.disk || facts.disk->free_bytes >= FreeRoomLimit(*facts.disk, config)) return false;
+  if (!facts.disk || facts.disk->free_bytes >= FreeSpaceLimit(*facts.disk, config)) return false;
   // A disk may be nearly full for other reasons. The capture goes on while its share is small.
   return kept >= std::max(kWorthDroppingBytes, facts.disk->free_bytes / 2);
 }
 
-std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresConfig& config) {
+std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts,
+                                      const common::PostgresConfig& config) {
   std::vector<KembarSlot> slots;
   if (!config.guard) return slots;
   const bool awaited = NamesStandby(facts.standby_names, config.application_name);
@@ -62,8 +64,8 @@ std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresCo
   return slots;
 }
 
-std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config) {
-  std::vector<Alarm> alarms = facts.standstill;
+std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const common::PostgresConfig& config) {
+  std::vector<Alarm> alarms = facts.stall_alarms;
   uint64_t kept = 0;
   bool fills = false;
   std::vector<std::string> left;
@@ -79,14 +81,14 @@ std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& co
   if (fills || kept >= config.retained_wal_warn_bytes) {
     alarms.push_back({fills ? Condition::kWalFillsDisk : Condition::kWalKept, {WholeMiB(kept)}});
   }
-  if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {restore::NamesText(left)}});
+  if (!left.empty()) alarms.push_back({Condition::kSlotLeftBehind, {sql::NamesText(left)}});
   if (!facts.given_up.empty()) alarms.push_back({Condition::kSlotGivenUp, {facts.given_up}});
   if (!facts.fatal_settings.empty())
     alarms.push_back({Condition::kRestartWillFail, {facts.fatal_settings.front().name}});
   std::vector<std::string> failing;
   failing.reserve(facts.failing.size());
   for (const TableName& table : facts.failing) failing.push_back(table.Display());
-  if (!failing.empty()) alarms.push_back({Condition::kUpdatesFail, {restore::NamesText(failing)}});
+  if (!failing.empty()) alarms.push_back({Condition::kUpdatesFail, {sql::NamesText(failing)}});
   return alarms;
 }
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "tools/agent/base/component.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/settings/agent_config.h"
@@ -55,9 +55,9 @@ struct ServerFacts {
   capture::Lsn confirmed = 0;
   capture::Lsn written = 0;  // the server has written WAL up to here
 
-  std::vector<Alarm> standstill;   // see stall_detector.h
-  std::string given_up;            // when and why the slot was given up; empty: it was not
-  std::vector<TableName> failing;  // published tables that the server refuses to update
+  std::vector<Alarm> stall_alarms;  // see stall_detector.h
+  std::string given_up;             // when and why the slot was given up; empty: it was not
+  std::vector<TableName> failing;   // published tables that the server refuses to update
   std::vector<FatalSetting> fatal_settings = {};
 
   // The WAL that the server keeps for this capture.
@@ -67,15 +67,17 @@ struct ServerFacts {
 using postgres::NamesStandby;
 
 // The free space below which a slot is given up.
-uint64_t FreeRoomLimit(const WalDisk& disk, const PostgresConfig& config);
+uint64_t FreeSpaceLimit(const WalDisk& disk, const common::PostgresConfig& config);
 // The kept WAL at which a slot is given up whatever the free space is. 0: there is no such limit.
-uint64_t KeptWalLimit(const ServerFacts& facts, const PostgresConfig& config);
+uint64_t KeptWalLimit(const ServerFacts& facts, const common::PostgresConfig& config);
 // Whether the WAL of this slot is beyond one of the two limits.
-bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts, const PostgresConfig& config);
+bool FillsDisk(const KembarSlot& slot, const ServerFacts& facts,
+               const common::PostgresConfig& config);
 // The slots that must be dropped now. A slot for which commits may wait is never among them.
-std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts, const PostgresConfig& config);
+std::vector<KembarSlot> SlotsToGiveUp(const ServerFacts& facts,
+                                      const common::PostgresConfig& config);
 
-std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const PostgresConfig& config);
+std::vector<Alarm> HarmAlarms(const ServerFacts& facts, const common::PostgresConfig& config);
 
 // Whether `path` is on the file system of `above`, a directory that contains it. `mountinfo` is the
 // text of /proc/self/mountinfo.

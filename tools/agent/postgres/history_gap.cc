@@ -24,7 +24,7 @@ Result<bool> ReadHistoryGap(LogClient* log, const std::string& source) {
 
 Status SetHistoryGap(SessionContext* context, bool warns) {
   if (context->stats.history_gap == warns) return {};
-  const AgentConfig& config = context->config;
+  const common::AgentConfig& config = context->config;
   const std::string source = config.postgres->Source(), item = HistoryGapItem(source);
   LogClient log(config, IncidentsWriter(config, source + "/start"), client::Millis(3'000));
   RETURN_IF_ERROR(log.Connect());

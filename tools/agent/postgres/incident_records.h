@@ -9,27 +9,26 @@
 
 #include "tools/agent/base/incident_watcher.h"
 #include "tools/agent/base/log_client.h"
-#include "tools/common/client/incident_book.h"
-#include "tools/common/incidents/inquiry.h"
+#include "tools/common/client/read_incidents.h"
+#include "tools/common/incidents/incident_reader.h"
 
 namespace kembar::agent {
 
 struct IncidentRecords {
-  IncidentRecords(const AgentConfig& config, const std::string& source)
+  IncidentRecords(const common::AgentConfig& config, const std::string& source)
       : cluster(config.nodes), writer(config, IncidentsWriter(config, source + "/start")) {}
 
   Status Read(const std::string& log, const std::string& source) {
-    cluster.LookOnlyFor(log);
+    cluster.LimitToLog(log);
     RETURN_IF_ERROR(cluster.Refresh());
     const client::NodeView* const primary = cluster.Primary(log);
     if (primary == nullptr) return {Code::kUnavailable, Msg("log {} has no primary", {log})};
-    inquiry = {cluster.Stubs(primary->address), log};
+    incident_reader = {cluster.Stubs(primary->address), log};
     newest = primary->Log(log)->commit_index();
-    ASSIGN_OR_RETURN(book, client::ReadIncidentBook(inquiry.node.get(), log, {}));
-    ASSIGN_OR_RETURN(
-        boundary,
-        restore::LogReader(inquiry.node, log).Get(kNoPackage, TransactionItem(source, true), {}));
-    for (const Incident& incident : book.All(source)) {
+    ASSIGN_OR_RETURN(registry, client::ReadIncidentRegistry(incident_reader.node.get(), log, {}));
+    ASSIGN_OR_RETURN(boundary, history::LogReader(incident_reader.node, log)
+                                   .Get(kNoPackage, TransactionItem(source, true), {}));
+    for (const Incident& incident : registry.All(source)) {
       if (!StopsCapture(incident.kind)) continue;
       if (!incident.end) open = incident;
       if (incident.end && !incident.end->by.empty()) closed = incident.end->index;
@@ -51,10 +50,10 @@ struct IncidentRecords {
 
   client::Cluster cluster;
   LogClient writer;
-  incidents::Inquiry inquiry;
+  incidents::IncidentReader incident_reader;
   uint64_t newest = 0;
-  IncidentBook book;
-  std::optional<restore::Version> boundary;  // the source's last transaction
+  IncidentRegistry registry;
+  std::optional<history::Version> boundary;  // the source's last transaction
   std::optional<Incident> open;              // the incident that stops the capture
   uint64_t closed = 0;                       // the record in which a person last closed one
 };

@@ -13,7 +13,7 @@ namespace {
 
 using postgres::Text;
 
-Result<capture::ObjectOwners> ReadObjectOwners(postgres::Connection* connection) {
+Result<mapping::ObjectOwners> ReadObjectOwners(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
       connection->Query("WITH usual AS (SELECT lomowner FROM pg_largeobject_metadata GROUP BY 1"
@@ -21,7 +21,7 @@ Result<capture::ObjectOwners> ReadObjectOwners(postgres::Connection* connection)
                         " SELECT NULL::oid, pg_get_userbyid(lomowner) FROM usual UNION ALL"
                         " SELECT oid, pg_get_userbyid(lomowner) FROM pg_largeobject_metadata"
                         " WHERE lomowner <> (SELECT lomowner FROM usual)"));
-  capture::ObjectOwners owners;
+  mapping::ObjectOwners owners;
   for (const std::vector<postgres::Value>& row : rows) {
     (row[0] ? owners.others[postgres::Number<uint32_t>(row[0])] : owners.usual) =
         postgres::Text(row[1]);
@@ -35,7 +35,7 @@ Result<capture::ObjectOwners> ReadObjectOwners(postgres::Connection* connection)
 Status LargeObjectsJob::LargeObjects() {
   const int64_t began_us = WallUs();
   std::map<std::string, Digest> known;
-  const auto note = [&](const restore::Version& version) {
+  const auto note = [&](const history::Version& version) {
     known[version.item] = version.sha256;
     return stream_.Tick();
   };
@@ -48,7 +48,7 @@ Status LargeObjectsJob::LargeObjects() {
   shared_.refused_objects.clear();
   for (const auto& row : objects) RETURN_IF_ERROR(OneLargeObject(Text(row[0]), &known));
   for (const auto& [item, digest] : known) RETURN_IF_ERROR(batches_.AddChange(DeleteDraft(item)));
-  shared_.moment.NoteLargeObjects(began_us);
+  shared_.recovery_point.NoteLargeObjects(began_us);
   return batches_.Flush();
 }
 
@@ -83,10 +83,10 @@ Status LargeObjectsJob::OneLargeObject(const std::string& oid,
 
 // The caller flushes the batch.
 Status LargeObjectsJob::AddObjectOwners() {
-  ASSIGN_OR_RETURN(const capture::ObjectOwners owners, ReadObjectOwners(database_.connection()));
+  ASSIGN_OR_RETURN(const mapping::ObjectOwners owners, ReadObjectOwners(database_.connection()));
   if (owners.usual.empty()) return {};
-  const std::string item = capture::ObjectOwnersItem(source_);
-  std::string now = capture::EncodeObjectOwners(owners);
+  const std::string item = mapping::ObjectOwnersItem(source_);
+  std::string now = mapping::EncodeObjectOwners(owners);
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
   if (recorded == now) return {};
   jobs_.Want(SideJob::kDump);  // the SQL creates their roles, and the stamp knows no large objects

@@ -13,6 +13,6 @@ struct LastKnown {
   std::string standby_names;   // synchronous_standby_names
   int64_t transaction_us = 0;  // when the log has got its last whole transaction; 0: it has none
 };
-Result<LastKnown> ReadLastKnown(const AgentConfig& config);
+Result<LastKnown> ReadLastKnown(const common::AgentConfig& config);
 
 }  // namespace kembar::agent

@@ -18,7 +18,7 @@ bool IsMarker(const std::string& payload, const Marker& marker) {
 
 class RowLoader {
  public:
-  RowLoader(const PostgresConfig& config, const std::stop_token& stop, LogClient* log,
+  RowLoader(const common::PostgresConfig& config, const std::stop_token& stop, LogClient* log,
             CapturedState* state)
       : config_(config), stop_(stop), log_(log), state_(state) {}
 
@@ -27,7 +27,7 @@ class RowLoader {
     const auto diverged = [] { return Status(Code::kDiverged, Msg()); };
     if (point.index >= log_->as_of()) return diverged();
     for (const auto& [name, shape] : state_->tables) state_->packages.Learn(shape);
-    return log_->ReadFrom(point.index, log_->as_of(), [&](const restore::Version& record) {
+    return log_->ReadFrom(point.index, log_->as_of(), [&](const history::Version& record) {
       if (record.index > point.index) return Follow(record);
       const bool same = record.item == TransactionItem(config_.Source(), true) &&
                         IsMarker(record.payload, point.marker);
@@ -38,18 +38,18 @@ class RowLoader {
   Status ListAll() {
     LogInfo("source={} listing all rows of the log", config_.Source());
     state_->undo = {};
-    state_->packages = capture::PackageIndex(&config_.mapping);
+    state_->packages = mapping::PackageIndex(&config_.mapping);
     state_->attachments = {};
     state_->orphans = {};
     state_->keyless.clear();
     for (const auto& [name, shape] : state_->tables) state_->packages.Learn(shape);
-    const auto note_attachment = [this](const restore::Version& version) {
+    const auto note_attachment = [this](const history::Version& version) {
       state_->attachments.NoteItem(version.item, version.sha256);
       return Tick();
     };
     RETURN_IF_ERROR(
         log_->List({.package = kNoPackage, .item_prefix = kAttachmentPrefix}, note_attachment));
-    RETURN_IF_ERROR(log_->List({.item_prefix = kRowPrefix}, [this](const restore::Version& row) {
+    RETURN_IF_ERROR(log_->List({.item_prefix = kRowPrefix}, [this](const history::Version& row) {
       if (const ItemName name = ParseItem(row.item); name.kind == ItemKind::kRow) Put(row, name, 0);
       state_->attachments.NoteRow(row.item);
       return Tick();
@@ -58,7 +58,7 @@ class RowLoader {
       if (!MayWait(table)) continue;
       RETURN_IF_ERROR(
           log_->List({.package = kNoPackage, .item_prefix = RowPrefix(name), .with_payload = true},
-                     [this](const restore::Version& row) { return NoteOrphan(row); }));
+                     [this](const history::Version& row) { return NoteOrphan(row); }));
     }
     return {};
   }
@@ -77,24 +77,24 @@ class RowLoader {
     return config_.mapping.FindMember(config_.mapping.RuleTable(table)) != nullptr;
   }
 
-  Status NoteOrphan(const restore::Version& version) {
+  Status NoteOrphan(const history::Version& version) {
     const auto table = state_->tables.find(ParseItem(version.item).table);
     if (table == state_->tables.end() || !MayWait(table->second)) return {};
     // A person may have appended something that is no row. That waits for no parent.
     const Result<capture::Row> row = capture::DecodeRow(version.payload);
     if (!row.ok()) return {};
-    const capture::Placement place = state_->packages.Place(table->second, version.item, *row);
+    const mapping::Placement place = state_->packages.Place(table->second, version.item, *row);
     state_->orphans.Add(place.awaits, version.item);
     // Its parent has come, but the agent stopped before it moved this row.
     if (place.package != kNoPackage && !state_->pending.contains(table->first)) {
-      const capture::Mapping& mapping = config_.mapping;
+      const mapping::Mapping& mapping = config_.mapping;
       state_->ReconcileMembers(mapping, mapping.Rank(mapping.RuleTable(table->second)));
     }
     return Tick();
   }
 
   // Without a key, there are at least `equal` such rows.
-  void Put(const restore::Version& row, const ItemName& name, uint32_t equal) {
+  void Put(const history::Version& row, const ItemName& name, uint32_t equal) {
     if (!state_->tables.contains(name.table)) unrecorded_.insert(name.table);
     state_->SetPackage(row.item, row.package);
     const auto key = ParseKeylessKey(name.key);
@@ -104,7 +104,7 @@ class RowLoader {
                          std::max({had, equal, static_cast<uint32_t>(key->n)}));
   }
 
-  void Delete(const restore::Version& row, const ItemName& name) {
+  void Delete(const history::Version& row, const ItemName& name) {
     if (state_->packages.Of(row.item) == row.package) state_->SetPackage(row.item, kNoPackage);
     const auto key = ParseKeylessKey(name.key);
     if (!key) return;
@@ -113,7 +113,7 @@ class RowLoader {
                          std::min(deleted_.second, static_cast<uint32_t>(key->n - 1)));
   }
 
-  Status Follow(const restore::Version& record) {
+  Status Follow(const history::Version& record) {
     const auto [deleted, equal] = std::exchange(deleted_, {});
     const ItemName name = ParseItem(record.item);
     if (name.kind == ItemKind::kRow && record.deleted) {
@@ -131,7 +131,7 @@ class RowLoader {
     return Tick();
   }
 
-  const PostgresConfig& config_;
+  const common::PostgresConfig& config_;
   const std::stop_token& stop_;
   LogClient* const log_;
   CapturedState* const state_;
@@ -143,7 +143,7 @@ class RowLoader {
 
 }  // namespace
 
-Status LoadRows(const PostgresConfig& config, const std::stop_token& stop, LogClient* log,
+Status LoadRows(const common::PostgresConfig& config, const std::stop_token& stop, LogClient* log,
                 CapturedState* state) {
   RowLoader loader(config, stop, log, state);
   const std::optional<UndoLog::Point> point = state->undo.Rewind();

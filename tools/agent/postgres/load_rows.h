@@ -13,7 +13,7 @@
 namespace kembar::agent {
 
 // Call it after LogClient::Fence and CapturedState::BeginSession.
-Status LoadRows(const PostgresConfig& config, const std::stop_token& stop, LogClient* log,
+Status LoadRows(const common::PostgresConfig& config, const std::stop_token& stop, LogClient* log,
                 CapturedState* state);
 
 }  // namespace kembar::agent

@@ -16,7 +16,7 @@ constexpr size_t kGatherBytesMax = size_t{256} << 10;  // more than this leaves 
 
 }  // namespace
 
-LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup)
+LogWriter::LogWriter(const LogClient& log, const SourceCursor& cursor, Wakeup* wakeup)
     : wakeup_(wakeup),
       cluster_(log.cluster_),
       // The window is larger than what can be in flight, so the appender never blocks.
@@ -27,41 +27,41 @@ LogWriter::LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* 
                  .window_bytes = 8 * kBytesInFlightMax,
                  .timeout = kGiveUpAfter},
                 [this](const v1::AppendResponse& response) { OnAck(response); }),
-      progress_{.boundary = standing.marker.last ? standing.marker.lsn : 0} {
-  thread_ = std::jthread([this, source = log.source_, standing](const std::stop_token& stop) {
-    const Status ended = Write(stop, source, standing.position);
+      progress_{.boundary = cursor.marker.last ? cursor.marker.lsn : 0} {
+  thread_ = std::jthread([this, source = log.source_, cursor](const std::stop_token& stop) {
+    const Status ended = Write(stop, source, cursor.position);
     const MutexLock lock(&mutex_);
     progress_.status = ended.Prepend(Msg("write to the log"));
     wakeup_->Wake();
   });
 }
 
-bool LogWriter::Progress::HasRoom() const {
+bool LogWriter::Progress::HasCapacity() const {
   return waiting < kBatchesInFlightMax && waiting_bytes < kBytesInFlightMax;
 }
 
-void LogWriter::Push(Batch batch, bool hurry) {
+void LogWriter::Push(Batch batch, bool expedite) {
   MutexLock lock(&mutex_);
   ++progress_.waiting;
   progress_.waiting_bytes += batch.bytes;
   collected_.push_back(std::move(batch));
-  hurry_ = hurry_ || hurry || progress_.waiting_bytes >= kGatherBytesMax ||
-           collected_.size() >= kBatchesInFlightMax / 4;
-  if (!hurry_ && collected_.size() > 1) return;
+  expedite_ = expedite_ || expedite || progress_.waiting_bytes >= kGatherBytesMax ||
+              collected_.size() >= kBatchesInFlightMax / 4;
+  if (!expedite_ && collected_.size() > 1) return;
   lock.Unlock();
   appender_.Wake();
 }
 
-void LogWriter::Hurry() {
+void LogWriter::Expedite() {
   MutexLock lock(&mutex_);
-  if (collected_.empty() || std::exchange(hurry_, true)) return;
+  if (collected_.empty() || std::exchange(expedite_, true)) return;
   lock.Unlock();
   appender_.Wake();
 }
 
 std::vector<Batch> LogWriter::TakeCollected() {
   const MutexLock lock(&mutex_);
-  hurry_ = false;
+  expedite_ = false;
   return std::exchange(collected_, {});
 }
 
@@ -78,13 +78,13 @@ Status LogWriter::Write(const std::stop_token& stop, const std::string& source, 
     const MutexLock lock(&mutex_);
     return !collected_.empty() || stop.stop_requested();
   };
-  const auto must_hurry = [&] {
+  const auto must_expedite = [&] {
     const MutexLock lock(&mutex_);
-    return hurry_ || stop.stop_requested();
+    return expedite_ || stop.stop_requested();
   };
   while (!stop.stop_requested()) {
     RETURN_IF_ERROR(appender_.WaitUntil(has_batches));
-    RETURN_IF_ERROR(appender_.WaitUntil(must_hurry, Deadline::After(kGatherFor)));
+    RETURN_IF_ERROR(appender_.WaitUntil(must_expedite, Deadline::After(kGatherFor)));
     for (Batch& batch : TakeCollected()) {
       std::vector<v1::Draft> drafts = std::exchange(batch.drafts, {});
       sent_.push_back(std::move(batch));

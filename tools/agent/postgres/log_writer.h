@@ -47,16 +47,16 @@ class LogWriter {
   // Starts at the position from LogClient::Fence. Gives up when nothing was acknowledged for 20 s.
   // Acknowledgements and failures wake `wakeup`, which must outlive the writer. The destructor
   // drops unacknowledged batches.
-  LogWriter(const LogClient& log, const LogStanding& standing, Wakeup* wakeup);
+  LogWriter(const LogClient& log, const SourceCursor& cursor, Wakeup* wakeup);
 
   // Many batches at once cost little more than one, so they are collected for up to this time.
   static constexpr client::Millis kGatherFor{100};
 
   // Takes a batch and never waits. The caller must wait for capacity. `expedite`: as if Expedite
   // followed.
-  void Push(Batch batch, bool hurry);
+  void Push(Batch batch, bool expedite);
   // Sends the collected batches at once.
-  void Hurry();
+  void Expedite();
 
   struct Progress {
     Status status;       // why the writer has given up
@@ -69,7 +69,7 @@ class LogWriter {
     int64_t committed_us = 0;  // the commit time of the last whole transaction
     uint64_t batches = 0;      // how many batches
 
-    bool HasRoom() const;
+    bool HasCapacity() const;
   };
   Progress progress() const {
     const MutexLock lock(&mutex_);
@@ -90,7 +90,7 @@ class LogWriter {
 
   mutable Mutex mutex_;
   std::vector<Batch> collected_ GUARDED_BY(mutex_);
-  bool hurry_ GUARDED_BY(mutex_) = false;
+  bool expedite_ GUARDED_BY(mutex_) = false;
   Progress progress_ GUARDED_BY(mutex_);
   std::jthread thread_;
 };

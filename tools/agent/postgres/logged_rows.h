@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "replicator/base/digest.h"
-#include "tools/common/sql/scratch.h"
+#include "tools/common/sql/spill_file.h"
 
 namespace kembar::agent {
 
@@ -74,8 +74,8 @@ class LoggedRows {
   // Sets found_ to the entries of this item.
   Status Find(const std::string& item);
 
-  restore::Piles piles_;
-  restore::Scratch sorted_;       // blocks of kBlockRows entries; the last may have fewer
+  sql::SpillPiles piles_;
+  sql::SpillFile sorted_;         // blocks of kBlockRows entries; the last may have fewer
   std::vector<uint64_t> firsts_;  // how the first name of each block begins
   std::vector<bool> taken_;
   std::vector<std::string> packages_;

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "tools/agent/base/carried.h"
+#include "tools/agent/base/carried_config.h"
 #include "tools/common/postgres/locale.h"
 
 namespace kembar::agent {
@@ -17,7 +17,7 @@ uint64_t RoughSize(uint64_t bytes) {
   return (bytes / unit + 1) * unit;
 }
 
-Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connection) {
+Result<mapping::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connection) {
   using postgres::Text;
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
@@ -28,7 +28,7 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
   if (rows.empty()) return Status(Code::kUnavailable, Msg("{} was dropped", {connection->where()}));
   const std::vector<postgres::Value>& row = rows[0];
   ASSIGN_OR_RETURN(const postgres::Locale locale, postgres::ReadLocale(connection));
-  capture::DatabaseOffice office{.version = connection->server_version(),
+  mapping::DatabaseOffice office{.version = connection->server_version(),
                                  .name = Text(row[0]),
                                  .owner = Text(row[1]),
                                  .encoding = locale.encoding,
@@ -41,21 +41,21 @@ Result<capture::DatabaseOffice> ReadDatabaseOffice(postgres::Connection* connect
   ASSIGN_OR_RETURN(const postgres::Rows settings,
                    connection->Query("SELECT lower(name), reset_val FROM pg_settings"));
   for (const std::vector<postgres::Value>& setting : settings) {
-    if (std::ranges::count(capture::kOfficeSettings, Text(setting[0])) == 0) continue;
+    if (std::ranges::count(mapping::kOfficeSettings, Text(setting[0])) == 0) continue;
     office.settings[Text(setting[0])] = Text(setting[1]);
   }
   return office;
 }
 
 Result<std::vector<std::string>> ListExcluded(postgres::Connection* connection,
-                                              const PostgresConfig& config) {
+                                              const common::PostgresConfig& config) {
   constexpr size_t kNamedMax = 1'000;
   ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(connection));
   std::vector<std::string> names;
   for (const postgres::TableInfo& table : tables) {
     const TableName& name = table.shape.name;
-    if (table.has_rows && name.schema != kCanaryTable.schema && !Captures(config, name) &&
-        names.size() < kNamedMax)
+    if (table.has_rows && name.schema != common::kCanaryTable.schema &&
+        !common::Captures(config, name) && names.size() < kNamedMax)
       names.push_back(name.Display());
   }
   return names;
@@ -65,17 +65,17 @@ Result<std::vector<std::string>> ListExcluded(postgres::Connection* connection,
 
 // Adds a record if the log does not have this description yet.
 Status OfficeJob::AddOffice(std::vector<v1::Draft>* drafts) {
-  const std::string item = capture::OfficeItem(source_);
+  const std::string item = mapping::OfficeItem(source_);
   if (office_.empty()) {
     ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, item));
     office_ = recorded.value_or("");
   }
-  ASSIGN_OR_RETURN(capture::DatabaseOffice office, ReadDatabaseOffice(database_.connection()));
+  ASSIGN_OR_RETURN(mapping::DatabaseOffice office, ReadDatabaseOffice(database_.connection()));
   office.keys = CarriedOfDatabase(context_->config);
   if (office.keys.contains("include") || office.keys.contains("exclude")) {
     ASSIGN_OR_RETURN(office.excluded, ListExcluded(database_.connection(), postgres_));
   }
-  const std::string now = capture::EncodeOffice(office);
+  const std::string now = mapping::EncodeOffice(office);
   if (std::exchange(office_, now) != now) drafts->push_back(PutDraft(item, now));
   return {};
 }

@@ -25,7 +25,7 @@ LogWriter::Progress ProgressJobs::CountAcknowledged() {
 // Measures how far the log is behind the server, and publishes all statistics.
 Status ProgressJobs::PollServer() {
   const int64_t now_us = WallUs();
-  ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
+  ASSIGN_OR_RETURN(const std::optional<common::SlotState> slot, database_.ReadSlot());
   if (!slot || !slot->lost_by.empty()) {
     const Msg why = slot ? Msg("the server has removed WAL that it needs ({})", {slot->lost_by})
                          : Msg("it is gone");
@@ -55,25 +55,26 @@ Status ProgressJobs::PollServer() {
     target_wal_ = slot->written;
     target_us_ = now_us;
   }
-  RETURN_IF_ERROR(AdvanceMoment({.time_us = now_us, .written = slot->written, .covered = safe}));
+  RETURN_IF_ERROR(
+      AdvanceRecoveryPoint({.time_us = now_us, .written = slot->written, .covered = safe}));
   context_->Publish();
   return in_sync ? Status::Ok() : stream_.AskServer();
 }
 
-Status ProgressJobs::AdvanceMoment(CaptureMoment::Look look) {
-  ASSIGN_OR_RETURN(look.confirmed_us, schema_.Watch(look.time_us));
+Status ProgressJobs::AdvanceRecoveryPoint(CaptureRecoveryPoint::Sample sample) {
+  ASSIGN_OR_RETURN(sample.confirmed_us, schema_.Watch(sample.time_us));
   ASSIGN_OR_RETURN(
       const postgres::Value object,
       database_.connection()->QueryValue("SELECT 1 FROM pg_largeobject_metadata LIMIT 1"));
-  stats_.has_large_objects = look.has_large_objects =
+  stats_.has_large_objects = sample.has_large_objects =
       object && postgres_.large_objects_every_s != 0;
   const LogWriter::Progress log = stream_.progress();
-  look.batches_acknowledged = log.batches;
-  look.batches_sent = log.batches + log.waiting;
+  sample.batches_acknowledged = log.batches;
+  sample.batches_sent = log.batches + log.waiting;
   // An earlier process may have copied a table just before it ended. A clock may be set back.
   stats_.copied_us =
-      std::min(stats_.copied_us != 0 ? stats_.copied_us : stats_.started_us, look.time_us);
-  stats_.captured_us = shared_.moment.Advance(look).value_or(stats_.captured_us);
+      std::min(stats_.copied_us != 0 ? stats_.copied_us : stats_.started_us, sample.time_us);
+  stats_.captured_us = shared_.recovery_point.Advance(sample).value_or(stats_.captured_us);
   return {};
 }
 

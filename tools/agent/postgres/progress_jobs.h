@@ -23,7 +23,7 @@ class ProgressJobs : public SessionPart {
   LogWriter::Progress CountAcknowledged();
 
  private:
-  Status AdvanceMoment(CaptureMoment::Look look);
+  Status AdvanceRecoveryPoint(CaptureRecoveryPoint::Sample sample);
   bool LogTakesRecords();
   bool IsCanaryRetryDue() const;
   Status RetryCanary();

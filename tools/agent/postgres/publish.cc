@@ -23,10 +23,11 @@ constexpr PublishWaits kPublishPatiently{.maintenance_ms = 1'500,
 
 // Returns the statements that keep writers away from the tables. LOCK needs the right to change
 // rows, which an owner may have given up. Then a change of the owner to itself takes a lock.
-Result<std::string> WriterLocks(postgres::Connection* connection, const PostgresConfig& config,
+Result<std::string> WriterLocks(postgres::Connection* connection,
+                                const common::PostgresConfig& config,
                                 const std::vector<postgres::TableInfo>& tables) {
   if (!LosesTablesInUse(connection->server_version())) return std::string();
-  const std::string oids = restore::CommaList(
+  const std::string oids = sql::CommaList(
       tables, [](const postgres::TableInfo& table) { return std::to_string(table.oid); });
   // Without a slot no lock is needed: a new slot begins after all transactions that are open.
   ASSIGN_OR_RETURN(
@@ -61,7 +62,7 @@ std::string FailsIfPublished(int version) {
 // another one, or the table may have lost its key. Then this statement fails with kChangedTable.
 constexpr char kChangedTable[] = "22P02";  // a text is no number
 std::string StillAsListed(const std::vector<postgres::TableInfo>& tables, int version) {
-  const std::string listed = restore::CommaList(tables, [](const postgres::TableInfo& table) {
+  const std::string listed = sql::CommaList(tables, [](const postgres::TableInfo& table) {
     return "(" + postgres::QuoteLiteral(postgres::QuoteTable(table.shape.name)) +
            "::regclass::oid, " + std::to_string(table.oid) + "::oid)";
   });
@@ -71,10 +72,10 @@ std::string StillAsListed(const std::vector<postgres::TableInfo>& tables, int ve
          FailsIfPublished(version);
 }
 
-Status PublishWithin(postgres::Connection* connection, const PostgresConfig& config,
+Status PublishWithin(postgres::Connection* connection, const common::PostgresConfig& config,
                      const std::vector<postgres::TableInfo>& tables, PublishWaits waits) {
   ASSIGN_OR_RETURN(const std::string locks, WriterLocks(connection, config, tables));
-  const std::string names = restore::CommaList(tables, [](const postgres::TableInfo& table) {
+  const std::string names = sql::CommaList(tables, [](const postgres::TableInfo& table) {
     return "ONLY " + postgres::QuoteTable(table.shape.name);
   });
   // It is one message, so an agent that is stalled holds no lock. The check runs under the locks,
@@ -91,7 +92,8 @@ Status PublishWithin(postgres::Connection* connection, const PostgresConfig& con
   return changed ? Status(Code::kGap, status.what()) : status;
 }
 
-Result<bool> PublishPatiently(const postgres::ConnectOptions& options, const PostgresConfig& config,
+Result<bool> PublishPatiently(const postgres::ConnectOptions& options,
+                              const common::PostgresConfig& config,
                               const std::vector<postgres::TableInfo>& tables) {
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open(options));
   bool changed = false;
@@ -115,7 +117,7 @@ bool LosesTablesInUse(int version) {
 }
 
 Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connection,
-                                                 const PostgresConfig& config) {
+                                                 const common::PostgresConfig& config) {
   const std::string sql =
       "SELECT nspname, relname FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid"
       " JOIN pg_class c ON c.oid = prrelid JOIN pg_namespace n ON n.oid = relnamespace"
@@ -131,18 +133,18 @@ Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connectio
   return tables;
 }
 
-std::string UnpublishStatement(const PostgresConfig& config, const TableName& table) {
+std::string UnpublishStatement(const common::PostgresConfig& config, const TableName& table) {
   return "ALTER PUBLICATION " + postgres::QuoteIdent(config.publication) + " DROP TABLE ONLY " +
          postgres::QuoteTable(table);
 }
 
-Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
+Status PublishNow(postgres::Connection* connection, const common::PostgresConfig& config,
                   const std::vector<postgres::TableInfo>& tables) {
   return PublishWithin(connection, config, tables, kPublishAtOnce);
 }
 
 std::future<Result<bool>> BeginPublishing(const postgres::ConnectOptions& options,
-                                          const PostgresConfig& config,
+                                          const common::PostgresConfig& config,
                                           std::vector<postgres::TableInfo> tables) {
   return std::async(std::launch::async, PublishPatiently, options, config, std::move(tables));
 }

@@ -22,14 +22,14 @@ bool LosesTablesInUse(int version);
 // The published tables whose rows the server refuses to update or delete: those without a replica
 // identity, and from version 18 on those whose identity has a generated column.
 Result<std::vector<TableName>> ReadFailingTables(postgres::Connection* connection,
-                                                 const PostgresConfig& config);
+                                                 const common::PostgresConfig& config);
 
 // The statement that takes a table out of the publication.
-std::string UnpublishStatement(const PostgresConfig& config, const TableName& table);
+std::string UnpublishStatement(const common::PostgresConfig& config, const TableName& table);
 
 // Adds all of `tables`, or none. It does not wait for writers. kUnavailable: a table is in use, or
 // the connection is lost. kGap: a table is no longer as it was listed, so list them again.
-Status PublishNow(postgres::Connection* connection, const PostgresConfig& config,
+Status PublishNow(postgres::Connection* connection, const common::PostgresConfig& config,
                   const std::vector<postgres::TableInfo>& tables);
 
 // Adds one table after the other, and waits briefly for the writers of each. New writers of that
@@ -39,7 +39,7 @@ Status PublishNow(postgres::Connection* connection, const PostgresConfig& config
 // It has a thread and a connection of its own, because a writer's commit may be waiting for the
 // stream. The destructor of the result waits for the thread.
 std::future<Result<bool>> BeginPublishing(const postgres::ConnectOptions& options,
-                                          const PostgresConfig& config,
+                                          const common::PostgresConfig& config,
                                           std::vector<postgres::TableInfo> tables);
 
 }  // namespace kembar::agent

@@ -26,7 +26,7 @@ class ListedTables {
     for (const auto& [name, table] : job.inventory->captured) {
       if (job.mapping->States(job.mapping->RuleTable(table.shape))) stating.insert(RowPrefix(name));
     }
-    const auto take = [&](const restore::Version& row) -> Status {
+    const auto take = [&](const history::Version& row) -> Status {
       RETURN_IF_ERROR(job.tick());
       job.state->packages.NotePackage(row.package);  // an audit begins with an empty index
       const std::string_view item = row.item;
@@ -69,7 +69,8 @@ class TableReconciler {
         difference_{.table = table},
         logged_(listed->rows),
         left_(listed->CountOf(table)),
-        past_(job.damage != nullptr ? job.damage->heirs.PastOf(table) : TablePast()) {}
+        table_history_(job.damage != nullptr ? job.damage->heirs.HistoryOf(table)
+                                             : CapturedTableHistory()) {}
 
   // `table` is null if the database no longer has it. An error stops all tables.
   Result<TableDifference> Run(const postgres::TableInfo* table) {
@@ -104,7 +105,7 @@ class TableReconciler {
                            : job_.batches->AddChange(std::move(draft));
   }
 
-  Status Attach(const std::string& item, const capture::Placement& place) {
+  Status Attach(const std::string& item, const mapping::Placement& place) {
     for (v1::Draft& draft : job_.state->Attach(item, place)) {
       RETURN_IF_ERROR(Write(std::move(draft)));
     }
@@ -112,13 +113,13 @@ class TableReconciler {
   }
   // Whether the rows of this table were put into their packages by the rules that hold now.
   bool KeepsRules(const TableName& root) const {
-    const capture::Mapping* before = job_.rewrite_packages ? job_.before : job_.mapping;
+    const mapping::Mapping* before = job_.rewrite_packages ? job_.before : job_.mapping;
     return before != nullptr && job_.mapping->LeadsAlike(*before, root);
   }
 
   // This row has got its package. The tables of the rows that await it may be in no copy yet.
   void CallChildren(const TableShape& table, const std::string& item) {
-    const capture::Mapping& mapping = *job_.mapping;
+    const mapping::Mapping& mapping = *job_.mapping;
     const Orphans& orphans = job_.state->orphans;
     if (!writes() || orphans.empty() || !mapping.IsParent(table)) return;
     if (orphans.Await(Orphans::NameOfParent(mapping, table, item)))
@@ -127,14 +128,14 @@ class TableReconciler {
 
   Status ReadDatabase(const postgres::TableInfo& table) {
     unannounced_ = &table.shape;
-    if (job_.damage != nullptr) values_.emplace(job_, table.shape, past_);
+    if (job_.damage != nullptr) values_.emplace(job_, table.shape, table_history_);
     // The application may leave little time between its locks, so read the log before.
     if (values_ && job_.state->contested.contains(difference_.table))
       RETURN_IF_ERROR(values_->Prepare());
     // A comparison needs the packages of parents only.
     remembers_ = writes() || job_.mapping->IsParent(table.shape);
-    const std::vector<std::string> columns = restore::PayloadColumns(table.shape);
-    const auto compare = [&](restore::FoundRow row) {
+    const std::vector<std::string> columns = sql::PayloadColumns(table.shape);
+    const auto compare = [&](sql::FoundRow row) {
       return CompareRow(table.shape, columns, std::move(row));
     };
     RETURN_IF_ERROR(ReadSnapshotTable(job_.snapshot, table, compare, &difference_.failure));
@@ -147,15 +148,15 @@ class TableReconciler {
   }
 
   Status FindKeptRows() {
-    if (job_.damage == nullptr || difference_.table == kCanaryTable) return {};
+    if (job_.damage == nullptr || difference_.table == common::kCanaryTable) return {};
     const VanishedRows changed = values_ ? values_->found() : VanishedRows();
     const Incident* const incident = job_.damage->IncidentOf(difference_.table);
     if (left_ == 0 && one_name_ && changed.kept == 0 && incident == nullptr) return {};
-    ASSIGN_OR_RETURN(
-        kept_, FindVanishedRows(job_, {difference_, past_, &logged_, std::move(keys_), changed}));
+    ASSIGN_OR_RETURN(kept_, FindVanishedRows(job_, {difference_, table_history_, &logged_,
+                                                    std::move(keys_), changed}));
     unrecorded_.emplace_back(incident != nullptr ? std::optional(*incident) : std::nullopt,
                              kept_.summary);
-    if (kept_.summary.released) job_.damage->released = true;
+    if (kept_.summary.approved) job_.damage->approved = true;
     if (!repairs_ || kept_.unseen.rows == 0) return {};
     return job_.damage->note_unseen({kept_.unseen, job_.damage->index});
   }
@@ -181,11 +182,11 @@ class TableReconciler {
 
   // The log gets the damaged row, and directly after it the good one. So nothing is lost if the
   // database was right after all. And a restore knows the damaged row, so it may replace it.
-  Status KeepGoodRow(const TableShape& table, restore::FoundRow row, const std::string& package,
+  Status KeepGoodRow(const TableShape& table, sql::FoundRow row, const std::string& package,
                      const ChangedValues::Good& good) {
     Count(&difference_.differing, package);
     ++difference_.damaged;
-    capture::Placement place = job_.state->packages.Place(table, row.item, good.row);
+    mapping::Placement place = job_.state->packages.Place(table, row.item, good.row);
     if (!place.awaits.empty()) place.package = package;
     if (good.is_logged && place.package == package) return {};
     RETURN_IF_ERROR(Announce());
@@ -208,7 +209,7 @@ class TableReconciler {
     const capture::Row& row = *old.values;
     const TableShape& table = job_.inventory->captured.at(difference_.table).shape;
     job_.state->packages.Learn(table);
-    capture::Placement place = job_.state->packages.Place(table, item, row);
+    mapping::Placement place = job_.state->packages.Place(table, item, row);
     if (!place.awaits.empty()) place.package = old.package;
     job_.state->SetPackage(item, place.package);
     job_.state->wide.Forget(item);
@@ -221,7 +222,7 @@ class TableReconciler {
 
   // Writes the row if the log lacks it or has it differently, and takes it from logged_.
   Status CompareRow(const TableShape& table, const std::vector<std::string>& columns,
-                    restore::FoundRow row) {
+                    sql::FoundRow row) {
     RETURN_IF_ERROR(job_.tick());
     ++difference_.rows;
     std::string& item = row.item;
@@ -235,7 +236,7 @@ class TableReconciler {
       item = KeylessRowItem(table.name, row.Sha256(), equal_rows_.Count(row.Sha256()));
     }
     if (!one_name_) keys_.push_back(IdOfName(ParseItem(item).key));
-    capture::Placement place = job_.state->packages.Place(table, item, columns, row.values);
+    mapping::Placement place = job_.state->packages.Place(table, item, columns, row.values);
     ASSIGN_OR_RETURN(const std::optional<LoggedRows::Row> known, logged_.Take(item, place.package));
     if (known) --left_;
     if (logged_.was_taken_before()) {  // the log can hold only one row for each key
@@ -272,7 +273,7 @@ class TableReconciler {
 
   // Deletes the rows that the log has but the database does not, and those that it has twice.
   Status DeleteExtraRows() {
-    const auto look = [this](const restore::Version& row) -> Status {
+    const auto visit = [this](const history::Version& row) -> Status {
       RETURN_IF_ERROR(job_.tick());
       ASSIGN_OR_RETURN(const LoggedRows::Left left, logged_.IsLeft(row.item, row.package));
       if (left == LoggedRows::Left::kTaken) return {};
@@ -289,7 +290,7 @@ class TableReconciler {
       job_.state->wide.Forget(row.item);
       return Attach(row.item, {});
     };
-    return job_.log->List({.item_prefix = RowPrefix(difference_.table)}, look);
+    return job_.log->List({.item_prefix = RowPrefix(difference_.table)}, visit);
   }
 
   // Updates the counts of equal rows in a table without a key. If it could not be read
@@ -308,8 +309,8 @@ class TableReconciler {
   TableDifference difference_;
   LoggedRows& logged_;
   uint64_t left_;  // the table's rows in the log that the database has not shown yet
-  const TablePast past_;
-  const bool one_name_ = past_.HasOnlyName(difference_.table);
+  const CapturedTableHistory table_history_;
+  const bool one_name_ = table_history_.HasOnlyName(difference_.table);
   std::vector<NameId> keys_;  // see CopiedTable
   DamageWatch::Found unrecorded_;
   bool remembers_ = true;  // the packages of its rows
@@ -327,7 +328,7 @@ bool HasParentAmong(const Reconciliation& job, const TableName& name,
                     const std::set<TableName>& tables) {
   const auto& captured = job.inventory->captured;
   const TableName& child = job.mapping->RuleTable(captured.at(name).shape);
-  return std::ranges::any_of(job.mapping->members(), [&](const capture::MemberTable& rule) {
+  return std::ranges::any_of(job.mapping->members(), [&](const mapping::MemberTable& rule) {
     if (rule.table != child || job.mapping->FindPackage(rule.parent) != nullptr) return false;
     return std::ranges::any_of(tables, [&](const TableName& other) {
       return other != name && captured.contains(other) &&
@@ -465,17 +466,16 @@ Status CopyInterrupted() { return {Code::kUnavailable, Msg("its copy was interru
 
 // Rolling back to the savepoint also releases the table's lock.
 Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
-                         const std::function<Status(restore::FoundRow)>& each, Status* failure) {
+                         const std::function<Status(sql::FoundRow)>& each, Status* failure) {
   Status taken;
-  const auto take = [&](restore::FoundRow row) {
+  const auto take = [&](sql::FoundRow row) {
     taken = each(std::move(row));
     return taken;
   };
   *failure = snapshot->Execute("SAVEPOINT one_table");
   if (failure->ok()) *failure = LockAsInSnapshot(snapshot, table);
   if (failure->ok()) {
-    *failure =
-        restore::ReadRows(snapshot, table.shape, restore::PayloadColumns(table.shape), "", take);
+    *failure = sql::ReadRows(snapshot, table.shape, sql::PayloadColumns(table.shape), "", take);
   }
   RETURN_IF_ERROR(taken);
   // A migration after the snapshot has dropped or renamed the table, a column or the schema.
@@ -485,9 +485,9 @@ Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableIn
   } else if (sqlstate.starts_with("XX")) {
     *failure = {Code::kCorrupt, Msg("it is damaged: {}", {failure->what()})};
   }
-  Status released =
+  Status approved =
       snapshot->Execute("ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table");
-  if (!snapshot->is_lost()) return released;
+  if (!snapshot->is_lost()) return approved;
   *failure = CopyInterrupted();
   return {};
 }

@@ -21,7 +21,7 @@
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/capturer.h"
 #include "tools/agent/postgres/database.h"
-#include "tools/agent/postgres/table_past.h"
+#include "tools/agent/postgres/table_history.h"
 #include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/agent/postgres/vanished_incident.h"
 #include "tools/common/sql/sql.h"
@@ -71,20 +71,20 @@ struct DamageWatch {
   // Writes a note about rows, before they are deleted.
   std::function<Status(const UnseenNote&)> note_unseen;
   Found found = {};                 // what is not recorded yet
-  bool released = false;            // see VanishedRows
+  bool approved = false;            // see VanishedRows
   KeepingIncidents incidents = {};  // by the present name of their table
 };
 
 struct Reconciliation {
-  postgres::Connection* snapshot;  // a connection whose transaction uses the snapshot
-  Lsn lsn;                         // the LSN of the snapshot
-  const Inventory* inventory;      // the tables as the snapshot shows them
-  const Touches* touches;          // the stream's changes since the snapshot was requested
+  postgres::Connection* snapshot;   // a connection whose transaction uses the snapshot
+  Lsn lsn;                          // the LSN of the snapshot
+  const TableInventory* inventory;  // the tables as the snapshot shows them
+  const TouchedRows* touches;       // the stream's changes since the snapshot was requested
   LogClient* log;
   BatchWriter* batches;  // null for CompareTables
   CapturedState* state;
-  const capture::Mapping* mapping;
-  const capture::Mapping* before;  // the one that placed the rows of the log; null: not known
+  const mapping::Mapping* mapping;
+  const mapping::Mapping* before;  // the one that placed the rows of the log; null: not known
   bool rewrite_packages;           // the mapping is new
   const std::set<TableName>* unrepaired;  // their differences are counted, but not corrected
   std::function<Status()> tick;           // called for each row, to keep the stream alive
@@ -101,7 +101,7 @@ Status CopyInterrupted();
 // Passes each row of the table to `each`, and returns its error. If the server cannot read the
 // table, that goes to `failure`, and the snapshot stays usable unless its connection is lost.
 Status ReadSnapshotTable(postgres::Connection* snapshot, const postgres::TableInfo& table,
-                         const std::function<Status(restore::FoundRow)>& each, Status* failure);
+                         const std::function<Status(sql::FoundRow)>& each, Status* failure);
 
 // Reconciles the tables, parents before their children, and returns the differences of those that
 // are captured. A table that the database no longer has is deleted in the log. A table stays

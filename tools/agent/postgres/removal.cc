@@ -35,8 +35,8 @@ Status DisarmPublication(postgres::Connection* connection, const std::string& pu
 }
 
 // `renamed`: the database of the DSN cannot be entered, so its slot may be that of another name.
-Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& source,
-                     const ServerFacts& facts, bool renamed) {
+Status DetachFromServer(postgres::Connection* connection, const common::PostgresConfig& source,
+                        const ServerFacts& facts, bool renamed) {
   ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
   bool shared = false;  // another agent may read the publication
   for (const KembarSlot& slot : facts.slots) {
@@ -49,48 +49,48 @@ Status ReleaseServer(postgres::Connection* connection, const PostgresConfig& sou
     } else {
       shared = shared || near;
       LogWarning("slot {} of database {} stays; if no other agent uses it: {}", slot.name,
-                 slot.database, DropSlotHint(connection->where(), slot.name).English());
+                 slot.database, common::DropSlotHint(connection->where(), slot.name).English());
     }
   }
   if (!shared) RETURN_IF_ERROR(DisarmPublication(connection, source.publication));
   return connection->in_transaction() ? connection->Execute("COMMIT") : Status();
 }
 
-Status RemovalStep(const PostgresConfig& source, const std::string& file, bool releases) {
+Status RemovalStep(const common::PostgresConfig& source, const std::string& file, bool detaches) {
   const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
                           {ShellWord(file), ShellWord(file + ".retired")});
   GuardConnection guard_connection(source, GuardConnection::Kind::kOnce);
   const Status entered = guard_connection.Ask([](postgres::Connection*) { return Status(); });
   postgres::Connection* const connection = guard_connection.connection();
-  if (!entered.ok() && !releases) return {};
+  if (!entered.ok() && !detaches) return {};
   // `init` writes the configuration, and only `protect` makes the role.
   if (entered.message().find("role \"kembar\" does not exist") != std::string::npos) return {};
   const auto must_stay = [&](const Status& why) {
     return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
-        .WithHint(
-            why.code() == Code::kUnavailable
-                ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
-                : Msg("if this capture has ended for good, drop the slot yourself: {}; {}",
-                      {DropSlotHint(postgres::PlaceOfDsn(source.dsn), source.slot), way_out}));
+        .WithHint(why.code() == Code::kUnavailable
+                      ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
+                      : Msg("if this capture has ended for good, drop the slot yourself: {}; {}",
+                            {common::DropSlotHint(postgres::PlaceOfDsn(source.dsn), source.slot),
+                             way_out}));
   };
   if (!entered.ok()) return must_stay(entered);
   const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
   for (client::Backoff backoff;;) {
     RETURN_IF_ERROR(connection->Execute("SELECT pg_stat_clear_snapshot()"));
     const Result<ServerFacts> read = ReadServerFacts(connection, source);
-    if (!read.ok()) return releases ? must_stay(read.status()) : Status();
+    if (!read.ok()) return detaches ? must_stay(read.status()) : Status();
     const ServerFacts& facts = *read;
     if (NamesStandby(facts.standby_names, source.application_name)) {
       return {Code::kPrecondition,
               Msg("the package stays, because synchronous commits wait for the agent"),
-              Msg("to end this: {}", {ReleaseCommitsHint(postgres::PlaceOfDsn(source.dsn))})};
+              Msg("to end this: {}", {UnblockCommitsHint(postgres::PlaceOfDsn(source.dsn))})};
     }
-    if (!releases) return {};
-    const Result<WaitSample> look = ReadWaits(connection, source);
-    if (!look.ok()) return must_stay(look.status());
+    if (!detaches) return {};
+    const Result<WaitSample> sample = ReadWaits(connection, source);
+    if (!sample.ok()) return must_stay(sample.status());
     const auto is_read = [](const KembarSlot& slot) { return slot.own && slot.active; };
-    if (std::ranges::none_of(facts.slots, is_read) && !look->agent_runs)
-      return ReleaseServer(connection, source, facts, !guard_connection.trouble().ok());
+    if (std::ranges::none_of(facts.slots, is_read) && !sample->agent_runs)
+      return DetachFromServer(connection, source, facts, !guard_connection.trouble().ok());
     if (!backoff.Wait(deadline)) {
       return {Code::kPrecondition,
               Msg("the package stays, because an agent still uses slot {}", {source.slot}),
@@ -101,7 +101,8 @@ Status RemovalStep(const PostgresConfig& source, const std::string& file, bool r
 
 }  // namespace
 
-Status PrepareRemoval(const AgentConfig& config, const std::string& file, const std::string& step) {
+Status PrepareRemoval(const common::AgentConfig& config, const std::string& file,
+                      const std::string& step) {
   if (step != "check" && step != "release") {
     return {Code::kInvalid, Msg("--removal takes check or release, not {}", {step})};
   }

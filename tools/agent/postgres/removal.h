@@ -14,6 +14,7 @@ namespace kembar::agent {
 // An error means that the package must stay. `file` is the path of the configuration. The steps:
 //   check    changes nothing, while the services still run. It fails if commits wait for the agent.
 //   release  drops the slot of the stopped agent, and makes the publication harmless.
-Status PrepareRemoval(const AgentConfig& config, const std::string& file, const std::string& step);
+Status PrepareRemoval(const common::AgentConfig& config, const std::string& file,
+                      const std::string& step);
 
 }  // namespace kembar::agent

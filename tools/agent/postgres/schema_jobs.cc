@@ -7,7 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/sql/sql.h"
 
@@ -17,7 +17,7 @@ namespace {
 constexpr int kDumpsMax = 3;  // after this many failures, rows are captured without the schema
 
 // A migration or a job may hold its lock for so long.
-int64_t DumpPatienceMs(const PostgresConfig& config) {
+int64_t DumpPatienceMs(const common::PostgresConfig& config) {
   return 1'000 * std::clamp<int64_t>(5 * config.schema_check_every_s, 5, 60);
 }
 
@@ -41,9 +41,9 @@ Status SchemaJobs::CompareTables() {
                        "SELECT sum(greatest(reltuples, 0)::bigint) FROM pg_class WHERE relkind = "
                        "'r' AND relpersistence <> 't' AND oid >= 16384"));
   stats_.rows_estimate = postgres::Number(rows);
-  ASSIGN_OR_RETURN(const Database::Publication publication,
+  ASSIGN_OR_RETURN(const SourceDatabase::Publication publication,
                    database_.ReadPublication(/*ours=*/true));
-  if (publication == Database::Publication::kMissing)
+  if (publication == SourceDatabase::Publication::kMissing)
     return stream_.Fail(database_.PublicationDropped());
   if (repeats_correction_) RETURN_IF_ERROR(database_.RepeatCorrection());
   repeats_correction_ = false;
@@ -143,7 +143,7 @@ Result<bool> SchemaJobs::IsExcused(const Dump& dump) {
   if (!watch_.ExcuseDump(stamp, MonoMs() + DumpPatienceMs(postgres_))) return false;
   LogInfo("source={} the log has the schema, so this dump is not needed: {}", source_,
           dump.status().ToString());
-  if (!watch_.NeedsCheck(stamp) && !jobs_.HoldsMoment()) Confirm(dump_began_us_);
+  if (!watch_.NeedsCheck(stamp) && !jobs_.HoldsRecoveryPoint()) Confirm(dump_began_us_);
   return true;
 }
 
@@ -258,7 +258,7 @@ void SchemaJobs::ListNotCaptured() {
   }
   if (shared_.refused_objects.empty()) return;
   add(Msg("large objects").English(),
-      Msg("no right to read {}", {restore::NamesText(shared_.refused_objects)}).English(), false,
+      Msg("no right to read {}", {sql::NamesText(shared_.refused_objects)}).English(), false,
       Cause::kAccessLacking);
 }
 
@@ -274,11 +274,11 @@ std::string SchemaJobs::MappingMistake() {
   for (const TableName& name : inventory_.unlogged) missing.erase(name);
   std::vector<std::string> gone;
   for (const TableName& name : missing) {
-    if (Captures(postgres_, name) && !inventory_.Has(name)) gone.push_back(name.Display());
+    if (common::Captures(postgres_, name) && !inventory_.Has(name)) gone.push_back(name.Display());
   }
   std::string other = inventory_.mapping_mistake.message();
   if (gone.empty()) return other;
-  return Msg("these tables were dropped or renamed: {}", {restore::NamesText(gone)}).English() +
+  return Msg("these tables were dropped or renamed: {}", {sql::NamesText(gone)}).English() +
          (other.empty() ? "" : "; " + other);
 }
 

@@ -21,7 +21,7 @@ class SchemaJobs : public SessionPart {
   using SessionPart::SessionPart;
   using Dump = Result<postgres::SchemaTexts>;
 
-  Status LoadShapes(const restore::Captured& recorded);
+  Status LoadShapes(const history::CapturedDatabase& recorded);
 
   // The side jobs.
   Status CheckSchema();
@@ -42,7 +42,7 @@ class SchemaJobs : public SessionPart {
   Status BeforeChange(bool harms);
   // Checks the schema if a table has come, has gone or has got a new file.
   Status CheckIfFilesDiffer();
-  bool HasReleasedHiddenCommit() const;
+  bool HasConfirmedHiddenCommit() const;
   // A dump that began at this time is in the log. So are its tables, unless one awaits its copy.
   void Confirm(int64_t time_us);
 
@@ -84,7 +84,7 @@ class SchemaJobs : public SessionPart {
   SequenceRecords sequence_records_;
   std::set<TableName> mapped_tables_;  // those of the mapping that the log has ever had
   CatalogWatch watch_;
-  Clock::time_point glanced_at_, failure_counts_at_;
+  Clock::time_point probed_at_, failure_counts_at_;
   Lsn harmed_at_ = 0;  // the commit that has last changed the mark
   int64_t dump_began_us_ = 0;
   bool repeats_correction_ = false;  // see SourceDatabase::RepeatCorrection

@@ -19,7 +19,7 @@ void AddSequenceDrafts(const SequenceRecords::Changes& changes, std::vector<v1::
 
 }  // namespace
 
-Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
+Status SchemaJobs::LoadShapes(const history::CapturedDatabase& recorded) {
   pre_data_ = recorded.pre_data;
   post_data_ = recorded.post_data;
   ASSIGN_OR_RETURN(const auto payload, log_.Get(kNoPackage, capture::kSqlTablesItem));
@@ -57,7 +57,7 @@ Status SchemaJobs::LoadShapes(const restore::Captured& recorded) {
     }
   }
   return log_.List({.package = kNoPackage, .item_prefix = kTablePrefix, .deleted = true},
-                   [this](const restore::Version& table) {
+                   [this](const history::Version& table) {
                      const TableName name = ParseItem(table.item).table;
                      if (postgres_.mapping.Names(name)) mapped_tables_.insert(name);
                      return Status::Ok();
@@ -75,11 +75,11 @@ Status SchemaJobs::AddSequences(bool repeat, std::vector<v1::Draft>* drafts) {
   if (postgres_.sequences_every_s == 0) return {};
   postgres::Connection* const connection = database_.connection();
   auto listed = postgres::ListSequences(
-      connection, [this](const TableName& name) { return Captures(postgres_, name); });
+      connection, [this](const TableName& name) { return common::Captures(postgres_, name); });
   RETURN_IF_ERROR(listed.status());
   shared_.refused_sequences = listed->refused;
   std::erase_if(shared_.refused_sequences,
-                [this](const auto& entry) { return !Captures(postgres_, entry.second); });
+                [this](const auto& entry) { return !common::Captures(postgres_, entry.second); });
   ASSIGN_OR_RETURN(const postgres::Value end,
                    connection->QueryValue("SELECT pg_current_wal_flush_lsn()"));
   ASSIGN_OR_RETURN(const Lsn written, capture::ParseLsn(postgres::Text(end)));
@@ -113,7 +113,7 @@ void SchemaJobs::AddSqlTables(const Result<postgres::SchemaTexts>& dump,
     if (!as_recorded) sql.changed.emplace_back(shape).storage.clear();
   }
   for (const auto& [oid, name] : dump->sequences) {
-    if (Captures(postgres_, name)) sql.sequences[oid] = name;
+    if (common::Captures(postgres_, name)) sql.sequences[oid] = name;
   }
   std::string payload = capture::EncodeSqlTables(sql);
   context_->last_dump = {watch_.sql(), Sha256({pre_data_, post_data_, payload})};
@@ -186,7 +186,7 @@ Status SchemaJobs::EndReconciling(const Dump& dump,
   }
   watch_.NoteCopied(dump.ok() ? dump->stamp : postgres::CatalogStamp(), Uncopied());
   const auto harms = [](const TableDifference& one) {
-    return one.extra + one.differing > 0 && one.table != kCanaryTable;
+    return one.extra + one.differing > 0 && one.table != common::kCanaryTable;
   };
   AddMark(std::ranges::any_of(differences, harms) ? watch_.NoteHarm(0) : watch_.Renew());
   jobs_.Want(SideJob::kSchema);

@@ -32,7 +32,7 @@ Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
   // Only a dump can end the trouble of an earlier one.
   const bool needs_dump = watch_.NeedsDump(stamp, MonoMs()) || !stats_.schema_trouble.empty();
   if ((needs_dump || dump_failures_ > 0) && !HasDump()) jobs_.Want(SideJob::kDump);
-  if (watch_.NeedsCheck(stamp) || needs_dump || jobs_.HoldsMoment()) {
+  if (watch_.NeedsCheck(stamp) || needs_dump || jobs_.HoldsRecoveryPoint()) {
     ListNotCaptured();
   } else {
     Confirm(now_us);
@@ -44,7 +44,7 @@ Result<int64_t> SchemaJobs::Watch(int64_t now_us) {
 std::set<TableName> SchemaJobs::Uncopied() const {
   std::set<TableName> tables;
   const auto add = [&](const TableShape& table) {
-    if (!state_.copied.contains(IdOf(table)) && !restore::IsOwn(table.name) &&
+    if (!state_.copied.contains(IdOf(table)) && !history::IsOwn(table.name) &&
         !IsAccepted(table.name.Display()))
       tables.insert(table.name);
   };
@@ -72,7 +72,7 @@ void SchemaJobs::AddMark(const std::optional<std::set<TableName>>& tables) {
   harmed_at_ = batches_.open.marker.lsn;
 }
 
-bool SchemaJobs::HasReleasedHiddenCommit() const {
+bool SchemaJobs::HasConfirmedHiddenCommit() const {
   return watch_.AwaitsCommit() && stream_.confirmed() >= harmed_at_;
 }
 
@@ -83,9 +83,9 @@ Status SchemaJobs::CheckIfFilesDiffer() {
   constexpr int kCatalogProbesMax = 5;
   const bool may_wait = batches_.in_transaction && !stats_.slot.synchronous;
   for (int glances = 1;; ++glances) {
-    if (may_wait && !client::WaitUnlessStopped(stop_, glanced_at_ + kPause)) return stream_.Tick();
+    if (may_wait && !client::WaitUnlessStopped(stop_, probed_at_ + kPause)) return stream_.Tick();
     ASSIGN_OR_RETURN(CatalogProbe catalog_probe, TakeCatalogProbe(database_.connection()));
-    glanced_at_ = Clock::now();
+    probed_at_ = Clock::now();
     if (may_wait && glances < kCatalogProbesMax &&
         catalog_probe.hidden.contains(batches_.open.marker.xid))
       continue;
@@ -98,15 +98,15 @@ Status SchemaJobs::BeforeChange(bool harms) {
   if (!harms && (database_.StreamsTruncate() || stats_.slot.synchronous)) return {};
   const Marker& commit = batches_.open.marker;
   if (watch_.NeedsCatalogProbe(commit.lsn)) {
-    Status looked = CheckIfFilesDiffer();
-    if (!looked.ok() && database_.connection()->is_lost()) {
-      stream_.MendConnection();
-      if (!database_.connection()->is_lost()) looked = CheckIfFilesDiffer();
+    Status checked = CheckIfFilesDiffer();
+    if (!checked.ok() && database_.connection()->is_lost()) {
+      stream_.Reconnect();
+      if (!database_.connection()->is_lost()) checked = CheckIfFilesDiffer();
     }
     RETURN_IF_ERROR(stream_.failure());
-    if (!looked.ok()) {
-      LogWarning("source={} a table counts as changed: {}", source_, looked.ToString());
-      watch_.NoteFailedLook();
+    if (!checked.ok()) {
+      LogWarning("source={} a table counts as changed: {}", source_, checked.ToString());
+      watch_.NoteFailedProbe();
       stream_.capturer.doubts_files = !database_.StreamsTruncate();
     }
   }

@@ -20,21 +20,21 @@ SequenceRecords::Changes SequenceRecords::TakeSql(Names in_sql) {
 // A sequence that restarts must not overtake the deletion of the rows that have its numbers.
 // A new sequence with an old name waits for the next SQL, because the log still has the old table.
 bool SequenceRecords::MustWait(const TableName& name, const capture::SequenceState& state,
-                               bool descends, bool is_namesake, const Look& look) {
+                               bool descends, bool is_namesake, const Sample& sample) {
   if (logged_.contains(name)) {
     const auto was = postgres::Number<int64_t>(logged_.at(name).last_value);
     const auto is = postgres::Number<int64_t>(state.last_value);
     const bool behind = descends ? is > was : is < was;
     if (behind && is_namesake) return true;
-    if (behind && look.covered < set_back_.try_emplace(name, look.written).first->second)
+    if (behind && sample.covered < set_back_.try_emplace(name, sample.written).first->second)
       return true;
   }
   set_back_.erase(name);
   return false;
 }
 
-SequenceRecords::Changes SequenceRecords::Take(const Look& look, bool repeat) {
-  const postgres::Sequences& seen = look.sequences;
+SequenceRecords::Changes SequenceRecords::Take(const Sample& sample, bool repeat) {
+  const postgres::Sequences& seen = sample.sequences;
   std::map<TableName, TableName> names;  // the name in the database, by that in the log
   for (const auto& [name, oid] : seen.oids) {
     if (in_sql_.contains(oid)) {
@@ -50,7 +50,7 @@ SequenceRecords::Changes SequenceRecords::Take(const Look& look, bool repeat) {
     if (!seen.readable.contains(there)) continue;  // the log keeps its last value
     const capture::SequenceState& state = seen.readable.at(there);
     const bool is_namesake = created.contains(name) && !in_sql_.contains(seen.oids.at(there));
-    if (MustWait(name, state, seen.descending.contains(there), is_namesake, look)) continue;
+    if (MustWait(name, state, seen.descending.contains(there), is_namesake, sample)) continue;
     // A new sequence differs, too, because its value is never empty.
     if (std::exchange(logged_[name], state) != state || repeat) changes[name] = state;
   }

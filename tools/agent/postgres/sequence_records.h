@@ -21,7 +21,7 @@ class SequenceRecords {
   using States = std::map<TableName, capture::SequenceState>;
   using Names = std::map<uint32_t, TableName>;                                 // by OID
   using Changes = std::map<TableName, std::optional<capture::SequenceState>>;  // unset: delete it
-  struct Look {
+  struct Sample {
     postgres::Sequences sequences;
     capture::Lsn written = 0;  // the end of the server's WAL after they were read
     capture::Lsn covered = 0;  // the stream has come so far
@@ -35,11 +35,11 @@ class SequenceRecords {
   Changes TakeSql(Names in_sql);
   // `repeat`: unchanged values are recorded too. That tells a restore that the rows which were just
   // copied have taken no later numbers.
-  Changes Take(const Look& look, bool repeat);
+  Changes Take(const Sample& sample, bool repeat);
 
  private:
   bool MustWait(const TableName& name, const capture::SequenceState& state, bool descends,
-                bool is_namesake, const Look& look);
+                bool is_namesake, const Sample& sample);
 
   States logged_;
   Names in_sql_;

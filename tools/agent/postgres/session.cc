@@ -6,7 +6,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "tools/common/client/failure_cause.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 
 namespace kembar::agent {
 
@@ -39,23 +39,23 @@ Status Session::Next() {
 // Does all work other than streaming. It runs between transactions.
 Status Session::Boundary() {
   stream_.NoteBoundary();
-  Situation situation = Survey();
+  SessionState situation = CurrentState();
   for (size_t place = 0; place < kSideJobCount; ++place) {
     const auto job = static_cast<SideJob>(place);
     if (!jobs_.IsDue(job, situation)) continue;
     RETURN_IF_ERROR(RunJob(job));
-    situation = Survey();
+    situation = CurrentState();
   }
   return situation.stream_held ? Status() : stream_.AdvanceIdle();
 }
 
 // It also wants the jobs for which work has come.
-Situation Session::Survey() {
+SessionState Session::CurrentState() {
   if (snapshots_.HasWork()) jobs_.Want(SideJob::kSnapshot);
   if (ends_set_back_) jobs_.Want(SideJob::kSetBack);
   if (schema_.CanTakeSchema()) jobs_.Want(SideJob::kSql);
   if (schema_.HasPublished()) jobs_.Want(SideJob::kPublish);
-  if (context_->schema_wanted.exchange(false) || schema_.HasReleasedHiddenCommit())
+  if (context_->schema_wanted.exchange(false) || schema_.HasConfirmedHiddenCommit())
     jobs_.Want(SideJob::kSchema);
   if (context_->writer->flush_us() != 0) jobs_.Want(SideJob::kFlush);
   return {.now_ms = MonoMs(),
@@ -66,7 +66,7 @@ Situation Session::Survey() {
           .snapshot_runs = snapshots_.runs(),
           .dump_runs = schema_.HasDump() || snapshots_.BringsDump(),
           .may_be_old_copy = ends_set_back_,
-          .log_has_room = stream_.progress().HasRoom(),
+          .log_has_capacity = stream_.progress().HasCapacity(),
           .watch_is_blind = context_->watch.ForReader().stop_requested()};
 }
 
@@ -76,9 +76,9 @@ Status Session::RunJob(SideJob job) {
   Status result = DoJob(job);
   if (job == SideJob::kSnapshot && snapshots_.runs()) return result;  // it has not ended
   if (!result.ok()) {
-    if (!SparesStream(Survey())) return result;
+    if (!SparesStream(CurrentState())) return result;
     LogWarning("source={} a side job is repeated later: {}", source_, result.ToString());
-    stream_.MendConnection();
+    stream_.Reconnect();
     RETURN_IF_ERROR(batches_.Flush());
   }
   jobs_.NoteEnded(job, result, began_ms, MonoMs());

@@ -18,7 +18,7 @@
 #include "tools/agent/postgres/office_job.h"
 #include "tools/agent/postgres/progress_jobs.h"
 #include "tools/agent/postgres/snapshot_job.h"
-#include "tools/common/target/beginning.h"
+#include "tools/common/target/start_plan.h"
 
 namespace kembar::agent {
 
@@ -32,39 +32,40 @@ class Session : public SessionPart {
 
  private:
   // session_start.cc
-  Status NoteGap(const Beginning& plan);
+  Status NoteGap(const common::StartPlan& plan);
   Status NoteWrongSetup(Status check);
-  Result<StartFacts> GatherFacts(const postgres::SystemIdentity& known,
-                                 const postgres::SystemIdentity& server, const Marker& marker);
+  Result<common::StartFacts> GatherFacts(const postgres::SystemIdentity& known,
+                                         const postgres::SystemIdentity& server,
+                                         const Marker& marker);
   Status AwaitReload();
   Status CheckKeys();
-  Status LoadLog(const Beginning& plan);
+  Status LoadLog(const common::StartPlan& plan);
   Status PrepareServer(const Marker& logged);
-  Status PrepareSlot(const Beginning& plan, const StartFacts& facts);
-  Status StartStream(const LogStanding& standing);
+  Status PrepareSlot(const common::StartPlan& plan, const common::StartFacts& facts);
+  Status StartStream(const SourceCursor& cursor);
 
   // session_writer.cc
-  Result<Trace> TraceOf(const postgres::SystemIdentity& server,
-                        const postgres::SystemIdentity& known, const Marker& marker);
+  Result<SourceTrace> TraceOf(const postgres::SystemIdentity& server,
+                              const postgres::SystemIdentity& known, const Marker& marker);
   Result<std::vector<v1::Draft>> BecomeWriter(const postgres::SystemIdentity& server,
                                               const std::optional<std::string>& recorded,
                                               const Marker& marker);
 
   // session_incident.cc
-  Result<Beginning> Decide(StartFacts* facts, const Status& same);
+  Result<common::StartPlan> Decide(common::StartFacts* facts, const Status& same);
   Status EndSetBack();
 
   // session.cc
   Status Loop();
   Status Next();
   Status Boundary();
-  Situation Survey();
+  SessionState CurrentState();
   Status RunJob(SideJob job);
   Status DoJob(SideJob job);
 
   OfficeJob office_{&shared_};
   LargeObjectsJob large_objects_{&shared_};
-  VanishedBook vanished_{&shared_};
+  VanishedRowsJob vanished_{&shared_};
   SchemaJobs schema_{&shared_};
   ProgressJobs progress_{&shared_, &schema_};
   SnapshotJob snapshots_{&shared_, &schema_, &vanished_};

@@ -19,7 +19,7 @@ namespace kembar::agent {
 
 // Other threads use only the members from `wakeup` on.
 struct SessionContext {
-  const AgentConfig config;
+  const common::AgentConfig config;
   FirstStart first;
   const std::shared_ptr<WriterWatch> writer;
   CapturedState state{&config.postgres->mapping};

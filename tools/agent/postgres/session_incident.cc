@@ -17,16 +17,17 @@
 namespace kembar::agent {
 namespace {
 
-struct LackingRows : StartFacts::Lacking {
+struct LackingRows : common::StartFacts::Lacking {
   std::set<std::string> packages;
 };
 
 // A database that cannot be compared is taken to lack everything.
-Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const PostgresConfig& config,
-                                    const std::stop_token& stop, const std::stop_token& let_go) {
-  restore::LogReader log(inquiry.node, inquiry.log, stop);
-  ASSIGN_OR_RETURN(const auto boundary, restore::FindBoundary(&log, {}, config.Source()));
-  ASSIGN_OR_RETURN(const auto connection, Database(config).OpenReader("", let_go));
+Result<LackingRows> FindLackingRows(const incidents::IncidentReader& inquiry,
+                                    const common::PostgresConfig& config,
+                                    const std::stop_token& stop, const std::stop_token& cancel) {
+  history::LogReader log(inquiry.node, inquiry.log, stop);
+  ASSIGN_OR_RETURN(const auto boundary, history::FindBoundary(&log, {}, config.Source()));
+  ASSIGN_OR_RETURN(const auto connection, SourceDatabase(config).OpenReader("", cancel));
   const Result<restore::CompareReport> report =
       restore::CompareDatabase(connection.get(), &log, boundary, {}, [](uint64_t, uint64_t) {});
   LackingRows lacking;
@@ -43,7 +44,7 @@ Result<LackingRows> FindLackingRows(const incidents::Inquiry& inquiry, const Pos
   if (IsRetryable(report.status().code()) || stop.stop_requested()) return report.status();
   LogWarning("source={} the database cannot be compared with the log: {}", config.Source(),
              report.status().ToString());
-  RETURN_IF_ERROR(log.List({.item_prefix = kRowPrefix}, [&lacking](const restore::Version& row) {
+  RETURN_IF_ERROR(log.List({.item_prefix = kRowPrefix}, [&lacking](const history::Version& row) {
     if (!IsRowItem(row.item)) return Status::Ok();
     ++lacking.missing;
     lacking.packages.insert(row.package);
@@ -71,11 +72,11 @@ Status AppendStopping(const std::string& source, IncidentKind kind, LackingRows 
                .kind = kind,
                .time_us = WallUs(),
                .last_good_index = records->newest,
-               .last_good_time_us = records->boundary.value_or(restore::Version()).time_us});
+               .last_good_time_us = records->boundary.value_or(history::Version()).time_us});
   const uint64_t rows = lacking.missing + lacking.differing;
   if (std::exchange(incident.lost, rows) == rows) return {};
-  RETURN_IF_ERROR(incidents::Appraiser().Describe(records->inquiry, std::move(lacking.packages), {},
-                                                  &incident));
+  RETURN_IF_ERROR(incidents::LossAppraiser().Describe(records->incident_reader,
+                                                      std::move(lacking.packages), {}, &incident));
   RETURN_IF_ERROR(records->Append({PutDraft(IncidentItem(incident), EncodeIncident(incident))}));
   LogError("{}", AlarmText(IncidentAlarm(incident)));
   records->open = std::move(incident);
@@ -96,25 +97,25 @@ Status Session::EndSetBack() {
 
 // Adds what the log says of incidents to `facts`, and records the verdict. `same` is the result of
 // CheckSameDatabase. A session that must wait for a person ends with an error.
-Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
-  using enum Beginning::Way;
-  using enum Beginning::Verdict;
+Result<common::StartPlan> Session::Decide(common::StartFacts* facts, const Status& same) {
+  using enum common::StartPlan::Way;
+  using enum common::StartPlan::Verdict;
   IncidentRecords records(context_->config, source_);
   RETURN_IF_ERROR(records.Read(log_.log(), source_));
   if (records.open) facts->open = records.open->kind;
   facts->has_state = records.boundary.has_value();
   // A person's word holds until the next transaction is in the log. That is the copy of everything.
-  const uint64_t accepted = std::max(records.book.AcceptanceOf(source_).index, records.closed);
+  const uint64_t accepted = std::max(records.registry.AcceptanceOf(source_).index, records.closed);
   facts->accepted = records.boundary && accepted > records.boundary->index;
-  Beginning plan = DecideBeginning(*facts);
+  common::StartPlan plan = common::DecideStart(*facts);
   // A comparison reads the whole database, so it may take a tenth of the time at most.
   if (plan.way == kCount && (!records.open || MonoNs() >= context_->compare_at_ns)) {
     const int64_t began_ns = MonoNs();
-    ASSIGN_OR_RETURN(LackingRows lacking, FindLackingRows(records.inquiry, postgres_, stop_,
+    ASSIGN_OR_RETURN(LackingRows lacking, FindLackingRows(records.incident_reader, postgres_, stop_,
                                                           context_->watch.ForReader()));
     context_->compare_at_ns = MonoNs() + 9 * (MonoNs() - began_ns);
     facts->lacking = {lacking.missing, lacking.differing};
-    plan = DecideBeginning(*facts);
+    plan = common::DecideStart(*facts);
     if (plan.verdict == kOpen)
       RETURN_IF_ERROR(AppendStopping(source_, plan.kind, std::move(lacking), &records));
   }
@@ -129,7 +130,7 @@ Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
     // No copy can show that a restore has brought a row back, because SPSE may have changed it
     // since.
     ASSIGN_OR_RETURN(const auto restored, restore::ReadKeptRowsMark(database_.connection()));
-    for (const auto& [table, incident] : FindKeepingIncidents(records.book, source_)) {
+    for (const auto& [table, incident] : FindKeepingIncidents(records.registry, source_)) {
       if (restored.contains(incident.id) && !incident.end && !SpoilsNewest(incident))
         drafts.push_back(PutDraft(IncidentEndItem(incident), EncodeIncidentEnd(end)));
     }
@@ -137,7 +138,8 @@ Result<Beginning> Session::Decide(StartFacts* facts, const Status& same) {
     RETURN_IF_ERROR(records.Append(std::move(drafts)));
   }
   if (plan.way == kStream || plan.way == kCopy) return plan;
-  if (!same.ok() && !IsSuccessor(*facts)) return NoteWrongSetup(database_.ExplainOther(same));
+  if (!same.ok() && !common::IsSuccessor(*facts))
+    return NoteWrongSetup(database_.ExplainOther(same));
   if (!records.open) return database_.Emptied();
   const Status waits = WaitsForPerson(*records.open);
   return facts->emptied ? waits.Prepend(database_.Emptied().what()).Because(Cause::kNoDatabase)

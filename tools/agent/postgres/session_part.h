@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "tools/agent/postgres/change_stream.h"
-#include "tools/agent/postgres/moment.h"
+#include "tools/agent/postgres/recovery_point.h"
 #include "tools/agent/postgres/side_jobs.h"
 
 namespace kembar::agent {
@@ -29,8 +29,8 @@ struct SessionShared {
   SideJobs jobs{*context->config.postgres, MonoMs()};
 
   // What the jobs have found.
-  Inventory inventory = {};
-  CaptureMoment moment = {};
+  TableInventory inventory = {};
+  CaptureRecoveryPoint recovery_point = {};
   std::map<TableName, UnreadTable> unread = {};
   std::map<TableName, TableName> refused_sequences = {};  // each with its table, or with itself
   std::vector<std::string> refused_objects = {};          // the role may not read them
@@ -48,14 +48,14 @@ class SessionPart {
   SessionShared& shared_;
   SessionContext* const context_ = shared_.context;
   const std::stop_token& stop_ = shared_.stop;
-  const PostgresConfig& postgres_ = *context_->config.postgres;
+  const common::PostgresConfig& postgres_ = *context_->config.postgres;
   const std::string source_ = postgres_.Source();
   SourceStats& stats_ = context_->stats;
   CapturedState& state_ = context_->state;
   SideJobs& jobs_ = shared_.jobs;
-  Inventory& inventory_ = shared_.inventory;
+  TableInventory& inventory_ = shared_.inventory;
   ChangeStream& stream_ = shared_.stream;
-  Database& database_ = stream_.database;
+  SourceDatabase& database_ = stream_.database;
   LogClient& log_ = stream_.log;
   BatchWriter& batches_ = stream_.batches;
 };

@@ -12,12 +12,12 @@
 #include "tools/agent/postgres/history_gap.h"
 #include "tools/agent/postgres/last_known.h"
 #include "tools/agent/postgres/load_rows.h"
-#include "tools/agent/postgres/room_checks.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/agent/postgres/session_pause.h"
 #include "tools/agent/postgres/session_start.h"
+#include "tools/agent/postgres/space_checks.h"
 #include "tools/common/client/failure_cause.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 #include "tools/common/postgres/slots.h"
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
@@ -94,7 +94,7 @@ Status RunSessions(SessionContext* context, const std::stop_token& stop) {
 
 }  // namespace
 
-Component MakePostgres(const AgentConfig& config, FirstStart first) {
+Component MakePostgres(const common::AgentConfig& config, FirstStart first) {
   const std::shared_ptr<SessionContext> context(
       new SessionContext{.config = config,
                          .first = first,
@@ -109,13 +109,13 @@ Component MakePostgres(const AgentConfig& config, FirstStart first) {
     SourceStats stats = context->published;
     stats.NoteServer(std::move(seen.facts), seen.time_us);
     stats.accepted = context->accepted_tables;
-    Report said = ReportOf(stats, *context->config.postgres, WallUs(), page);
-    said.sure_ms = seen.sure_ms;
-    said.on_accepted = [context](AcceptedGaps tables) {
+    ComponentReport current = ReportOf(stats, *context->config.postgres, WallUs(), page);
+    current.sure_ms = seen.sure_ms;
+    current.on_accepted = [context](AcceptedGaps tables) {
       const MutexLock accepting(&context->mutex);
       context->accepted_tables = std::move(tables);
     };
-    return said;
+    return current;
   };
   const auto ask_audit = [context] {
     context->audit_wanted = true;
@@ -156,41 +156,42 @@ Status Session::Run() {
   // These checks can refuse the start, before anything is written to the server or the log.
   RETURN_IF_ERROR(NoteWrongSetup(log_.CheckOnlyDatabase()));
   ASSIGN_OR_RETURN(const auto recorded, log_.Get(kNoPackage, kIdentityPrefix + source_));
-  ASSIGN_OR_RETURN(const LogStanding before, log_.Standing());
+  ASSIGN_OR_RETURN(const SourceCursor before, log_.ReadCursor());
   if (before.marker.lsn == 0 || !before.marker.last) {
-    RETURN_IF_ERROR(NoteWrongSetup(CheckRoomForRows(context_->config)));
+    RETURN_IF_ERROR(NoteWrongSetup(CheckSpaceForRows(context_->config)));
   }
   ASSIGN_OR_RETURN(std::vector<v1::Draft> drafts, BecomeWriter(identity, recorded, before.marker));
-  const postgres::SystemIdentity known = recorded ? DecodeIdentity(*recorded) : identity;
-  ASSIGN_OR_RETURN(StartFacts facts, GatherFacts(known, identity, before.marker));
-  ASSIGN_OR_RETURN(Beginning plan, Decide(&facts, CheckSameDatabase(source_, known, identity)));
+  const postgres::SystemIdentity known = recorded ? common::DecodeIdentity(*recorded) : identity;
+  ASSIGN_OR_RETURN(common::StartFacts facts, GatherFacts(known, identity, before.marker));
+  ASSIGN_OR_RETURN(common::StartPlan plan,
+                   Decide(&facts, common::CheckSameDatabase(source_, known, identity)));
   RETURN_IF_ERROR(NoteWrongSetup(CheckKeys()));
 
-  if (recorded != EncodeIdentity(identity)) {
-    drafts.push_back(PutDraft(kIdentityPrefix + source_, EncodeIdentity(identity)));
+  if (recorded != common::EncodeIdentity(identity)) {
+    drafts.push_back(PutDraft(kIdentityPrefix + source_, common::EncodeIdentity(identity)));
   }
   RETURN_IF_ERROR(office_.AddOffice(&drafts));
   ASSIGN_OR_RETURN(stats_.history_gap, ReadHistoryGap(&log_, source_));
   if (plan.discontinues) RETURN_IF_ERROR(NoteGap(plan));
-  ASSIGN_OR_RETURN(const LogStanding standing,
+  ASSIGN_OR_RETURN(const SourceCursor cursor,
                    log_.Fence(drafts, plan.discontinues ? std::optional(plan.stream) : std::nullopt,
                               before.position));
   context_->writer->Claimed();
   context_->diverged = false;
-  if (!plan.discontinues && standing.marker != facts.marker) {
-    facts.marker = standing.marker;  // batches of the last session have arrived meanwhile
-    plan = DecideBeginning(facts);
-    if (plan.discontinues || plan.way > Beginning::Way::kCopy)
+  if (!plan.discontinues && cursor.marker != facts.marker) {
+    facts.marker = cursor.marker;  // batches of the last session have arrived meanwhile
+    plan = common::DecideStart(facts);
+    if (plan.discontinues || plan.way > common::StartPlan::Way::kCopy)
       return {Code::kUnavailable, Msg("another session of source {} has just begun", {source_})};
   }
   // What an earlier session has written about the gap may have been committed only with the fence.
   ASSIGN_OR_RETURN(stats_.history_gap, ReadHistoryGap(&log_, source_));
   RETURN_IF_ERROR(NoteGap(plan));
-  RETURN_IF_ERROR(PrepareServer(standing.marker));
+  RETURN_IF_ERROR(PrepareServer(cursor.marker));
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
   RETURN_IF_ERROR(LoadLog(plan));
-  RETURN_IF_ERROR(vanished_.Load(plan.verdict == Beginning::Verdict::kAccept));
-  RETURN_IF_ERROR(StartStream(standing));
+  RETURN_IF_ERROR(vanished_.Load(plan.verdict == common::StartPlan::Verdict::kAccept));
+  RETURN_IF_ERROR(StartStream(cursor));
   Status ended = Loop();
   stream_.connection.reset();  // the server must not wait until the other parts have ended
   progress_.CountAcknowledged();
@@ -198,8 +199,8 @@ Status Session::Run() {
 }
 
 // It comes before the first change that would hide the gap from the next session.
-Status Session::NoteGap(const Beginning& plan) {
-  if (plan.verdict == Beginning::Verdict::kAccept) return SetHistoryGap(context_, false);
+Status Session::NoteGap(const common::StartPlan& plan) {
+  if (plan.verdict == common::StartPlan::Verdict::kAccept) return SetHistoryGap(context_, false);
   return plan.expected || plan.lost.empty() ? Status() : SetHistoryGap(context_, true);
 }
 
@@ -210,16 +211,17 @@ Status Session::NoteWrongSetup(Status check) {
   return check;
 }
 
-Result<StartFacts> Session::GatherFacts(const postgres::SystemIdentity& known,
-                                        const postgres::SystemIdentity& server,
-                                        const Marker& marker) {
+Result<common::StartFacts> Session::GatherFacts(const postgres::SystemIdentity& known,
+                                                const postgres::SystemIdentity& server,
+                                                const Marker& marker) {
   if (marker.lsn != 0) RETURN_IF_ERROR(AwaitReload());
-  Result<StartFacts> facts = log_.CompareWith(postgres_, database_.connection(), known, server);
+  Result<common::StartFacts> facts =
+      log_.CompareWith(postgres_, database_.connection(), known, server);
   RETURN_IF_ERROR(NoteWrongSetup(facts.status()));
   facts->marker = marker;
   facts->accepts = context_->first.accept_new_database;
   facts->diverged = context_->diverged;
-  if (context_->wal_gone) facts->slot = StartFacts::Slot::kWalGone;
+  if (context_->wal_gone) facts->slot = common::StartFacts::Slot::kWalGone;
   return facts;
 }
 
@@ -232,10 +234,11 @@ Status Session::CheckKeys() {
 // The office may be loading a dump into this database. The dump has the agent's schema and
 // publication, and its keys come last. So the agent must change nothing there until it has ended.
 Status Session::AwaitReload() {
-  ASSIGN_OR_RETURN(const Database::Publication publication, database_.ReadPublication(true));
-  const Result<std::optional<SlotState>> slot = database_.ReadSlot();
+  ASSIGN_OR_RETURN(const SourceDatabase::Publication publication, database_.ReadPublication(true));
+  const Result<std::optional<common::SlotState>> slot = database_.ReadSlot();
   RETURN_IF_ERROR(NoteWrongSetup(slot.status()));
-  if (publication == Database::Publication::kMissing || !*slot) context_->may_be_reloaded = true;
+  if (publication == SourceDatabase::Publication::kMissing || !*slot)
+    context_->may_be_reloaded = true;
   if (!context_->may_be_reloaded) return {};
   RETURN_IF_ERROR(database_.CheckNoReload());
   context_->may_be_reloaded = false;
@@ -244,16 +247,16 @@ Status Session::AwaitReload() {
 
 // Reads what the log holds. That includes the package of each row, and the counts of equal rows in
 // tables without a key.
-Status Session::LoadLog(const Beginning& plan) {
-  ASSIGN_OR_RETURN(restore::Captured recorded, log_.ReadCaptured());
+Status Session::LoadLog(const common::StartPlan& plan) {
+  ASSIGN_OR_RETURN(history::CapturedDatabase recorded, log_.ReadCaptured());
   state_.BeginSession(std::exchange(recorded.tables, {}));
   RETURN_IF_ERROR(schema_.LoadShapes(recorded));
   snapshots_.Load(recorded.mapping, plan.stream);
   RETURN_IF_ERROR(LoadRows(postgres_, stop_, &log_, &state_));
   if (!context_->earlier_rows) context_->earlier_rows = state_.tables.empty() ? 0 : log_.as_of();
-  const std::optional<capture::UnitTable>& units = postgres_.mapping.unit_table();
+  const std::optional<mapping::UnitTable>& units = postgres_.mapping.unit_table();
   if (!units) return {};
-  const auto note_unit = [this](const restore::Version& version) -> Status {
+  const auto note_unit = [this](const history::Version& version) -> Status {
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
     state_.packages.NoteUnit(version.item, row);
     return {};
@@ -281,10 +284,10 @@ Status Session::PrepareServer(const Marker& logged) {
   return {};
 }
 
-Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
-  ends_set_back_ = plan.verdict == Beginning::Verdict::kEndByStream;
+Status Session::PrepareSlot(const common::StartPlan& plan, const common::StartFacts& facts) {
+  ends_set_back_ = plan.verdict == common::StartPlan::Verdict::kEndByStream;
   if (plan.new_slot) {
-    ASSIGN_OR_RETURN(const std::optional<SlotState> slot, database_.ReadSlot());
+    ASSIGN_OR_RETURN(const std::optional<common::SlotState> slot, database_.ReadSlot());
     // The server goes on creating a slot for an agent that has ended.
     RETURN_IF_ERROR(postgres::DropSlot(database_.connection(), postgres_.slot,
                                        {.end = slot && slot->unfinished})
@@ -297,21 +300,21 @@ Status Session::PrepareSlot(const Beginning& plan, const StartFacts& facts) {
              source_, postgres_.slot, plan.lost.English());
     ++stats_.slots_lost;
   }
-  if (plan.way != Beginning::Way::kStream)
+  if (plan.way != common::StartPlan::Way::kStream)
     return plan.new_slot ? snapshots_.CreateSlot() : Status::Ok();
   stream_.Continue(facts.marker, facts.confirmed);
   return {};
 }
 
-Status Session::StartStream(const LogStanding& standing) {
-  RETURN_IF_ERROR(stream_.Start(standing));
+Status Session::StartStream(const SourceCursor& cursor) {
+  RETURN_IF_ERROR(stream_.Start(cursor));
   context_->first = {};
   context_->began_us = WallUs();
-  if (standing.marker.last && standing.marker.committed_us != 0) {
-    stats_.committed_us = standing.marker.committed_us;
+  if (cursor.marker.last && cursor.marker.committed_us != 0) {
+    stats_.committed_us = cursor.marker.committed_us;
   }
   LogInfo("source={} streaming from {} log={} position={} packages={}{}", source_,
-          capture::FormatLsn(batches_.ended.lsn), log_.log(), standing.position,
+          capture::FormatLsn(batches_.ended.lsn), log_.log(), cursor.position,
           state_.packages.size(), stream_.complete() ? "" : ", after a copy of everything");
   stats_.state = stream_.complete() ? "streaming" : "copying";
   if (!stream_.complete()) stats_.canary_us = 0;  // no canary is written during the copy

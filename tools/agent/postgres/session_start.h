@@ -8,6 +8,6 @@ namespace kembar::agent {
 
 // [postgres] captures a database. When a session fails, the next one starts after a growing pause.
 // A wrong setup raises a critical alarm, unless `first` lets it end the component.
-Component MakePostgres(const AgentConfig& config, FirstStart first);
+Component MakePostgres(const common::AgentConfig& config, FirstStart first);
 
 }  // namespace kembar::agent

@@ -10,8 +10,8 @@
 #include "replicator/schema/writer.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/commit_checks.h"
+#include "tools/agent/postgres/fatal_settings.h"
 #include "tools/agent/postgres/guard.h"
-#include "tools/agent/postgres/next_start.h"
 #include "tools/agent/postgres/publish.h"
 #include "tools/common/sql/sql.h"
 #include "tools/common/target/evidence.h"
@@ -23,11 +23,13 @@ namespace {
 
 // Asks the log what the running agent says of its sessions. A report may be a few seconds old, so
 // an agent that has just recovered gets the time to take it back.
-Status CheckRunningCapture(const PostgresConfig& source, Database* database, LogClient* log) {
+Status CheckRunningCapture(const common::PostgresConfig& source, SourceDatabase* database,
+                           LogClient* log) {
   const client::Deadline deadline = client::Deadline::After(client::Millis(5'000));
   while (true) {
-    ASSIGN_OR_RETURN(const auto said, log->Get(kNoPackage, kTroublePrefix + source.Source()));
-    const std::vector<Alarm> alarms = DecodeTrouble(said.value_or("[]"), source.Source());
+    ASSIGN_OR_RETURN(const auto trouble_item,
+                     log->Get(kNoPackage, kTroublePrefix + source.Source()));
+    const std::vector<Alarm> alarms = DecodeTrouble(trouble_item.value_or("[]"), source.Source());
     const auto fails = std::ranges::find_if(alarms, [](const Alarm& alarm) {
       return alarm.condition == Condition::kCaptureFails ||
              alarm.condition == Condition::kCaptureBlocked;
@@ -43,8 +45,8 @@ Status CheckRunningCapture(const PostgresConfig& source, Database* database, Log
 }
 
 // Makes the tests with which a session begins.
-Status CheckStart(const AgentConfig& config, Database* database, bool log_answers) {
-  const PostgresConfig& source = *config.postgres;
+Status CheckStart(const common::AgentConfig& config, SourceDatabase* database, bool log_answers) {
+  const common::PostgresConfig& source = *config.postgres;
   ASSIGN_OR_RETURN(const auto stream,
                    postgres::ReplicationStream::Open(database->Options("check")));
   ASSIGN_OR_RETURN(const postgres::SystemIdentity server, stream->IdentifySystem());
@@ -53,21 +55,21 @@ Status CheckStart(const AgentConfig& config, Database* database, bool log_answer
     RETURN_IF_ERROR(log.Connect());
     ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
     bool moving = false;
-    RETURN_IF_ERROR(log.Read([&](restore::LogReader* reader, const v1::AsOf&) -> Status {
-      ASSIGN_OR_RETURN(const WriterItems writer, admin::ReadWriterItems(reader, source.Source()));
+    RETURN_IF_ERROR(log.Read([&](history::LogReader* reader, const v1::AsOf&) -> Status {
+      ASSIGN_OR_RETURN(const WriterItems writer, common::ReadWriterItems(reader, source.Source()));
       moving = writer.IsMoving(WallUs());
       return {};
     }));
     if (recorded && !moving) {
-      const postgres::SystemIdentity known = DecodeIdentity(*recorded);
-      if (Status same = CheckSameDatabase(source.Source(), known, server); !same.ok()) {
-        const Result<StartFacts> facts =
+      const postgres::SystemIdentity known = common::DecodeIdentity(*recorded);
+      if (Status same = common::CheckSameDatabase(source.Source(), known, server); !same.ok()) {
+        const Result<common::StartFacts> facts =
             log.CompareWith(source, database->connection(), known, server);
-        if (!facts.ok() || !IsSuccessor(*facts)) return database->ExplainOther(same);
+        if (!facts.ok() || !common::IsSuccessor(*facts)) return database->ExplainOther(same);
       }
     }
-    ASSIGN_OR_RETURN(const LogStanding standing, log.Standing());
-    const bool captured_before = standing.marker.lsn != 0;
+    ASSIGN_OR_RETURN(const SourceCursor cursor, log.ReadCursor());
+    const bool captured_before = cursor.marker.lsn != 0;
     RETURN_IF_ERROR(database->ReadPublication(/*ours=*/captured_before).status());
     if (captured_before && !moving) RETURN_IF_ERROR(database->CheckNotEmptied());
   }
@@ -110,9 +112,9 @@ Status CheckNextStart(postgres::Connection* connection) {
 }
 
 // Says what protects the server's disk while the slot is not read.
-Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
-                      const std::string& place) {
-  Check check{.what = Msg("disk space for WAL").English(), .result = {}};
+CheckResult CheckSpaceForWal(const ServerFacts& facts, const common::PostgresConfig& config,
+                             const std::string& place) {
+  CheckResult check{.what = Msg("disk space for WAL").English(), .result = {}};
   for (const Alarm& alarm : HarmAlarms(facts, config)) {
     if (alarm.condition != Condition::kWalFillsDisk) continue;
     check.result = {Code::kFull, AlarmMsg(alarm), AdviceOf(alarm)};
@@ -138,7 +140,7 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
   Msg when;
   if (facts.disk)
     when = Msg("when less than {} MiB are free in {}",
-               {FreeRoomLimit(*facts.disk, config) >> 20, facts.disk->measured});
+               {FreeSpaceLimit(*facts.disk, config) >> 20, facts.disk->measured});
   if (const uint64_t limit = KeptWalLimit(facts, config); limit > 0) {
     when = facts.disk ? Msg("{}, or when it keeps {} MiB", {when, limit >> 20})
                       : Msg("(the free space cannot be measured from here) when it keeps {} MiB",
@@ -159,17 +161,18 @@ Check CheckRoomForWal(const ServerFacts& facts, const PostgresConfig& config,
 Status CheckLeftBehind(const ServerFacts& facts, const std::string& place) {
   for (const KembarSlot& slot : facts.slots) {
     if (!slot.IsLeftBehind()) continue;
-    return {
-        Code::kPrecondition,
-        Msg("no agent reads slot {} of database {}, and it keeps {} MiB of WAL",
-            {slot.name, slot.database, slot.retained_bytes >> 20}),
-        Msg("start its agent; or if that capture has ended: {}", {DropSlotHint(place, slot.name)})};
+    return {Code::kPrecondition,
+            Msg("no agent reads slot {} of database {}, and it keeps {} MiB of WAL",
+                {slot.name, slot.database, slot.retained_bytes >> 20}),
+            Msg("start its agent; or if that capture has ended: {}",
+                {common::DropSlotHint(place, slot.name)})};
   }
   return {};
 }
 
-Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Database* database) {
-  Check check{.what = "statements", .result = {}};
+CheckResult CheckStatements(const ServerFacts& facts, const common::PostgresConfig& config,
+                            SourceDatabase* database) {
+  CheckResult check{.what = "statements", .result = {}};
   if (!facts.failing.empty()) {
     const std::string statement = UnpublishStatement(config, facts.failing.front());
     check.result = {Code::kPrecondition,
@@ -177,7 +180,7 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
                     PsqlHint(database->connection()->where(), {statement}, /*in_database=*/true)};
     return check;
   }
-  const Result<Inventory> inventory = ReadInventory(database->connection(), config);
+  const Result<TableInventory> inventory = ReadInventory(database->connection(), config);
   check.result = inventory.status();
   if (!inventory.ok()) return check;
   std::vector<std::string> left_out;
@@ -202,16 +205,17 @@ Check CheckStatements(const ServerFacts& facts, const PostgresConfig& config, Da
   check.warning = {
       Code::kPrecondition,
       Msg("these tables are not captured, so that the application can still change them: {}",
-          {restore::NamesText(left_out)}),
+          {sql::NamesText(left_out)}),
       advice};
   return check;
 }
 
 }  // namespace
 
-std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, bool log_answers) {
-  const PostgresConfig& source = *config.postgres;
-  std::vector<Check> checks = {
+std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database,
+                                      bool log_answers) {
+  const common::PostgresConfig& source = *config.postgres;
+  std::vector<CheckResult> checks = {
       {"start", CheckStart(config, database, log_answers)},
       {"pg_dump", postgres::FindPgDump(database->connection()->server_version()).status()}};
   const Result<ServerFacts> facts = ReadServerFacts(database->connection(), source);
@@ -220,11 +224,11 @@ std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, b
     return checks;
   }
   const std::string& place = database->connection()->where();
-  checks.push_back(CheckRoomForWal(*facts, source, place));
+  checks.push_back(CheckSpaceForWal(*facts, source, place));
   if (Status next = CheckNextStart(database->connection()); !next.ok())
     checks.push_back({Msg("next start").English(), std::move(next)});
   checks.push_back({Msg("other slots").English(), CheckLeftBehind(*facts, place)});
-  for (Check& check : CheckCommits(database->connection(), source))
+  for (CheckResult& check : CheckCommits(database->connection(), source))
     checks.push_back(std::move(check));
   checks.push_back(CheckStatements(*facts, source, database));
   return checks;

@@ -13,6 +13,7 @@
 namespace kembar::agent {
 
 // `database` is connected. Without `log_answers`, the tests that need the log are left out.
-std::vector<Check> CheckCapture(const AgentConfig& config, Database* database, bool log_answers);
+std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database,
+                                      bool log_answers);
 
 }  // namespace kembar::agent

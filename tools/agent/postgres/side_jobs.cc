@@ -7,8 +7,8 @@ namespace kembar::agent {
 namespace {
 
 constexpr int64_t kRetryFirstMs = 1'000, kRetryLongestMs = 30'000, kRestLongestMs = 5'000;
-constexpr int64_t kToldAfterMs = 5'000;
-constexpr int64_t kSequencesToldAfterMs = 300'000;  // a migration may lock one for minutes
+constexpr int64_t kReportAfterMs = 5'000;
+constexpr int64_t kSequencesReportAfterMs = 300'000;  // a migration may lock one for minutes
 // Constant DDL must not keep the server busy with dumps and copies. After so many, they are spaced.
 constexpr int64_t kUnspacedRuns = 10, kSpaceMaxMs = 10'000;
 // An early period is at least so many times as long as the run before it.
@@ -16,22 +16,22 @@ constexpr int64_t kEarlyFirstMs = 5'000, kEarlyRestFactor = 20;
 constexpr std::array kReadings = {SideJob::kSequences, SideJob::kOffice, SideJob::kSchema,
                                   SideJob::kDump, SideJob::kLargeObjects};
 
-bool Allows(const Situation& situation, SideJob job) {
+bool Allows(const SessionState& state, SideJob job) {
   using enum SideJob;
-  if (situation.watch_is_blind && (job == kSnapshot || job == kDump)) return false;
+  if (state.watch_is_blind && (job == kSnapshot || job == kDump)) return false;
   if (job == kSnapshot) return true;
-  if (situation.stream_held || (job == kDump && situation.dump_runs)) return false;
+  if (state.stream_held || (job == kDump && state.dump_runs)) return false;
   // The others write records. They do not wait for the stream to be idle: under load, it never is.
-  return job <= kCanary || (situation.log_has_room && !situation.may_be_old_copy);
+  return job <= kCanary || (state.log_has_capacity && !state.may_be_old_copy);
 }
 
 }  // namespace
 
-bool SparesStream(const Situation& after) {
+bool SparesStream(const SessionState& after) {
   return !after.stream_failed && !after.in_transaction && after.complete;
 }
 
-SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
+SideJobs::SideJobs(const common::PostgresConfig& config, int64_t now_ms) {
   using enum SideJob;
   Of(kPoll).every_ms = Of(kIncidents).every_ms = 2'000;
   Of(kPublish).every_ms = 3'000;
@@ -51,14 +51,13 @@ SideJobs::SideJobs(const PostgresConfig& config, int64_t now_ms) {
   }
 }
 
-bool SideJobs::IsDue(SideJob job, const Situation& situation) const {
-  if (job == SideJob::kSnapshot && situation.snapshot_runs)
-    return true;  // the stream may wait for it
+bool SideJobs::IsDue(SideJob job, const SessionState& state) const {
+  if (job == SideJob::kSnapshot && state.snapshot_runs) return true;  // the stream may wait for it
   const Schedule& one = Of(job);
-  const int64_t now_ms = situation.now_ms;
+  const int64_t now_ms = state.now_ms;
   if (!one.wanted && (one.every_ms == 0 || now_ms < one.due_ms)) return false;
   return now_ms >= std::max({one.not_before_ms, one.spaced_ms, rest_until_ms_}) &&
-         Allows(situation, job);
+         Allows(state, job);
 }
 
 void SideJobs::NoteEnded(SideJob job, const Status& result, int64_t began_ms, int64_t now_ms) {
@@ -96,14 +95,14 @@ bool SideJobs::OwesReading() const {
 }
 
 // An awaited copy and unread large objects hold it by themselves (recovery_point.h).
-bool SideJobs::HoldsMoment() const {
+bool SideJobs::HoldsRecoveryPoint() const {
   return !Of(SideJob::kSchema).failure.ok() || !Of(SideJob::kSql).failure.ok();
 }
 
 Status SideJobs::Trouble(int64_t now_ms) const {
   for (const Schedule& one : jobs_) {
     const int64_t after_ms =
-        &one == &Of(SideJob::kSequences) ? kSequencesToldAfterMs : kToldAfterMs;
+        &one == &Of(SideJob::kSequences) ? kSequencesReportAfterMs : kReportAfterMs;
     if (!one.failure.ok() && now_ms - one.failing_since_ms >= after_ms) return one.failure;
   }
   return {};

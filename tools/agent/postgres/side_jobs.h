@@ -32,7 +32,7 @@ enum class SideJob : uint8_t {
 };
 inline constexpr size_t kSideJobCount = static_cast<size_t>(SideJob::kFlush) + 1;
 
-struct Situation {
+struct SessionState {
   int64_t now_ms = 0;
   bool stream_failed = false;
   bool in_transaction = false;  // the log has only a part of one
@@ -41,19 +41,19 @@ struct Situation {
   bool snapshot_runs = false;
   bool dump_runs = false;        // or waits for the stream
   bool may_be_old_copy = false;  // nothing of this server may be recorded yet
-  bool log_has_room = true;
+  bool log_has_capacity = true;
   bool watch_is_blind = false;
 };
 
 // Whether the stream can go on after a job has failed and has left this situation.
-bool SparesStream(const Situation& after);
+bool SparesStream(const SessionState& after);
 
 class SideJobs {
  public:
   // The start of a session has just compared the schema, so that is due only after a whole period.
-  SideJobs(const PostgresConfig& config, int64_t now_ms);
+  SideJobs(const common::PostgresConfig& config, int64_t now_ms);
 
-  bool IsDue(SideJob job, const Situation& situation) const;
+  bool IsDue(SideJob job, const SessionState& state) const;
   // The job runs once more, beside its period.
   void Want(SideJob job) { Of(job).wanted = true; }
   void Postpone(SideJob job, int64_t until_ms) { Of(job).not_before_ms = until_ms; }
@@ -63,7 +63,7 @@ class SideJobs {
   void WantAllReadings();
   bool OwesReading() const;
   // Whether a job has failed without which no newer recovery point is proven.
-  bool HoldsMoment() const;
+  bool HoldsRecoveryPoint() const;
   // Why a job has been failing for so long that a person should know; OK: none has.
   Status Trouble(int64_t now_ms) const;
 

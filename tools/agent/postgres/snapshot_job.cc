@@ -19,7 +19,7 @@ using std::chrono::seconds;
 
 constexpr seconds kAfterFailure{5};
 constexpr seconds kPauseLongest{600};
-constexpr seconds kSayEvery{10};
+constexpr seconds kReportWaitEvery{10};
 constexpr char kBeingReplaced[] = "\n# This mapping is being replaced.\n";
 constexpr int kComparisonsMax = 3;  // after this many failures, an audit holds the stream
 
@@ -50,7 +50,7 @@ std::string EncodeAudit(Lsn lsn, int64_t time_us, const std::vector<TableDiffere
 
 // The server goes on creating a slot for a connection that has ended, for as long as it waits for
 // open transactions. That would take the name of the next snapshot, or the last free slot.
-Status EndFormerSnapshots(Database* database, const PostgresConfig& config) {
+Status EndFormerSnapshots(SourceDatabase* database, const common::PostgresConfig& config) {
   postgres::Connection* const connection = database->connection();
   ASSIGN_OR_RETURN(
       const postgres::Rows slots,
@@ -103,7 +103,7 @@ Status SnapshotJob::Step() {
   Status status = snapshot_ ? AdvanceSnapshot() : BeginSnapshot(*purpose);
   if (status.ok()) return {};
   if (purpose == Purpose::kCompare) context_->audit_wanted = true;
-  const bool gave_way = snapshot_ && HasLetGo() && !batches_.in_transaction;
+  const bool gave_way = snapshot_ && WasCancelled() && !batches_.in_transaction;
   Drop();
   if (!gave_way) return status;
   LogInfo("source={} the snapshot is dropped: {}", source_, status.ToString());
@@ -124,7 +124,7 @@ Status SnapshotJob::BeginSnapshot(Purpose purpose) {
   auto snapshot = std::make_unique<Snapshot>();
   snapshot->began_us = WallUs();
   snapshot->purpose = purpose;
-  snapshot->let_go = context_->watch.let_go();
+  snapshot->cancelled_reads = context_->watch.cancelled_reads();
   // A new session, or a copy that has let go, continues the copy before it.
   const bool continues = interruptions_ > 0 || stats_.server_seen_us < context_->began_us;
   snapshot->explains_lag = continues || AgeSeconds(stats_.caught_up_us, WallUs()) <
@@ -138,7 +138,7 @@ Status SnapshotJob::BeginSnapshot(Purpose purpose) {
   ASSIGN_OR_RETURN(snapshot->connection,
                    postgres::ReplicationStream::Open(database_.Options("snapshot")));
   const std::string name = SnapshotSlot(postgres_);
-  say_at_ = Clock::now() + seconds(2);
+  report_at_ = Clock::now() + seconds(2);
   RETURN_IF_ERROR(snapshot->connection->BeginCreateSlot(name, true));
   snapshot_ = std::move(snapshot);
   stream_.capturer.NoteTouches(&snapshot_->touches);
@@ -157,7 +157,7 @@ bool SnapshotJob::HoldsStream() const {
 
 Status SnapshotJob::CreateSlot() {
   LogInfo("source={} creating slot {}", source_, postgres_.slot);
-  say_at_ = Clock::now() + std::chrono::seconds(2);
+  report_at_ = Clock::now() + std::chrono::seconds(2);
   RETURN_IF_ERROR(stream_.connection->BeginCreateSlot(postgres_.slot, false));
   while (!stop_.stop_requested()) {
     ASSIGN_OR_RETURN(const auto slot, PollSlot(stream_.connection.get(), 200));
@@ -173,8 +173,8 @@ Result<std::optional<postgres::CreatedSlot>> SnapshotJob::PollSlot(
   ASSIGN_OR_RETURN(std::optional<postgres::CreatedSlot> slot, stream->PollCreatedSlot(timeout_ms));
   std::string open;
   if (!slot) {
-    if (Clock::now() < say_at_) return slot;
-    say_at_ = Clock::now() + kSayEvery;
+    if (Clock::now() < report_at_) return slot;
+    report_at_ = Clock::now() + kReportWaitEvery;
     ASSIGN_OR_RETURN(open, database_.OpenTransactions());
     if (!open.empty()) LogWarning("source={} waits for open transactions: {}", source_, open);
   }
@@ -242,7 +242,7 @@ std::set<TableName> SnapshotJob::DueTables() const {
 
 // Returns a connection whose transaction uses the snapshot, and reads the tables that it shows. The
 // log has then committed all that the stream has brought.
-Result<std::unique_ptr<postgres::Connection>> SnapshotJob::OpenSnapshot(Inventory* inventory) {
+Result<std::unique_ptr<postgres::Connection>> SnapshotJob::OpenSnapshot(TableInventory* inventory) {
   RETURN_IF_ERROR(stream_.Fail(stream_.capturer.VerifyResent()));
   RETURN_IF_ERROR(stream_.WaitIdle());
   ASSIGN_OR_RETURN(auto connection,
@@ -296,7 +296,7 @@ void SnapshotJob::EndComparing() {
 }
 
 Status SnapshotJob::UseSnapshot() {
-  Inventory inventory;
+  TableInventory inventory;
   ASSIGN_OR_RETURN(const auto connection, OpenSnapshot(&inventory));
   inventory_ = std::move(inventory);
   const bool copies_all = rewrite_packages_ || !stream_.complete();
@@ -342,14 +342,14 @@ void SnapshotJob::NoteCopyMoved() {
 // Returns the mapping by which the log's rows were placed, if it is being replaced and is known.
 // The log gets a note first. If this change is interrupted and the old mapping comes back, the note
 // makes it differ from that of the log, so the rows are assigned again all the same.
-Result<std::optional<capture::Mapping>> SnapshotJob::BeginNewMapping() {
-  std::optional<capture::Mapping> before;
+Result<std::optional<mapping::Mapping>> SnapshotJob::BeginNewMapping() {
+  std::optional<mapping::Mapping> before;
   const std::string& logged = logged_mapping_;
   if (!rewrite_packages_ || state_.tables.empty() || logged.ends_with(kBeingReplaced))
     return before;
   RETURN_IF_ERROR(batches_.AddChange(PutDraft(kMappingPrefix + source_, logged + kBeingReplaced)));
   // A later release may have written rules that this one does not know.
-  if (auto parsed = capture::Mapping::Parse(logged, "mapping"); parsed.ok()) before = *parsed;
+  if (auto parsed = mapping::Mapping::Parse(logged, "mapping"); parsed.ok()) before = *parsed;
   return before;
 }
 
@@ -369,13 +369,13 @@ Status SnapshotJob::BeginWriting() {
 // A copy that has let go of its snapshot leaves its other tables for the next one. A copy of
 // everything restarts instead, so that the log's first boundary has all rows. It does so only a few
 // times, because one table must not hold up the stream for ever.
-Result<bool> SnapshotJob::MustBeginAnew(const postgres::Connection& connection) {
+Result<bool> SnapshotJob::MustRestart(const postgres::Connection& connection) {
   constexpr int kBeginningsMax = 3, kDoublingsMax = 6;
   if (!connection.is_lost()) {
     interruptions_ = 0;
     return false;
   }
-  if (!HasLetGo()) return CopyInterrupted();
+  if (!WasCancelled()) return CopyInterrupted();
   Pause(seconds(1 << std::min(interruptions_, kDoublingsMax)));
   if (++interruptions_ > kBeginningsMax || stream_.complete()) return false;
   RETURN_IF_ERROR(batches_.Flush());
@@ -390,7 +390,7 @@ Status SnapshotJob::RecordMapping() {
   const auto is_mapped = [this](const TableName& name) {
     return inventory_.captured.contains(name) &&
            postgres_.mapping.Rank(postgres_.mapping.RuleTable(state_.tables.at(name))) !=
-               capture::Mapping::kUnmapped;
+               mapping::Mapping::kUnmapped;
   };
   if (!rewrite_packages_ ||
       (context_->earlier_rows != 0 && std::ranges::any_of(state_.interrupted, is_mapped)))
@@ -409,8 +409,8 @@ DamageWatch SnapshotJob::WatchDamage(const capture::SchemaHistory& history) {
       .marks_in_time = !stats_.slot.synchronous,
       .heirs = {history, std::move(present), stream == capture::Continuity::kDoubted},
       .index = log_.as_of(),
-      .record = std::bind_front(&VanishedBook::RecordVanished, &vanished_),
-      .note_unseen = std::bind_front(&VanishedBook::RecordUnseen, &vanished_)};
+      .record = std::bind_front(&VanishedRowsJob::RecordVanished, &vanished_),
+      .note_unseen = std::bind_front(&VanishedRowsJob::RecordUnseen, &vanished_)};
   damage.Assign(vanished_.keeping());
   return damage;
 }
@@ -424,7 +424,7 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
   const std::set<TableName> awaited = state_.pending;
   if (!stream_.complete() || !awaited.empty()) stats_.copied_us = WallUs();
   RETURN_IF_ERROR(BeginWriting());
-  ASSIGN_OR_RETURN(const std::optional<capture::Mapping> before, BeginNewMapping());
+  ASSIGN_OR_RETURN(const std::optional<mapping::Mapping> before, BeginNewMapping());
   ASSIGN_OR_RETURN(const capture::SchemaHistory history,
                    tables.empty() ? capture::SchemaHistory() : log_.ReadSchemaHistory());
   DamageWatch damage = WatchDamage(history);
@@ -445,8 +445,8 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
       .restate_until = rewrite_packages_ ? context_->earlier_rows.value_or(0) : 0,
       .withheld = schema_.TablesWithoutSql(snapshot_->dump.get(), history)};
   ASSIGN_OR_RETURN(const std::vector<TableDifference> differences, Reconcile(job, tables));
-  ASSIGN_OR_RETURN(const bool anew, MustBeginAnew(*connection));
-  if (anew) return {};
+  ASSIGN_OR_RETURN(const bool restart, MustRestart(*connection));
+  if (restart) return {};
   std::erase_if(shared_.unread,
                 [this](const auto& entry) { return !state_.pending.contains(entry.first); });
   uint64_t rows = 0;
@@ -484,7 +484,7 @@ Status SnapshotJob::WriteSnapshot(postgres::Connection* connection,
 // Ends the transaction of a reconciliation, and records its incidents.
 Status SnapshotJob::EndSnapshot(const DamageWatch& damage) {
   // A person has given these rows up, so their deletion must not open another incident.
-  if (damage.released) {
+  if (damage.approved) {
     RETURN_IF_ERROR(
         batches_.AddChange(PutDraft(kIncidentAcceptPrefix + source_, EncodeAcceptance({}))));
   }

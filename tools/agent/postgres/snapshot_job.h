@@ -10,13 +10,13 @@
 
 #include "tools/agent/postgres/schema_jobs.h"
 #include "tools/agent/postgres/table_audit.h"
-#include "tools/agent/postgres/vanished_book.h"
+#include "tools/agent/postgres/vanished_rows_job.h"
 
 namespace kembar::agent {
 
 class SnapshotJob : public SessionPart {
  public:
-  SnapshotJob(SessionShared* shared, SchemaJobs* schema, VanishedBook* vanished)
+  SnapshotJob(SessionShared* shared, SchemaJobs* schema, VanishedRowsJob* vanished)
       : SessionPart(shared), schema_(*schema), vanished_(*vanished) {}
   // The next session repeats an audit that was not finished.
   ~SnapshotJob();
@@ -49,9 +49,9 @@ class SnapshotJob : public SessionPart {
     std::optional<postgres::CreatedSlot> slot;
     SchemaDump dump;
     bool dumped = false;  // the dump was done between two transactions
-    Touches touches;
-    uint64_t let_go = 0;        // ServerWatch::cancelled_reads at its beginning
-    bool explains_lag = false;  // the stream was not far behind for another reason
+    TouchedRows touches;
+    uint64_t cancelled_reads = 0;  // ServerWatch::cancelled_reads at its beginning
+    bool explains_lag = false;     // the stream was not far behind for another reason
   };
   // The tables that the first step of an audit has settled.
   struct Compared {
@@ -69,19 +69,21 @@ class SnapshotJob : public SessionPart {
   Result<std::optional<postgres::CreatedSlot>> PollSlot(postgres::ReplicationStream* stream,
                                                         int timeout_ms);
   std::set<TableName> DueTables() const;
-  Result<std::unique_ptr<postgres::Connection>> OpenSnapshot(Inventory* inventory);
+  Result<std::unique_ptr<postgres::Connection>> OpenSnapshot(TableInventory* inventory);
   Status BeginComparing();
   void EndComparing();
   Status UseSnapshot();
   Status CopyTick();
   void NoteCopyMoved();
-  Result<std::optional<capture::Mapping>> BeginNewMapping();
+  Result<std::optional<mapping::Mapping>> BeginNewMapping();
   Status WriteSnapshot(postgres::Connection* connection, const std::set<TableName>& tables,
                        const std::set<TableName>& unrepaired);
   Status BeginWriting();
   DamageWatch WatchDamage(const capture::SchemaHistory& history);
-  bool HasLetGo() const { return context_->watch.let_go() != snapshot_->let_go; }
-  Result<bool> MustBeginAnew(const postgres::Connection& connection);
+  bool WasCancelled() const {
+    return context_->watch.cancelled_reads() != snapshot_->cancelled_reads;
+  }
+  Result<bool> MustRestart(const postgres::Connection& connection);
   Status RecordMapping();
   Status EndSnapshot(const DamageWatch& damage);
   void LeaveOut(const TableName& table, const Status& why);
@@ -89,13 +91,13 @@ class SnapshotJob : public SessionPart {
                   const std::set<TableName>& unrepaired);
 
   SchemaJobs& schema_;
-  VanishedBook& vanished_;
+  VanishedRowsJob& vanished_;
   std::string logged_mapping_;
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   capture::Continuity continuity_ = capture::Continuity::kBroken;  // until the log is complete
   Clock::time_point audit_began_ = context_->audit_began;
   std::unique_ptr<Snapshot> snapshot_;
-  Clock::time_point say_at_;       // when to report next why a new slot must wait
+  Clock::time_point report_at_;    // when to report next why a new slot must wait
   int interruptions_ = 0;          // how many copies in a row have let go of a lock
   uint64_t copy_steps_ = 0;        // how far the copy from the current snapshot has come
   bool audit_follows_up_ = false;  // the last audit found differences, so it is repeated once

@@ -13,7 +13,7 @@
 namespace kembar::agent {
 namespace {
 
-void AddUnseenNotes(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
+void AddUnseenNotes(const SourceStats& s, const common::PostgresConfig& config, int64_t now_us,
                     std::vector<Alarm>* alarms) {
   constexpr int kNotesMax = 4;  // a report must stay short
   int left = kNotesMax;
@@ -24,7 +24,7 @@ void AddUnseenNotes(const SourceStats& s, const PostgresConfig& config, int64_t 
 }
 
 // Whether the stream is behind because of a copy that makes progress. Then a person can only wait.
-bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t now_us) {
+bool WaitsForCopy(const SourceStats& s, const common::PostgresConfig& config, int64_t now_us) {
   return s.trouble.empty() && s.copy_moved_us > s.caught_up_us &&
          AgeSeconds(s.copy_moved_us, now_us) < static_cast<double>(config.lag_critical_s) &&
          AgeSeconds(s.caught_up_us, now_us) >= static_cast<double>(config.lag_warn_s);
@@ -32,11 +32,11 @@ bool WaitsForCopy(const SourceStats& s, const PostgresConfig& config, int64_t no
 
 // A capture may lack a recovery point after its initial sync, too, because a table cannot be
 // captured.
-bool MakesFirstCopy(const SourceStats& s) {
+bool IsInInitialSync(const SourceStats& s) {
   return s.caught_up_us == 0 && ((s.earlier_us == 0 && !s.log_unread) || s.state == "copying");
 }
 
-void AddTablesLeftOut(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
+void AddTablesLeftOut(const SourceStats& s, const common::PostgresConfig& config, int64_t now_us,
                       std::vector<Alarm>* alarms) {
   const bool copies = WaitsForCopy(s, config, now_us);
   std::vector<std::string> tables, names;
@@ -51,7 +51,7 @@ void AddTablesLeftOut(const SourceStats& s, const PostgresConfig& config, int64_
   }
   if (!tables.empty()) {
     Alarm& alarm = alarms->emplace_back(Alarm{.condition = Condition::kTablesNotCaptured,
-                                              .values = {restore::NamesText(tables)},
+                                              .values = {sql::NamesText(tables)},
                                               .cause = cause});
     alarm.subjects = std::move(names);
     // This is for the agent's own pages. Each node decides for itself what is a note.
@@ -63,7 +63,7 @@ void AddTablesLeftOut(const SourceStats& s, const PostgresConfig& config, int64_
   }
 }
 
-std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& config,
+std::vector<Alarm> PostgresAlarms(const SourceStats& s, const common::PostgresConfig& config,
                                   int64_t now_us) {
   std::vector<Alarm> alarms;
   const auto add = [&](Condition condition, std::vector<std::string> values = {},
@@ -77,8 +77,8 @@ std::vector<Alarm> PostgresAlarms(const SourceStats& s, const PostgresConfig& co
     const int64_t since_us =
         s.failing_since_us != 0 ? s.failing_since_us : std::max(s.progress_us, s.started_us);
     const bool stuck = !copies && AgeSeconds(since_us, now_us) >= critical_lag;
-    if (MakesFirstCopy(s)) {
-      add(stuck ? Condition::kNotCopied : Condition::kFirstCopy, {}, s.trouble_cause);
+    if (IsInInitialSync(s)) {
+      add(stuck ? Condition::kNotCopied : Condition::kInitialSync, {}, s.trouble_cause);
     } else {
       add(stuck ? Condition::kCaptureFarBehind : Condition::kCaptureBehind,
           {WholeSeconds(AgeSeconds(s.log_unread ? s.started_us : s.earlier_us, now_us))},
@@ -149,20 +149,21 @@ std::string SubjectOf(const std::string& name, const LeftOutTable& table) {
       name, table.passes ? std::string(kLackedHere) : std::to_string(IdOfName(table.why)));
 }
 
-Report ReportOf(const SourceStats& s, const PostgresConfig& config, int64_t now_us,
-                MetricsPage* page) {
-  Report report{.component = "source " + config.Source(),
-                .state = s.state,
-                .alarms = PostgresAlarms(s, config, now_us),
-                .source = config.Source(),
-                .progress_us = s.progress_us,
-                .every_s = config.canary_every_s,
-                .captured_us = s.captured_us,
-                .slack_s = std::max(config.schema_check_every_s,
-                                    s.has_large_objects ? config.large_objects_every_s : 0),
-                .work = s.counts.transactions - s.counts.canaries + s.reconciliations,
-                .copied = MakesFirstCopy(s) ? s.copy_steps : 0,
-                .to_copy = MakesFirstCopy(s) ? s.rows_estimate : 0};
+ComponentReport ReportOf(const SourceStats& s, const common::PostgresConfig& config, int64_t now_us,
+                         MetricsPage* page) {
+  ComponentReport report{
+      .component = "source " + config.Source(),
+      .state = s.state,
+      .alarms = PostgresAlarms(s, config, now_us),
+      .source = config.Source(),
+      .progress_us = s.progress_us,
+      .every_s = config.canary_every_s,
+      .captured_us = s.captured_us,
+      .slack_s = std::max(config.schema_check_every_s,
+                          s.has_large_objects ? config.large_objects_every_s : 0),
+      .work = s.counts.transactions - s.counts.canaries + s.reconciliations,
+      .copied = IsInInitialSync(s) ? s.copy_steps : 0,
+      .to_copy = IsInInitialSync(s) ? s.rows_estimate : 0};
   report.departed_us = s.copied_us;
   // Progress is reported only as long as the canary reaches the log, too.
   if (s.canary_on && s.canary_us != 0) {

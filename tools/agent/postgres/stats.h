@@ -64,8 +64,8 @@ struct SourceStats {
   int64_t server_seen_us = 0;
   int64_t committed_us = 0;  // the commit time of the last transaction in the log
 
-  SlotState slot;      // as the session has last read it
-  ServerFacts server;  // as the watch has last read them; only NoteServer sets them
+  common::SlotState slot;  // as the session has last read it
+  ServerFacts server;      // as the watch has last read them; only NoteServer sets them
   uint64_t lag_bytes = 0;
 
   CaptureCounts counts;
@@ -115,7 +115,7 @@ struct SourceStats {
 };
 
 // See the other functions of this name in tasks.h.
-Report ReportOf(const SourceStats& stats, const PostgresConfig& config, int64_t now_us,
-                MetricsPage* page);
+ComponentReport ReportOf(const SourceStats& stats, const common::PostgresConfig& config,
+                         int64_t now_us, MetricsPage* page);
 
 }  // namespace kembar::agent

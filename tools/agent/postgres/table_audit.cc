@@ -6,7 +6,8 @@
 
 namespace kembar::agent {
 
-TableAudit::TableAudit(const AgentConfig& config, Task task, Wakeup* wakeup) : lsn_(task.lsn) {
+TableAudit::TableAudit(const common::AgentConfig& config, Task task, Wakeup* wakeup)
+    : lsn_(task.lsn) {
   result_ =
       std::async(std::launch::async, [this, &config, wakeup, own = std::move(task)]() mutable {
         Differences differences = Run(config, std::move(own));
@@ -16,8 +17,8 @@ TableAudit::TableAudit(const AgentConfig& config, Task task, Wakeup* wakeup) : l
       });
 }
 
-TableAudit::Differences TableAudit::Run(const AgentConfig& config, Task task) const {
-  const capture::Mapping& mapping = config.postgres->mapping;
+TableAudit::Differences TableAudit::Run(const common::AgentConfig& config, Task task) const {
+  const mapping::Mapping& mapping = config.postgres->mapping;
   LogClient log(config, config.postgres->Source());
   RETURN_IF_ERROR(log.Connect());
   log.ReadAsOf(task.index);

@@ -21,17 +21,17 @@ class TableAudit {
   struct Task {
     std::unique_ptr<postgres::Connection> snapshot;  // its transaction uses the snapshot
     Lsn lsn = 0;
-    Inventory inventory;
+    TableInventory inventory;
     std::set<TableName> tables;  // the log has them with the shape of the snapshot
     // The log up to `index` has all commits up to `lsn`, and of later ones only `touches`.
     uint64_t index = 0;
-    Touches touches;
+    TouchedRows touches;
     AttachmentItems attachments;  // as of `index`
   };
   using Differences = Result<std::vector<TableDifference>>;
 
   // `config` and `wakeup` outlive the audit. It wakes `wakeup` when it has ended.
-  TableAudit(const AgentConfig& config, Task task, Wakeup* wakeup);
+  TableAudit(const common::AgentConfig& config, Task task, Wakeup* wakeup);
   ~TableAudit() { stop_.request_stop(); }
 
   Lsn lsn() const { return lsn_; }
@@ -40,7 +40,7 @@ class TableAudit {
   Differences Take() { return result_.get(); }
 
  private:
-  Differences Run(const AgentConfig& config, Task task) const;
+  Differences Run(const common::AgentConfig& config, Task task) const;
 
   const Lsn lsn_;
   std::stop_source stop_;

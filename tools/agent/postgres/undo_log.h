@@ -14,7 +14,7 @@
 #include <optional>
 #include <utility>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 
 namespace kembar::agent {
 

@@ -28,7 +28,7 @@ void UnseenDeletions::Add(const UnseenDeletions& more) {
 }
 
 std::string UnseenItem(const std::string& source) {
-  return capture::OfficeItem(source) + "/unseen-deletions";
+  return mapping::OfficeItem(source) + "/unseen-deletions";
 }
 
 std::string EncodeUnseen(const UnseenNote& note) {
@@ -55,17 +55,17 @@ Alarm UnseenAlarm(const UnseenNote& note, const std::string& dsn) {
   const UnseenDeletions& gone = note.deletions;
   std::vector<std::string> names(gone.packages.begin(), gone.packages.end());
   names.insert(names.end(), gone.tables.begin(), gone.tables.end());
-  const std::string moment = " --as-of " + std::to_string(note.index);
+  const std::string as_of = " --as-of " + std::to_string(note.index);
   std::vector<std::string> commands;
   if (!gone.packages.empty())
-    commands.push_back("kembarctl restore package " + ShellWord(*gone.packages.begin()) + moment +
+    commands.push_back("kembarctl restore package " + ShellWord(*gone.packages.begin()) + as_of +
                        " --keep-newer");
   if (!gone.tables.empty()) {
     commands.push_back("kembarctl restore postgres --dsn " + ShellWord(dsn) + " --table " +
-                       ShellWord(*gone.tables.begin()) + moment);
+                       ShellWord(*gone.tables.begin()) + as_of);
   }
   return {Condition::kDeletionsUnseen,
-          {std::to_string(gone.rows), restore::NamesText(names), Join(commands, "; ")}};
+          {std::to_string(gone.rows), sql::NamesText(names), Join(commands, "; ")}};
 }
 
 }  // namespace kembar::agent

@@ -6,9 +6,9 @@
 
 namespace kembar::agent {
 
-KeepingIncidents FindKeepingIncidents(const IncidentBook& book, const std::string& source) {
+KeepingIncidents FindKeepingIncidents(const IncidentRegistry& registry, const std::string& source) {
   KeepingIncidents keeping;
-  for (const Incident& incident : book.All(source)) {
+  for (const Incident& incident : registry.All(source)) {
     if (incident.kind != IncidentKind::kRowsVanished || incident.tables.empty()) continue;
     const bool restored = incident.end && incident.end->by.empty();
     if (!restored && !incident.rows.empty()) keeping[incident.tables.front()] = incident;

@@ -32,7 +32,7 @@ struct VanishedRows {
   uint64_t kept = 0;        // rows that stay in the newest state of the log
   uint64_t dropped = 0;     // rows that cannot stay, because they do not fit the table any more
   uint64_t good_index = 0;  // the log had all of them at this record
-  bool released = false;    // rows were deleted, because a person has closed their incident
+  bool approved = false;    // rows were deleted, because a person has closed their incident
   std::set<uint64_t> ids;   // see Incident::rows
   std::set<std::string> packages;
 };
@@ -40,7 +40,7 @@ struct VanishedRows {
 // The incidents for which the log keeps rows, by TableName::Display. A closed one is among them
 // until the log has let its rows go.
 using KeepingIncidents = std::map<std::string, Incident>;
-KeepingIncidents FindKeepingIncidents(const IncidentBook& book, const std::string& source);
+KeepingIncidents FindKeepingIncidents(const IncidentRegistry& registry, const std::string& source);
 
 // Returns the incident with what was found; nothing: it says that already. If it has then lost
 // nothing, it has ended. For a table without an open incident, pass one that has lost nothing.

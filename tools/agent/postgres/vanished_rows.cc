@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/common/sql/row_item.h"
 
 namespace kembar::agent {
@@ -24,12 +24,12 @@ class VanishedSearch {
     VanishedRows& summary = found_.summary = copied_.changed;
     summary.table = name_;
     summary.good_index = job_.damage->index;
-    doubted_ = IsDoubted(job_, past_) && !WasReplaced();
+    doubted_ = IsDoubted(job_, table_history_) && !WasReplaced();
     if (!one_name_) RETURN_IF_ERROR(FindNewestVersions());
     if (now_ != nullptr || doubted_) RETURN_IF_ERROR(CountRows());
     if (now_ != nullptr && absent_ == 0) return std::move(found_);
-    if (now_ != nullptr) blindness_ = WhatHidesDeletions(past_, *now_, facts_);
-    if (now_ != nullptr && KeepsKeys(past_, *now_) && !MayShowOtherText()) {
+    if (now_ != nullptr) blindness_ = WhatHidesDeletions(table_history_, *now_, facts_);
+    if (now_ != nullptr && KeepsKeys(table_history_, *now_) && !MayShowOtherText()) {
       RETURN_IF_ERROR(
           ForEachRow({.in_log_order = true}, std::bind_front(&VanishedSearch::Settle, this)));
       return std::move(found_);
@@ -42,21 +42,22 @@ class VanishedSearch {
       summary.dropped += fewer;
       if (fewer > 0) summary.packages.merge(of_packages_.packages);
     }
-    if (blindness_ == MissedDeletionCause::kOtherKey || (!doubted_ && IsDoubted(job_, past_)))
+    if (blindness_ == MissedDeletionCause::kOtherKey ||
+        (!doubted_ && IsDoubted(job_, table_history_)))
       found_.unseen = all_absent_;
     if (IsOpen()) summary.dropped = std::max(summary.dropped, incident_->held);
     return std::move(found_);
   }
 
  private:
-  using EachRow = std::function<Status(const capture::Stay&, const restore::Version&)>;
+  using EachRow = std::function<Status(const capture::NamePeriod&, const history::Version&)>;
 
   bool IsOpen() const { return incident_ != nullptr && !incident_->end; }
   static std::string KeyOf(const std::string& item) {
     return item.substr(item.find('/', sizeof kRowPrefix - 1) + 1);
   }
-  bool Matters(const restore::Version& row) const {
-    return IsOfPackage(job_, past_.first_shape(), row.package);
+  bool Matters(const history::Version& row) const {
+    return IsOfPackage(job_, table_history_.first_shape(), row.package);
   }
   // Those that only the database has.
   uint64_t UnknownRows() const {
@@ -67,7 +68,7 @@ class VanishedSearch {
   // Whether a statement has put another table in its place, so that the old rows do not belong
   // there. A table from a dump has some of them, and a whole dump leaves no table as it was.
   bool WasReplaced() const {
-    const TableShape& was = past_.first_shape();
+    const TableShape& was = table_history_.first_shape();
     const TableDifference& difference = copied_.difference;
     const uint64_t same_keys = difference.rows - difference.missing;
     if (now_ == nullptr || now_->identity.table <= was.identity.table ||
@@ -78,7 +79,7 @@ class VanishedSearch {
     return std::ranges::any_of(job_.inventory->captured, [&](const auto& table) {
       for (const capture::TableRecord& record : job_.damage->heirs.history().Of(table.first)) {
         if (record.shape && record.shape->identity.database == was.identity.database)
-          return OidOf(*record.shape) == table.second.oid;
+          return common::OidOf(*record.shape) == table.second.oid;
       }
       return false;
     });
@@ -89,7 +90,7 @@ class VanishedSearch {
   bool MayShowOtherText() const {
     const TableShape& table = *now_;
     const auto is_float_key = [&table](const capture::Column& column) {
-      return restore::Contains(table.key, column.name) &&
+      return sql::Contains(table.key, column.name) &&
              (column.type == "real" || column.type == "double precision");
     };
     return doubted_ && UnknownRows() > 0 &&
@@ -97,11 +98,11 @@ class VanishedSearch {
   }
 
   // Lists the table's rows under all its names, as they were before this reconciliation.
-  Status ForEachRow(restore::ListQuery query, const EachRow& each) const {
-    for (const capture::Stay& stay : past_.stays) {
+  Status ForEachRow(history::ListQuery query, const EachRow& each) const {
+    for (const capture::NamePeriod& stay : table_history_.name_periods) {
       query.item_prefix = RowPrefix(stay.name);
-      query.as_of = restore::AtIndex(std::min(stay.until, job_.damage->index));
-      const auto take = [&](const restore::Version& row) {
+      query.as_of = history::AtIndex(std::min(stay.until, job_.damage->index));
+      const auto take = [&](const history::Version& row) {
         RETURN_IF_ERROR(job_.tick());
         return row.index > stay.after ? each(stay, row) : Status();
       };
@@ -111,8 +112,8 @@ class VanishedSearch {
   }
 
   Status FindNewestVersions() {
-    return ForEachRow({.deleted = true}, [this](const auto&, const restore::Version& row) {
-      if (row.index <= past_.whole_index) return Status();
+    return ForEachRow({.deleted = true}, [this](const auto&, const history::Version& row) {
+      if (row.index <= table_history_.whole_index) return Status();
       uint64_t& newest = newest_[IdOfName(KeyOf(row.item))];
       newest = std::max(newest, row.index);
       return Status();
@@ -125,7 +126,7 @@ class VanishedSearch {
   }
 
   // kTwin also: the row has a newer version than this one, or than the snapshot.
-  Result<LoggedRows::Left> Look(const restore::Version& row) const {
+  Result<LoggedRows::Left> Classify(const history::Version& row) const {
     using enum LoggedRows::Left;
     if (row.deleted || job_.touches->HasRow(row.item, job_.lsn)) return kTwin;
     if (one_name_) return copied_.logged->IsLeft(row.item, row.package);
@@ -136,12 +137,13 @@ class VanishedSearch {
 
   // It also finds the rows of the incident that a TRUNCATE has taken along.
   Status CountRows() {
-    const bool marked = job_.damage->marks_in_time && !past_.marks.empty();
-    const uint64_t old_until = marked ? past_.marks.front()->index : past_.whole_index;
+    const bool marked = job_.damage->marks_in_time && !table_history_.marks.empty();
+    const uint64_t old_until =
+        marked ? table_history_.marks.front()->index : table_history_.whole_index;
     uint64_t old_rows = 0, old_present = 0;
     std::set<uint64_t> gone = IsOpen() ? incident_->rows : std::set<uint64_t>();
     std::map<uint64_t, uint64_t> deleted_at;
-    const auto count = [&](const capture::Stay& stay, const restore::Version& row) -> Status {
+    const auto count = [&](const capture::NamePeriod& stay, const history::Version& row) -> Status {
       const bool changed = IsOpen() && incident_->rows.contains(IdOfChangedRow(row.item));
       if (const uint64_t id = changed ? IdOfChangedRow(row.item) : IdOfName(row.item);
           !row.deleted) {
@@ -151,7 +153,7 @@ class VanishedSearch {
       } else if (gone.contains(id)) {
         deleted_at[id] = std::max(deleted_at[id], row.index);
       }
-      ASSIGN_OR_RETURN(const LoggedRows::Left left, Look(row));
+      ASSIGN_OR_RETURN(const LoggedRows::Left left, Classify(row));
       if (left == LoggedRows::Left::kTwin) return {};
       if (row.index <= old_until) ++old_rows;
       if (left == LoggedRows::Left::kTaken) {
@@ -166,7 +168,8 @@ class VanishedSearch {
     };
     RETURN_IF_ERROR(ForEachRow({.deleted = IsOpen()}, count));
     // Without a key, a new row stands in for an equal old one.
-    facts_.has_old_row = old_present > 0 && (!past_.whole.key.empty() || absent_ < old_rows);
+    facts_.has_old_row =
+        old_present > 0 && (!table_history_.whole.key.empty() || absent_ < old_rows);
     // A row that was restored may be deleted like any other. A TRUNCATE takes all of them.
     if (gone.empty() || gone != incident_->rows) return {};
     found_.summary.dropped = incident_->held;
@@ -180,22 +183,24 @@ class VanishedSearch {
   // former one. Counts these outdated versions.
   Result<uint64_t> CountUnderFormerKeys() {
     uint64_t outdated = 0;
-    if (!past_.AnyMark([this](const auto& mark) { return mark.key != past_.first_shape().key; }))
+    if (!table_history_.AnyMark(
+            [this](const auto& mark) { return mark.key != table_history_.first_shape().key; }))
       return outdated;
     if (one_name_) RETURN_IF_ERROR(FindNewestVersions());
-    const auto count = [&](const capture::Stay& stay, const restore::Version& version) -> Status {
-      ASSIGN_OR_RETURN(const LoggedRows::Left left, Look(version));
+    const auto count = [&](const capture::NamePeriod& stay,
+                           const history::Version& version) -> Status {
+      ASSIGN_OR_RETURN(const LoggedRows::Left left, Classify(version));
       if (left == LoggedRows::Left::kTwin) return {};
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-      const TableShape& then = past_.ShapeAt(stay.name, version.index);
+      const TableShape& then = table_history_.ShapeAt(stay.name, version.index);
       const auto has_newer = [&](const capture::TableRecord* mark) {
         if (mark->index < version.index || mark->shape->key == then.key) return false;
         capture::FitNotes notes;
-        const auto item = restore::ItemByKey(
-            *mark->shape, capture::RowFit(then, *mark->shape).Apply(row, &notes));
+        const auto item =
+            sql::ItemByKey(*mark->shape, capture::RowFit(then, *mark->shape).Apply(row, &notes));
         return item && WasWrittenAfter(IdOfName(KeyOf(*item)), mark->index);
       };
-      if (std::ranges::any_of(past_.marks, has_newer)) ++outdated;
+      if (std::ranges::any_of(table_history_.marks, has_newer)) ++outdated;
       return {};
     };
     RETURN_IF_ERROR(ForEachRow({.in_log_order = true}, count));
@@ -204,38 +209,39 @@ class VanishedSearch {
 
   // False: the copy is right, and a note may name the row. A statement explains a table that was
   // recreated. A job may empty a table outside the packages each night.
-  bool IsUnexplained(const restore::Version& row) {
+  bool IsUnexplained(const history::Version& row) {
     if (doubted_ ? Matters(row) : blindness_ == MissedDeletionCause::kNone) return true;
     const bool is_work = blindness_ == MissedDeletionCause::kOtherTable ||
                          (blindness_ == MissedDeletionCause::kTruncate && !Matters(row));
-    if (!is_work || IsDoubted(job_, past_)) found_.unseen.AddRow(row.package, shown_);
+    if (!is_work || IsDoubted(job_, table_history_)) found_.unseen.AddRow(row.package, shown_);
     return false;
   }
 
-  bool HasVanished(const restore::Version& row) {
+  bool HasVanished(const history::Version& row) {
     if (!row.source.starts_with(kDatabaseSources)) return false;  // the database never had it
     if (incident_ == nullptr) return IsUnexplained(row);
-    const bool named = std::ranges::any_of(past_.stays, [&](const capture::Stay& stay) {
-      return incident_->rows.contains(IdOfName(RowPrefix(stay.name) + KeyOf(row.item)));
-    });
+    const bool named =
+        std::ranges::any_of(table_history_.name_periods, [&](const capture::NamePeriod& stay) {
+          return incident_->rows.contains(IdOfName(RowPrefix(stay.name) + KeyOf(row.item)));
+        });
     // The stream may have counted a restored row without a key as a second one.
     const auto keyless = ParseKeylessKey(KeyOf(row.item));
     if (!named && keyless && keyless->n > 1 && row.index > incident_->index) return false;
     // An incident that cannot name all its rows is about every row that the table lacks.
     if (!named && incident_->held <= incident_->rows.size()) return IsUnexplained(row);
-    if (!IsOpen()) found_.summary.released = true;
+    if (!IsOpen()) found_.summary.approved = true;
     return IsOpen();
   }
 
   // A vanished row stays only if it fits exactly. An UPDATE may have saved the values of a dropped
   // column in the other rows, so it must not lose one either.
-  Status Settle(const capture::Stay& stay, const restore::Version& version) {
-    ASSIGN_OR_RETURN(const LoggedRows::Left left, Look(version));
+  Status Settle(const capture::NamePeriod& stay, const history::Version& version) {
+    ASSIGN_OR_RETURN(const LoggedRows::Left left, Classify(version));
     if (left != LoggedRows::Left::kAlone || !HasVanished(version)) return {};
     found_.summary.packages.insert(version.package);
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
-    const TableShape then =
-        capture::WithNumbers(past_.ShapeAt(stay.name, version.index), past_.whole, *now_);
+    const TableShape then = capture::WithNumbers(table_history_.ShapeAt(stay.name, version.index),
+                                                 table_history_.whole, *now_);
     capture::FitNotes notes;
     capture::Row fitted = capture::RowFit(then, *now_).Apply(row, &notes);
     if (!notes.unknown.empty() || !notes.dropped.empty()) {
@@ -251,10 +257,10 @@ class VanishedSearch {
 
   const Reconciliation& job_;
   CopiedTable copied_;
-  const TablePast& past_ = copied_.past;
+  const CapturedTableHistory& table_history_ = copied_.table_history;
   const TableName name_ = copied_.difference.table;
   const std::string shown_ = name_.Display();
-  const bool one_name_ = past_.HasOnlyName(name_);
+  const bool one_name_ = table_history_.HasOnlyName(name_);
   const Incident* const incident_ = job_.damage->IncidentOf(name_);
   const TableShape* now_ = nullptr;  // null: the database has no such table
   std::unordered_map<NameId, uint64_t>
@@ -274,8 +280,9 @@ CopyFacts StreamOf(const Reconciliation& job) {
           .streams_truncate = job.damage->streams_truncate};
 }
 
-bool IsDoubted(const Reconciliation& job, const TablePast& past) {
-  return job.damage->stream == capture::Continuity::kDoubted || past.AnyMark(&TableShape::doubt);
+bool IsDoubted(const Reconciliation& job, const CapturedTableHistory& table_history) {
+  return job.damage->stream == capture::Continuity::kDoubted ||
+         table_history.AnyMark(&TableShape::doubt);
 }
 
 bool IsOfPackage(const Reconciliation& job, const TableShape& table, const std::string& package) {

@@ -13,7 +13,7 @@
 
 #include "tools/agent/postgres/logged_rows.h"
 #include "tools/agent/postgres/reconcile.h"
-#include "tools/agent/postgres/table_past.h"
+#include "tools/agent/postgres/table_history.h"
 
 namespace kembar::agent {
 
@@ -30,7 +30,7 @@ struct KeptRows {
 // What a copy has seen of one table.
 struct CopiedTable {
   const TableDifference& difference;
-  const TablePast& past;
+  const CapturedTableHistory& table_history;
   LoggedRows* logged;        // the rows that the database has were taken from it
   std::vector<NameId> keys;  // of these rows, unless the table has had only its present name
   VanishedRows changed;      // the rows with damaged values
@@ -39,7 +39,7 @@ struct CopiedTable {
 // What the reconciliation knows of the stream.
 CopyFacts StreamOf(const Reconciliation& job);
 // Whether the server may have lost commits since the log had this table whole.
-bool IsDoubted(const Reconciliation& job, const TablePast& past);
+bool IsDoubted(const Reconciliation& job, const CapturedTableHistory& table_history);
 // Whether a package needs this row. Without a mapping of packages, that may be so for any row.
 bool IsOfPackage(const Reconciliation& job, const TableShape& table, const std::string& package);
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "proto/wire/limits.h"
-#include "proto/wire/tcp_line.h"
+#include "proto/wire/tcp_connection.h"
 #include "replicator/base/check.h"
 
 namespace kembar::client {
@@ -15,7 +15,7 @@ namespace {
 // Small batches are sent together, in messages of at most this size.
 constexpr size_t kSharedMessageBytes = size_t{128} << 10;
 // While an acknowledgement is late, the appender looks this often whether its data still leaves.
-constexpr Millis kLookAtLineEvery{250};
+constexpr Millis kCheckLinkEvery{250};
 
 }  // namespace
 
@@ -105,9 +105,10 @@ Status Appender::Step(const Deadline& deadline) {
       return {};
     }
   }
-  const Deadline look = pending_.empty() ? give_up : give_up.Within(kLookAtLineEvery);
-  const bool handled = completions_.Poll(std::min(deadline.when(), look.when()));
-  if (!handled && look.expired() && stream_ && TcpLine(stream_->context.peer()).IsSending()) {
+  const Deadline next_check = pending_.empty() ? give_up : give_up.Within(kCheckLinkEvery);
+  const bool handled = completions_.Poll(std::min(deadline.when(), next_check.when()));
+  if (!handled && next_check.expired() && stream_ &&
+      TcpConnection(stream_->context.peer()).IsSending()) {
     waited_ = {};  // a large batch is still on its way over a slow link
     return {};
   }

@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar {
+namespace kembar::client {
 
 // `total` is 0 if it is not known.
 using ProgressFn = std::function<void(uint64_t done, uint64_t total)>;
@@ -40,4 +40,4 @@ class Audience {
   }
 };
 
-}  // namespace kembar
+}  // namespace kembar::client

@@ -25,7 +25,7 @@
 namespace kembar::client {
 
 class IgnoredRecords;
-class Losses;
+class DamageLosses;
 
 struct NodeStubs {
   std::string address;
@@ -34,12 +34,12 @@ struct NodeStubs {
   std::unique_ptr<v1::Tender::Stub> tender;
   std::unique_ptr<v1::Blob::Stub> blob;
   // If this is set, items whose records the node cannot read are noted here, and are no error.
-  std::shared_ptr<Losses> losses = nullptr;
+  std::shared_ptr<DamageLosses> losses = nullptr;
   std::unique_ptr<v1::Checkpoints::Stub> checkpoints = nullptr;
   std::shared_ptr<grpc::Channel> channel = nullptr;
   // If this is set, records that an older node has listed, but that do not count, are noted here.
   std::shared_ptr<IgnoredRecords> ignored = nullptr;
-  std::unique_ptr<v1::ContentRelease::Stub> release = nullptr;
+  std::unique_ptr<v1::ContentRelease::Stub> erasure = nullptr;
 };
 
 // Returns an empty request for this log.
@@ -75,7 +75,7 @@ class ChannelPool {
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
       node->checkpoints = v1::Checkpoints::NewStub(channel);
-      node->release = v1::ContentRelease::NewStub(channel);
+      node->erasure = v1::ContentRelease::NewStub(channel);
       node->channel = channel;
     }
     return node;

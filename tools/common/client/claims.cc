@@ -13,14 +13,14 @@
 namespace kembar::client {
 namespace {
 
-constexpr Millis kTellAgain(15'000);
-constexpr Millis kTellTimeout(2'000);
+constexpr Millis kResendAfter(15'000);
+constexpr Millis kAbandonTimeout(2'000);
 
 }  // namespace
 
-void Claims::BeginRun(const std::string& uploader) {
+void ChunkClaims::BeginRun(const std::string& uploader) {
   request_.Clear();
-  tell_at_.reset();
+  send_at_.reset();
   const Digest digest = Sha256({uploader});
   request_.mutable_claim()->set_uploader(ReadBigEndian64(AsBytes(digest)) | 1);
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -28,26 +28,27 @@ void Claims::BeginRun(const std::string& uploader) {
 }
 
 // With more than one call can name, all chunks keep their week.
-void Claims::GiveUpAllBut(const std::set<std::string>& kept) {
+void ChunkClaims::GiveUpAllBut(const std::set<std::string>& kept) {
   if (kept.size() > size_t{kDigestsMax}) return;
   request_.mutable_claim()->set_round(current().round() + 1);
   request_.mutable_kept()->Assign(kept.begin(), kept.end());
-  tell_at_ = Deadline::After(Millis(0));
+  send_at_ = Deadline::After(Millis(0));
 }
 
-Status Claims::Tell(PrimaryFollower* follower, const std::stop_token& stop) {
-  if (!tell_at_ || !tell_at_->expired()) return {};
-  tell_at_ = Deadline::After(kTellAgain);
+Status ChunkClaims::Send(PrimaryFollower* follower, const std::stop_token& stop) {
+  if (!send_at_ || !send_at_->expired()) return {};
+  send_at_ = Deadline::After(kResendAfter);
   request_.set_log(follower->log());
   const auto abandon = [this](NodeStubs& node, grpc::ClientContext* context) {
     v1::AbandonResponse response;
     return node.blob->Abandon(context, request_, &response);
   };
-  const Status told = follower->Call(abandon, Deadline::After(kTellTimeout), kTellTimeout, stop);
-  return told.code() == Code::kUnimplemented ? Status() : told;  // an older node waits its week
+  const Status sent =
+      follower->Call(abandon, Deadline::After(kAbandonTimeout), kAbandonTimeout, stop);
+  return sent.code() == Code::kUnimplemented ? Status() : sent;  // an older node waits its week
 }
 
-std::optional<uint64_t> RoomForContents(const Cluster& cluster, const std::string& log) {
+std::optional<uint64_t> SpaceForContents(const Cluster& cluster, const std::string& log) {
   const NodeView* const primary = cluster.Primary(log);
   if (primary == nullptr) return std::nullopt;
   std::optional<uint64_t> least;

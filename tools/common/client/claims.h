@@ -18,7 +18,7 @@
 
 namespace kembar::client {
 
-class Claims {
+class ChunkClaims {
  public:
   // Begins a new run of the uploader with this name. Only one program at a time may use a name.
   // What is sent before the first run cannot be given up.
@@ -31,15 +31,15 @@ class Claims {
   // that is not acknowledged. A chunk that it asks for again later is safe again.
   void GiveUpAllBut(const std::set<std::string>& kept);
   // Call this often. It tells the primary what was given up, and repeats that now and then.
-  Status Tell(PrimaryFollower* follower, const std::stop_token& stop);
+  Status Send(PrimaryFollower* follower, const std::stop_token& stop);
 
  private:
   v1::AbandonRequest request_;
-  std::optional<Deadline> tell_at_;  // nothing: no chunk was given up
+  std::optional<Deadline> send_at_;  // nothing: no chunk was given up
 };
 
 // How many bytes of new contents fit at each member of the log, by the last Refresh of `cluster`.
 // Nothing: no member has reported its free space.
-std::optional<uint64_t> RoomForContents(const Cluster& cluster, const std::string& log);
+std::optional<uint64_t> SpaceForContents(const Cluster& cluster, const std::string& log);
 
 }  // namespace kembar::client

@@ -297,7 +297,7 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
     }
     if (round.empty()) break;
     AskTogether(round, longest, &all);
-    if (!looks_further_) continue;
+    if (!discovers_) continue;
     for (const NodeView& view : Unasked(all, only_)) add(view.name, view.address);
   }
   for (NodeView& node : unasked) {
@@ -456,7 +456,7 @@ std::vector<std::shared_ptr<NodeStubs>> Cluster::Holders(const std::string& log,
 Result<const NodeView*> Cluster::WaitForPrimary(const std::string& log, const Deadline& deadline) {
   Backoff backoff;
   while (true) {
-    Status status = Refresh(kBriefLook);
+    Status status = Refresh(kBriefRefresh);
     if (status.ok()) {
       if (const NodeView* primary = Primary(log)) return primary;
       status = Status(Code::kUnavailable, Msg("log {} has no reachable primary", {log}),

@@ -27,7 +27,7 @@
 namespace kembar::client {
 
 // For Refresh, where a node that is too slow for it is found by the next one.
-inline constexpr Millis kBriefLook{2'000};
+inline constexpr Millis kBriefRefresh{2'000};
 
 // Whether two names of nodes or logs differ at most in upper and lower case: people read and type
 // "Jambi" where the node says "jambi".
@@ -68,9 +68,9 @@ class Cluster {
   // From now on, Refresh asks only about this log, and looks only for its nodes. Empty: the only
   // log; if there are several, it asks only the addresses that were given, because a hub may know
   // hundreds of sites.
-  void LookOnlyFor(std::string log) { only_ = std::move(log); }
+  void LimitToLog(std::string log) { only_ = std::move(log); }
   // From now on, Refresh asks no address that it has not been given.
-  void LookNoFurther() { looks_further_ = false; }
+  void DisableDiscovery() { discovers_ = false; }
   // Gives an absent site as much time as any other, for callers that must find a second primary.
   // Otherwise Refresh returns shortly after the other sites have answered.
   void AwaitAbsentSites() { awaits_absent_ = true; }
@@ -128,7 +128,7 @@ class Cluster {
   const std::shared_ptr<ChannelPool> channels_;
   const bool owns_pool_;
   std::optional<std::string> only_;  // the only log to look for; unset: all logs
-  bool looks_further_ = true;
+  bool discovers_ = true;
   bool awaits_absent_ = false;
   AbsenceRules absence_;
   std::map<std::string, Status> silent_;  // the error of each address whose last wait was in vain
@@ -136,7 +136,7 @@ class Cluster {
 };
 
 // Returns name and address of the nodes that `views` mention but do not contain. `only` is as in
-// LookOnlyFor. This function and the next two are public only for tests.
+// LimitToLog. This function and the next two are public only for tests.
 std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
                               const std::optional<std::string>& only = std::nullopt);
 // Returns the addresses of the sites that are absent from the log `only`. If that is empty, a site

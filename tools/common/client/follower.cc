@@ -31,8 +31,8 @@ Result<Response> CallAndExplain(PrimaryFollower* follower,
 }  // namespace
 
 Status PrimaryFollower::FindLog() {
-  cluster_->LookOnlyFor(log_);
-  if (!cluster_->Refresh(kBriefLook).ok()) RETURN_IF_ERROR(cluster_->Refresh());
+  cluster_->LimitToLog(log_);
+  if (!cluster_->Refresh(kBriefRefresh).ok()) RETURN_IF_ERROR(cluster_->Refresh());
   ASSIGN_OR_RETURN(log_, cluster_->ResolveLog(log_));
   return {};
 }
@@ -85,7 +85,7 @@ Status PrimaryFollower::Call(const CallFn& call, const Deadline& deadline, Milli
 Status PrimaryFollower::WhyNotAcknowledged(Millis waited) {
   const Msg what = Msg("not acknowledged within {} ms", {waited.count()});
   const Msg hint = Msg("retry: the same source and position are never appended twice");
-  if (Status status = cluster_->Refresh(kBriefLook); !status.ok()) return status.Prepend(what);
+  if (Status status = cluster_->Refresh(kBriefRefresh); !status.ok()) return status.Prepend(what);
   const NodeView* primary = cluster_->Primary(log_);
   if (primary == nullptr) {
     return Status(Code::kTimeout, Msg("{}: log {} has no reachable primary", {what, log_}),

@@ -27,7 +27,7 @@ std::string Actor() {
 struct LogHandle::Connection {
   std::unique_ptr<Cluster> cluster;
   std::string log;
-  bool told_uncommitted = false;
+  bool warned_uncommitted = false;
   std::unique_ptr<PrimaryFollower> follower;
   std::map<std::string, uint64_t> positions;  // source -> the last position that Append chose
 };
@@ -43,7 +43,7 @@ LogHandle LogHandle::At(std::string site) const {
   return copy;
 }
 
-LogHandle LogHandle::PastDamage(std::shared_ptr<Losses> losses) const {
+LogHandle LogHandle::PastDamage(std::shared_ptr<DamageLosses> losses) const {
   LogHandle copy = *this;
   copy.losses_ = std::move(losses);
   return copy;
@@ -55,7 +55,7 @@ LogHandle LogHandle::NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) cons
   return copy;
 }
 
-LogHandle LogHandle::Anew(Options options) const {
+LogHandle LogHandle::WithNewConnection(Options options) const {
   return LogHandle(std::move(options), audience_)
       .At(at_)
       .PastDamage(losses_)
@@ -65,20 +65,20 @@ LogHandle LogHandle::Anew(Options options) const {
 LogHandle LogHandle::NotAwaitingAbsentSites() const {
   Options changed = options_;
   changed.awaits_absent = false;
-  return Anew(std::move(changed));
+  return WithNewConnection(std::move(changed));
 }
 
 LogHandle LogHandle::OfLog(std::string log) const {
-  return Anew(
+  return WithNewConnection(
       {options_.nodes, std::move(log), timeout(), /*only_these=*/false, options_.awaits_absent});
 }
 
 LogHandle LogHandle::OfNodes(std::string nodes) const {
-  return Anew({std::move(nodes), options_.log, timeout()});
+  return WithNewConnection({std::move(nodes), options_.log, timeout()});
 }
 
 LogHandle LogHandle::OfOnlyNode(std::string address) const {
-  return Anew({std::move(address), options_.log, timeout(), /*only_these=*/true});
+  return WithNewConnection({std::move(address), options_.log, timeout(), /*only_these=*/true});
 }
 
 Cluster* LogHandle::cluster() const { return connection_->cluster.get(); }
@@ -96,8 +96,8 @@ Result<Cluster*> LogHandle::Connect() const {
   }
   auto fresh = std::make_unique<Cluster>(std::move(addresses),
                                          std::make_shared<ChannelPool>(PatienceFor(timeout())));
-  fresh->LookOnlyFor(options_.log);
-  if (options_.only_these) fresh->LookNoFurther();
+  fresh->LimitToLog(options_.log);
+  if (options_.only_these) fresh->DisableDiscovery();
   if (options_.awaits_absent) fresh->AwaitAbsentSites();
   fresh->Require(at_);
   RETURN_IF_ERROR(fresh->Refresh());
@@ -152,7 +152,7 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
     stubs->losses = losses_;
   const bool more = cluster()->Primary(connection_->log) == nullptr &&
                     status->durable_index() > status->commit_index();
-  if (more && !std::exchange(connection_->told_uncommitted, true)) {
+  if (more && !std::exchange(connection_->warned_uncommitted, true)) {
     audience_->Note(
         Msg("note: {} holds {} more {record|records}, which can be read only after a failover",
             {node->name, CountMsg(status->durable_index() - status->commit_index())}));

@@ -43,7 +43,7 @@ class LogHandle {
   LogHandle At(std::string site) const;
   // A copy that gets all it can out of a damaged last copy, and notes there what is lost. Null:
   // damage is an error.
-  LogHandle PastDamage(std::shared_ptr<Losses> losses) const;
+  LogHandle PastDamage(std::shared_ptr<DamageLosses> losses) const;
   // A copy that notes there which records of an older node it has ignored.
   LogHandle NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const;
   // Copies with a connection of their own.
@@ -83,20 +83,20 @@ class LogHandle {
 
   const Options& options() const { return options_; }
   const std::string& at() const { return at_; }
-  const std::shared_ptr<Losses>& losses() const { return losses_; }
+  const std::shared_ptr<DamageLosses>& losses() const { return losses_; }
   Audience* audience() const { return audience_; }
   Millis timeout() const { return options_.timeout; }
   Deadline deadline() const { return Deadline::After(timeout()); }
 
  private:
   struct Connection;
-  LogHandle Anew(Options options) const;
+  LogHandle WithNewConnection(Options options) const;
   Status AwaitIndex(const NodeView& node) const;
 
   Options options_;
   Audience* audience_ = nullptr;
   std::string at_;
-  std::shared_ptr<Losses> losses_;
+  std::shared_ptr<DamageLosses> losses_;
   std::shared_ptr<IgnoredRecords> ignored_;
   std::shared_ptr<Connection> connection_;
 };

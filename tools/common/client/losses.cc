@@ -5,14 +5,14 @@
 
 namespace kembar::client {
 
-void Losses::Add(const v1::LostItem& item) {
+void DamageLosses::Add(const v1::LostItem& item) {
   if (item.kind() != v1::RECORD_KIND_PUT) return;
   const std::lock_guard lock(mutex_);
   v1::LostItem& known = list_.items[{item.package(), item.item()}];
   if (known.index() < item.index()) known = item;
 }
 
-void Losses::Add(const v1::LostRecords& records) {
+void DamageLosses::Add(const v1::LostRecords& records) {
   for (const v1::LostItem& item : records.items()) Add(item);
   if (!records.unnamed() && !records.items().empty()) return;
   const std::lock_guard lock(mutex_);
@@ -20,7 +20,7 @@ void Losses::Add(const v1::LostRecords& records) {
   last = std::max(last, records.last_index());
 }
 
-void Losses::AddPut(std::string_view package, std::string_view item, uint64_t index) {
+void DamageLosses::AddPut(std::string_view package, std::string_view item, uint64_t index) {
   v1::LostItem lost;
   lost.set_package(std::string(package));
   lost.set_item(std::string(item));
@@ -29,12 +29,12 @@ void Losses::AddPut(std::string_view package, std::string_view item, uint64_t in
   Add(lost);
 }
 
-bool Losses::Has(const std::string& package, const std::string& item) const {
+bool DamageLosses::Has(const std::string& package, const std::string& item) const {
   const std::lock_guard lock(mutex_);
   return list_.items.contains({package, item});
 }
 
-Losses::List Losses::list() const {
+DamageLosses::List DamageLosses::list() const {
   const std::lock_guard lock(mutex_);
   return list_;
 }

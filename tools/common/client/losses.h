@@ -15,7 +15,7 @@
 
 namespace kembar::client {
 
-class Losses {
+class DamageLosses {
  public:
   struct List {
     // By package and item: the newest version that is lost. Lost deletions are not listed.

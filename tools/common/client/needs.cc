@@ -334,13 +334,14 @@ NeededDocument NeededFrom(const v1::NeededDocument& in) {
           .stated_size = in.stated_size(),
           .algorithm = in.algorithm(),
           .name = OwnFileName(in.name()),
-          .release = in.release()};
+          .erasure_id = in.release()};
 }
 
 Assignment AssignmentOf(const v1::Package& package) {
-  const v1::Assignment said = package.assignment();
-  const bool known = said >= v1::ASSIGNMENT_NOT_NEEDED && said <= v1::ASSIGNMENT_BY_ROWS;
-  return known ? FromProtoEnum<Assignment>(said) : Assignment::kNotNeeded;
+  const v1::Assignment stated_assignment = package.assignment();
+  const bool known =
+      stated_assignment >= v1::ASSIGNMENT_NOT_NEEDED && stated_assignment <= v1::ASSIGNMENT_BY_ROWS;
+  return known ? FromProtoEnum<Assignment>(stated_assignment) : Assignment::kNotNeeded;
 }
 
 }  // namespace kembar::client

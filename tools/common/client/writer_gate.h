@@ -23,11 +23,11 @@ class WriterGate {
  public:
   virtual ~WriterGate() = default;
 
-  // What the capture reads; see WriterInstance and Applicant.
+  // What the capture reads; see WriterInstance and WriterApplicant.
   struct Reading {
     std::string place;
     std::string object;
-    Trace trace = Trace::kNone;
+    SourceTrace trace = SourceTrace::kNone;
     bool confirmed = false;
     std::string mark = {};
     bool bare = false;

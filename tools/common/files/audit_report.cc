@@ -8,7 +8,7 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/percent.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // After a restart, the next audit finds any further damage again.
@@ -68,4 +68,4 @@ AuditReport DecodeAuditMemory(const std::string& payload) {
   return report;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // Words for Difference::why. Other differences are described as in FileFinding::what.
 inline constexpr char kMissingInLog[] = "missing";  // in the directory, not in the log
@@ -38,4 +38,4 @@ std::string EncodeAudit(const AuditReport& report, size_t troubles_max);
 // Reads what an audit must remember. Accepts any bytes.
 AuditReport DecodeAuditMemory(const std::string& payload);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -9,12 +9,12 @@
 
 #include "node/service/clock.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 std::set<std::string> MayHaveGoneBack(const Tree& tree, const KnownFiles& known) {
   std::set<std::string> paths;
   const Result<FileFacts> canary = tree.Stat(kCanaryFile);
-  if (!canary.ok() || LookAtCanary(tree, known) != Canary::kOlder) return paths;
+  if (!canary.ok() || CompareCanary(tree, known) != CanaryState::kOlder) return paths;
   for (const auto& [path, file] : known) {
     if (file.ctime_ns == 0 && file.received_us >= canary->mtime_ns / 1'000) paths.insert(path);
   }
@@ -37,4 +37,4 @@ Result<bool> PutCanary(const Tree& tree, const std::string& source, int64_t* beh
   return true;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -10,23 +10,23 @@
 
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // Some file systems store times this coarsely, so a restored file may differ from its record.
 inline constexpr int64_t kCoarseNs = 2 * kSecondNs;
 
-enum class Canary : uint8_t { kNotInLog, kGone, kOlder, kSame, kOther };
+enum class CanaryState : uint8_t { kNotInLog, kGone, kOlder, kSame, kOther };
 
-inline Canary LookAtCanary(const Tree& tree, const KnownFiles& known) {
+inline CanaryState CompareCanary(const Tree& tree, const KnownFiles& known) {
   const auto in_log = known.find(kCanaryFile);
-  if (in_log == known.end()) return Canary::kNotInLog;
+  if (in_log == known.end()) return CanaryState::kNotInLog;
   const Result<FileFacts> file = tree.Stat(kCanaryFile);
-  if (!file.ok()) return Canary::kGone;
-  if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return Canary::kOlder;
+  if (!file.ok()) return CanaryState::kGone;
+  if (file->mtime_ns + kCoarseNs < in_log->second.mtime_ns) return CanaryState::kOlder;
   const bool same = file->size == in_log->second.size && HasTime(*file, in_log->second.mtime_ns);
-  return same ? Canary::kSame : Canary::kOther;
+  return same ? CanaryState::kSame : CanaryState::kOther;
 }
 
 // If the directory is an old copy, returns the files that the log got after its canary, and whose
@@ -38,4 +38,4 @@ std::set<std::string> MayHaveGoneBack(const Tree& tree, const KnownFiles& known)
 // is behind the clock of this machine.
 Result<bool> PutCanary(const Tree& tree, const std::string& source, int64_t* behind_us);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

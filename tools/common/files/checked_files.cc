@@ -13,7 +13,7 @@
 #include "node/service/clock.h"
 #include "replicator/base/bytes.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 constexpr std::string_view kChecksHeader = "kembar-checks 1\n";
@@ -146,4 +146,4 @@ Status DropFromCache(const Tree& tree, const std::string& path, bool sync) {
   return {};
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -17,7 +17,7 @@
 
 #include "tools/common/files/tree.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 inline constexpr char kCheckedFile[] = ".kembar-checked";
 
@@ -67,4 +67,4 @@ class CheckedFiles {
 // Lets the next reading of a file show what the disk has. `sync`: it may not be on the disk yet.
 Status DropFromCache(const Tree& tree, const std::string& path, bool sync);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -6,9 +6,9 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 std::vector<size_t> CopyOrder(const std::vector<FileToCopy>& files, int64_t wall_ns) {
   uint64_t together = 0;
@@ -32,4 +32,4 @@ std::vector<size_t> CopyOrder(const std::vector<FileToCopy>& files, int64_t wall
   return order;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // More than this is no bid, but a large file or a backlog.
 inline constexpr uint64_t kUrgentBytes = uint64_t{64} << 20;
@@ -24,4 +24,4 @@ struct FileToCopy {
 // newest first. A large file lets as many bytes pass as it has itself.
 std::vector<size_t> CopyOrder(const std::vector<FileToCopy>& files, int64_t wall_ns);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -10,7 +10,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/client/reader.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // Without this check, a misspelt package would look like a package without documents.
@@ -46,8 +46,9 @@ bool PosesAsUpload(std::string_view package, std::string_view item, const Docume
 }
 
 Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                       const Listing& listing, const std::function<void(PlacedDocument)>& each,
-                       std::vector<Trouble>* unreadable) {
+                       const DocumentFilter& listing,
+                       const std::function<void(PlacedDocument)>& each,
+                       std::vector<DocumentTrouble>* unreadable) {
   const auto take = [&](const v1::ItemVersion& version) {
     if (listing.stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     Result<Document> document = DecodeDocument(version.payload());
@@ -76,8 +77,9 @@ Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1
 }
 
 Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
-                                                  const v1::AsOf& as_of, const Listing& listing,
-                                                  std::vector<Trouble>* unreadable) {
+                                                  const v1::AsOf& as_of,
+                                                  const DocumentFilter& listing,
+                                                  std::vector<DocumentTrouble>* unreadable) {
   std::map<std::string, PlacedDocument> by_path;
   const auto take = [&by_path](PlacedDocument listed) {
     PlacedDocument& placed = by_path[listed.document.path];
@@ -90,4 +92,4 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
   return documents;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

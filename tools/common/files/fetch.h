@@ -24,7 +24,7 @@
 #include "tools/common/files/places.h"
 #include "tools/common/files/tree.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 struct PlacedDocument {
   std::string package;
@@ -34,7 +34,7 @@ struct PlacedDocument {
 };
 
 // What is wrong with one document.
-struct Trouble {
+struct DocumentTrouble {
   std::string package;
   std::string path;  // not percent-encoded
   Msg why;
@@ -45,7 +45,7 @@ struct Trouble {
 bool PosesAsUpload(std::string_view package, std::string_view item, const Document& document);
 
 // Selects the documents that ListDocuments returns.
-struct Listing {
+struct DocumentFilter {
   std::vector<std::string> packages = {};  // empty: all packages; "-": documents without a package
   std::string source = {};  // only documents of this source or without one; empty: all
   std::stop_token stop = {};
@@ -55,18 +55,17 @@ struct Listing {
 // another, its path exists twice; then the newer record counts. kNotFound: one of the packages did
 // not exist at `as_of`. Any client can append a record that cannot be read. Such records of any
 // source are added to `unreadable` (null: skipped) and do not stop the listing.
-Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
-                                                  const v1::AsOf& as_of, const Listing& listing,
-                                                  std::vector<Trouble>* unreadable = nullptr);
+Result<std::vector<PlacedDocument>> ListDocuments(
+    client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+    const DocumentFilter& listing, std::vector<DocumentTrouble>* unreadable = nullptr);
 
 // Calls `each` for these documents in any order, and keeps none in memory. A path may come twice.
 Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                       const Listing& listing, const std::function<void(PlacedDocument)>& each,
-                       std::vector<Trouble>* unreadable);
+                       const DocumentFilter& listing,
+                       const std::function<void(PlacedDocument)>& each,
+                       std::vector<DocumentTrouble>* unreadable);
 
 // Returns the path that a document's item contains. If it contains only a hash, returns the item.
 std::string PathOfItem(const std::string& item);
 
-using client::Fetcher, client::Nodes;
-
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -14,7 +14,7 @@
 
 #include "node/service/files.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 bool IsRemote(int fd) {
   constexpr uint32_t kGfs2 = 0x01161970, kLustre = 0x0BD00BD0;
@@ -61,4 +61,4 @@ bool MountFinder::IsMounted(const std::string& path, int directory) {
   return listed_->contains(path);
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

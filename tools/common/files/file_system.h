@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // Whether the open file or directory is on NFS or a similar file system. There, this kernel learns
 // nothing of what other machines change or have open.
@@ -37,4 +37,4 @@ class MountFinder {
   std::optional<std::set<std::string>> listed_;  // read only where statx cannot tell
 };
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -8,9 +8,9 @@
 
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // The section [documents] of the agent's configuration.
 struct SourceOptions {
@@ -19,7 +19,7 @@ struct SourceOptions {
   int64_t settle_ms = 2'000;
   int64_t reconcile_every_s = 600;
   int64_t canary_every_s = 300;      // 0: off
-  std::vector<std::string> exclude;  // patterns that capture::PathPattern accepts
+  std::vector<std::string> exclude;  // patterns that mapping::PathPattern accepts
   uint64_t upload_limit = 0;         // bytes a second; 0: no limit
   DeletionLimit mass_delete;
   IncidentRules incidents = {};
@@ -30,10 +30,10 @@ struct SourceOptions {
   bool operator==(const SourceOptions&) const = default;
 };
 
-struct DirectorySinkOptions {
+struct DirectoryStandbyOptions {
   std::string dir;
   DeletionLimit mass_delete;
-  bool operator==(const DirectorySinkOptions&) const = default;
+  bool operator==(const DirectoryStandbyOptions&) const = default;
 };
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -11,7 +11,7 @@
 #include "replicator/base/decimal.h"
 #include "tools/common/files/tree.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // An entry of the list of users or of groups. `find` is a function such as getpwnam_r.
@@ -84,4 +84,4 @@ std::optional<Owner> OwnerOf(const std::string& directory) {
   return Owner{facts.st_uid, facts.st_gid};
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

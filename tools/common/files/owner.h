@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 struct Owner {
   uid_t user = 0;
@@ -30,4 +30,4 @@ Result<Owner> ParseOwner(const std::string& text);
 // Returns the owner of a directory; nullopt: it does not exist.
 std::optional<Owner> OwnerOf(const std::string& directory);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

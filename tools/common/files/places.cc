@@ -15,7 +15,7 @@
 #include "tools/common/client/reader.h"
 #include "tools/common/files/tree.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 constexpr char kRootPlace[] = ".";
@@ -110,13 +110,13 @@ std::map<std::string, Owner> LocalAccounts(const Places& places) {
   return accounts;
 }
 
-std::optional<Owner> Arrangement::OwnerFor(const std::string& path, bool directory) const {
+std::optional<Owner> OwnershipPlan::OwnerFor(const std::string& path, bool directory) const {
   const auto account = accounts.find(PlaceOf(places, path, directory).owner);
   return account == accounts.end() ? others : account->second;
 }
 
 // The set-gid bit of a directory only chooses the group of new files, which must not be root's.
-std::optional<uint32_t> Arrangement::ModeFor(const std::string& directory) const {
+std::optional<uint32_t> OwnershipPlan::ModeFor(const std::string& directory) const {
   const Place place = PlaceOf(places, directory, true);
   if (place.owner.empty()) return std::nullopt;
   const std::optional<Owner> owner = OwnerFor(directory, true);
@@ -124,4 +124,4 @@ std::optional<uint32_t> Arrangement::ModeFor(const std::string& directory) const
   return place.mode & (0777U | S_ISVTX | group_bit);
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

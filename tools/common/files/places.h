@@ -21,7 +21,7 @@
 #include "tools/common/client/channel.h"
 #include "tools/common/files/owner.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 struct Place {
   bool directory = false;
@@ -49,7 +49,7 @@ Result<Places> ListPlaces(client::NodeStubs* node, const std::string& log, const
 std::optional<Owner> LocalOwner(const std::string& text);
 
 // What a restore makes of the places.
-struct Arrangement {
+struct OwnershipPlan {
   Places places = {};
   // The account for each owner of `places` that is to be applied.
   std::map<std::string, Owner> accounts = {};
@@ -63,4 +63,4 @@ struct Arrangement {
 // Finds the accounts for all owners of `places`.
 std::map<std::string, Owner> LocalAccounts(const Places& places);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

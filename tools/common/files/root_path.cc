@@ -15,7 +15,7 @@
 #include "node/service/errno_cause.h"
 #include "replicator/base/escape.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // Such a descriptor needs no right to read the directory.
@@ -145,4 +145,4 @@ Cause CauseOfReading(int error) {
   return error == EACCES || error == EPERM ? Cause::kFilesUnreadable : CauseOfErrno(error);
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -14,7 +14,7 @@
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 struct OpenedRoot {
   Fd fd;             // open for reading
@@ -30,4 +30,4 @@ bool IsGoneError(int error);
 // Why a file or a folder cannot be opened or read.
 Cause CauseOfReading(int error);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -9,20 +9,20 @@
 #include "node/service/files.h"
 #include "tools/common/files/canary.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 using KnownEntry = KnownFiles::value_type;
 
-constexpr size_t kNewestLookedAt = 16;
-constexpr size_t kSamplesLookedAt = 200;
+constexpr size_t kNewestChecked = 16;
+constexpr size_t kSamplesChecked = 200;
 
 std::vector<const KnownEntry*> RecordedLast(const KnownFiles& known) {
   std::vector<const KnownEntry*> files;
   for (const KnownEntry& file : known) {
     if (!IsOwnFile(file.first)) files.push_back(&file);
   }
-  const auto end = files.begin() + static_cast<ptrdiff_t>(std::min(files.size(), kNewestLookedAt));
+  const auto end = files.begin() + static_cast<ptrdiff_t>(std::min(files.size(), kNewestChecked));
   std::partial_sort(files.begin(), end, files.end(), [](const KnownEntry* a, const KnownEntry* b) {
     return a->second.until_ns > b->second.until_ns;
   });
@@ -44,20 +44,20 @@ bool WasNeverThere(const Tree& tree, const KnownEntry& file) {
 }  // namespace
 
 bool HoldsKnownFiles(const Tree& tree, const KnownFiles& known) {
-  const size_t step = known.size() / kSamplesLookedAt + 1;
+  const size_t step = known.size() / kSamplesChecked + 1;
   size_t count = 0;
   return std::ranges::any_of(known, [&](const KnownEntry& file) {
     return count++ % step == 0 && tree.Stat(file.first).ok();
   });
 }
 
-Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
-                       const std::set<std::string>& mounts) {
-  if (known.empty()) return Trace::kContinues;
-  const Canary canary = LookAtCanary(tree, known);
-  if (canary == Canary::kOlder) return Trace::kOlder;
-  if (canary == Canary::kSame) return Trace::kContinues;
-  if (!HoldsKnownFiles(tree, known)) return Trace::kNone;
+SourceTrace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
+                             const std::set<std::string>& mounts) {
+  if (known.empty()) return SourceTrace::kContinues;
+  const CanaryState canary = CompareCanary(tree, known);
+  if (canary == CanaryState::kOlder) return SourceTrace::kOlder;
+  if (canary == CanaryState::kSame) return SourceTrace::kContinues;
+  if (!HoldsKnownFiles(tree, known)) return SourceTrace::kNone;
   const std::vector<const KnownEntry*> newest = RecordedLast(known);
   size_t same = 0;
   for (const KnownEntry* file : newest) {
@@ -70,10 +70,10 @@ Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
     const auto holds = [file](const std::string& mount) { return IsBelow(file->first, mount); };
     const bool missing = there.status().code() == Code::kNotFound;
     if (missing && std::ranges::none_of(mounts, holds) && WasNeverThere(tree, *file)) {
-      return Trace::kOlder;
+      return SourceTrace::kOlder;
     }
   }
-  return 2 * same > newest.size() ? Trace::kContinues : Trace::kNone;
+  return 2 * same > newest.size() ? SourceTrace::kContinues : SourceTrace::kNone;
 }
 
 std::string ReadTakeoverMark(const Tree& tree) {
@@ -84,4 +84,4 @@ std::string ReadTakeoverMark(const Tree& tree) {
   return text.ok() ? text->substr(0, text->find('\n')) : "";
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

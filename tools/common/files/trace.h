@@ -6,9 +6,9 @@
 #include <string>
 
 #include "replicator/schema/writer.h"
-#include "tools/common/files/plan.h"
+#include "tools/common/files/known_files.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // False for a bare mount point, and for a directory with quite other files.
 bool HoldsKnownFiles(const Tree& tree, const KnownFiles& known);
@@ -16,11 +16,11 @@ bool HoldsKnownFiles(const Tree& tree, const KnownFiles& known);
 // Whether the log goes on from this directory. It looks at the canary and at the files that were
 // recorded last, so it also works where the agent cannot write a canary. A file below one of
 // `mounts` proves nothing if it is missing.
-Trace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
-                       const std::set<std::string>& mounts);
+SourceTrace TraceOfDirectory(const Tree& tree, const KnownFiles& known,
+                             const std::set<std::string>& mounts);
 
 // A takeover leaves this file in its result. See WriterOrder::mark.
 inline constexpr char kTakeoverMark[] = ".kembar-takeover";
 std::string ReadTakeoverMark(const Tree& tree);  // empty: none can be read
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

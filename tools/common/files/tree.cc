@@ -20,7 +20,7 @@
 #include "tools/common/files/file_system.h"
 #include "tools/common/files/root_path.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 constexpr int kDepthMax = 200;  // each level needs an open descriptor
@@ -286,15 +286,16 @@ Result<Fd> Tree::OpenFile(const std::string& path, FileFacts* facts) const {
 // The kernel refuses a read lease while a process has the file open for writing. We return the
 // lease at once. If a writer comes in between, the kernel sends a signal; it must not be the
 // default SIGIO, which would end this process.
-Writer Tree::WriterOf(const std::string& path) const {
+OpenForWriting Tree::WriterOf(const std::string& path) const {
   const Result<Fd> fd = OpenFile(path);
-  if (!fd.ok()) return Writer::kNone;
-  if (IsRemote(fd->get()) || fcntl(fd->get(), F_SETSIG, SIGURG) != 0) return Writer::kUnknown;
+  if (!fd.ok()) return OpenForWriting::kNone;
+  if (IsRemote(fd->get()) || fcntl(fd->get(), F_SETSIG, SIGURG) != 0)
+    return OpenForWriting::kUnknown;
   if (fcntl(fd->get(), F_SETLEASE, F_RDLCK) != 0) {
-    return errno == EAGAIN ? Writer::kSome : Writer::kUnknown;
+    return errno == EAGAIN ? OpenForWriting::kSome : OpenForWriting::kUnknown;
   }
   fcntl(fd->get(), F_SETLEASE, F_UNLCK);
-  return Writer::kNone;
+  return OpenForWriting::kNone;
 }
 
 Result<std::string> ContentReader::Next() {
@@ -355,4 +356,4 @@ Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& eac
   return {};
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

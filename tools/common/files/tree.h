@@ -26,7 +26,7 @@
 #include "replicator/schema/document.h"
 #include "tools/common/files/owner.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 // Return the last part of a path, and everything before it.
 std::string FileName(const std::string& path);
@@ -47,7 +47,7 @@ inline constexpr int64_t kTimeLimitNs = int64_t{9'223'372'000} * 1'000'000'000;
 inline bool IsTimeLimit(int64_t ns) { return ns == kTimeLimitNs || ns == -kTimeLimitNs; }
 
 // Whether a process has a file open for writing.
-enum class Writer : uint8_t { kNone, kSome, kUnknown };
+enum class OpenForWriting : uint8_t { kNone, kSome, kUnknown };
 
 struct FileFacts {
   uint64_t device = 0;
@@ -121,7 +121,7 @@ class Tree {
   Result<Fd> OpenDirectory(const std::string& path) const;
   // The kernel tells this only to the file's owner, or to a process with CAP_LEASE, and only of a
   // file on a disk of this machine. A file that cannot be opened has no writer.
-  Writer WriterOf(const std::string& path) const;
+  OpenForWriting WriterOf(const std::string& path) const;
 
  private:
   static Result<Tree> Of(Fd root, std::string real_path);
@@ -197,4 +197,4 @@ using ChunkFn = std::function<Status(const Digest& digest, std::string bytes)>;
 Status ReadContent(const Tree& tree, const std::string& path, const ChunkFn& each,
                    Document* document);
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

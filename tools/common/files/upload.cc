@@ -7,7 +7,7 @@
 
 #include "proto/wire/limits.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // A window fits into one call. Its chunks are limited too, because small files have small chunks.
@@ -18,7 +18,7 @@ constexpr client::Millis kAttempt(5'000);
 // Several windows travel at once only while each is this quick. On a slow link they would share the
 // link, and all pass their timeout together.
 constexpr client::Millis kQuickWindow(1'000);
-constexpr size_t kWindowsOnFastLine = 3;
+constexpr size_t kWindowsOnFastLink = 3;
 // The mirrors must confirm these within one attempt, also on a slow link.
 constexpr int kEnsuredAtOnce = 1'024;
 static_assert(kEnsuredAtOnce <= kDigestsMax);
@@ -160,7 +160,7 @@ void Uploader::Clear() {
   under_way_.clear();  // waits for the threads
   TakeWindow();
   given_.clear();
-  hurries_ = false;
+  expedites_ = false;
 }
 
 std::set<std::string> Uploader::TakeDigests() {
@@ -209,7 +209,7 @@ Status Uploader::Await(size_t most) {
     under_way_.pop_front();
     totals_.sent += attempt->sent_chunks;
     totals_.bytes_sent += attempt->sent_bytes;
-    under_way_max_ = attempt->quick ? kWindowsOnFastLine : 1;
+    under_way_max_ = attempt->quick ? kWindowsOnFastLink : 1;
     if (!attempt->timed_out.ok()) follower_->Failed();
     RETURN_IF_ERROR(attempt->timed_out.Prepend(Msg("send chunks")));
     RETURN_IF_ERROR(Send(std::move(attempt->window)));
@@ -236,7 +236,7 @@ Status Uploader::Put(Window* window) {
     size += bytes.size();
     request.add_chunks(std::move(bytes));
   }
-  if (!hurries_ && !client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
+  if (!expedites_ && !client::WaitUnlessStopped(stop_, free_at_)) return Stopped();
   free_at_ = std::max(free_at_, std::chrono::steady_clock::now()) + TimeOf(size);
   v1::PutResponse response;
   const auto deadline = client::Deadline::After(options_.timeout);
@@ -266,9 +266,10 @@ Status Uploader::Ensure() {
   return {};
 }
 
-Ensuring::Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-                   uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim,
-                   const std::set<std::string>& watched)
+MirrorWait::MirrorWait(const client::PrimaryFollower& follower,
+                       const std::set<std::string>& digests, uint64_t urgency,
+                       client::Millis timeout, const v1::UploadClaim& claim,
+                       const std::set<std::string>& watched)
     : cluster_(follower.cluster()),
       follower_(follower.On(&cluster_)),
       requests_(EnsureRequests(follower.log(), digests, urgency, claim)),
@@ -277,14 +278,16 @@ Ensuring::Ensuring(const client::PrimaryFollower& follower, const std::set<std::
   Repeat();
 }
 
-void Ensuring::Repeat() { result_ = std::async(std::launch::async, &Ensuring::Run, this).share(); }
+void MirrorWait::Repeat() {
+  result_ = std::async(std::launch::async, &MirrorWait::Run, this).share();
+}
 
-double Ensuring::confirmed() const {
+double MirrorWait::confirmed() const {
   // The answer for all chunks together is the last step.
   return static_cast<double>(confirmed_) / static_cast<double>(watched_.size() + 1);
 }
 
-Status Ensuring::AwaitWatched() {
+Status MirrorWait::AwaitWatched() {
   const v1::ChunksRequest& all = requests_.front();
   // Urgent chunks are not fetched in their order, so the awaited one must pass them.
   const uint64_t urgency = all.urgency() == 0 ? 0 : all.urgency() + 1;
@@ -296,7 +299,7 @@ Status Ensuring::AwaitWatched() {
 }
 
 // The mirrors go on fetching between two attempts.
-Status Ensuring::Run() {
+Status MirrorWait::Run() {
   for (bool is_slow = false;; is_slow = true) {
     Status status = is_slow ? AwaitWatched() : Status();
     if (status.ok()) status = EnsureEach(&follower_, &requests_, timeout_, abandon_.get_token());
@@ -306,4 +309,4 @@ Status Ensuring::Run() {
   }
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

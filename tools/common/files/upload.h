@@ -28,12 +28,12 @@
 #include "tools/common/client/claims.h"
 #include "tools/common/client/follower.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 struct UploadOptions {
   client::Millis timeout = client::Millis(30'000);  // the limit for one call, with its retries
   uint64_t bytes_per_s = 0;                         // 0: no limit
-  const client::Claims* claims = nullptr;           // null: no chunk can be given up
+  const client::ChunkClaims* claims = nullptr;      // null: no chunk can be given up
 };
 
 struct UploadTotals {
@@ -65,7 +65,7 @@ class Uploader {
   // How long the rate limit holds the next window back, if `credit` bytes may go ahead of it.
   client::Millis Pause(uint64_t credit) const;
   // Until Clear, windows do not wait for the rate limit. Later ones make up for that.
-  void Hurry() { hurries_ = true; }
+  void Expedite() { expedites_ = true; }
 
   const UploadTotals& totals() const { return totals_; }
 
@@ -95,20 +95,20 @@ class Uploader {
   std::set<std::string> given_;  // the digests of the chunks that were added since the last Ensure
   UploadTotals totals_;
   std::chrono::steady_clock::time_point free_at_;  // when the rate limit allows the next call
-  bool hurries_ = false;
+  bool expedites_ = false;
 };
 
 // Does what Uploader::Ensure does for chunks that the primary has, on a thread of its own. A slow
 // link is no failure: it waits for as long as the mirrors are in sync.
-class Ensuring {
+class MirrorWait {
  public:
   // `urgency` and `claim` are as in ChunksRequest. With a claim, kFull says that a mirror has no
   // space. After one `timeout`, the digests in `watched` are awaited one by one, so that the caller
   // can tell a slow link from a stalled one.
-  Ensuring(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
-           uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {},
-           const std::set<std::string>& watched = {});
-  ~Ensuring() { abandon_.request_stop(); }
+  MirrorWait(const client::PrimaryFollower& follower, const std::set<std::string>& digests,
+             uint64_t urgency, client::Millis timeout, const v1::UploadClaim& claim = {},
+             const std::set<std::string>& watched = {});
+  ~MirrorWait() { abandon_.request_stop(); }
 
   // Waits at most this long. True: it has ended, and there is a result.
   bool Wait(client::Millis longest) const {
@@ -134,4 +134,4 @@ class Ensuring {
   std::shared_future<Status> result_;  // its destructor waits for the thread
 };
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

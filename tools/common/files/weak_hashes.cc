@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-namespace kembar::documents {
+namespace kembar::files {
 
 WeakHashes::WeakHashes(bool md5, bool sha1)
     : md5_(md5 ? EVP_MD_CTX_new() : nullptr, EVP_MD_CTX_free),
@@ -36,4 +36,4 @@ Status WeakHashes::Finish(Document* document) {
           Msg("remove hash and algorithm from [[files]] in the mapping")};
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

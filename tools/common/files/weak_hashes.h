@@ -12,7 +12,7 @@
 #include "replicator/base/status.h"
 #include "replicator/schema/document.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 
 class WeakHashes {
  public:
@@ -29,4 +29,4 @@ class WeakHashes {
   bool works_;
 };
 
-}  // namespace kembar::documents
+}  // namespace kembar::files

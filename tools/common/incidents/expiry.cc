@@ -10,9 +10,9 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/history/folder_cover.h"
 #include "tools/common/incidents/references.h"
-#include "tools/common/past/captured.h"
-#include "tools/common/past/folder_cover.h"
 
 namespace kembar::incidents {
 namespace {
@@ -96,12 +96,12 @@ enum class LossVerdict : uint8_t { kIncident, kExpiry, kRoutine };  // the worst
 
 // Whether the table has lost its oldest rows. In the packages, that counts only after an
 // acceptance. `search` gets its rows.
-Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of, const TableParts& parts,
+Result<bool> LostItsOldest(history::LogReader* log, const v1::AsOf& as_of, const TableParts& parts,
                            bool accepted, const ExpiryQuestion& question, ReferenceSearch* search) {
   const capture::TableShape& table = *parts.front();
   std::vector<ColumnOfAges> columns(table.columns.begin(), table.columns.end());
   bool outside = true;
-  const auto take = [&](const restore::Version& version) -> Status {
+  const auto take = [&](const history::Version& version) -> Status {
     outside = outside && version.package == kNoPackage;
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
     const bool deleted = question.deleted.contains(LossId(version.item));
@@ -120,27 +120,27 @@ Result<bool> LostItsOldest(restore::LogReader* log, const v1::AsOf& as_of, const
          });
 }
 
-Status SearchOtherTables(restore::LogReader* log, const restore::Captured& captured,
+Status SearchOtherTables(history::LogReader* log, const history::CapturedDatabase& captured,
                          const capture::TableShape& table, ReferenceSearch* search) {
-  const auto take = [&](const restore::Version& version) -> Status {
+  const auto take = [&](const history::Version& version) -> Status {
     const auto other = captured.tables.find(ParseItem(version.item).table);
     if (other == captured.tables.end() || other->second.root == table.root ||
-        restore::IsOwn(other->first)) {
+        history::IsOwn(other->first)) {
       return {};
     }
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
     search->TakeOther(other->second, row);
     return search->certain() ? Status(Code::kCancelled, Msg("stopping")) : Status();
   };
-  const v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+  const v1::AsOf as_of = history::AtIndex(captured.boundary.index);
   const Status read =
       log->List({.item_prefix = kRowPrefix, .as_of = as_of, .in_log_order = true}, take);
   return search->certain() ? Status() : read;
 }
 
-Result<bool> HasAnyPackage(restore::LogReader* log, const v1::AsOf& as_of, const char* prefix) {
+Result<bool> HasAnyPackage(history::LogReader* log, const v1::AsOf& as_of, const char* prefix) {
   bool found = false;
-  const auto take = [&found](const restore::Version& version) {
+  const auto take = [&found](const history::Version& version) {
     found = version.package != kNoPackage;
     return found ? Status(Code::kCancelled, Msg("stopping")) : Status();
   };
@@ -151,11 +151,11 @@ Result<bool> HasAnyPackage(restore::LogReader* log, const v1::AsOf& as_of, const
 
 // Judges the tables of a loss, as they were at its last good recovery point.
 struct TableExpiry {
-  restore::LogReader* log;
+  history::LogReader* log;
   const ExpiryQuestion& question;
-  const restore::Captured& captured;
-  const capture::Mapping& mapping;
-  v1::AsOf as_of = restore::AtIndex(captured.boundary.index);
+  const history::CapturedDatabase& captured;
+  const mapping::Mapping& mapping;
+  v1::AsOf as_of = history::AtIndex(captured.boundary.index);
 
   Result<LossVerdict> Of(const std::string& name) const {
     TableParts parts;
@@ -197,7 +197,7 @@ struct TableExpiry {
     size_t explained = 0, others = 0;
     for (const capture::TableShape* part : parts) {
       size_t deleted = 0;
-      const auto count = [&](const restore::Version& row) {
+      const auto count = [&](const history::Version& row) {
         deleted += question.deleted.count(LossId(row.item));
         return Status();
       };
@@ -211,16 +211,16 @@ struct TableExpiry {
   }
 };
 
-Result<LossVerdict> JudgeLostRows(restore::LogReader* log, const ExpiryQuestion& question,
+Result<LossVerdict> JudgeLostRows(history::LogReader* log, const ExpiryQuestion& question,
                                   const std::string& source) {
   const Loss& loss = question.loss;
   if (loss.tables.empty() || loss.emptied || loss.beside >= question.rules.min ||
       loss.beside > StrayDeletionsAmong(loss.claimed)) {
     return LossVerdict::kIncident;
   }
-  ASSIGN_OR_RETURN(const restore::Captured captured,
-                   restore::ReadCaptured(log, restore::AtIndex(loss.last_good.index), source));
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, "mapping"));
+  ASSIGN_OR_RETURN(const history::CapturedDatabase captured,
+                   history::ReadCaptured(log, history::AtIndex(loss.last_good.index), source));
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(captured.mapping, "mapping"));
   if (mapping.packages().empty() || captured.post_data.empty()) return LossVerdict::kIncident;
   const TableExpiry expiry{log, question, captured, mapping};
   LossVerdict worst = LossVerdict::kRoutine;
@@ -234,16 +234,16 @@ Result<LossVerdict> JudgeLostRows(restore::LogReader* log, const ExpiryQuestion&
 }
 
 // Nothing in the log shows that a file can be made again. So only a person's word counts.
-Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& question) {
+Result<bool> HaveFilesExpired(history::LogReader* log, const ExpiryQuestion& question) {
   const Loss& loss = question.loss;
-  const v1::AsOf as_of = restore::AtIndex(loss.last_good.index);
+  const v1::AsOf as_of = history::AtIndex(loss.last_good.index);
   std::set<std::string> folders = question.routines;
   std::erase_if(folders, [](const std::string& place) { return !place.ends_with('/'); });
   const std::unordered_set<uint64_t> lost(loss.files.begin(), loss.files.end());
   const auto is_lost = [&lost](const std::string& item) { return lost.contains(LossId(item)); };
   // A loss in other folders must not wait until all rows are read.
   std::unordered_set<uint64_t> others = lost;
-  const auto take = [&others](const restore::Version& file) {
+  const auto take = [&others](const history::Version& file) {
     others.erase(LossId(file.item));
     return Status();
   };
@@ -252,35 +252,35 @@ Result<bool> HaveFilesExpired(restore::LogReader* log, const ExpiryQuestion& que
         {.package = kNoPackage, .item_prefix = kDocumentPrefix + folder, .as_of = as_of}, take));
   }
   if (lost.empty() || others.size() > StrayDeletionsAmong(lost.size())) return false;
-  ASSIGN_OR_RETURN(const restore::FileCovers files,
-                   restore::FindCover(log, as_of, folders, is_lost));
+  ASSIGN_OR_RETURN(const history::FileCovers files,
+                   history::FindCover(log, as_of, folders, is_lost));
   for (const auto& [item, cover] : files) {
-    if (cover == restore::FileCover::kNeeded) return false;
+    if (cover == history::FileCover::kNeeded) return false;
   }
   return HasAnyPackage(log, as_of, "");
 }
 
 // `deleted` are rows of one table and one package, with the times of their deletions.
-Status AddExpiredRows(restore::LogReader* log, const std::string& package, const TableName& name,
+Status AddExpiredRows(history::LogReader* log, const std::string& package, const TableName& name,
                       const std::map<std::string, int64_t>& deleted,
                       std::set<std::string>* expired) {
   v1::AsOf after;
   for (const auto& one : deleted) after.set_time_us(std::max(after.time_us(), one.second));
-  const Result<restore::Captured> captured = restore::ReadCaptured(log, after, "");
+  const Result<history::CapturedDatabase> captured = history::ReadCaptured(log, after, "");
   if (captured.status().code() == Code::kNotFound) return {};
   RETURN_IF_ERROR(captured.status());
   ASSIGN_OR_RETURN(const MemberCleanUp clean_up, CleanUpOfMember(*captured, name));
   if (clean_up != MemberCleanUp::kPossible) return {};
   const capture::TableShape& table = captured->tables.at(name);
   std::vector<ColumnOfAges> columns(table.columns.begin(), table.columns.end());
-  const auto keep = [&columns](const restore::Version& version) -> Status {
+  const auto keep = [&columns](const history::Version& version) -> Status {
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
     for (ColumnOfAges& column : columns) column.Take(row, /*deleted=*/false);
     return {};
   };
   RETURN_IF_ERROR(
       log->List({.item_prefix = RowPrefix(name), .as_of = after, .in_log_order = true}, keep));
-  const auto judge = [&](const restore::Version& version) -> Status {
+  const auto judge = [&](const history::Version& version) -> Status {
     if (version.deleted || !deleted.contains(version.item)) return {};
     ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
     for (const ColumnOfAges& column : columns) {
@@ -299,13 +299,14 @@ Status AddExpiredRows(restore::LogReader* log, const std::string& package, const
 
 }  // namespace
 
-Result<MemberCleanUp> CleanUpOfMember(const restore::Captured& captured, const TableName& name) {
+Result<MemberCleanUp> CleanUpOfMember(const history::CapturedDatabase& captured,
+                                      const TableName& name) {
   const auto found = captured.tables.find(name);
   if (found == captured.tables.end()) return MemberCleanUp::kNoRule;
   const capture::TableShape& table = found->second;
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, "mapping"));
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(captured.mapping, "mapping"));
   if (mapping.FindPackage(mapping.RuleTable(table)) != nullptr) return MemberCleanUp::kNeeded;
-  const capture::MemberTable* const rule = mapping.FindMember(mapping.RuleTable(table));
+  const mapping::MemberTable* const rule = mapping.FindMember(mapping.RuleTable(table));
   if (rule == nullptr) return MemberCleanUp::kNoRule;
   if (ReferenceSearch(table, mapping, captured.post_data, /*accepted=*/true).certain()) {
     return MemberCleanUp::kNeeded;
@@ -319,14 +320,14 @@ Result<MemberCleanUp> CleanUpOfMember(const restore::Captured& captured, const T
                                                       : MemberCleanUp::kNoAges;
 }
 
-Result<std::set<std::string>> FindExpiredRows(restore::LogReader* log,
-                                              const std::vector<restore::Version>& deletions,
+Result<std::set<std::string>> FindExpiredRows(history::LogReader* log,
+                                              const std::vector<history::Version>& deletions,
                                               int64_t together_us) {
-  ASSIGN_OR_RETURN(const IncidentBook book, restore::ReadIncidents(log, {}));
+  ASSIGN_OR_RETURN(const IncidentRegistry registry, history::ReadIncidents(log, {}));
   std::map<TableName, std::map<std::string, int64_t>> accepted;
-  for (const restore::Version& one : deletions) {
+  for (const history::Version& one : deletions) {
     const ItemName name = ParseItem(one.item);
-    if (name.kind == ItemKind::kRow && book.routines().contains(name.table.Encoded())) {
+    if (name.kind == ItemKind::kRow && registry.routines().contains(name.table.Encoded())) {
       accepted[name.table][one.item] = one.time_us;
     }
   }
@@ -336,17 +337,17 @@ Result<std::set<std::string>> FindExpiredRows(restore::LogReader* log,
   }
   // The oldest package has the oldest rows. If it is deleted, they must come back with it.
   std::set<int64_t> others;
-  for (const restore::Version& one : deletions) {
+  for (const history::Version& one : deletions) {
     if (!expired.contains(one.item)) others.insert(one.time_us);
   }
-  for (const restore::Version& one : deletions) {
+  for (const history::Version& one : deletions) {
     const auto other = others.lower_bound(one.time_us - together_us);
     if (other != others.end() && *other <= one.time_us + together_us) expired.erase(one.item);
   }
   return expired;
 }
 
-Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
+Status JudgeExpiry(history::LogReader* log, const ExpiryQuestion& question, Incident* incident) {
   incident->expiry = incident->routine = false;
   if (incident->kind == IncidentKind::kRowsLost && !question.loss.by_move) {
     ASSIGN_OR_RETURN(const LossVerdict verdict, JudgeLostRows(log, question, incident->source));

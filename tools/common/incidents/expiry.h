@@ -21,22 +21,22 @@
 #include <vector>
 
 #include "replicator/schema/incident.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/incidents/losses.h"
-#include "tools/common/past/captured.h"
-#include "tools/common/past/log_reader.h"
 
 namespace kembar::incidents {
 
 struct ExpiryQuestion {
   Loss loss;
   std::unordered_set<uint64_t> deleted;  // of LossLedger::DeletedDuring
-  std::set<std::string> routines = {};   // of IncidentBook
+  std::set<std::string> routines = {};   // of IncidentRegistry
   IncidentRules rules = {};
 };
 
 // Sets `expiry` and `routine` of an incident that a LossAppraiser has described, and `lost` of an
 // expiry. After an error it is no expiry.
-Status JudgeExpiry(restore::LogReader* log, const ExpiryQuestion& question, Incident* incident);
+Status JudgeExpiry(history::LogReader* log, const ExpiryQuestion& question, Incident* incident);
 
 // Whether a person can accept the clean-ups of a table, as far as the mapping and the schema show.
 enum class MemberCleanUp : uint8_t {
@@ -45,13 +45,14 @@ enum class MemberCleanUp : uint8_t {
   kNeeded,  // it has packages, files, children, work units or codes
   kNoAges,  // no column can show which rows are the oldest
 };
-Result<MemberCleanUp> CleanUpOfMember(const restore::Captured& captured, const TableName& name);
+Result<MemberCleanUp> CleanUpOfMember(const history::CapturedDatabase& captured,
+                                      const TableName& name);
 
 // `deletions` are those of one package, of any size. Returns the rows among them that an accepted
 // clean-up explains: they were older than all rows that their table kept. It reads such a table
 // once. A row does not count if its package has lost something else within `together_us`.
-Result<std::set<std::string>> FindExpiredRows(restore::LogReader* log,
-                                              const std::vector<restore::Version>& deletions,
+Result<std::set<std::string>> FindExpiredRows(history::LogReader* log,
+                                              const std::vector<history::Version>& deletions,
                                               int64_t together_us);
 
 }  // namespace kembar::incidents

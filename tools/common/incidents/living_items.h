@@ -9,7 +9,7 @@
 
 #include "replicator/base/compact_table.h"
 
-namespace kembar {
+namespace kembar::incidents {
 
 struct LivingItem {
   uint64_t name = 0;  // a hash of the item's name; never 0
@@ -18,4 +18,4 @@ struct LivingItem {
 };
 using LivingItems = CompactTable<LivingItem>;
 
-}  // namespace kembar
+}  // namespace kembar::incidents

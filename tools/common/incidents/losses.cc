@@ -8,7 +8,7 @@
 #include "replicator/base/time.h"
 #include "replicator/log/record.h"
 
-namespace kembar {
+namespace kembar::incidents {
 namespace {
 
 constexpr int64_t kLossMinuteUs = 60'000'000;
@@ -177,12 +177,12 @@ void LossLedger::Undo(uint64_t as_of, uint64_t last) {
   });
 }
 
-void LossLedger::CompareWith(const std::optional<LogMoment>& before) {
+void LossLedger::CompareWith(const std::optional<LogPoint>& before) {
   compared_ = before;
   renewed_.clear();
 }
 
-void LossLedger::NoteGone(const Gone& gone, const LogMoment& before) {
+void LossLedger::NoteGone(const Gone& gone, const LogPoint& before) {
   if (current_.gone.empty() || before.index < current_.before.index) current_.before = before;
   current_.gone.push_back(gone);
   if (compared_) current_.compared = *compared_;
@@ -195,7 +195,7 @@ void LossLedger::AddGain(const Gain& gain, Step* step) const {
   same->count += gain.count;
 }
 
-void LossLedger::Put(const Item& item, const LogMoment& before) {
+void LossLedger::Put(const Item& item, const LogPoint& before) {
   const uint32_t table = tables_.NumberOf(item.table);
   const LivingItems::Entry entry{LossId(item.name), item.content, packages_.NumberOf(item.package)};
   const bool first = tables_.all[GroupOf(table)].items == 0;
@@ -225,7 +225,7 @@ void LossLedger::Put(const Item& item, const LogMoment& before) {
   AddGain({of_ == Of::kRows ? GroupOf(table) : entry.content, 1, first}, &current_);
 }
 
-void LossLedger::Delete(const Item& item, const LogMoment& before, std::string_view new_name) {
+void LossLedger::Delete(const Item& item, const LogPoint& before, std::string_view new_name) {
   const LivingItems::Entry* const found = living_.Find(LossId(item.name));
   if (found == nullptr || found->package != packages_.NumberOf(item.package)) return;
   const LivingItems::Entry was = *found;
@@ -425,4 +425,4 @@ std::optional<Loss> LossLedger::Judge() {
   return FindOnset();
 }
 
-}  // namespace kembar
+}  // namespace kembar::incidents

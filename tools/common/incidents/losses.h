@@ -29,12 +29,12 @@
 #include "replicator/schema/incident_rules.h"
 #include "tools/common/incidents/living_items.h"
 
-namespace kembar {
+namespace kembar::incidents {
 
-struct LogMoment {
+struct LogPoint {
   uint64_t index = 0;
   int64_t time_us = 0;
-  bool operator==(const LogMoment&) const = default;
+  bool operator==(const LogPoint&) const = default;
 };
 
 // The number by which the ledger knows an item. It is never 0, and is not stored anywhere.
@@ -42,7 +42,7 @@ uint64_t LossId(std::string_view item);
 
 // What is missing now, compared with the last good recovery point.
 struct Loss {
-  LogMoment last_good = {};
+  LogPoint last_good = {};
   uint64_t lost = 0;                     // rows or files
   uint64_t held = 0;                     // how many of them the log has not deleted
   std::set<std::string> packages = {};   // the packages that they were in
@@ -64,7 +64,7 @@ struct LostRows {
   std::set<std::string> tables = {};  // these have gained rows since that record
 };
 // For each of these rows, the other tables that have got its own values.
-using RowHomes = std::map<uint64_t, std::set<std::string>>;
+using RowDestinations = std::map<uint64_t, std::set<std::string>>;
 
 class LossLedger {
  public:
@@ -90,17 +90,17 @@ class LossLedger {
   void Undo(uint64_t as_of, uint64_t last);
 
   // These two add to the current step. `before` is the point just before the change.
-  void Put(const Item& item, const LogMoment& before);
+  void Put(const Item& item, const LogPoint& before);
   // `new_name`: the row's table goes on under this name.
-  void Delete(const Item& item, const LogMoment& before, std::string_view new_name = {});
+  void Delete(const Item& item, const LogPoint& before, std::string_view new_name = {});
   // Ends the step. If it was `intended`, its losses do not count. Returns how many count. `time_us`
   // never decreases.
   uint64_t EndStep(int64_t time_us, bool intended);
 
   // From now on, the changes show how a new place differs from the log at `before`. Each item of
   // that point that is deleted or replaced is then much by itself. Nothing: that is over.
-  void CompareWith(const std::optional<LogMoment>& before);
-  const std::optional<LogMoment>& compared() const { return compared_; }
+  void CompareWith(const std::optional<LogPoint>& before);
+  const std::optional<LogPoint>& compared() const { return compared_; }
 
   // The clock was set back to this time.
   void SetBack(int64_t time_us);
@@ -109,7 +109,7 @@ class LossLedger {
 
   // Replaces the files that have vanished, and that the log keeps. They count as the newest step.
   // `hidden`: a mount is the cause.
-  void Hold(const std::vector<std::string>& items, const LogMoment& before, int64_t time_us,
+  void Hold(const std::vector<std::string>& items, const LogPoint& before, int64_t time_us,
             bool hidden);
   // Whether no incident has claimed one of these files.
   bool HoldsUnclaimed() const;
@@ -118,7 +118,7 @@ class LossLedger {
   std::optional<Loss> Judge();
   // Deleted rows no longer count if `find` finds their values in tables that have grown by as many.
   // If such a table loses them in a later step, that is its own loss, and the move stays a move.
-  Status KeepFound(const std::function<Result<RowHomes>(const LostRows&)>& find);
+  Status KeepFound(const std::function<Result<RowDestinations>(const LostRows&)>& find);
 
   struct Opening {
     bool logged = false;       // the log has the incident, so earlier ones give way to it
@@ -126,7 +126,7 @@ class LossLedger {
     bool awaits_held = false;  // it is about held deletions, and Hold has not been called yet
   };
   // Claims the losses since this point, and those that continue them. Returns the claim's number.
-  uint32_t Open(const LogMoment& last_good, const Opening& opening);
+  uint32_t Open(const LogPoint& last_good, const Opening& opening);
   // What is still missing of a claim.
   Loss Missing(uint32_t number) const;
   // The LossId of each item that was deleted from the first to the last step of a claim.
@@ -157,12 +157,12 @@ class LossLedger {
     bool first = false;  // the table had no rows before
   };
   struct Step {
-    LogMoment before = {};  // just before its first loss, or else before its first gain
+    LogPoint before = {};  // just before its first loss, or else before its first gain
     int64_t time_us = 0;
     std::vector<Gone> gone = {};
     std::vector<Gain> gains = {};
     uint64_t gained_after = 0;  // the record before its first gain
-    LogMoment compared = {};    // the last good recovery point of its losses by a move
+    LogPoint compared = {};     // the last good recovery point of its losses by a move
   };
   struct Group {
     std::string name = {};
@@ -183,7 +183,7 @@ class LossLedger {
     std::optional<uint32_t> left;  // the content that the loss has left in the log
   };
   struct Claim {
-    LogMoment last_good = {};
+    LogPoint last_good = {};
     // When each table that has lost much last lost a row. Files have the one key 0.
     std::map<uint32_t, int64_t> lost_us = {};
     std::unordered_map<uint64_t, LostFile> files = {};  // by name
@@ -202,7 +202,7 @@ class LossLedger {
   void Insert(const LivingItems::Entry& entry, uint32_t table);
   void Remove(const LivingItems::Entry& entry, uint32_t table);
   bool IsCompared(uint64_t name) const { return compared_ && !renewed_.contains(name); }
-  void NoteGone(const Gone& gone, const LogMoment& before);
+  void NoteGone(const Gone& gone, const LogPoint& before);
   void AddGain(const Gain& gain, Step* step) const;
   std::vector<const Step*> NewestFirst() const;
   std::optional<Loss> FindOnset() const;
@@ -227,7 +227,7 @@ class LossLedger {
   uint64_t living_packages_ = 0;
   std::deque<Step> steps_;  // the oldest first
   Step current_, held_;
-  std::optional<LogMoment> compared_;
+  std::optional<LogPoint> compared_;
   std::unordered_set<uint64_t> renewed_;  // the names that the new place has written since then
   std::map<uint32_t, Claim> claims_;      // the open ones; their steps are kept beyond a day
   uint32_t last_claim_ = 0;
@@ -235,4 +235,4 @@ class LossLedger {
   std::unordered_set<uint64_t> former_;  // name and content of forgiven losses of files
 };
 
-}  // namespace kembar
+}  // namespace kembar::incidents

@@ -5,7 +5,7 @@
 
 #include "tools/common/incidents/losses.h"
 
-namespace kembar {
+namespace kembar::incidents {
 namespace {
 
 // A loss goes on if its next step follows at once, or soon and with no new work in between.
@@ -16,7 +16,7 @@ constexpr uint64_t kFewRows = 5;
 
 }  // namespace
 
-uint32_t LossLedger::Open(const LogMoment& last_good, const Opening& opening) {
+uint32_t LossLedger::Open(const LogPoint& last_good, const Opening& opening) {
   KeepWhatLivesOn();
   const uint32_t number = ++last_claim_;
   Claim& claim = claims_[number];
@@ -100,7 +100,7 @@ void LossLedger::ClaimSequels(Step* step) {
   }
 }
 
-void LossLedger::Hold(const std::vector<std::string>& items, const LogMoment& before,
+void LossLedger::Hold(const std::vector<std::string>& items, const LogPoint& before,
                       int64_t time_us, bool hidden) {
   // The deletions of a closed incident stay held while another one is open.
   std::unordered_map<uint64_t, uint32_t> claimed;
@@ -245,4 +245,4 @@ void LossLedger::ForgiveDeletions() {
   held_ = {};
 }
 
-}  // namespace kembar
+}  // namespace kembar::incidents

@@ -4,7 +4,7 @@
 
 #include "tools/common/incidents/losses.h"
 
-namespace kembar {
+namespace kembar::incidents {
 
 // Counts for each table the rows that it has gained and has not lost, and that stand in for no
 // other. A row that has moved on is not lost.
@@ -115,7 +115,7 @@ std::vector<LossLedger::Block> LossLedger::DivideLostRows(uint64_t* after) {
   return blocks;
 }
 
-Status LossLedger::KeepFound(const std::function<Result<RowHomes>(const LostRows&)>& find) {
+Status LossLedger::KeepFound(const std::function<Result<RowDestinations>(const LostRows&)>& find) {
   if (of_ == Of::kFiles) return {};
   KeepWhatLivesOn();
   LostRows sample{.deleted_after = UINT64_MAX, .gained_after = UINT64_MAX};
@@ -129,12 +129,12 @@ Status LossLedger::KeepFound(const std::function<Result<RowHomes>(const LostRows
     if (sample.tables.contains(tables_.all[table.counts_as].name)) sample.tables.insert(table.name);
   }
   if (sample.rows.empty() || sample.tables.empty()) return {};
-  ASSIGN_OR_RETURN(RowHomes homes, find(sample));
+  ASSIGN_OR_RETURN(RowDestinations destinations, find(sample));
   SpareRows spare(steps_);
   for (const Block& block : blocks) {
     spare.GoBackTo(block.step);
-    for (const std::string& home : homes[block.rows.front()->was.name]) {
-      const uint32_t heir = GroupOf(tables_.NumberOf(home));
+    for (const std::string& destination : destinations[block.rows.front()->was.name]) {
+      const uint32_t heir = GroupOf(tables_.NumberOf(destination));
       if (heir == block.rows.front()->group) continue;  // another partition; its gain has counted
       for (Gone* const gone : block.rows) {
         if (gone->kept || !spare.Take(heir)) continue;
@@ -147,4 +147,4 @@ Status LossLedger::KeepFound(const std::function<Result<RowHomes>(const LostRows
   return {};
 }
 
-}  // namespace kembar
+}  // namespace kembar::incidents

@@ -65,7 +65,7 @@ void MovedRows::Take(const std::string& table, const capture::Row& row) {
   for (const auto& [place, count] : hits) {
     const Sought& one = sought_[place];
     if (2 * count > one.own.size() && one.table != table && one.IsAmong(values))
-      homes_[one.name].insert(table);
+      destinations_[one.name].insert(table);
   }
 }
 

@@ -30,7 +30,7 @@ class MovedRows {
   explicit MovedRows(const std::vector<Deleted>& rows);
 
   void Take(const std::string& table, const capture::Row& row);
-  const RowHomes& homes() const { return homes_; }
+  const RowDestinations& destinations() const { return destinations_; }
 
  private:
   struct Sought {
@@ -43,7 +43,7 @@ class MovedRows {
   };
   std::vector<Sought> sought_;
   std::unordered_multimap<std::string, size_t> by_value_;  // places in sought_
-  RowHomes homes_;
+  RowDestinations destinations_;
 };
 
 }  // namespace kembar::incidents

@@ -45,7 +45,7 @@ bool IsColumnOfTimes(const capture::Column& column) {
          (column.type.starts_with("timestamp") && !column.type.ends_with(']'));
 }
 
-ReferenceSearch::ReferenceSearch(capture::TableShape table, const capture::Mapping& mapping,
+ReferenceSearch::ReferenceSearch(capture::TableShape table, const mapping::Mapping& mapping,
                                  std::string_view post_data, bool accepted)
     : table_(std::move(table)) {
   // Each kind of rule names its tables in quotes.
@@ -59,16 +59,16 @@ ReferenceSearch::ReferenceSearch(capture::TableShape table, const capture::Mappi
   certain_ = named > waived || std::ranges::any_of(CodeColumnsOf(mapping.text()), is_own);
   ReadForeignKeys(std::string(post_data), mapping);
   // A column with a condition may refer to another table in other rows.
-  for (const capture::MemberTable& one : mapping.members()) {
+  for (const mapping::MemberTable& one : mapping.members()) {
     if (one.only.where.empty()) explained_.emplace(one.table.Display(), one.column);
     const bool namesake = one.column != "id" && std::ranges::count(table_.columns, one.column,
                                                                    &capture::Column::name) > 0;
     may_be_member_ = may_be_member_ || namesake;
   }
-  for (const capture::AttachmentColumn& one : mapping.attachments().columns()) {
+  for (const mapping::AttachmentColumn& one : mapping.attachments().columns()) {
     if (one.only.where.empty()) explained_.emplace(one.table.Display(), one.written);
   }
-  for (const capture::PackageTable& one : mapping.packages()) {
+  for (const mapping::PackageTable& one : mapping.packages()) {
     explained_.emplace(one.table.Display(), one.value);
   }
   for (const capture::Column& column : table_.columns) {
@@ -84,7 +84,7 @@ bool ReferenceSearch::IsOwnName(std::string_view name) const {
 
 // pg_dump writes "ALTER TABLE ONLY s.t", and in the next line "… FOREIGN KEY (a) REFERENCES
 // s.u(b)".
-void ReferenceSearch::ReadForeignKeys(std::string sql, const capture::Mapping& mapping) {
+void ReferenceSearch::ReadForeignKeys(std::string sql, const mapping::Mapping& mapping) {
   std::erase(sql, '"');
   std::string_view child;
   for (const std::string_view line : PiecesBetween(sql, "\n")) {

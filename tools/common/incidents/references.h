@@ -35,7 +35,7 @@ class ReferenceSearch {
  public:
   // `post_data` is the SQL that makes the database's constraints. `accepted`: a person has accepted
   // the table's clean-ups, so the rules that only make it a member do not count.
-  ReferenceSearch(capture::TableShape table, const capture::Mapping& mapping,
+  ReferenceSearch(capture::TableShape table, const mapping::Mapping& mapping,
                   std::string_view post_data, bool accepted);
 
   // Call this for all rows of the table, and then TakeOther for the rows of the other tables.
@@ -58,7 +58,7 @@ class ReferenceSearch {
   };
 
   bool IsOwnName(std::string_view name) const;
-  void ReadForeignKeys(std::string sql, const capture::Mapping& mapping);
+  void ReadForeignKeys(std::string sql, const mapping::Mapping& mapping);
   bool IsNamedAfterTable(std::string_view column) const;
   bool Hits(std::string_view value, bool named);
 

@@ -9,7 +9,7 @@
 #include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 void MakeEnglish(Json* json) {
@@ -63,15 +63,15 @@ std::string JsonPath(const std::string& path) {
   return IsPlainPath(path) ? EncodePath(path) : path;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common
 
-void nlohmann::adl_serializer<kembar::Msg>::to_json(kembar::admin::Json& json,
+void nlohmann::adl_serializer<kembar::Msg>::to_json(kembar::common::Json& json,
                                                     const kembar::Msg& message) {
   std::string bytes = message.Encode();
   // An empty message is an empty text, and one that is nested too deeply keeps only its English.
   if (message.empty() || !kembar::Msg::Decode(bytes)) {
     json = message.English();
   } else {
-    json = kembar::admin::Json::binary({bytes.begin(), bytes.end()});
+    json = kembar::common::Json::binary({bytes.begin(), bytes.end()});
   }
 }

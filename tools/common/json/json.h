@@ -17,7 +17,7 @@
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Keys keep the order in which they were set.
 using Json = nlohmann::ordered_json;
@@ -50,15 +50,15 @@ Json RecordJson(const v1::Record& record);
 // Encodes a document's path for JSON. For an unreadable record, `path` may not be a real path.
 std::string JsonPath(const std::string& path);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common
 
 // Only this kind of JSON takes messages, because only Dump can write them.
 template <>
 struct nlohmann::adl_serializer<kembar::Msg> {
   // NOLINTBEGIN(readability-identifier-naming)
-  static void to_json(kembar::admin::Json& json, const kembar::Msg& message);
-  static void from_json(const kembar::admin::Json& json, kembar::Msg& message) {
-    message = kembar::admin::MsgOf(json);
+  static void to_json(kembar::common::Json& json, const kembar::Msg& message);
+  static void from_json(const kembar::common::Json& json, kembar::Msg& message) {
+    message = kembar::common::MsgOf(json);
   }
   // NOLINTEND(readability-identifier-naming)
 };

@@ -10,7 +10,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/mapping/path_pattern.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 // So many numbers of one row fit into a record, however long they are.
@@ -121,19 +121,19 @@ Status RowCondition::Finish(const ConfigSection& section) {
   return {};
 }
 
-std::vector<std::string> AttachmentColumn::NumbersOf(const Row& row) const {
+std::vector<std::string> AttachmentColumn::NumbersOf(const capture::Row& row) const {
   if (!only.Holds(row)) return {};
   std::vector<std::string> numbers = NumbersIn(column.Of(row).value_or(""));
   for (const std::string& nothing : NumbersIn(none)) std::erase(numbers, nothing);
   return numbers;
 }
 
-std::optional<std::string> NumberedTable::PathOf(const Row& row) const {
-  const Value text = path.Of(row, zone_s);
+std::optional<std::string> NumberedTable::PathOf(const capture::Row& row) const {
+  const capture::Value text = path.Of(row, zone_s);
   return text ? CleanPath(*text, base) : std::nullopt;
 }
 
-StatedFile NumberedTable::StatedBy(const Row& row) const {
+StatedFile NumberedTable::StatedBy(const capture::Row& row) const {
   StatedFile stated;
   const std::string size_text = size.Of(row).value_or("");
   if (uint64_t bytes = 0; ReadNumber(WithoutZeroFraction(WithoutEdges(size_text, " ")), &bytes)) {
@@ -236,7 +236,7 @@ const NumberedTable* AttachmentRules::Find(const TableName& root) const {
   return at == tables_.end() ? nullptr : &*at;
 }
 
-RowAttachments AttachmentRules::Of(const TableName& root, const Row& row) const {
+RowAttachments AttachmentRules::Of(const TableName& root, const capture::Row& row) const {
   RowAttachments found;
   std::vector<AttachmentNumber>& numbers = found.attachment.numbers;
   for (const AttachmentColumn& rule : columns_) {
@@ -277,4 +277,4 @@ bool AttachmentRules::Uses(HashKind kind) const {
   return std::ranges::count(tables_, kind, &NumberedTable::algorithm) > 0;
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

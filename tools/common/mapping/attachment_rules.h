@@ -16,7 +16,7 @@
 #include "replicator/schema/items.h"
 #include "tools/common/mapping/row_template.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 
 // The keys `where` and `is` of a rule: it holds only for rows in which a value has this text.
 struct RowCondition {
@@ -26,7 +26,7 @@ struct RowCondition {
   // The keys to read. Call Finish afterwards.
   std::vector<ConfigKey> Keys();
   Status Finish(const ConfigSection& section);
-  bool Holds(const Row& row) const { return where.empty() || value.Of(row) == is; }
+  bool Holds(const capture::Row& row) const { return where.empty() || value.Of(row) == is; }
   bool operator==(const RowCondition& other) const {
     return where == other.where && is == other.is;
   }
@@ -45,8 +45,8 @@ struct NumberedTable {
   bool is_folder = false;  // `path` is that of a folder, and the row names all files below it
 
   // The plain path below the uploads directory; nothing if the row has none.
-  std::optional<std::string> PathOf(const Row& row) const;
-  StatedFile StatedBy(const Row& row) const;
+  std::optional<std::string> PathOf(const capture::Row& row) const;
+  StatedFile StatedBy(const capture::Row& row) const;
 };
 
 // A column that holds numbers of the table `to`.
@@ -60,7 +60,7 @@ struct AttachmentColumn {
   std::string written = {};  // `column`, as the file has it
   bool confirmed = false;    // a person vouches for the rule
 
-  std::vector<std::string> NumbersOf(const Row& row) const;
+  std::vector<std::string> NumbersOf(const capture::Row& row) const;
 };
 
 // What one row says about attachments. Its item and package are not filled in.
@@ -87,7 +87,7 @@ class AttachmentRules {
   const std::vector<AttachmentColumn>& columns() const { return columns_; }
   // For a partition, pass its root.
   const NumberedTable* Find(const TableName& root) const;
-  RowAttachments Of(const TableName& root, const Row& row) const;
+  RowAttachments Of(const TableName& root, const capture::Row& row) const;
   // Whether some column holds numbers of a table of files.
   bool LeadToFiles() const;
   // Whether files are compared by this kind of hash.
@@ -101,4 +101,4 @@ class AttachmentRules {
   std::vector<AttachmentColumn> columns_;
 };
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -10,7 +10,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/mapping/mapping.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 constexpr size_t kWatchedPerRowMax = 100;
@@ -79,7 +79,7 @@ void WatchNumbers(const AttachmentColumn& rule, std::string_view value, WatchedF
 }
 
 // In the rows that a condition leaves out, a plain number may mean another table.
-void WatchOtherKinds(const AttachmentColumn& rule, const Row& row, WatchedFiles* watched) {
+void WatchOtherKinds(const AttachmentColumn& rule, const capture::Row& row, WatchedFiles* watched) {
   const std::string value = rule.column.Of(row).value_or("");
   const bool means_files =
       rule.table == rule.to || !IsDigits(value) ||
@@ -127,9 +127,9 @@ bool IsShortForTable(std::string_view stem, std::string_view table) {
 }
 
 // Adds what the row leads to by `trusting`, unless its package needs that already.
-void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const Row& row,
+void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const capture::Row& row,
                         Placement* placement) {
-  Attachment& says = placement->attachments.attachment;
+  Attachment& of_row = placement->attachments.attachment;
   const auto add = [placement](const auto& one, const auto& needed, auto* watched) {
     if (placement->package != kNoPackage && std::ranges::count(needed, one) > 0) return false;
     if (watched->size() < kWatchedPerRowMax && std::ranges::count(*watched, one) == 0)
@@ -141,12 +141,12 @@ void WatchDoubtfulRules(const Mapping& trusting, const TableName& root, const Ro
   const std::string own = would.attachment.document.value_or("");
   for (const AttachmentNumber& one : would.attachment.numbers) {
     // If the [[files]] is doubtful too, a node cannot follow the row's own number.
-    if (add(one, says.numbers, &says.watched.numbers) && !says.document && !own.empty() &&
+    if (add(one, of_row.numbers, &of_row.watched.numbers) && !of_row.document && !own.empty() &&
         would.holder == HolderOfNumber(one.table, one.number))
       documents.push_back(own);
   }
   for (const std::string& item : documents)
-    add(item, placement->documents, &says.watched.documents);
+    add(item, placement->documents, &of_row.watched.documents);
 }
 
 }  // namespace
@@ -166,7 +166,7 @@ void Mapping::ReadDoubtfulRules() {
   if (parsed.ok()) trusting_ = std::make_shared<const Mapping>(*std::move(parsed));
 }
 
-WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
+WatchedFiles Mapping::WatchedIn(const TableName& root, const capture::Row& row) const {
   WatchedFiles watched;
   if (!HasRulesForFiles(*this) || !IsTableWatched(*this, root)) return watched;
   std::vector<const AttachmentColumn*> holders;
@@ -188,7 +188,7 @@ WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
       own != nullptr || std::ranges::count(document_columns_, root, &DocumentColumn::table) > 0;
   for (size_t i = 0; i < row.columns.size(); ++i) {
     const std::string& column = row.columns[i];
-    const Value& text = row.values[i];
+    const capture::Value& text = row.values[i];
     if (!text) continue;
     const auto namesake = std::ranges::find_if(holders, [&](const AttachmentColumn* rule) {
       return EndsLikeColumn(column, rule->written) ||
@@ -206,8 +206,8 @@ WatchedFiles Mapping::WatchedIn(const TableName& root, const Row& row) const {
   return watched;
 }
 
-std::optional<std::pair<TableName, std::string>> Mapping::UnruledOwner(const TableName& root,
-                                                                       const Row& row) const {
+std::optional<std::pair<TableName, std::string>> Mapping::UnruledOwner(
+    const TableName& root, const capture::Row& row) const {
   const MemberTable* const rule = FindMember(root);
   if (rule == nullptr || !IsTableWatched(*this, root)) return std::nullopt;
   const std::vector<std::string> sorters = rule->only.value.Columns();
@@ -221,8 +221,9 @@ std::optional<std::pair<TableName, std::string>> Mapping::UnruledOwner(const Tab
   if (key.empty()) return std::nullopt;
   const auto is_named = [](const TableName& table, const std::string& text) {
     // The name of a class may begin with those of its modules.
-    const std::string said = SmallLettersOf(text.substr(text.find_last_of("\\:") + 1));
-    return !said.empty() && (said == SingularOf(table) || said == SmallLettersOf(table.table));
+    const std::string lower_name = SmallLettersOf(text.substr(text.find_last_of("\\:") + 1));
+    return !lower_name.empty() &&
+           (lower_name == SingularOf(table) || lower_name == SmallLettersOf(table.table));
   };
   // A column that is named after its parent means that table in all kinds of rows.
   if (SmallLettersOf(rule->column).find(SingularOf(rule->parent)) != std::string::npos)
@@ -267,23 +268,24 @@ bool PackageIndex::WatchesUnmapped(const TableName& root,
          mapping_->OwnerByName(root, columns).has_value();
 }
 
-void PackageIndex::Watch(const TableName& root, const Row& row, Placement* placement) const {
-  RowAttachments& says = placement->attachments;
+void PackageIndex::Watch(const TableName& root, const capture::Row& row,
+                         Placement* placement) const {
+  RowAttachments& of_row = placement->attachments;
   const Mapping* const trusting = mapping_->trusting();
   if (placement->package == kNoPackage) {
-    if (!says.attachment.watched.empty()) return;  // its kind of owner has no rule
-    says.watched_for = kNoPackage;
+    if (!of_row.attachment.watched.empty()) return;  // its kind of owner has no rule
+    of_row.watched_for = kNoPackage;
     if (const MemberTable* rule = trusting != nullptr ? trusting->MemberFor(root, row) : nullptr) {
-      says.watched_for = OfParent(rule->parent, rule->KeyIn(row).value_or(""));
+      of_row.watched_for = OfParent(rule->parent, rule->KeyIn(row).value_or(""));
     } else if (const auto owner = mapping_->OwnerByName(root, row.columns)) {
-      if (const ValueView key = row.Text(owner->second))
-        says.watched_for = OfParent(owner->first, *key);
+      if (const capture::ValueView key = row.Text(owner->second))
+        of_row.watched_for = OfParent(owner->first, *key);
     }
-    if (says.watched_for == kNoPackage) return;
+    if (of_row.watched_for == kNoPackage) return;
   }
-  says.attachment.watched = mapping_->WatchedIn(root, row);
+  of_row.attachment.watched = mapping_->WatchedIn(root, row);
   if (trusting != nullptr && IsTableWatched(*mapping_, root))
     WatchDoubtfulRules(*trusting, root, row, placement);
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

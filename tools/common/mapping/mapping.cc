@@ -13,7 +13,7 @@
 #include "replicator/schema/limits.h"
 #include "replicator/schema/percent.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 constexpr size_t kPrefixBytesMax = 256;
@@ -238,15 +238,15 @@ void Mapping::Store(const ConfigFile& file) {
   if ((has_rules && !leads) || doubts) stored_ += kNoRowLeadsToFiles;
 }
 
-Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const {
+Status Mapping::CheckAgainst(const std::vector<const capture::TableShape*>& tables) const {
   const auto loose = [](std::string name) {
     std::erase(name, ' ');
     for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
     return name;
   };
-  std::map<TableName, const TableShape*> exact;
-  std::map<std::string, const TableShape*> similar;
-  for (const TableShape* table : tables) {
+  std::map<TableName, const capture::TableShape*> exact;
+  std::map<std::string, const capture::TableShape*> similar;
+  for (const capture::TableShape* table : tables) {
     exact[table->root] = table;
     similar[loose(table->root.Display())] = table;
   }
@@ -262,7 +262,7 @@ Status Mapping::CheckAgainst(const std::vector<const TableShape*>& tables) const
       continue;
     }
     std::vector<std::string_view> columns;
-    for (const Column& column : found->second->columns) columns.push_back(column.name);
+    for (const capture::Column& column : found->second->columns) columns.push_back(column.name);
     if (std::ranges::count(columns, named.column) > 0) continue;
     mistakes.Add({Code::kInvalid,
                   Msg("{}{} has no column {}", {named.place, table, Quoted(named.column)}),
@@ -400,20 +400,20 @@ const MemberTable* Mapping::FindMember(const TableName& table) const {
   return FindTable(members_, table);
 }
 
-Value MemberTable::KeyIn(const Row& row) const {
+capture::Value MemberTable::KeyIn(const capture::Row& row) const {
   if (!only.where.empty()) return only.Holds(row) ? value.Of(row) : std::nullopt;
-  const ValueView key = row.Text(column);
-  return key ? Value(*key) : std::nullopt;
+  const capture::ValueView key = row.Text(column);
+  return key ? capture::Value(*key) : std::nullopt;
 }
 
-const MemberTable* Mapping::MemberFor(const TableName& table, const Row& row) const {
+const MemberTable* Mapping::MemberFor(const TableName& table, const capture::Row& row) const {
   const auto at = std::ranges::find_if(members_, [&](const MemberTable& member) {
     return member.table == table && member.KeyIn(row).has_value();
   });
   return at == members_.end() ? nullptr : &*at;
 }
 
-const TableName& Mapping::RuleTable(const TableShape& table) const {
+const TableName& Mapping::RuleTable(const capture::TableShape& table) const {
   if (table.inherits.empty() || Rank(table.root) != kUnmapped) return table.root;
   const auto above = std::ranges::find_if(
       table.inherits, [this](const TableName& one) { return Rank(one) != kUnmapped; });
@@ -433,10 +433,11 @@ std::optional<std::string> Mapping::PackageOfDocument(std::string_view path) con
   return std::nullopt;
 }
 
-std::vector<std::string> Mapping::DocumentsOf(const TableName& root, const Row& row) const {
+std::vector<std::string> Mapping::DocumentsOf(const TableName& root,
+                                              const capture::Row& row) const {
   std::vector<std::string> items;
   for (const DocumentColumn& column : document_columns_) {
-    const ValueView value = column.table == root ? row.Text(column.column) : std::nullopt;
+    const capture::ValueView value = column.table == root ? row.Text(column.column) : std::nullopt;
     const auto path = value ? CleanPath(*value, column.base) : std::nullopt;
     if (!path) continue;
     std::string item = DocumentItem(EncodePath(*path));
@@ -455,7 +456,7 @@ size_t Mapping::Rank(const TableName& root) const {
   return refers ? kUnmapped - 1 : kUnmapped;
 }
 
-bool Mapping::IsParent(const TableShape& table) const {
+bool Mapping::IsParent(const capture::TableShape& table) const {
   const TableName& known = RuleTable(table);
   return std::ranges::any_of(members_, [&](const MemberTable& member) {
     return member.parent == known || member.parent == table.name ||
@@ -500,7 +501,7 @@ bool Mapping::LeadsAlike(const Mapping& other, const TableName& root) const {
   return true;
 }
 
-void PackageIndex::Learn(const TableShape& table) {
+void PackageIndex::Learn(const capture::TableShape& table) {
   if (table.root != table.name) partitions_[table.root].insert(table.name);
   for (const TableName& above : table.inherits) partitions_[above].insert(table.name);
 }
@@ -518,12 +519,12 @@ std::string PackageIndex::OfParent(const TableName& parent, std::string_view val
   return kNoPackage;
 }
 
-void PackageIndex::NoteUnit(const std::string& item, const Row& row) {
-  const ValueView name = row.Text(mapping_->unit_table()->name);
+void PackageIndex::NoteUnit(const std::string& item, const capture::Row& row) {
+  const capture::ValueView name = row.Text(mapping_->unit_table()->name);
   if (name) units_.insert_or_assign(item, OneLine(*name));
 }
 
-std::string PackageIndex::UnitOf(ValueView value) const {
+std::string PackageIndex::UnitOf(capture::ValueView value) const {
   if (!value) return {};
   if (mapping_->unit_table()) {
     const auto named = units_.find(ItemOf(mapping_->unit_table()->table, *value));
@@ -532,7 +533,8 @@ std::string PackageIndex::UnitOf(ValueView value) const {
   return OneLine(*value);
 }
 
-Placement PackageIndex::Place(const TableShape& table, const std::string& item, const Row& row) {
+Placement PackageIndex::Place(const capture::TableShape& table, const std::string& item,
+                              const capture::Row& row) {
   Learn(table);
   const TableName& known = mapping_->RuleTable(table);
   if (mapping_->IsUnitTable(table.root)) NoteUnit(item, row);
@@ -554,21 +556,21 @@ Placement PackageIndex::Place(const TableShape& table, const std::string& item, 
     if (placement.package == kNoPackage) placement.awaits = ItemOf(member->parent, key);
     if (placement.package != kNoPackage) placement.unit = UnitOf(row.Text(member->unit));
   } else if (const auto owner = mapping_->UnruledOwner(known, row)) {
-    RowAttachments& says = placement.attachments;
-    says.watched_for = OfParent(owner->first, owner->second);
-    if (says.watched_for != kNoPackage)
-      says.attachment.watched = {says.attachment.numbers, placement.documents};
+    RowAttachments& of_row = placement.attachments;
+    of_row.watched_for = OfParent(owner->first, owner->second);
+    if (of_row.watched_for != kNoPackage)
+      of_row.attachment.watched = {of_row.attachment.numbers, placement.documents};
   }
   Watch(known, row, &placement);
   return placement;
 }
 
-Placement PackageIndex::Place(const TableShape& table, const std::string& item,
+Placement PackageIndex::Place(const capture::TableShape& table, const std::string& item,
                               const std::vector<std::string>& columns,
-                              std::span<const ValueView> values) {
+                              std::span<const capture::ValueView> values) {
   const TableName& known = mapping_->RuleTable(table);
   if (mapping_->Rank(known) == Mapping::kUnmapped && !WatchesUnmapped(known, columns)) return {};
-  return Place(table, item, {columns, std::vector<Value>(values.begin(), values.end())});
+  return Place(table, item, {columns, std::vector<capture::Value>(values.begin(), values.end())});
 }
 
 std::string PackageIndex::Of(const std::string& item) const {
@@ -585,4 +587,4 @@ void PackageIndex::Set(const std::string& item, const std::string& package) {
   packages_.Set(Sha256({item}), NotePackage(package));
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -22,12 +22,12 @@
 #include "node/service/config_file.h"
 #include "replicator/base/compact_table.h"
 #include "replicator/log/record.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/row.h"
 #include "tools/common/mapping/attachment_rules.h"
 #include "tools/common/mapping/path_pattern.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 
 struct PackageTable {
   TableName table;
@@ -50,7 +50,7 @@ struct MemberTable {
   bool watch = true;       // see Mapping::WatchedIn
 
   // The key of the parent that this row names. Nothing: the rule does not hold for the row.
-  Value KeyIn(const Row& row) const;
+  capture::Value KeyIn(const capture::Row& row) const;
 };
 // The table with the names of work units. A `unit` column holds the key of a row here, and that
 // row's `name` is shown. Without this table or that row, the column's own value is shown.
@@ -94,10 +94,10 @@ class Mapping {
   // A table may have several rules. This returns its first one.
   const MemberTable* FindMember(const TableName& table) const;
   // Returns the first rule of the table by which this row names a parent; null: there is none.
-  const MemberTable* MemberFor(const TableName& table, const Row& row) const;
+  const MemberTable* MemberFor(const TableName& table, const capture::Row& row) const;
   // The name under which the rules know a table: the root of a partition, its own name, or else the
   // nearest table with a rule from which it inherits. Pass it wherever a `root` is wanted.
-  const TableName& RuleTable(const TableShape& table) const;
+  const TableName& RuleTable(const capture::TableShape& table) const;
   const std::vector<PackageTable>& packages() const { return packages_; }
   const std::vector<MemberTable>& members() const { return members_; }
   const std::vector<DocumentRule>& documents() const { return documents_; }
@@ -120,20 +120,20 @@ class Mapping {
   bool Names(const TableName& root) const;
   bool IsUnitTable(const TableName& root) const { return unit_ && unit_->table == root; }
   // Whether rows of other tables find their package through the rows of this one.
-  bool IsParent(const TableShape& table) const;
+  bool IsParent(const capture::TableShape& table) const;
   // Returns the package of the first pattern that matches the relative path, which is not encoded.
   std::optional<std::string> PackageOfDocument(std::string_view path) const;
   // Returns the items of the documents that this row refers to, each once. Values that are not a
   // path below the uploads directory are ignored.
-  std::vector<std::string> DocumentsOf(const TableName& root, const Row& row) const;
+  std::vector<std::string> DocumentsOf(const TableName& root, const capture::Row& row) const;
   // Names the columns that these tables lack, and tables that are written with the wrong letter
   // case; see ConfigMistakes. A table that the database does not have at all is no mistake.
-  Status CheckAgainst(const std::vector<const TableShape*>& tables) const;
+  Status CheckAgainst(const std::vector<const capture::TableShape*>& tables) const;
   // Returns what a row of a package may lead to, although no rule says so (file_watch.cc).
-  WatchedFiles WatchedIn(const TableName& root, const Row& row) const;
+  WatchedFiles WatchedIn(const TableName& root, const capture::Row& row) const;
   // For a row that no rule places: the table and the key of an owner of a kind that has no rule.
   std::optional<std::pair<TableName, std::string>> UnruledOwner(const TableName& root,
-                                                                const Row& row) const;
+                                                                const capture::Row& row) const;
   // For a table without a rule: the table of the mapping whose key a column holds by its name, and
   // that column.
   std::optional<std::pair<TableName, std::string>> OwnerByName(
@@ -204,21 +204,23 @@ class PackageIndex {
   // Registers a partition or an heir: its rows are remembered under its own name, but children
   // refer to the table of the rule. Call it for every table before the index is filled from a log.
   // Place calls it itself.
-  void Learn(const TableShape& table);
+  void Learn(const capture::TableShape& table);
 
   // Remembers the name of a work unit from a row of the unit table. Place calls it itself.
-  void NoteUnit(const std::string& item, const Row& row);
+  void NoteUnit(const std::string& item, const capture::Row& row);
 
   // Notes that a package has or had a row, and returns its number. Set calls it itself.
   uint32_t NotePackage(const std::string& package);
 
   // Finds the package of a row whose name is `item`. Call Set to remember the result. A member
   // joins only a package that was noted, so its value alone creates none.
-  Placement Place(const TableShape& table, const std::string& item, const Row& row);
+  Placement Place(const capture::TableShape& table, const std::string& item,
+                  const capture::Row& row);
   // Does the same for values that are not a Row. They are copied only if the table is mapped
   // or watched.
-  Placement Place(const TableShape& table, const std::string& item,
-                  const std::vector<std::string>& columns, std::span<const ValueView> values);
+  Placement Place(const capture::TableShape& table, const std::string& item,
+                  const std::vector<std::string>& columns,
+                  std::span<const capture::ValueView> values);
   // Returns the package that Set has remembered for the item, or else "-".
   std::string Of(const std::string& item) const;
   void Set(const std::string& item, const std::string& package);  // "-" removes the item
@@ -226,10 +228,10 @@ class PackageIndex {
 
  private:
   std::string OfParent(const TableName& parent, std::string_view value) const;
-  std::string UnitOf(ValueView value) const;
+  std::string UnitOf(capture::ValueView value) const;
   // These two are in file_watch.cc.
   bool WatchesUnmapped(const TableName& root, const std::vector<std::string>& columns) const;
-  void Watch(const TableName& root, const Row& row, Placement* placement) const;
+  void Watch(const TableName& root, const capture::Row& row, Placement* placement) const;
 
   const Mapping* mapping_;
   std::map<TableName, std::set<TableName>> partitions_;  // root table -> its partitions
@@ -239,4 +241,4 @@ class PackageIndex {
   std::unordered_map<std::string, std::string> units_;  // item -> the work unit's name
 };
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -10,7 +10,7 @@
 #include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 using OfficeJson = nlohmann::json;
@@ -228,4 +228,4 @@ ObjectOwners DecodeObjectOwners(std::string_view payload) {
   return owners;
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -18,7 +18,7 @@
 #include "node/service/config_file.h"
 #include "replicator/base/status.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 
 std::string OfficeItem(std::string_view source);
 std::string ObjectOwnersItem(std::string_view source);
@@ -69,4 +69,4 @@ ObjectOwners DecodeObjectOwners(std::string_view payload);
 // Whether PostgreSQL keeps this name of a database or a role as it is, and people can read it.
 bool IsPlainSqlName(std::string_view name);
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -5,7 +5,7 @@
 
 #include "replicator/schema/percent.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 constexpr size_t kPatternBytesMax = 1'024;
@@ -119,4 +119,4 @@ bool Exclusion::Covers(std::string_view path) const {
   return false;
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -13,7 +13,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 
 // Removes the prefix `base`, doubled slashes and "." parts from a path. Returns nothing if the
 // result is empty or is not a plain path.
@@ -46,4 +46,4 @@ class Exclusion {
   std::vector<PathPattern> patterns_;
 };
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -13,7 +13,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/json.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 constexpr std::string_view kFieldArrow = "->";
@@ -21,7 +21,7 @@ constexpr std::string_view kTimeLetters = "YymdHMS";
 constexpr size_t kPaddedMax = 64;
 
 // Follows names of objects and numbers of arrays. Only a text or a number is a value.
-Value JsonField(const std::string& text, const std::vector<std::string>& fields) {
+capture::Value JsonField(const std::string& text, const std::vector<std::string>& fields) {
   const nlohmann::json whole = ParseJson(text, kColumnJson);
   const nlohmann::json* at = &whole;
   for (const std::string& field : fields) {
@@ -37,7 +37,7 @@ Value JsonField(const std::string& text, const std::vector<std::string>& fields)
   if (at->is_string()) return at->get<std::string>();
   const auto is_plain = [](const nlohmann::json& one) { return one.is_primitive(); };
   const bool list = at->is_array() && std::all_of(at->begin(), at->end(), is_plain);
-  return at->is_number() || list ? Value(at->dump()) : std::nullopt;
+  return at->is_number() || list ? capture::Value(at->dump()) : std::nullopt;
 }
 
 // Reads PostgreSQL's "2019-07-03", "2019-07-03 14:05:00.5" and "2019-07-03 07:05:00+00".
@@ -57,7 +57,7 @@ std::optional<std::tm> CalendarOf(const std::string& text, int64_t zone_s) {
 }
 
 // Returns nothing if the format has a letter that is not in kTimeLetters.
-Value CalendarText(const std::tm& time, std::string_view format) {
+capture::Value CalendarText(const std::tm& time, std::string_view format) {
   const int year = time.tm_year + 1900;
   const int values[] = {year,         year % 100,  time.tm_mon + 1, time.tm_mday,
                         time.tm_hour, time.tm_min, time.tm_sec};
@@ -77,7 +77,7 @@ Value CalendarText(const std::tm& time, std::string_view format) {
 }
 
 // Returns nothing if `name` is no kind of hash.
-Value HashOfText(const std::string& text, std::string_view name) {
+capture::Value HashOfText(const std::string& text, std::string_view name) {
   const EVP_MD* const kind = name == "md5"      ? EVP_md5()
                              : name == "sha1"   ? EVP_sha1()
                              : name == "sha256" ? EVP_sha256()
@@ -91,10 +91,10 @@ Value HashOfText(const std::string& text, std::string_view name) {
 }
 
 // Returns nothing if the value does not fit the format, or if there is no such format.
-Value Formatted(const std::string& value, std::string_view format, int64_t zone_s) {
+capture::Value Formatted(const std::string& value, std::string_view format, int64_t zone_s) {
   if (format.empty()) return value;
   const std::string_view first = format.substr(0, format.find(':'));
-  if (const Value hash = HashOfText(value, first)) {
+  if (const capture::Value hash = HashOfText(value, first)) {
     const std::string_view rest = format.substr(std::min(first.size() + 1, format.size()));
     // Only a stretch may follow, so that a format cannot nest without end.
     return rest.find(':') == std::string_view::npos ? Formatted(*hash, rest, zone_s) : std::nullopt;
@@ -114,7 +114,8 @@ Value Formatted(const std::string& value, std::string_view format, int64_t zone_
   if (const size_t dots = format.find(".."); dots != std::string_view::npos) {
     const bool fits = ReadNumber(format.substr(0, dots), &from) &&
                       ReadNumber(format.substr(dots + 2), &to) && from < to;
-    return fits ? Value(value.substr(std::min(from, value.size()), to - from)) : std::nullopt;
+    return fits ? capture::Value(value.substr(std::min(from, value.size()), to - from))
+                : std::nullopt;
   }
   if (!format.starts_with('0') || !ReadNumber(format, &to) || to > kPaddedMax) return std::nullopt;
   return std::string(to - std::min(to, value.size()), '0') + value;
@@ -169,15 +170,15 @@ Result<RowTemplate> RowTemplate::Parse(std::string_view text) {
   return parsed;
 }
 
-Value RowTemplate::Of(const Row& row, int64_t zone_s) const {
+capture::Value RowTemplate::Of(const capture::Row& row, int64_t zone_s) const {
   if (parts_.empty()) return std::nullopt;
   std::string out;
   for (const Part& part : parts_) {
     out += part.before;
     if (part.column.empty()) continue;
-    const Value* column = row.Find(part.column);
+    const capture::Value* column = row.Find(part.column);
     if (column == nullptr || !*column) return std::nullopt;
-    Value value = part.fields.empty() ? *column : JsonField(**column, part.fields);
+    capture::Value value = part.fields.empty() ? *column : JsonField(**column, part.fields);
     if (value) value = Formatted(*value, part.format, zone_s);
     if (!value) return std::nullopt;
     out += *value;
@@ -193,4 +194,4 @@ std::vector<std::string> RowTemplate::Columns() const {
   return columns;
 }
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

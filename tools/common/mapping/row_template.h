@@ -14,7 +14,7 @@
 #include "replicator/base/status.h"
 #include "replicator/schema/row.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 
 class RowTemplate {
  public:
@@ -24,7 +24,7 @@ class RowTemplate {
 
   // Returns nothing if a column or field is NULL, is missing, or does not fit its format. A time
   // that has a zone is written as it is `zone_s` seconds east of UTC.
-  Value Of(const Row& row, int64_t zone_s = 0) const;
+  capture::Value Of(const capture::Row& row, int64_t zone_s = 0) const;
   std::vector<std::string> Columns() const;
 
  private:
@@ -37,4 +37,4 @@ class RowTemplate {
   std::vector<Part> parts_;
 };
 
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -8,7 +8,7 @@
 #include "replicator/base/postgres_command.h"
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/connection.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 
 namespace kembar::postgres {
 namespace {
@@ -71,7 +71,7 @@ void PlanServerSettings(const PostgresFacts& facts, PostgresPlan* plan) {
           {Weight::kHinders, Msg("{} will be {} after the next restart", {name, next->second})});
     }
   };
-  const auto require_room = [&](const std::string& name, uint64_t now, uint64_t used) {
+  const auto require_spare = [&](const std::string& name, uint64_t now, uint64_t used) {
     const auto enough = [used](const std::string& value) {
       return Number(value) >= used + kAgentSlots;
     };
@@ -81,8 +81,8 @@ void PlanServerSettings(const PostgresFacts& facts, PostgresPlan* plan) {
   };
   require("wal_level", facts.wal_level, [](const std::string& value) { return value == "logical"; },
           "logical", {Weight::kStops, Msg("wal_level is {}, not logical", {facts.wal_level})});
-  require_room("max_replication_slots", facts.slots_max, facts.slots_of_others);
-  require_room("max_wal_senders", facts.senders_max, facts.senders_of_others);
+  require_spare("max_replication_slots", facts.slots_max, facts.slots_of_others);
+  require_spare("max_wal_senders", facts.senders_max, facts.senders_of_others);
   if (facts.wal_unlimited && facts.machine_read) {
     set("max_slot_wal_keep_size", WalLimitFor(facts.free_bytes),
         {Weight::kOptional, Msg("max_slot_wal_keep_size is not set")});
@@ -122,9 +122,9 @@ PostgresPlan PlanAccess(const PostgresFacts& facts) {
   return plan;
 }
 
-Check JudgeAccess(const PostgresFacts& facts, const AccessRepair& repair) {
+CheckResult JudgeAccess(const PostgresFacts& facts, const AccessRepair& repair) {
   const PostgresPlan plan = PlanAccess(facts);
-  Check check{.what = "access", .result = {}};
+  CheckResult check{.what = "access", .result = {}};
   if (plan.empty()) return check;
   const bool fails = plan.Lacks(Weight::kHinders);
   std::vector<Msg> named;

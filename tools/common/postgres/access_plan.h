@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "node/service/users.h"
 #include "replicator/schema/items.h"
 
@@ -112,7 +112,7 @@ struct AccessRepair {
   bool by_protect = false;  // otherwise its superuser must run the statements
 };
 // Names all that is lacking, with one command for all of it. What is optional is only a warning.
-Check JudgeAccess(const PostgresFacts& facts, const AccessRepair& repair);
+CheckResult JudgeAccess(const PostgresFacts& facts, const AccessRepair& repair);
 // Fails for the foreign tables that no plan opens, because a person must choose their owner.
 Status JudgeForeignTables(const PostgresFacts& facts, const std::string& place);
 // Adds the repair to the error of a refused login. Nothing is known about that server, so the

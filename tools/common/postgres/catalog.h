@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "tools/common/postgres/connection.h"
 
 namespace kembar::postgres {
@@ -105,7 +105,7 @@ Result<std::string> FindPgDump(int server_version);
 // pg_dump cannot describe what is dropped or renamed meanwhile (kDiverged). But such a table is
 // left out if it is not captured, and if nothing else needs it.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
-                               const IsCaptured& is_captured, const std::stop_token& let_go);
+                               const IsCaptured& is_captured, const std::stop_token& cancel);
 
 // Whether this error of DumpSchema says that it gave way to a lock.
 bool HasMetLock(const Status& failure);

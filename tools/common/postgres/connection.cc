@@ -14,7 +14,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/check.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 
 namespace kembar::postgres {
 namespace {
@@ -279,7 +279,7 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   if (PQstatus(conn_) != CONNECTION_OK) RETURN_IF_ERROR(ExplainOrLogInAgain(conn_));
   where_ = WhereOf(conn_);
-  if (options.let_go.stop_possible()) RETURN_IF_ERROR(BreakOffOn(options.let_go));
+  if (options.cancel.stop_possible()) RETURN_IF_ERROR(BreakOffOn(options.cancel));
   const auto ignore = [](void*, const char*) {};
   PQsetNoticeProcessor(conn_, ignore, nullptr);
   if (const int version = server_version(); version < 100000) {
@@ -298,10 +298,10 @@ Status Connection::Connect(const ConnectOptions& options, bool replication) {
 
 // A server that waits to send would not notice the shutdown of a TCP socket. It gets a reset when
 // that socket is connected to no address.
-Status Connection::BreakOffOn(const std::stop_token& let_go) {
+Status Connection::BreakOffOn(const std::stop_token& cancel) {
   socket_ = Fd(::fcntl(PQsocket(conn_), F_DUPFD_CLOEXEC, 0));
   if (!socket_.ok()) return SystemError(Msg::Plain(where_));
-  on_let_go_.emplace(let_go, [this] {
+  on_cancel_.emplace(cancel, [this] {
     const sockaddr none{.sa_family = AF_UNSPEC, .sa_data = {}};
     if (::connect(socket_.get(), &none, sizeof none) != 0) ::shutdown(socket_.get(), SHUT_RDWR);
   });
@@ -324,8 +324,8 @@ bool RejectsEverybody(const ConnectOptions& options) {
 
 // The server converts to UTF-8, unless it could refuse a text that it holds.
 Status Connection::ChooseEncoding(const ConnectOptions& options, bool replication) {
-  const char* const said = PQparameterStatus(conn_, "server_encoding");
-  const std::string encoding = said == nullptr ? "UTF8" : said;
+  const char* const reported_encoding = PQparameterStatus(conn_, "server_encoding");
+  const std::string encoding = reported_encoding == nullptr ? "UTF8" : reported_encoding;
   if (encoding == "UTF8" || encoding == "LATIN1") return {};
   if (encoding != "SQL_ASCII") {
     if (replication) {  // it accepts only simple statements

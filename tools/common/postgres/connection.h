@@ -73,7 +73,7 @@ struct ConnectOptions {
   int lock_wait_ms = 0;  // 0: it waits for ever
   bool syncs = true;     // false: a crash of the server may lose its last commits
   // Breaks the connection off at once, from any thread. The server then frees its locks.
-  std::stop_token let_go = {};
+  std::stop_token cancel = {};
 };
 
 // Whether the server runs but lets nobody in, as it does while it shuts down or starts.
@@ -162,7 +162,7 @@ class Connection {
                     RowsOfStatements wanted = RowsOfStatements::kLast);
   // Returns the statement that runs this query with a kept plan.
   Result<std::string> Prepared(const std::string& sql);
-  Status BreakOffOn(const std::stop_token& let_go);
+  Status BreakOffOn(const std::stop_token& cancel);
   Status BeginBehindPooler(const ConnectOptions& options, const std::string& port);
   Status ChooseEncoding(const ConnectOptions& options, bool replication);
   Status LearnCharset();
@@ -174,7 +174,7 @@ class Connection {
   Rows definitions_as_of_;                       // which transactions had ended before them
   bool reading_ = false;                         // see BeginReading
   Fd socket_;  // a copy for other threads, because libpq may close its own
-  std::optional<std::stop_callback<std::function<void()>>> on_let_go_;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
 
 // Joins a message of libpq or of a PostgreSQL program into one line.

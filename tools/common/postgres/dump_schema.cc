@@ -38,7 +38,7 @@ Status AddDsn(const std::string& dsn, Program* program) {
       AppendOption(keyword, o->val, &safe);
     }
   }
-  program->words.push_back(safe);
+  program->argv.push_back(safe);
   return {};
 }
 
@@ -84,16 +84,19 @@ bool GaveUpWaiting(const std::string& errors) {
 Status DumpFailure(const std::string& section, const ProgramEnd& end) {
   std::string why = OneLine(ReadableText(end.errors.substr(0, 500)));
   if (why.empty()) why = end.failure;
-  const auto says = [&why](std::string_view words) { return why.find(words) != std::string::npos; };
+  const auto mentions = [&why](std::string_view words) {
+    return why.find(words) != std::string::npos;
+  };
   Msg hint;
-  if (says("permission denied")) hint = Msg("the agent's role must be able to read every table");
-  const bool away = says("connection to server") || GaveUpWaiting(why) ||
-                    says("terminating connection") || says("server closed the connection") ||
-                    says("snapshot") || says("cache lookup failed") ||
-                    says("could not open relation");
+  if (mentions("permission denied"))
+    hint = Msg("the agent's role must be able to read every table");
+  const bool away = mentions("connection to server") || GaveUpWaiting(why) ||
+                    mentions("terminating connection") ||
+                    mentions("server closed the connection") || mentions("snapshot") ||
+                    mentions("cache lookup failed") || mentions("could not open relation");
   return Status(away ? Code::kUnavailable : Code::kInvalid,
                 Msg("pg_dump of {}: {}", {section, why}), hint)
-      .Because(says("permission denied") ? Cause::kAccessLacking : Cause::kNone);
+      .Because(mentions("permission denied") ? Cause::kAccessLacking : Cause::kNone);
 }
 
 // Dumps what pg_dump leaves out, in the format of pg_dump: the roles that own objects or have
@@ -136,9 +139,9 @@ Result<std::string> DumpRolesAndSettings(Connection* connection) {
 }
 
 Result<std::string> DumpSection(Program dump, const std::string& section,
-                                const std::stop_token& let_go) {
-  dump.words.push_back("--section=" + section);
-  const Result<ProgramEnd> end = RunProgram(dump, let_go);
+                                const std::stop_token& cancel) {
+  dump.argv.push_back("--section=" + section);
+  const Result<ProgramEnd> end = RunProgram(dump, cancel);
   RETURN_IF_ERROR(end.status());
   if (!end->failure.empty()) return DumpFailure(section, *end);
   return Tidy(end->output);
@@ -179,19 +182,19 @@ Result<bool> LeaveOutGone(Connection* connection, const std::string& excluded, P
   for (const auto& row : rows) {
     const TableName name{Text(row[1]), Text(row[2])};
     if (left_out->emplace(Number<uint32_t>(row[0]), name).second)
-      dump->words.push_back("--exclude-table=" + QuoteTable(name));
+      dump->argv.push_back("--exclude-table=" + QuoteTable(name));
   }
   return left_out->size() > before;
 }
 
 // Each further attempt has the same snapshot and fewer tables, so no job can spoil them all.
 Result<SchemaTexts> DumpSections(Connection* connection, Program dump, const std::string& excluded,
-                                 const std::stop_token& let_go, RelationNames* left_out) {
+                                 const std::stop_token& cancel, RelationNames* left_out) {
   RETURN_IF_ERROR(LeaveOutGone(connection, excluded, &dump, left_out).status());
   while (true) {
-    const Result<std::string> pre_data = DumpSection(dump, "pre-data", let_go);
+    const Result<std::string> pre_data = DumpSection(dump, "pre-data", cancel);
     const Result<std::string> post_data =
-        pre_data.ok() ? DumpSection(dump, "post-data", let_go) : pre_data;
+        pre_data.ok() ? DumpSection(dump, "post-data", cancel) : pre_data;
     ASSIGN_OR_RETURN(const bool again, LeaveOutGone(connection, excluded, &dump, left_out));
     if (again) continue;
     RETURN_IF_ERROR(post_data.status());
@@ -255,15 +258,16 @@ Result<std::string> FindPgDump(int server_version) {
   }
   programs.emplace_back("/usr/local/pgsql/bin/pg_dump");  // of a server that was built from source
   for (const std::string& program : programs) {
-    const Result<ProgramEnd> end = RunProgram({.words = {program, "--version"}});
+    const Result<ProgramEnd> end = RunProgram({.argv = {program, "--version"}});
     if (end.status().code() == Code::kNotFound) continue;
     RETURN_IF_ERROR(end.status());
-    const std::string& said = end->output;  // "pg_dump (PostgreSQL) 15.4"
-    const size_t at = std::min(said.find_first_of("0123456789"), said.size());
-    if (Number<int>(said.substr(at, said.find_first_not_of("0123456789", at) - at)) >= major) {
+    const std::string& version_text = end->output;  // "pg_dump (PostgreSQL) 15.4"
+    const size_t at = std::min(version_text.find_first_of("0123456789"), version_text.size());
+    if (Number<int>(version_text.substr(
+            at, version_text.find_first_not_of("0123456789", at) - at)) >= major) {
       return program;
     }
-    found = "the newest says " + OneLine(ReadableText((said + end->errors).substr(0, 200)));
+    found = "the newest says " + OneLine(ReadableText((version_text + end->errors).substr(0, 200)));
   }
   return Status(Code::kInvalid,
                 Msg("there is no pg_dump for a server of version {}: {}", {major, found}),
@@ -273,11 +277,11 @@ Result<std::string> FindPgDump(int server_version) {
 // Both sections come from one snapshot. Otherwise one could have a constraint on a table that the
 // other lacks, and a restore would fail.
 Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
-                               const IsCaptured& is_captured, const std::stop_token& let_go) {
+                               const IsCaptured& is_captured, const std::stop_token& cancel) {
   ASSIGN_OR_RETURN(const auto connection, Connection::Open({.dsn = dsn,
                                                             .application_name = kSchemaReader,
                                                             .lock_wait_ms = kBelowDeadlockMs,
-                                                            .let_go = let_go}));
+                                                            .cancel = cancel}));
   RETURN_IF_ERROR(connection->BeginReading(snapshot));
   if (snapshot.empty()) {
     ASSIGN_OR_RETURN(snapshot, connection->ExportSnapshot());
@@ -290,11 +294,11 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
       connection->Query("SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n"
                         " ON n.oid = relnamespace WHERE relkind = 'S' AND relpersistence <> 't'"));
   ASSIGN_OR_RETURN(const std::string pg_dump, FindPgDump(connection->server_version()));
-  Program dump{.words = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
-                         "--no-tablespaces", "--encoding=UTF8", "--no-password",
-                         "--lock-wait-timeout=" + std::to_string(kBelowDeadlockMs),
-                         "--snapshot=" + snapshot},
-               .environment = {"LC_ALL=C"}};  // we match its English messages
+  Program dump{
+      .argv = {pg_dump, "--schema-only", "--no-publications", "--no-subscriptions",
+               "--no-tablespaces", "--encoding=UTF8", "--no-password",
+               "--lock-wait-timeout=" + std::to_string(kBelowDeadlockMs), "--snapshot=" + snapshot},
+      .environment = {"LC_ALL=C"}};  // we match its English messages
   dump.environment.push_back(std::string("PGAPPNAME=") + kSchemaReader);
   RETURN_IF_ERROR(AddDsn(dsn, &dump));
   // pg_dump gives up at the first table that it may not lock.
@@ -305,16 +309,16 @@ Result<SchemaTexts> DumpSchema(const std::string& dsn, std::string snapshot,
           " WHERE relkind IN ('r', 'p') AND nspname !~ '^pg_' AND NOT"
           " (has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'))"));
   for (const auto& row : closed) {
-    dump.words.push_back("--exclude-table=" + QuoteTable({Text(row[0]), Text(row[1])}));
+    dump.argv.push_back("--exclude-table=" + QuoteTable({Text(row[0]), Text(row[1])}));
   }
   ASSIGN_OR_RETURN(
       const Value repacks,
       connection->QueryValue("SELECT 1 FROM pg_namespace n WHERE NOT " + OutsideRepack("n.oid")));
-  if (repacks) dump.words.emplace_back("--exclude-schema=repack");
+  if (repacks) dump.argv.emplace_back("--exclude-schema=repack");
   ASSIGN_OR_RETURN(const std::string roles, DumpRolesAndSettings(connection.get()));
   RelationNames left_out;
   Result<SchemaTexts> texts = DumpSections(connection.get(), std::move(dump),
-                                           OidsOfExcluded(tables, is_captured), let_go, &left_out);
+                                           OidsOfExcluded(tables, is_captured), cancel, &left_out);
   RETURN_IF_ERROR(connection->Execute("COMMIT"));
   RETURN_IF_ERROR(CheckNamesStayed(connection.get(), names, left_out));
   RETURN_IF_ERROR(texts.status());

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "replicator/base/status.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 
 namespace kembar::postgres {
 

@@ -10,7 +10,7 @@
 
 namespace kembar::postgres {
 
-Msg ReleaseCommitsHint(std::string_view place) {
+Msg UnblockCommitsHint(std::string_view place) {
   return PsqlHint(place,
                   {"ALTER SYSTEM SET synchronous_standby_names = ''", "SELECT pg_reload_conf()"});
 }

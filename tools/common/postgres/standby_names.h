@@ -13,7 +13,7 @@
 namespace kembar::postgres {
 
 // The command that lets commits return without any standby. `place`: see postgres_command.h.
-Msg ReleaseCommitsHint(std::string_view place);
+Msg UnblockCommitsHint(std::string_view place);
 // Says that the next commit waits for these standbys.
 Msg WaitsFor(const std::string& standby_names);
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 
 namespace kembar::postgres {
 

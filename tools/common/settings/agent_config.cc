@@ -8,7 +8,7 @@
 
 #include "replicator/base/config_text.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 namespace {
 
 constexpr int64_t kKiB = 1024;
@@ -66,7 +66,7 @@ constinit const ConfigRange kTables{
     .check = [](const std::string& text) { return ParseTableName(text).status(); }};
 constinit const ConfigRange kPaths{
     .text = "a list of patterns",
-    .check = [](const std::string& text) { return capture::PathPattern::Parse(text).status(); }};
+    .check = [](const std::string& text) { return mapping::PathPattern::Parse(text).status(); }};
 constinit const ConfigRange kSlot{.text = "lower-case letters, digits, '_'", .check = CheckSlot};
 constinit const ConfigRange kRowSource{.text = "`postgres/NAME`",
                                        .check = [](const std::string& text) {
@@ -153,7 +153,7 @@ std::vector<ConfigKey> PostgresKeys(PostgresConfig* c) {
 }
 
 std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
-  documents::SourceOptions* o = &c->options;
+  files::SourceOptions* o = &c->options;
   return {
       {"name", &o->name, kValidName, "the source is `documents/NAME`", "file_prod"},
       {"dir", &o->dir, kDirectory, "the uploads directory; one for each agent",
@@ -184,7 +184,7 @@ std::vector<ConfigKey> DocumentsKeys(DocumentsConfig* c) {
   };
 }
 
-std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
+std::vector<ConfigKey> DatabaseStandbyKeys(DatabaseStandbyConfig* c) {
   return {
       {"dsn", &c->dsn, kDsn,
        "the warm database, empty at first; docs/more/warm-copies.md says which user it needs",
@@ -198,7 +198,7 @@ std::vector<ConfigKey> SinkKeys(SinkConfig* c) {
   };
 }
 
-std::vector<ConfigKey> DocumentsSinkKeys(DocumentsSinkConfig* c) {
+std::vector<ConfigKey> DirectoryStandbyKeys(DirectoryStandbyConfig* c) {
   return {
       {"dir", &c->options.dir, kDirectory,
        "the warm directory, empty at first; the agent must be allowed to write there",
@@ -233,10 +233,10 @@ Status CompletePostgres(const ConfigSection& section, const std::string& file, P
 }
 
 // An empty file name leaves `mapping` as it is.
-Status LoadMapping(const std::string& file, capture::Mapping* mapping) {
+Status LoadMapping(const std::string& file, mapping::Mapping* mapping) {
   if (file.empty()) return {};
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  ASSIGN_OR_RETURN(*mapping, capture::Mapping::Parse(text, file));
+  ASSIGN_OR_RETURN(*mapping, mapping::Mapping::Parse(text, file));
   return {};
 }
 
@@ -248,8 +248,8 @@ bool Matches(const std::vector<std::string>& patterns, const std::string& name) 
 
 }  // namespace
 
-Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file, Reading reading) {
-  const bool strict = reading == Reading::kStrict;
+Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file, ParseMode mode) {
+  const bool strict = mode == ParseMode::kStrict;
   std::vector<std::string_view> sections = {"[agent]",     "[tls]",  "[postgres]",
                                             "[documents]", "[sink]", "[documents_sink]"};
   if (!strict) sections.push_back(kTopOfFile);
@@ -306,9 +306,9 @@ std::vector<ConfigTable> AgentTables(AgentConfig* c) {
       {"[tls]", TlsKeys(&c->tls.certificate, &c->tls.key, &c->tls.authorities)}};
   if (c->postgres) tables.push_back({"[postgres]", PostgresKeys(&*c->postgres)});
   if (c->documents) tables.push_back({"[documents]", DocumentsKeys(&*c->documents)});
-  if (c->sink) tables.push_back({"[sink]", SinkKeys(&*c->sink)});
+  if (c->sink) tables.push_back({"[sink]", DatabaseStandbyKeys(&*c->sink)});
   if (c->documents_sink) {
-    tables.push_back({"[documents_sink]", DocumentsSinkKeys(&*c->documents_sink)});
+    tables.push_back({"[documents_sink]", DirectoryStandbyKeys(&*c->documents_sink)});
   }
   return tables;
 }
@@ -319,4 +319,4 @@ bool Captures(const PostgresConfig& config, const TableName& table) {
   return Matches(config.include, name) && !Matches(config.exclude, name);
 }
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

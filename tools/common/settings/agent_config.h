@@ -20,7 +20,7 @@
 #include "tools/common/files/options.h"
 #include "tools/common/mapping/mapping.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 
 struct PostgresConfig {
   std::string name;  // the source is called "postgres/NAME"
@@ -32,7 +32,7 @@ struct PostgresConfig {
   std::vector<std::string> exclude;
   bool set_replica_identity = false;
   std::string mapping_file;  // empty: none
-  capture::Mapping mapping;  // the contents of mapping_file
+  mapping::Mapping mapping;  // the contents of mapping_file
 
   // These periods are in seconds; 0 means never.
   int64_t canary_every_s = 30;
@@ -62,9 +62,9 @@ struct PostgresConfig {
 };
 
 struct DocumentsConfig {
-  documents::SourceOptions options;
+  files::SourceOptions options;
   std::string mapping_file;         // empty: the mapping of [postgres], if there is one
-  capture::Mapping mapping;         // the contents of mapping_file
+  mapping::Mapping mapping;         // the contents of mapping_file
   int64_t references_every_s = 60;  // has no effect, but older files may set it
   bool operator==(const DocumentsConfig&) const = default;
 };
@@ -78,15 +78,15 @@ struct StandbyConfig {
   bool operator==(const StandbyConfig&) const = default;
 };
 
-struct SinkConfig : StandbyConfig {
+struct DatabaseStandbyConfig : StandbyConfig {
   std::string dsn;
   int64_t quiet_warn_s = 300;  // 0: no alarm
-  bool operator==(const SinkConfig&) const = default;
+  bool operator==(const DatabaseStandbyConfig&) const = default;
 };
 
-struct DocumentsSinkConfig : StandbyConfig {
-  documents::DirectorySinkOptions options;
-  bool operator==(const DocumentsSinkConfig&) const = default;
+struct DirectoryStandbyConfig : StandbyConfig {
+  files::DirectoryStandbyOptions options;
+  bool operator==(const DirectoryStandbyConfig&) const = default;
 };
 
 struct AgentConfig {
@@ -100,8 +100,8 @@ struct AgentConfig {
 
   std::optional<PostgresConfig> postgres;
   std::optional<DocumentsConfig> documents;
-  std::optional<SinkConfig> sink;
-  std::optional<DocumentsSinkConfig> documents_sink;
+  std::optional<DatabaseStandbyConfig> sink;
+  std::optional<DirectoryStandbyConfig> documents_sink;
 
   // Returns how many of these four sections the file has.
   int sections() const {
@@ -110,7 +110,7 @@ struct AgentConfig {
   }
 };
 
-enum class Reading : uint8_t {
+enum class ParseMode : uint8_t {
   kStrict,
   kWhatFits,  // for a command that only looks: a key with a mistake keeps its default
 };
@@ -118,7 +118,7 @@ enum class Reading : uint8_t {
 // `text` is the content of `file`. Relative paths in it are relative to the directory of `file`.
 // Does not read the mappings; LoadConfig does.
 Result<AgentConfig> ParseConfig(std::string_view text, const std::string& file,
-                                Reading reading = Reading::kStrict);
+                                ParseMode mode = ParseMode::kStrict);
 Result<AgentConfig> LoadConfig(const std::string& file);
 
 // Describes every key of the sections that are configured. Passwords are hidden. The tables point
@@ -130,4 +130,4 @@ inline const TableName kCanaryTable{"kembar", "canary"};
 // table of the canary is always captured, unless the canary is switched off.
 bool Captures(const PostgresConfig& config, const TableName& table);
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

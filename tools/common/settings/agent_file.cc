@@ -5,7 +5,7 @@
 
 #include "replicator/base/config_text.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 std::string TomlLine(const std::string& key, const std::string& value) {
@@ -17,7 +17,7 @@ std::string TomlLine(const std::string& key, const std::string& value) {
 Result<AgentFile> ReadAgentFile(const std::string& file) {
   AgentFile read;
   ASSIGN_OR_RETURN(read.text, ReadConfigFile(file));
-  ASSIGN_OR_RETURN(read.config, agent::ParseConfig(read.text, file, agent::Reading::kWhatFits));
+  ASSIGN_OR_RETURN(read.config, ParseConfig(read.text, file, ParseMode::kWhatFits));
   read.http = read.config.http;
   if (const auto& postgres = read.config.postgres) {
     read.dsn = postgres->dsn;
@@ -56,4 +56,4 @@ std::string SourceSections(const std::vector<AgentSource>& sources) {
   return text;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -12,7 +12,7 @@
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/settings/saved_sites.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr char kUsualAgentHttp[] = "127.0.0.1:7490";
 
@@ -25,7 +25,7 @@ struct AgentFile {
   std::string text;
   // What the commands ask for most. An empty value is not configured. Paths are resolved.
   std::string http = {}, dsn = {}, documents = {}, mapping = {}, documents_mapping = {};
-  agent::AgentConfig config = {};
+  AgentConfig config = {};
 };
 // A mistake in one key does not hide the others. It does not read the mappings.
 Result<AgentFile> ReadAgentFile(const std::string& file);
@@ -34,7 +34,7 @@ struct AgentSource {
   std::string source;   // "postgres/NAME" or "documents/NAME"
   std::string place;    // the DSN or the directory
   std::string mapping;  // its text; empty: it has none
-  capture::CarriedKeys keys;
+  mapping::CarriedKeys keys;
 
   bool is_database() const { return source.starts_with(kDatabaseSources); }
   std::string MappingFile() const {
@@ -54,4 +54,4 @@ std::string AgentFileText(const std::string& command, const NewAgent& agent);
 // The end of that text, which says what is recorded.
 std::string SourceSections(const std::vector<AgentSource>& sources);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -7,7 +7,7 @@
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/saved_sites.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 bool HasInstalledAgent() {
@@ -30,4 +30,4 @@ std::string ApplicationCommand(const std::string& words) {
   return "kembarctl " + words + " --dsn DSN --dir DIR";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -9,7 +9,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 struct Application {
   std::string dsn, dir;
@@ -20,4 +20,4 @@ Result<Application> CompleteApplication(Application given);
 // Returns the line that runs a command with --dsn and --dir on this server.
 std::string ApplicationCommand(const std::string& words);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -5,7 +5,7 @@
 
 #include "node/service/config_file.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 Result<DrillConfig> ReadDrillConfig(const std::string& file) {
   DrillConfig config;
@@ -34,4 +34,4 @@ Result<DrillConfig> ReadDrillConfig(const std::string& file) {
   return config;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -10,7 +10,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr char kDrillConfig[] = "/etc/kembar/drill.toml";
 
@@ -32,4 +32,4 @@ struct DrillConfig {
 // If `file` is empty, reads /etc/kembar/drill.toml if it exists.
 Result<DrillConfig> ReadDrillConfig(const std::string& file);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -8,7 +8,7 @@
 #include "node/service/files.h"
 #include "replicator/base/decimal.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 std::optional<std::string> ConfigOfDaemon(const std::vector<std::string>& words,
                                           const std::string& program) {
@@ -42,4 +42,4 @@ std::vector<RunningDaemon> RunningDaemons(const std::string& program) {
   return daemons;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

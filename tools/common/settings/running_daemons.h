@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Whether the words of a process's command line start `program` as a daemon. If so, returns the
 // value of --config. Pure.
@@ -26,4 +26,4 @@ struct RunningDaemon {
 };
 std::vector<RunningDaemon> RunningDaemons(const std::string& program);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

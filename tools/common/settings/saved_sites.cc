@@ -9,7 +9,7 @@
 #include "node/service/files.h"
 #include "replicator/base/config_text.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 std::vector<ConfigKey> SavedSitesKeys(SavedSites* saved) {
@@ -46,4 +46,4 @@ Status WriteSavedSites(const std::string& dir, const SavedSites& saved) {
   return WriteFile(dir + "/" + kSavedSitesFile, text, {.mode = 0644});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

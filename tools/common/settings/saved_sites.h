@@ -9,7 +9,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr char kConfigDir[] = "/etc/kembar";
 inline constexpr char kSavedSitesFile[] = "kembarctl.toml";
@@ -29,4 +29,4 @@ struct SavedSites {
 Result<SavedSites> ReadSavedSites(const std::string& dir);
 Status WriteSavedSites(const std::string& dir, const SavedSites& saved);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

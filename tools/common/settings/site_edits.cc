@@ -13,7 +13,7 @@
 #include "proto/wire/identity.h"
 #include "replicator/base/config_text.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 using TomlLines = std::vector<std::string>;
@@ -267,7 +267,7 @@ bool HasEntryOfHub(const std::string& text, const std::string& institution) {
   return found;
 }
 
-std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution) {
+std::vector<std::string> CaCertificatesOf(const std::string& pem, const std::string& institution) {
   constexpr std::string_view kBegin = "-----BEGIN CERTIFICATE-----";
   constexpr std::string_view kEnd = "-----END CERTIFICATE-----";
   std::vector<std::string> found;
@@ -284,13 +284,13 @@ std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string
   return found;
 }
 
-std::string WithAuthorities(std::string pem, const std::string& more,
-                            const std::string& institution) {
+std::string WithCaCertificates(std::string pem, const std::string& more,
+                               const std::string& institution) {
   pem = WithLastLineEnded(std::move(pem));
-  for (const std::string& one : AuthoritiesOf(more, institution)) {
+  for (const std::string& one : CaCertificatesOf(more, institution)) {
     if (pem.find(one) == pem.npos) pem += one;
   }
   return pem;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // kembard.toml with this [[peer]]. One of that name gets the new address and institution.
 std::string WithPeer(const std::string& text, const std::string& name, const std::string& address,
@@ -49,9 +49,9 @@ std::string WithoutAccess(const std::string& text, const std::string& institutio
 bool HasEntryOfHub(const std::string& text, const std::string& institution);
 
 // The certificates in `pem` that are CAs of this institution, each as PEM.
-std::vector<std::string> AuthoritiesOf(const std::string& pem, const std::string& institution);
+std::vector<std::string> CaCertificatesOf(const std::string& pem, const std::string& institution);
 // Adds those of `more` that `pem` lacks. Whatever else `more` holds is left out.
-std::string WithAuthorities(std::string pem, const std::string& more,
-                            const std::string& institution);
+std::string WithCaCertificates(std::string pem, const std::string& more,
+                               const std::string& institution);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

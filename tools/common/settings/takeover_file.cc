@@ -11,7 +11,7 @@
 #include "node/service/files.h"
 #include "replicator/base/config_text.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 constexpr char kTakeoverFileText[] =
@@ -98,4 +98,4 @@ Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log
                    {.mode = 0644});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -9,7 +9,7 @@
 #include "replicator/base/status.h"
 #include "tools/common/settings/takeover_options.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr char kTakeoverFile[] = "takeover.toml";
 
@@ -25,4 +25,4 @@ Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log
 // none. All other lines stay.
 Status RememberInTakeoverConfig(const std::string& config_dir, const TakeoverOptions& given);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

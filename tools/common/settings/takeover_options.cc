@@ -6,7 +6,7 @@
 
 #include "replicator/base/escape.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 using TakeoverFlag = bool TakeoverOptions::*;
@@ -18,34 +18,34 @@ using TakeoverList = std::vector<std::string> TakeoverOptions::*;
 std::span<const TakeoverOption> TakeoverOptionTable() {
   using O = TakeoverOptions;
   static constexpr auto kTable = std::to_array<TakeoverOption>({
-      {"--to", &O::to, Words("This site")},
-      {"--without", &O::without, Words("A site that is lost; may be repeated")},
-      {"--dry-run", &O::dry_run, Words("Only say whether it would work here")},
+      {"--to", &O::to, MsgPattern("This site")},
+      {"--without", &O::without, MsgPattern("A site that is lost; may be repeated")},
+      {"--dry-run", &O::dry_run, MsgPattern("Only say whether it would work here")},
       {"--rehearse",
        &O::rehearse,
-       Words("Try SPSE here on restored data, while the office works on"),
+       MsgPattern("Try SPSE here on restored data, while the office works on"),
        {},
        "--dry-run"},
-      {"--due", &O::due, Words("For the timer: only if this site was set up to take over")},
+      {"--due", &O::due, MsgPattern("For the timer: only if this site was set up to take over")},
       {"--remember", &O::remember,
-       Words("Write the options into takeover.toml, for the real takeover")},
-      {"--dsn", &O::dsn, Words("Any database of the server to use, as its superuser")},
+       MsgPattern("Write the options into takeover.toml, for the real takeover")},
+      {"--dsn", &O::dsn, MsgPattern("Any database of the server to use, as its superuser")},
       {"--database", &O::database,
-       Words("The name of the new database (default: as at the office)"), "database"},
+       MsgPattern("The name of the new database (default: as at the office)"), "database"},
       {"--set-aside", &O::set_aside,
-       Words("A database or folder here that nobody needs; it is kept aside"), "set_aside"},
+       MsgPattern("A database or folder here that nobody needs; it is kept aside"), "set_aside"},
       {"--extension", &O::extensions,
-       Words("An extension that a superuser may create; may be repeated"), "extensions"},
+       MsgPattern("An extension that a superuser may create; may be repeated"), "extensions"},
       {"--dir", &O::dir,
-       Words("Where the files go (default: the empty directory at the office's path)"), "dir"},
-      {"--owner", &O::owner, Words("USER[:GROUP] who gets all files (default: as at the office)"),
-       "owner"},
-      {"--config-dir", &O::config_dir, Words("Where agent.toml and the mapping go")},
-      {"--no-start", &O::no_start, Words("Start and stop no service")},
-      {"--trust-schema", &O::trust_schema, Words("Run the SQL of the log as a superuser")},
-      {"--accept-loss", &O::accept_loss, Words("Continue although data may be missing")},
+       MsgPattern("Where the files go (default: the empty directory at the office's path)"), "dir"},
+      {"--owner", &O::owner,
+       MsgPattern("USER[:GROUP] who gets all files (default: as at the office)"), "owner"},
+      {"--config-dir", &O::config_dir, MsgPattern("Where agent.toml and the mapping go")},
+      {"--no-start", &O::no_start, MsgPattern("Start and stop no service")},
+      {"--trust-schema", &O::trust_schema, MsgPattern("Run the SQL of the log as a superuser")},
+      {"--accept-loss", &O::accept_loss, MsgPattern("Continue although data may be missing")},
       {"--emergency", &O::emergency,
-       Words("Accept a loss without approval, if no colleague can be reached")},
+       MsgPattern("Accept a loss without approval, if no colleague can be reached")},
       {"--as-of", &O::as_of},
       {"--reason", &O::reason},
       {"--log", &O::log},
@@ -95,4 +95,4 @@ std::string TakeoverCommand(const TakeoverOptions& options, std::string_view exc
   return "kembarctl takeover" + flags + others;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -14,7 +14,7 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/msg.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 struct TakeoverOptions {
   std::string to = {}, log = {};
@@ -36,7 +36,7 @@ struct TakeoverOption {
   std::variant<bool TakeoverOptions::*, std::string TakeoverOptions::*,
                std::vector<std::string> TakeoverOptions::*>
       value;
-  Words about = {};           // empty: other commands have it too, and it is declared with them
+  MsgPattern about = {};      // empty: other commands have it too, and it is declared with them
   std::string_view key = {};  // in takeover.toml; empty: it is not remembered
   const char* excludes = nullptr;
 
@@ -55,4 +55,4 @@ void AddRemembered(const TakeoverOptions& remembered, TakeoverOptions* typed);
 // The command for a shell, without the option `except`.
 std::string TakeoverCommand(const TakeoverOptions& options, std::string_view except = {});
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -12,7 +12,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
 
-namespace kembar {
+namespace kembar::common {
 namespace {
 
 // Containers share the boot of their host, but not its numbers of processes. A container may have a
@@ -56,4 +56,4 @@ bool HasEnded(const WriterInstance& other, const WriterInstance& self) {
   return other.pid == self.pid || (::kill(static_cast<pid_t>(other.pid), 0) != 0 && errno == ESRCH);
 }
 
-}  // namespace kembar
+}  // namespace kembar::common

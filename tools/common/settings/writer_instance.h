@@ -9,7 +9,7 @@
 
 #include "replicator/schema/writer.h"
 
-namespace kembar {
+namespace kembar::common {
 
 // The identity of a machine must not be shown to others, so only its hash gets into the log.
 std::string InstanceFingerprint(const std::string& a, const std::string& b);
@@ -22,4 +22,4 @@ bool IsInstanceOfProcess(const WriterInstance& instance, int process);
 // True only if that is certain. A reload ends a capture before it starts the next one.
 bool HasEnded(const WriterInstance& other, const WriterInstance& self);
 
-}  // namespace kembar
+}  // namespace kembar::common

@@ -9,7 +9,7 @@
 
 #include "tools/common/sql/sql.h"
 
-namespace kembar::restore {
+namespace kembar::sql {
 
 // nullopt: the table has no key, or the row lacks a value of it.
 inline std::optional<std::string> ItemByKey(const capture::TableShape& table,
@@ -19,4 +19,4 @@ inline std::optional<std::string> ItemByKey(const capture::TableShape& table,
   return RowItem(table.name, std::vector<std::string_view>(key->begin(), key->end()));
 }
 
-}  // namespace kembar::restore
+}  // namespace kembar::sql

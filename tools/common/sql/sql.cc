@@ -9,7 +9,7 @@
 #include "replicator/schema/limits.h"
 #include "replicator/schema/row.h"
 
-namespace kembar::restore {
+namespace kembar::sql {
 
 Status RolledBack(const Status& why) {
   return Status(why.code(), Msg("{}; nothing was written to the database", {why.what()}),
@@ -114,7 +114,7 @@ Result<RowKey> KeyOf(const capture::Row& row, const std::vector<std::string>& co
   return values;
 }
 
-Status WriteLargeObject(postgres::Connection* connection, const Version& part) {
+Status WriteLargeObject(postgres::Connection* connection, const history::Version& part) {
   const std::string key = ParseItem(part.item).key;  // "OID/N"
   const std::string oid = key.substr(0, key.find('/'));
   uint64_t number = 0;
@@ -145,14 +145,14 @@ Status WriteLargeObject(postgres::Connection* connection, const Version& part) {
       {oid, std::to_string(size)});
 }
 
-Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* log, uint64_t index,
-                                   const std::string& only) {
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = kLargeObjectPrefix + only,
-                        .as_of = AtIndex(index),
-                        .with_payload = true};
+Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, history::LogReader* log,
+                                   uint64_t index, const std::string& only) {
+  const history::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kLargeObjectPrefix + only,
+                                 .as_of = history::AtIndex(index),
+                                 .with_payload = true};
   std::set<std::string> made;
-  RETURN_IF_ERROR(log->List(query, [&](const Version& part) -> Status {
+  RETURN_IF_ERROR(log->List(query, [&](const history::Version& part) -> Status {
     if (ParseItem(part.item).kind != ItemKind::kLargeObject) return {};
     made.insert(part.item.substr(0, part.item.rfind('/')));
     return WriteLargeObject(connection, part).Prepend(Msg::Plain(part.item));
@@ -160,4 +160,4 @@ Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* 
   return made.size();
 }
 
-}  // namespace kembar::restore
+}  // namespace kembar::sql

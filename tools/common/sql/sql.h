@@ -12,12 +12,12 @@
 #include <string>
 #include <vector>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/row.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/connection.h"
 
-namespace kembar::restore {
+namespace kembar::sql {
 
 using postgres::QuoteIdent, postgres::QuoteLiteral, postgres::QuoteTable, postgres::Text;
 
@@ -76,10 +76,10 @@ std::vector<std::string> PayloadColumns(const capture::TableShape& table);
 
 // Writes one part of a large object, inside the caller's transaction. If the part is deleted, the
 // object ends before it.
-Status WriteLargeObject(postgres::Connection* connection, const Version& part);
+Status WriteLargeObject(postgres::Connection* connection, const history::Version& part);
 // Writes the large objects of the log as of `index`, and returns their number. `only` is "OID/" for
 // one of them, or empty for all.
-Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, LogReader* log, uint64_t index,
-                                   const std::string& only);
+Result<uint64_t> WriteLargeObjects(postgres::Connection* connection, history::LogReader* log,
+                                   uint64_t index, const std::string& only);
 
-}  // namespace kembar::restore
+}  // namespace kembar::sql

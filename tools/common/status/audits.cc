@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/status/audits.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 std::vector<Status> TroublesOf(const std::string& source, const AuditResult& audit) {
   if (!audit.readable)
@@ -44,4 +44,4 @@ void MergeFiles(const Json& files, Json* all) {
   if (equal == files.end() || *equal != true) (*all)["equal"] = false;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

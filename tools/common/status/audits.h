@@ -11,7 +11,7 @@
 #include "replicator/schema/audit_result.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Returns the problems that an audit shows, each with its hint.
 std::vector<Status> TroublesOf(const std::string& source, const AuditResult& audit);
@@ -19,4 +19,4 @@ std::vector<Status> TroublesOf(const std::string& source, const AuditResult& aud
 // stays true only if it is true in every audit.
 void MergeFiles(const Json& files, Json* all);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -20,7 +20,7 @@
 #include "replicator/schema/released_phrases.h"
 #include "tools/common/status/verdict_facts.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 constexpr int64_t kSilenceMs = 5'000;  // after this time without contact, nodes count as not linked
@@ -176,7 +176,7 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
 }
 
 // What several nodes say alike has one row, with the subjects of all.
-void AddSaid(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view) {
+void AddReported(const v1::Alarm& alarm, std::vector<AlarmRow>* list, LogView* view) {
   // A node that has lost the log does not know that its peer is a site of it.
   const auto is_site = [view](const std::string& peer) {
     return Contains(view->config.members(), peer) || Contains(view->config.left_out(), peer);
@@ -233,12 +233,12 @@ void AddNodeAlarms(const std::vector<NodeView>& nodes, LogView* view) {
     for (const v1::Alarm& alarm : nodes[i].status.alarms()) {
       if (!holds(alarm)) continue;
       std::optional<Alarm> known = alarm.log() == view->log ? FromProto(alarm) : std::nullopt;
-      const bool told = known && IsOnlyForPrograms(*known, before);
-      AddSaid(alarm, told ? &view->for_programs : &view->alarms, view);
+      const bool only_for_programs = known && IsOnlyForPrograms(*known, before);
+      AddReported(alarm, only_for_programs ? &view->for_programs : &view->alarms, view);
       if (known) before.push_back(*std::move(known));
     }
     for (const v1::Alarm& note : nodes[i].status.notes()) {
-      if (holds(note)) AddSaid(note, &view->notes, view);
+      if (holds(note)) AddReported(note, &view->notes, view);
     }
   }
 }
@@ -281,11 +281,11 @@ void JudgeReach(LogView* view) {
   const bool strict = view->config.mode() != v1::MODE_MAX_PERFORMANCE;
   for (const NodeRow& row : view->nodes) {
     if (row.versions_differ) {
-      const auto is_told = [&row](const AlarmRow& alarm) {
+      const auto is_reported = [&row](const AlarmRow& alarm) {
         return alarm.alarm && alarm.alarm->condition == Condition::kVersionsDiffer &&
                std::ranges::count(alarm.alarm->peers, row.name) > 0;
       };
-      if (std::ranges::none_of(view->alarms, is_told)) {
+      if (std::ranges::none_of(view->alarms, is_reported)) {
         Raise(Condition::kVersionsDiffer, {*row.versions_differ}, view);
       }
       continue;
@@ -317,7 +317,7 @@ void SortAlarms(std::vector<AlarmRow>* alarms) {
   });
 }
 
-void JudgeLag(const Limits& limits, LogView* view) {
+void JudgeLag(const AlarmThresholds& limits, LogView* view) {
   for (const NodeRow& row : view->nodes) {
     if (!row.counts || row.name == view->primary) continue;
     if (!row.lag_seconds) {
@@ -329,7 +329,7 @@ void JudgeLag(const Limits& limits, LogView* view) {
   }
 }
 
-void JudgeSources(const Limits& limits, LogView* view) {
+void JudgeSources(const AlarmThresholds& limits, LogView* view) {
   if (limits.warn_source_s == 0 && limits.crit_source_s == 0) return;
   std::erase_if(view->alarms, [](const AlarmRow& alarm) {
     return alarm.id == InfoOf(Condition::kSourceSilent).id ||
@@ -346,7 +346,7 @@ void JudgeSources(const Limits& limits, LogView* view) {
 }
 
 // Judges the log by what the nodes prove, and by the alarms that the view has by now.
-void SetVerdict(const std::vector<NodeView>& nodes, const Limits& limits, LogView* view) {
+void SetVerdict(const std::vector<NodeView>& nodes, const AlarmThresholds& limits, LogView* view) {
   std::vector<const NodeView*> members;
   for (size_t i = 0; i < nodes.size(); ++i) {
     if (view->nodes[i].role != NodeRole::kRemoved) members.push_back(&nodes[i]);
@@ -379,12 +379,12 @@ void SetSources(const std::vector<NodeReport>& reports, LogView* view) {
   for (const NodeReport& report : reports) {
     if (report.log->epoch() != newest) continue;
     for (const v1::SourceStatus& source : report.log->sources()) {
-      v1::SourceStatus& newest_said = sources[source.source()];
-      if (newest_said.last_index() > source.last_index()) continue;
-      const v1::SourceStatus before = std::exchange(newest_said, source);
+      v1::SourceStatus& newest_report = sources[source.source()];
+      if (newest_report.last_index() > source.last_index()) continue;
+      const v1::SourceStatus before = std::exchange(newest_report, source);
       if (before.last_index() < source.last_index()) continue;
-      newest_said.set_silent_ms(std::max(before.silent_ms(), source.silent_ms()));
-      newest_said.set_retired(before.retired() || source.retired());
+      newest_report.set_silent_ms(std::max(before.silent_ms(), source.silent_ms()));
+      newest_report.set_retired(before.retired() || source.retired());
     }
   }
   for (auto& [name, source] : sources) view->sources.push_back(std::move(source));
@@ -403,7 +403,7 @@ void SetCaptures(const std::vector<NodeReport>& reports, LogView* view) {
     const auto source = std::ranges::find(view->sources, capture.name, &v1::SourceStatus::source);
     const int64_t age_ms = source == view->sources.end() ? INT64_MAX : source->silent_ms();
     capture.backlog = capture.backlog.Aged(age_ms, flows);
-    if (capture.time_us == 0 && capture.backlog.bytes != 0) view->first_copies.push_back(capture);
+    if (capture.time_us == 0 && capture.backlog.bytes != 0) view->initial_syncs.push_back(capture);
   }
 }
 
@@ -417,7 +417,7 @@ DrillsSeen DrillsOf(const v1::LogStatus& log) {
 
 Json DrillJson(const Drill& drill) { return ParseJson<Json>(EncodeDrill(drill)); }
 
-std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log) {
+std::optional<int64_t> DaysUntilFull(const v1::StatusResponse& node, const v1::LogStatus& log) {
   constexpr double kDaysMax = 3'650;
   double days = kDaysMax;
   const auto until_now = static_cast<double>(node.wall_us() - log.begun_us()) / kDayUs;
@@ -435,7 +435,7 @@ std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogSta
 }
 
 LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
-                    const Limits& limits) {
+                    const AlarmThresholds& limits) {
   LogView view{.log = log};
   const std::vector<NodeView> nodes = client::OfLog(asked, log);
   std::vector<NodeReport> reports;
@@ -451,13 +451,13 @@ LogView MakeLogView(const std::vector<NodeView>& asked, const std::string& log,
   if (LogStateText(view.state) == "unknown") Raise(Condition::kStateUnknown, {}, &view);
   if (ModeText(view.config.mode()) == "unknown") Raise(Condition::kModeUnknown, {}, &view);
   for (const Alarm& own : CertificateAlarms(limits.certificate_s)) {
-    Raise(Condition::kOwnCertificateEnds, own.values, &view);
+    Raise(Condition::kOwnCertificateExpires, own.values, &view);
   }
-  for (const Alarm& own : limits.authorities) {
-    const auto is_told = [&own](const AlarmRow& row) {
+  for (const Alarm& own : limits.ca_alarms) {
+    const auto is_reported = [&own](const AlarmRow& row) {
       return row.alarm && row.alarm->condition == own.condition && row.alarm->values == own.values;
     };
-    if (std::ranges::none_of(view.alarms, is_told)) Raise(own.condition, own.values, &view);
+    if (std::ranges::none_of(view.alarms, is_reported)) Raise(own.condition, own.values, &view);
   }
   if (HasPrimaryLostData(view)) view.primary_lost_data = SituationFacts::Failover{};
   JudgeReach(&view);
@@ -485,11 +485,11 @@ const NodeRow* UnheardSite(const LogView& view) {
   return unheard == view.nodes.end() ? nullptr : &*unheard;
 }
 
-std::string RecoveryPointSentence(const LogView& view, int64_t now_us, Language language) {
+std::string RecoveryPointSummary(const LogView& view, int64_t now_us, Language language) {
   const NodeRow* const unheard = UnheardSite(view);
   if (view.verdict.safe_until_us == 0 && unheard != nullptr && unheard->name != view.primary)
     return TextIn(language, UnknownRecoveryPointMsg(unheard->name));
-  return MomentSentence(view.verdict, now_us, language);
+  return SafeUntilSentence(view.verdict, now_us, language);
 }
 
 Releases ReleasesOf(const LogView& view) {
@@ -505,4 +505,4 @@ Releases ReleasesOf(const LogView& view) {
 
 Severity WorstOf(const LogView& view) { return view.verdict.severity; }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -23,7 +23,7 @@
 #include "tools/common/client/cluster.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // The role of a node in a log. kRemoved: it still holds the log but is no longer a member.
 enum class NodeRole : uint8_t { kUnknown, kPrimary, kMirror, kLeftOut, kRemoved };
@@ -69,15 +69,15 @@ struct AlarmRow {
 };
 
 // The thresholds at which kembarctl raises an alarm.
-struct Limits {
+struct AlarmThresholds {
   double warn_lag_s = 60;
   double crit_lag_s = 600;
   // How long a capture may be silent. If one of the two is set, both replace the limit of the nodes
   // (source_silence_s).
   double warn_source_s = 0;
   double crit_source_s = 0;
-  int64_t certificate_s = INT64_MAX;    // seconds until the operator's certificate expires
-  std::vector<Alarm> authorities = {};  // about those in the operator's own file of CAs
+  int64_t certificate_s = INT64_MAX;  // seconds until the operator's certificate expires
+  std::vector<Alarm> ca_alarms = {};  // about those in the operator's own file of CAs
 };
 
 // Returns for how many seconds a capture has made no progress.
@@ -102,9 +102,9 @@ struct LogView {
   std::vector<AlarmRow> for_programs = {};  // only JSON has these; `alarms` tell people the same
   DrillsSeen drills;
   LogVerdict verdict = {};
-  std::vector<AlarmRow> notes = {};          // they ask nobody to act
-  std::vector<PartProof> first_copies = {};  // the captures that tell how much is left
-  std::vector<PartProof> captures = {};      // all, as the site with the most records has them
+  std::vector<AlarmRow> notes = {};           // they ask nobody to act
+  std::vector<PartProof> initial_syncs = {};  // the captures that tell how much is left
+  std::vector<PartProof> captures = {};       // all, as the site with the most records has them
   OfficeSites office = {};
   bool names_log = false;  // the reader has several logs, so his commands must name this one
   std::string here = {};   // the site of the reader's server; empty: none
@@ -130,18 +130,18 @@ Json DrillJson(const Drill& drill);
 
 // In how many days the log fills this node's disk or its quota, at its average growth. Returns
 // nothing if that is not known or is more than ten years away.
-std::optional<int64_t> RoomDays(const v1::StatusResponse& node, const v1::LogStatus& log);
+std::optional<int64_t> DaysUntilFull(const v1::StatusResponse& node, const v1::LogStatus& log);
 
 // Makes the view from the answers of all nodes. Ignores nodes of other logs.
 LogView MakeLogView(const std::vector<client::NodeView>& asked, const std::string& log,
-                    const Limits& limits = {});
+                    const AlarmThresholds& limits = {});
 // The reachable mirror with the most records, or null. Of two equal ones, it is not the hub.
 const NodeRow* BestMirror(const LogView& view);
 // A member that no responding node has heard since its own start, or null. Nobody knows what it
 // has.
 const NodeRow* UnheardSite(const LogView& view);
-// MomentSentence, or else which mirror must respond before the recovery point is known.
-std::string RecoveryPointSentence(const LogView& view, int64_t now_us, Language language);
+// SafeUntilSentence, or else which mirror must respond before the recovery point is known.
+std::string RecoveryPointSummary(const LogView& view, int64_t now_us, Language language);
 // The releases of all nodes that count or will count again. They decide which features are on.
 Releases ReleasesOf(const LogView& view);
 // kOk: the log is safe.
@@ -150,4 +150,4 @@ Json StatusJson(const LogView& view);
 Json BacklogJson(const UploadBacklog& backlog);  // null: there is none
 Json SourcesJson(const LogView& view);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -5,7 +5,7 @@
 
 #include "replicator/health/steps.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 SituationFacts FactsOfView(const LogView& view) {
   SituationFacts facts{.log = view.log,
@@ -60,4 +60,4 @@ Msg StepsText(const std::vector<NextStep>& steps) {
   return Msg("Next: {}", {Msg::Join(StepLines(steps), "\n")}) + "\n";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

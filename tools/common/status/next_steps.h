@@ -10,7 +10,7 @@
 #include "replicator/health/situation.h"
 #include "tools/common/status/log_view.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 SituationFacts FactsOfView(const LogView& view);
 // Their `alarms` are places in `view.alarms`.
@@ -24,4 +24,4 @@ Json StepsJson(const std::vector<NextStep>& steps);
 // "Next: " and the steps, with a line break at the end. Empty: there are none.
 Msg StepsText(const std::vector<NextStep>& steps);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

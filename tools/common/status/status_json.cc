@@ -10,7 +10,7 @@
 #include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
@@ -21,7 +21,7 @@ Json DocumentsLeftJson(const std::optional<v1::DocumentsHeld>& documents) {
           {"left_seconds", OrNull(whole || documents->left_s() != 0, documents->left_s())}};
 }
 
-Json FirstCopyLeftJson(const PartProof& capture) {
+Json InitialSyncLeftJson(const PartProof& capture) {
   return {{"source", capture.name},
           {"left_bytes", capture.backlog.bytes},
           {"left_seconds", OrNull(capture.backlog.seconds != 0, capture.backlog.seconds)}};
@@ -119,7 +119,7 @@ Json StatusJson(const LogView& view) {
                {"alarms", alarms},
                {"notes", notes},
                {"sources", SourcesJson(view)},
-               {"first_copies", ListOf(view.first_copies, FirstCopyLeftJson)},
+               {"first_copies", ListOf(view.initial_syncs, InitialSyncLeftJson)},
                {"backlog", BacklogJson(BacklogOf(view.captures))},
                {"drill", OrNull(view.drills.last.time_us != 0, DrillJson(view.drills.last))},
                {"features", features},
@@ -128,4 +128,4 @@ Json StatusJson(const LogView& view) {
   return json;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -6,7 +6,7 @@
 #include "replicator/health/conditions.h"
 #include "replicator/text/texts.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 constexpr client::Millis kStayingSiteWait{3'000};
@@ -59,4 +59,4 @@ Result<std::vector<Msg>> FindLacksOfStayingSites(const client::LogHandle& handle
   return lacks;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

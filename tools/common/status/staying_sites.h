@@ -12,7 +12,7 @@
 #include "replicator/log/control.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Why this site is not known to be a whole copy up to the record `until`. Empty: it is one.
 Msg LackOfStayingSite(const client::NodeView& site, const std::string& log, uint64_t until);
@@ -21,4 +21,4 @@ Msg LackOfStayingSite(const client::NodeView& site, const std::string& log, uint
 Result<std::vector<Msg>> FindLacksOfStayingSites(const client::LogHandle& handle,
                                                  const Config& staying);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

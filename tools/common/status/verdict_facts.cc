@@ -10,7 +10,7 @@
 #include "replicator/log/epoch_history.h"
 #include "tools/common/status/log_view.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 // The alarms of the node itself and of this log, as far as this version knows them.
@@ -73,27 +73,27 @@ LogProof ProofAtNode(const client::NodeView& node, const v1::LogStatus& log) {
 
 // A site knows best what it holds, and its clock may be the right one. But it learns of a new
 // record or capture slightly later than the primary does.
-void TakeOwnWord(const client::NodeView& node, const v1::LogStatus& log, bool best_is_exact,
-                 LogProof* proof) {
+void TakeOwnReport(const client::NodeView& node, const v1::LogStatus& log, bool best_is_exact,
+                   LogProof* proof) {
   const LogProof own = ProofAtNode(node, log);
-  const auto said = std::ranges::find(own.sites, node.name, &SiteProof::name);
+  const auto reported = std::ranges::find(own.sites, node.name, &SiteProof::name);
   auto site = std::ranges::find(proof->sites, node.name, &SiteProof::name);
-  if (said == own.sites.end()) {  // it cannot read the log
+  if (reported == own.sites.end()) {  // it cannot read the log
     if (site != proof->sites.end()) *site = {.name = node.name};
     return;
   }
   const bool knows_all =
       std::ranges::equal(own.captures, proof->captures, {}, &PartProof::name, &PartProof::name);
   const bool exact = log.has_proof() || !best_is_exact;
-  const bool usable = knows_all && exact && said->until_us != 0;
+  const bool usable = knows_all && exact && reported->until_us != 0;
   if (site == proof->sites.end()) {
-    proof->sites.push_back(knows_all ? *said : SiteProof{.name = node.name});
+    proof->sites.push_back(knows_all ? *reported : SiteProof{.name = node.name});
   } else if (usable) {
-    const bool fresh = site->fresh && said->fresh;
-    *site = *said;
+    const bool fresh = site->fresh && reported->fresh;
+    *site = *reported;
     site->fresh = fresh;
-  } else if (said->missing_documents > site->missing_documents) {
-    *site = {.name = node.name, .missing_documents = said->missing_documents};
+  } else if (reported->missing_documents > site->missing_documents) {
+    *site = {.name = node.name, .missing_documents = reported->missing_documents};
   }
 }
 
@@ -128,7 +128,7 @@ VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
   for (const client::NodeView* node : holders) {
     const v1::LogStatus& own = *node->Log(log);
     if (node != best && SamePrimary(own.epoch(), status.epoch())) {
-      TakeOwnWord(*node, own, status.has_proof(), &facts.proof);
+      TakeOwnReport(*node, own, status.has_proof(), &facts.proof);
     }
     const PartProof notifier =
         NotifierProof(node->name, own.proof().notified_us(), KnownAlarmsAt(*node, log));
@@ -161,4 +161,4 @@ Json VerdictJson(const LogVerdict& verdict) {
           {"evidence", evidence}};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -12,7 +12,7 @@
 #include "tools/common/client/cluster.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Returns all facts but the alarms. Those of `nodes` that do not hold the log are ignored.
 VerdictFacts ProofOfNodes(const std::vector<const client::NodeView*>& nodes,
@@ -23,4 +23,4 @@ LogVerdict VerdictAtNode(const client::NodeView& node, const std::string& log);
 // {"safe","safe_until","evidence"}
 Json VerdictJson(const LogVerdict& verdict);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -8,7 +8,7 @@
 #include "replicator/base/postgres_command.h"
 #include "tools/common/postgres/standby_names.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 namespace {
 
 using postgres::Rows, postgres::Text, postgres::Value;
@@ -153,4 +153,4 @@ Msg DropSlotHint(const std::string& place, const std::string& slot) {
   return PsqlHint(place, {"SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot) + ")"});
 }
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

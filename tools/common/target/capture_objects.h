@@ -11,11 +11,11 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 
 using capture::Lsn;
 
@@ -58,4 +58,4 @@ Result<std::optional<SlotState>> ReadSlot(postgres::Connection* connection,
 // The command with which an operator drops a slot. The text around it must name its condition.
 Msg DropSlotHint(const std::string& place, const std::string& slot);
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

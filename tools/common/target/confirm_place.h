@@ -8,7 +8,7 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar {
+namespace kembar::common {
 
 inline std::string PlaceConfirmedItem(const std::string& source) {
   return WriterItemPrefix(source) + "confirmed";
@@ -20,4 +20,4 @@ inline Status ConfirmPlace(const client::LogHandle& log, const std::string& sour
   return log.Put(kNoPackage, PlaceConfirmedItem(source), "{}").status();
 }
 
-}  // namespace kembar
+}  // namespace kembar::common

@@ -4,17 +4,17 @@
 #include <algorithm>
 #include <array>
 
-#include "tools/common/past/captured.h"
-#include "tools/common/past/sink_position.h"
-#include "tools/common/past/utc_time.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/history/standby_position.h"
+#include "tools/common/history/utc_time.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/target/evidence.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
-using restore::UtcTimeUs;
+using history::UtcTimeUs;
 
 // COPY calls no function, whatever somebody has made of the table. A table that is missing, damaged
 // or closed to this role has no rows here, because it must not prevent a repair.
@@ -40,7 +40,7 @@ Result<postgres::Rows> CopyOwnTable(postgres::Connection* connection, const std:
   return rows;
 }
 
-Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connection,
+Status ReadSignsOfServer(history::LogReader* log, postgres::Connection* connection,
                          const std::string& name, DatabaseSigns* signs) {
   ASSIGN_OR_RETURN(
       const postgres::Rows slots,
@@ -58,11 +58,11 @@ Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connecti
       const postgres::Rows server,
       connection->Query("SELECT extract(epoch FROM pg_postmaster_start_time()),"
                         " has_function_privilege('pg_control_system()'::text, 'EXECUTE'::text)"));
-  ASSIGN_OR_RETURN(const std::vector<PastWriterInstance> instances,
+  ASSIGN_OR_RETURN(const std::vector<RecordedWriterInstance> instances,
                    ReadWriterInstances(log, kDatabaseSources));
   const std::string run = postgres::Text(server.at(0)[0]) + " " + name;
   signs->known_run = std::ranges::any_of(
-      instances, [&run](const PastWriterInstance& one) { return one.instance.object == run; });
+      instances, [&run](const RecordedWriterInstance& one) { return one.instance.object == run; });
   // The agents of the first releases made no claims, so a clone cannot be told from the office.
   if (instances.empty()) signs->agent_reads = false;
   if (server[0][1] != "t") return {};
@@ -73,7 +73,7 @@ Status ReadSignsOfServer(restore::LogReader* log, postgres::Connection* connecti
   return {};
 }
 
-Status ReadSignsInside(restore::LogReader* log, postgres::Connection* connection,
+Status ReadSignsInside(history::LogReader* log, postgres::Connection* connection,
                        DatabaseSigns* signs) {
   ASSIGN_OR_RETURN(
       const postgres::Rows rows,
@@ -86,50 +86,51 @@ Status ReadSignsInside(restore::LogReader* log, postgres::Connection* connection
   if (log == nullptr) return {};
   ASSIGN_OR_RETURN(const DatabaseCanary canary, ReadDatabaseCanary(log, connection));
   signs->canary = canary.sign;
-  ASSIGN_OR_RETURN(const std::vector<WarmStanding> standings, ReadWarmStandings(log, connection));
-  signs->at_boundary = std::ranges::any_of(standings, &WarmStanding::at_boundary);
+  ASSIGN_OR_RETURN(const std::vector<WarmDatabaseState> standings,
+                   ReadWarmDatabaseStates(log, connection));
+  signs->at_boundary = std::ranges::any_of(standings, &WarmDatabaseState::at_boundary);
   return {};
 }
 
-Result<TargetInspection> LookAtConnected(restore::LogReader* log,
-                                         postgres::Connection* connection) {
+Result<TargetInspection> InspectConnected(history::LogReader* log,
+                                          postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Value name, connection->QueryValue("SELECT current_database()"));
-  return LookAtDatabase(log, connection, postgres::Text(name));
+  return InspectDatabase(log, connection, postgres::Text(name));
 }
 
 }  // namespace
 
-Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
-                                                    postgres::Connection* connection) {
+Result<std::vector<WarmDatabaseState>> ReadWarmDatabaseStates(history::LogReader* log,
+                                                              postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   CopyOwnTable(connection, "sink_position", restore::SinkPosition::kColumns));
-  std::vector<WarmStanding> standings;
+                   CopyOwnTable(connection, "sink_position", history::StandbyPosition::kColumns));
+  std::vector<WarmDatabaseState> standings;
   for (const auto& row : rows) {
-    const auto position = restore::SinkPosition::OfRow(row);
-    WarmStanding one{.source = position.source, .index = position.index};
+    const auto position = history::StandbyPosition::OfRow(row);
+    WarmDatabaseState one{.source = position.source, .index = position.index};
     if (one.index == 0) continue;
-    const auto boundary = restore::FindBoundary(log, restore::AtIndex(one.index), one.source);
-    one.at_boundary = boundary.ok() && restore::SinkPosition::Of(*boundary) == position;
+    const auto boundary = history::FindBoundary(log, history::AtIndex(one.index), one.source);
+    one.at_boundary = boundary.ok() && history::StandbyPosition::Of(*boundary) == position;
     one.ahead = boundary.status().code() == Code::kGap;
     standings.push_back(std::move(one));
   }
   return standings;
 }
 
-Result<TargetInspection> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
-                                        const std::string& name) {
+Result<TargetInspection> InspectDatabase(history::LogReader* log, postgres::Connection* connection,
+                                         const std::string& name) {
   DatabaseSigns signs;
   ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
   if (here == name) RETURN_IF_ERROR(ReadSignsInside(log, connection, &signs));
   RETURN_IF_ERROR(ReadSignsOfServer(log, connection, name, &signs));
-  TargetInspection look = JudgeDatabaseSigns(signs);
-  look.place = name;
-  look.streams = signs.agent_reads;
-  return look;
+  TargetInspection inspection = JudgeDatabaseSigns(signs);
+  inspection.place = name;
+  inspection.streams = signs.agent_reads;
+  return inspection;
 }
 
 // The best sign among the rows of its canary.
-Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+Result<DatabaseCanary> ReadDatabaseCanary(history::LogReader* log,
                                           postgres::Connection* connection) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, CopyOwnTable(connection, "canary", "source, at"));
   CanarySign best = CanarySign::kNone;
@@ -139,10 +140,10 @@ Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
     if (written_us == 0) continue;
     const std::array<std::string_view, 1> key = {postgres::Text(row[0])};
     ASSIGN_OR_RETURN(const ItemVersions canaries,
-                     ReadCanaries(log, RowItem(agent::kCanaryTable, key), written_us));
+                     ReadCanaries(log, RowItem(kCanaryTable, key), written_us));
     best = std::max(best, CanarySign::kAhead);
     uint64_t first = 0, later = 0;
-    for (const restore::Version& version : canaries) {
+    for (const history::Version& version : canaries) {
       const Result<capture::Row> canary = capture::DecodeRow(version.payload);
       const int64_t logged_us = canary.ok() ? UtcTimeUs(canary->Text("at").value_or("")) : 0;
       if (logged_us == written_us) first = version.index;
@@ -169,34 +170,35 @@ Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std
   return postgres::Text(mark);
 }
 
-Status DatabaseRefusal(const TargetInspection& look) {
-  if (look.warm) {
+Status DatabaseRefusal(const TargetInspection& inspection) {
+  if (inspection.warm) {
     return {Code::kPrecondition,
             Msg("the database {} is a warm standby, and this log does not have its state",
-                {look.place}),
+                {inspection.place}),
             Msg("check the database and --log")};
   }
-  if (look.occupant == Occupant::kInUse) {
+  if (inspection.occupant == Occupant::kInUse) {
     return {Code::kPrecondition,
-            Msg("the agent of another office records the database {}", {look.place}),
+            Msg("the agent of another office records the database {}", {inspection.place}),
             Msg("check the database and --log; only if no other office needs it, drop its "
                 "replication slot")};
   }
   return {Code::kPrecondition,
           Msg("the database {} has a canary that this log never had, so it may be another office's",
-              {look.place}),
+              {inspection.place}),
           Msg("check the database and --log; only if it is this office's: DELETE FROM "
               "kembar.canary")};
 }
 
-Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const TargetInspection look, LookAtConnected(log, connection));
-  return look.target_office == TargetOffice::kAnotherOffice ? DatabaseRefusal(look) : Status();
+Status CheckDatabaseToRepair(history::LogReader* log, postgres::Connection* connection) {
+  ASSIGN_OR_RETURN(const TargetInspection inspection, InspectConnected(log, connection));
+  return inspection.target_office == TargetOffice::kAnotherOffice ? DatabaseRefusal(inspection)
+                                                                  : Status();
 }
 
-Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn) {
+Status CheckDatabaseToRepair(history::LogReader* log, const std::string& dsn) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
   return CheckDatabaseToRepair(log, connection.get());
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -9,23 +9,23 @@
 #include <string>
 #include <vector>
 
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/target/signs.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Inspects the database `name`, which exists. If it lets nobody in, `connection` may lead to
 // another database of its server. Without a `log`, it tells only whether somebody uses it.
-Result<TargetInspection> LookAtDatabase(restore::LogReader* log, postgres::Connection* connection,
-                                        const std::string& name);
+Result<TargetInspection> InspectDatabase(history::LogReader* log, postgres::Connection* connection,
+                                         const std::string& name);
 
 struct DatabaseCanary {
   CanarySign sign = CanarySign::kNone;
   uint64_t index = 0;  // the database has been at this record; 0: its canary does not tell
   uint64_t next = 0;   // it has not been at this one; 0: no later canary is known
 };
-Result<DatabaseCanary> ReadDatabaseCanary(restore::LogReader* log,
+Result<DatabaseCanary> ReadDatabaseCanary(history::LogReader* log,
                                           postgres::Connection* connection);
 
 // The mark of a takeover's result (target_state.h) is the comment of the database, which no agent
@@ -35,21 +35,21 @@ Status MarkRestoredDatabase(postgres::Connection* connection, const std::string&
 Result<std::string> ReadTakeoverMark(postgres::Connection* connection, const std::string& name);
 
 // Says which other office has the database, and what the operator can do.
-Status DatabaseRefusal(const TargetInspection& look);
+Status DatabaseRefusal(const TargetInspection& inspection);
 
 // For a repair, which writes into its own office's database. It refuses that of another office.
-Status CheckDatabaseToRepair(restore::LogReader* log, postgres::Connection* connection);
-Status CheckDatabaseToRepair(restore::LogReader* log, const std::string& dsn);
+Status CheckDatabaseToRepair(history::LogReader* log, postgres::Connection* connection);
+Status CheckDatabaseToRepair(history::LogReader* log, const std::string& dsn);
 
 // Where a warm database stands. It also names its log, in the comment of kembar.sink_position.
-struct WarmStanding {
+struct WarmDatabaseState {
   std::string source;
   uint64_t index = 0;
   bool at_boundary = false;  // this log has that transaction there
   bool ahead = false;        // this log does not reach so far
 };
 // Empty: it is no warm standby, or this role cannot read its position.
-Result<std::vector<WarmStanding>> ReadWarmStandings(restore::LogReader* log,
-                                                    postgres::Connection* connection);
+Result<std::vector<WarmDatabaseState>> ReadWarmDatabaseStates(history::LogReader* log,
+                                                              postgres::Connection* connection);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

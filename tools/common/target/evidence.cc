@@ -10,12 +10,12 @@
 #include "replicator/schema/items.h"
 #include "tools/common/client/writer_gate.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 // What only an inspection has read is no loss of the command that inspects.
-Status ListEvidence(restore::LogReader* log, const restore::ListQuery& query,
-                    const restore::LogReader::EachVersion& each) {
+Status ListEvidence(history::LogReader* log, const history::ListQuery& query,
+                    const history::LogReader::EachVersion& each) {
   const Status listed = log->Strict()->List(query, each);
   return listed.code() == Code::kCorrupt ? Status() : listed;
 }
@@ -29,24 +29,24 @@ DatabasePlace PlaceInIdentity(const std::string& payload) try {
 
 }  // namespace
 
-Result<ItemVersions> ReadEvidence(restore::LogReader* log, const std::string& package,
+Result<ItemVersions> ReadEvidence(history::LogReader* log, const std::string& package,
                                   const std::string& item, uint32_t versions_max,
                                   const v1::AsOf& as_of) {
   ItemVersions versions;
-  const restore::ListQuery query{.package = package,
+  const history::ListQuery query{.package = package,
                                  .item_prefix = item,
                                  .as_of = as_of,
                                  .versions_max = versions_max,
                                  .with_payload = true};
-  RETURN_IF_ERROR(ListEvidence(log, query, [&](restore::Version version) {
+  RETURN_IF_ERROR(ListEvidence(log, query, [&](history::Version version) {
     if (version.item == item) versions.push_back(std::move(version));
     return Status();
   }));
-  std::ranges::sort(versions, std::greater{}, &restore::Version::index);
+  std::ranges::sort(versions, std::greater{}, &history::Version::index);
   return versions;
 }
 
-Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& item,
+Result<ItemVersions> ReadCanaries(history::LogReader* log, const std::string& item,
                                   int64_t written_us) {
   constexpr uint32_t kAtOnce = 256;
   constexpr int64_t kArrivesWithinUs = 240'000'000;  // fewer seconds than kAtOnce
@@ -55,13 +55,13 @@ Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& it
   v1::AsOf then;
   then.set_time_us(std::min(written_us + kArrivesWithinUs, versions.back().time_us));
   ASSIGN_OR_RETURN(ItemVersions older, ReadEvidence(log, kNoPackage, item, kAtOnce, then));
-  for (restore::Version& version : older) {
+  for (history::Version& version : older) {
     if (version.index < versions.back().index) versions.push_back(std::move(version));
   }
   return versions;
 }
 
-Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source) {
+Result<WriterItems> ReadWriterItems(history::LogReader* log, const std::string& source) {
   ASSIGN_OR_RETURN(
       client::WriterListing found,
       client::ListWriterItems(log->node(), log->name(), source, /*with_payload=*/true,
@@ -70,27 +70,27 @@ Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& 
   return std::move(found.items);
 }
 
-Result<std::vector<PastWriterInstance>> ReadWriterInstances(restore::LogReader* log,
-                                                            std::string_view kind) {
+Result<std::vector<RecordedWriterInstance>> ReadWriterInstances(history::LogReader* log,
+                                                                std::string_view kind) {
   constexpr uint32_t kClaimsMax = 1'000;
   std::vector<std::string> items;
-  const restore::ListQuery query{
+  const history::ListQuery query{
       .package = kNoPackage,
       .item_prefix = WriterItemPrefix(kind.substr(0, kind.find_last_not_of('/') + 1))};
-  RETURN_IF_ERROR(ListEvidence(log, query, [&items](const restore::Version& version) {
+  RETURN_IF_ERROR(ListEvidence(log, query, [&items](const history::Version& version) {
     if (!SourceOfWriterItem(version.item, WriterItem::kClaim).empty())
       items.push_back(version.item);
     return Status();
   }));
-  std::vector<PastWriterInstance> instances;
+  std::vector<RecordedWriterInstance> instances;
   for (const std::string& item : items) {
     ASSIGN_OR_RETURN(const ItemVersions claims, ReadEvidence(log, kNoPackage, item, kClaimsMax));
-    std::optional<Claim> newest;
+    std::optional<WriterClaim> newest;
     bool present = true;
-    for (const restore::Version& version : claims) {
+    for (const history::Version& version : claims) {
       WriterItems writer;
       writer.Add(item, version.payload, version.index, version.time_us);
-      const Claim claim = writer.claim.value_or(Claim());
+      const WriterClaim claim = writer.claim.value_or(WriterClaim());
       if (!newest) newest = claim;
       present = present && claim.id == newest->id &&
                 claim.instance.place == newest->instance.place &&
@@ -101,14 +101,14 @@ Result<std::vector<PastWriterInstance>> ReadWriterInstances(restore::LogReader* 
   return instances;
 }
 
-Result<std::vector<DatabasePlace>> ReadDatabasePlaces(restore::LogReader* log,
+Result<std::vector<DatabasePlace>> ReadDatabasePlaces(history::LogReader* log,
                                                       const std::string& source) {
   std::vector<DatabasePlace> places;
-  const restore::ListQuery query{.package = kNoPackage,
+  const history::ListQuery query{.package = kNoPackage,
                                  .item_prefix = kIdentityPrefix + source,
-                                 .versions_max = restore::kAllVersions,
+                                 .versions_max = history::kAllVersions,
                                  .with_payload = true};
-  RETURN_IF_ERROR(ListEvidence(log, query, [&](const restore::Version& version) {
+  RETURN_IF_ERROR(ListEvidence(log, query, [&](const history::Version& version) {
     if (source.empty() || version.item == query.item_prefix)
       places.push_back(PlaceInIdentity(version.payload));
     return Status();
@@ -116,4 +116,4 @@ Result<std::vector<DatabasePlace>> ReadDatabasePlaces(restore::LogReader* log,
   return places;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -12,26 +12,26 @@
 #include <vector>
 
 #include "replicator/schema/writer.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
-using ItemVersions = std::vector<restore::Version>;
+using ItemVersions = std::vector<history::Version>;
 
 // The newest versions of one item with their payloads, the newest first, without deletions. An
 // empty `package` means any.
-Result<ItemVersions> ReadEvidence(restore::LogReader* log, const std::string& package,
+Result<ItemVersions> ReadEvidence(history::LogReader* log, const std::string& package,
                                   const std::string& item, uint32_t versions_max,
                                   const v1::AsOf& as_of = {});
 
 // The log's newest canaries, and those of about the time `written_us`; the newest first.
-Result<ItemVersions> ReadCanaries(restore::LogReader* log, const std::string& item,
+Result<ItemVersions> ReadCanaries(history::LogReader* log, const std::string& item,
                                   int64_t written_us);
 
 // What the log says about the writer of a source. It needs no primary.
-Result<WriterItems> ReadWriterItems(restore::LogReader* log, const std::string& source);
+Result<WriterItems> ReadWriterItems(history::LogReader* log, const std::string& source);
 
-struct PastWriterInstance {
+struct RecordedWriterInstance {
   WriterInstance instance;
   uint64_t index = 0;         // of its claim
   std::string claim_id = {};  // it changes when the source moves
@@ -39,13 +39,13 @@ struct PastWriterInstance {
 };
 // Where a source has been read, the newest instance first. A `kind` such as "documents/" means all
 // sources whose names begin with it.
-Result<std::vector<PastWriterInstance>> ReadWriterInstances(restore::LogReader* log,
-                                                            std::string_view kind);
+Result<std::vector<RecordedWriterInstance>> ReadWriterInstances(history::LogReader* log,
+                                                                std::string_view kind);
 
 // The system identifier of a PostgreSQL server, and the name of a database there.
 using DatabasePlace = std::pair<std::string, std::string>;
 // Everywhere a database was ever recorded, the last place first. An empty `source` means all.
-Result<std::vector<DatabasePlace>> ReadDatabasePlaces(restore::LogReader* log,
+Result<std::vector<DatabasePlace>> ReadDatabasePlaces(history::LogReader* log,
                                                       const std::string& source);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

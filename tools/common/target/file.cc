@@ -9,7 +9,7 @@
 #include "node/service/fd.h"
 #include "node/service/files.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 Status CheckFileIsFree(const std::string& path, const IsOwnResult& is_own) {
   constexpr off_t kStartBytes = 256;
@@ -26,4 +26,4 @@ Status CheckFileIsFree(const std::string& path, const IsOwnResult& is_own) {
           Msg("name another file")};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -10,7 +10,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Says from its first bytes whether a file is an earlier result of the command.
 using IsOwnResult = std::function<bool(std::string_view start)>;
@@ -19,4 +19,4 @@ using IsOwnResult = std::function<bool(std::string_view start)>;
 // nothing to lose.
 Status CheckFileIsFree(const std::string& path, const IsOwnResult& is_own);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

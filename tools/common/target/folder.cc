@@ -14,17 +14,17 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/files/canary.h"
-#include "tools/common/files/claim.h"
+#include "tools/common/files/standby_claim.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/running_daemons.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/uploads_mark.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
-using documents::FileFacts, documents::PlacedDocument, documents::Tree;
+using files::FileFacts, files::PlacedDocument, files::Tree;
 
 constexpr size_t kFilesSampled = 48;
 
@@ -32,7 +32,7 @@ uint64_t TimesApartNs(int64_t a, int64_t b) {
   return static_cast<uint64_t>(std::max(a, b)) - static_cast<uint64_t>(std::min(a, b));
 }
 
-bool AreTimesNear(int64_t a, int64_t b) { return TimesApartNs(a, b) <= documents::kCoarseNs; }
+bool AreTimesNear(int64_t a, int64_t b) { return TimesApartNs(a, b) <= files::kCoarseNs; }
 
 // A large file is not read. Its size and time must do.
 bool HoldsVersion(const Tree& tree, const std::string& path, const FileFacts& facts,
@@ -40,7 +40,7 @@ bool HoldsVersion(const Tree& tree, const std::string& path, const FileFacts& fa
   constexpr uint64_t kReadBytesMax = 4 << 20;
   if (facts.size != version.size) return false;
   Document there;
-  return facts.size <= kReadBytesMax && documents::ReadContent(tree, path, nullptr, &there).ok()
+  return facts.size <= kReadBytesMax && files::ReadContent(tree, path, nullptr, &there).ok()
              ? there.sha256 == version.sha256
              : AreTimesNear(facts.mtime_ns, version.mtime_ns);
 }
@@ -61,19 +61,19 @@ std::filesystem::path ResolvedFolder(const std::string& dir) {
   return (path / "").parent_path();
 }
 
-class FolderLooker {
+class FolderInspector {
  public:
-  FolderLooker(restore::LogReader* log, const std::vector<PlacedDocument>* recorded)
+  FolderInspector(history::LogReader* log, const std::vector<PlacedDocument>* recorded)
       : log_(log), recorded_(recorded) {}
 
-  Result<TargetInspection> Look(const std::string& dir) {
+  Result<TargetInspection> Inspect(const std::string& dir) {
     RETURN_IF_ERROR(ReadLog());
     RETURN_IF_ERROR(FindAgents());
     std::filesystem::path path = ResolvedFolder(dir);
     TargetInspection own;
     // The command itself says why a folder cannot be opened.
     if (const Result<Tree> tree = Tree::Open(dir); tree.ok()) {
-      ASSIGN_OR_RETURN(own, LookInside(*tree));
+      ASSIGN_OR_RETURN(own, InspectInside(*tree));
     }
     while (own.occupant != Occupant::kInUse && path.has_relative_path()) {
       path = path.parent_path();
@@ -86,7 +86,7 @@ class FolderLooker {
   Status ReadLog() {
     if (log_ == nullptr) return {};
     ASSIGN_OR_RETURN(instances_, ReadWriterInstances(log_, kDocumentsSources));
-    for (const PastWriterInstance& one : instances_) {
+    for (const RecordedWriterInstance& one : instances_) {
       if (one.present && (since_ == 0 || one.index < since_)) since_ = one.index;
     }
     if (recorded_ == nullptr) return {};
@@ -117,7 +117,7 @@ class FolderLooker {
   Result<bool> KnowsAgent(int process, const AgentFile& file) const {
     if (log_ == nullptr || (!file.config.log.empty() && file.config.log != log_->name()))
       return false;
-    const auto is_its = [&](const PastWriterInstance& one) {
+    const auto is_its = [&](const RecordedWriterInstance& one) {
       return (one.instance.system == self_.system && one.instance.pid == process) ||
              (one.instance.machine == self_.machine && one.instance.place == file.documents);
     };
@@ -129,59 +129,61 @@ class FolderLooker {
     return !refusals.empty();
   }
 
-  TargetInspection LookOf(const Tree& tree, const FolderSigns& signs) const {
-    TargetInspection look = JudgeFolderSigns(signs);
-    look.place = tree.real_path();
-    if (strange_agents_.contains(tree.id())) look.agent = strange_agents_.at(tree.id());
-    look.mark = look.warm             ? documents::kClaimFile
-                : signs.strange_agent ? kUploadsMark
-                                      : kCanaryFile;
-    return look;
+  TargetInspection InspectionOf(const Tree& tree, const FolderSigns& signs) const {
+    TargetInspection inspection = JudgeFolderSigns(signs);
+    inspection.place = tree.real_path();
+    if (strange_agents_.contains(tree.id())) inspection.agent = strange_agents_.at(tree.id());
+    inspection.mark = inspection.warm       ? files::kClaimFile
+                      : signs.strange_agent ? kUploadsMark
+                                            : kCanaryFile;
+    return inspection;
   }
 
   // A folder around the target, or in it, counts only if somebody uses it.
-  Status TakeIfInUse(const Result<Tree>& tree, TargetInspection* look) const {
-    if (!tree.ok() || look->occupant == Occupant::kInUse) return {};
+  Status TakeIfInUse(const Result<Tree>& tree, TargetInspection* inspection) const {
+    if (!tree.ok() || inspection->occupant == Occupant::kInUse) return {};
     ASSIGN_OR_RETURN(const FolderSigns signs, ReadMarks(*tree));
     if (JudgeFolderSigns(signs).occupant != Occupant::kInUse) return {};
-    *look = LookOf(*tree, signs);
-    look->nested = true;
+    *inspection = InspectionOf(*tree, signs);
+    inspection->nested = true;
     return {};
   }
 
-  Result<TargetInspection> LookInside(const Tree& tree) const {
+  Result<TargetInspection> InspectInside(const Tree& tree) const {
     ASSIGN_OR_RETURN(FolderSigns signs, ReadMarks(tree));
-    TargetInspection look = LookOf(tree, signs);
+    TargetInspection inspection = InspectionOf(tree, signs);
     // Two logs may have the same name, so the mark of a warm standby does not tell whose it is.
-    const bool is_told = log_ == nullptr || signs.had_writer ||
-                         signs.canary == CanarySign::kCurrent ||
-                         signs.canary == CanarySign::kEarlier;
-    if (is_told && (recorded_ == nullptr || look.occupant == Occupant::kInUse)) return look;
+    const bool is_identified = log_ == nullptr || signs.had_writer ||
+                               signs.canary == CanarySign::kCurrent ||
+                               signs.canary == CanarySign::kEarlier;
+    if (is_identified && (recorded_ == nullptr || inspection.occupant == Occupant::kInUse))
+      return inspection;
     std::set<std::string> marked;
-    const documents::TreeScan scan = ScanForMarks(tree, &marked);
-    RETURN_IF_ERROR(Sample(tree, scan, /*compares=*/!is_told, &signs));
+    const files::TreeScan scan = ScanForMarks(tree, &marked);
+    RETURN_IF_ERROR(Sample(tree, scan, /*compares=*/!is_identified, &signs));
     const auto [in_place, elsewhere] = FindOriginals(tree, scan);
     const bool only_a_part = elsewhere && !in_place && !signs.is_read;
     signs.is_read = signs.is_read || in_place || elsewhere;
-    look = LookOf(tree, signs);
-    look.nested = only_a_part && look.occupant == Occupant::kInUse;
-    if (recorded_ == nullptr) return look;
+    inspection = InspectionOf(tree, signs);
+    inspection.nested = only_a_part && inspection.occupant == Occupant::kInUse;
+    if (recorded_ == nullptr) return inspection;
     for (const auto& [path, facts] : scan.directories) {
       if (strange_agents_.contains({facts.device, facts.inode})) marked.insert(path);
     }
-    for (const std::string& path : marked) RETURN_IF_ERROR(TakeIfInUse(tree.Subtree(path), &look));
-    return look;
+    for (const std::string& path : marked)
+      RETURN_IF_ERROR(TakeIfInUse(tree.Subtree(path), &inspection));
+    return inspection;
   }
 
-  documents::TreeScan ScanForMarks(const Tree& tree, std::set<std::string>* marked) const {
+  files::TreeScan ScanForMarks(const Tree& tree, std::set<std::string>* marked) const {
     constexpr size_t kEnoughForSample = 50'000;
     size_t seen = 0;
     const auto skip = [&](const std::string& path) {
-      const std::string name = documents::FileName(path);
+      const std::string name = files::FileName(path);
       if (name != path &&
-          (name == kCanaryFile || name == kUploadsMark || name == documents::kClaimFile))
-        marked->insert(documents::ParentOf(path));
-      return documents::IsOwnFile(path) || path == "lost+found" ||
+          (name == kCanaryFile || name == kUploadsMark || name == files::kClaimFile))
+        marked->insert(files::ParentOf(path));
+      return files::IsOwnFile(path) || path == "lost+found" ||
              (recorded_ == nullptr && ++seen > kEnoughForSample);
     };
     return tree.Scan("", {.skip = skip});
@@ -193,7 +195,7 @@ class FolderLooker {
     const bool has_our_mark = log_ != nullptr && marked == log_->name();
     FolderSigns signs{.strange_agent = strange_agents_.contains(tree.id()) ||
                                        (!marked.empty() && !has_our_mark)};
-    if (const auto claim = documents::Claim::Peek(tree)) {
+    if (const auto claim = files::StandbyClaim::Peek(tree)) {
       signs.warm = true;
       signs.warm_of_other_log =
           log_ != nullptr && !claim->owner.empty() && !claim->owner.starts_with(log_->name() + " ");
@@ -233,7 +235,7 @@ class FolderLooker {
         file.ok() ? ReadToEnd(file->get(), kCanaryFile, kCanaryBytesMax) : file.status();
     if (!text.ok() || !text->starts_with(kDocumentsSources)) return {};
     const int64_t written_s = std::strtoll(text->c_str() + (text->rfind(' ') + 1), nullptr, 10);
-    if (written_s <= 0 || written_s > documents::kTimeLimitNs / kSecondNs) return {};
+    if (written_s <= 0 || written_s > files::kTimeLimitNs / kSecondNs) return {};
     // The agent renames the file at once. A copy has a later ctime, or another time than its text.
     constexpr uint64_t kRenamedNs = 250'000'000, kClocksApartNs = 600'000'000'000;
     signs->canary_made_here = TimesApartNs(facts.ctime_ns, facts.mtime_ns) < kRenamedNs &&
@@ -243,7 +245,7 @@ class FolderLooker {
     ASSIGN_OR_RETURN(const ItemVersions canaries,
                      ReadCanaries(log_, DocumentItem(kCanaryFile), written_s * 1'000'000));
     bool current = true;
-    for (const restore::Version& version : canaries) {
+    for (const history::Version& version : canaries) {
       const Result<Document> canary = DecodeDocument(version.payload);
       if (!canary.ok()) continue;
       current = current && version.index > since_;
@@ -262,7 +264,7 @@ class FolderLooker {
     return {};
   }
 
-  Status Sample(const Tree& tree, const documents::TreeScan& scan, bool compares,
+  Status Sample(const Tree& tree, const files::TreeScan& scan, bool compares,
                 FolderSigns* signs) const {
     constexpr uint32_t kVersionsMax = 16;
     const size_t step = scan.files.size() / kFilesSampled + 1;
@@ -274,7 +276,7 @@ class FolderLooker {
       ASSIGN_OR_RETURN(const ItemVersions versions,
                        ReadEvidence(log_, "", DocumentItem(EncodePath(path)), kVersionsMax));
       bool known = false, original = false;
-      for (const restore::Version& version : versions) {
+      for (const history::Version& version : versions) {
         const Result<Document> document = DecodeDocument(version.payload);
         if (!document.ok()) continue;
         known = known || HoldsVersion(tree, path, facts, *document);
@@ -292,12 +294,12 @@ class FolderLooker {
   static bool IsOriginal(const Tree& tree, const std::string& path, const FileFacts& facts,
                          const Document& document) {
     return facts.ctime_ns == document.ctime_ns && facts.mtime_ns == document.mtime_ns &&
-           documents::FileName(path) == documents::FileName(document.path) &&
+           files::FileName(path) == files::FileName(document.path) &&
            HoldsVersion(tree, path, facts, document);
   }
 
   // Whether the tree has a file that the present writer has read: at its path, or at another one.
-  std::pair<bool, bool> FindOriginals(const Tree& tree, const documents::TreeScan& scan) const {
+  std::pair<bool, bool> FindOriginals(const Tree& tree, const files::TreeScan& scan) const {
     bool in_place = false, elsewhere = false;
     for (const auto& [path, facts] : scan.files) {
       for (auto [one, end] = by_ctime_.equal_range(facts.ctime_ns); one != end; ++one) {
@@ -309,10 +311,10 @@ class FolderLooker {
     return {in_place, elsewhere};
   }
 
-  restore::LogReader* const log_;
+  history::LogReader* const log_;
   const std::vector<PlacedDocument>* const recorded_;  // null: nothing below the folder counts
   const WriterInstance self_ = InstanceOfThisProcess();
-  std::vector<PastWriterInstance> instances_;
+  std::vector<RecordedWriterInstance> instances_;
   std::map<Tree::Id, std::string> strange_agents_;  // their configurations, by their folders
   uint64_t since_ = 0;  // the later records were read where the present writer reads
   std::unordered_multimap<int64_t, const Document*> by_ctime_;  // those of `recorded_`
@@ -320,61 +322,65 @@ class FolderLooker {
 
 }  // namespace
 
-Result<TargetInspection> LookAtFolder(restore::LogReader* log, const std::string& dir) {
-  return FolderLooker(log, nullptr).Look(dir);
+Result<TargetInspection> InspectFolder(history::LogReader* log, const std::string& dir) {
+  return FolderInspector(log, nullptr).Inspect(dir);
 }
 
-Result<TargetInspection> LookThroughFolder(restore::LogReader* log, const std::string& dir,
+Result<TargetInspection> InspectFolderTree(history::LogReader* log, const std::string& dir,
                                            const std::vector<PlacedDocument>& recorded) {
-  return FolderLooker(log, &recorded).Look(dir);
+  return FolderInspector(log, &recorded).Inspect(dir);
 }
 
-Result<bool> IsPathOfRunningAgent(restore::LogReader* log, const std::string& dir) {
-  ASSIGN_OR_RETURN(const std::vector<PastWriterInstance> instances,
+Result<bool> IsPathOfRunningAgent(history::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(const std::vector<RecordedWriterInstance> instances,
                    ReadWriterInstances(log, kDocumentsSources));
   const WriterInstance self = InstanceOfThisProcess();
-  return std::ranges::any_of(instances, [&](const PastWriterInstance& one) {
+  return std::ranges::any_of(instances, [&](const RecordedWriterInstance& one) {
     return one.present && !self.system.empty() && one.instance.system == self.system &&
            !HasEnded(one.instance, self) &&
            ResolvedFolder(one.instance.place) == ResolvedFolder(dir);
   });
 }
 
-Status FolderRefusal(const TargetInspection& look, const std::string& dir) {
-  const bool other = look.target_office == TargetOffice::kAnotherOffice;
+Status FolderRefusal(const TargetInspection& inspection, const std::string& dir) {
+  const bool other = inspection.target_office == TargetOffice::kAnotherOffice;
   const Msg why =
-      look.occupant != Occupant::kInUse ? Msg("the files in {} are not those of this office", {dir})
-      : look.warm ? (other ? Msg("{} is the warm standby of another office", {look.place})
-                           : Msg("an agent keeps a warm standby in {}", {look.place}))
-      : other     ? Msg("the agent of another office records the uploads in {}", {look.place})
-                  : Msg("an agent records the uploads in {}", {look.place});
-  const std::string mark = look.place + "/" + look.mark;
+      inspection.occupant != Occupant::kInUse
+          ? Msg("the files in {} are not those of this office", {dir})
+      : inspection.warm
+          ? (other ? Msg("{} is the warm standby of another office", {inspection.place})
+                   : Msg("an agent keeps a warm standby in {}", {inspection.place}))
+      : other ? Msg("the agent of another office records the uploads in {}", {inspection.place})
+              : Msg("an agent records the uploads in {}", {inspection.place});
+  const std::string mark = inspection.place + "/" + inspection.mark;
   return {Code::kPrecondition, Msg("{} cannot be used: {}", {dir, why}),
           !other ? Msg("choose a folder outside it")
-          : look.agent.empty()
+          : inspection.agent.empty()
               ? Msg("check the folder and --log; only if no other office needs it: rm {}",
                     {ShellWord(mark)})
-              : Msg("check the folder and --log; that agent runs with {}", {look.agent})};
+              : Msg("check the folder and --log; that agent runs with {}", {inspection.agent})};
 }
 
-Status CheckFolderIsUnused(restore::LogReader* log, const std::string& dir) {
-  ASSIGN_OR_RETURN(TargetInspection look, LookAtFolder(log, dir));
-  if (log == nullptr) look.target_office = TargetOffice::kUnknown;
-  return look.occupant == Occupant::kInUse ? FolderRefusal(look, dir) : Status();
+Status CheckFolderIsUnused(history::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(TargetInspection inspection, InspectFolder(log, dir));
+  if (log == nullptr) inspection.target_office = TargetOffice::kUnknown;
+  return inspection.occupant == Occupant::kInUse ? FolderRefusal(inspection, dir) : Status();
 }
 
-Status CheckFolderForWarmCopy(restore::LogReader* log, const std::string& dir) {
-  ASSIGN_OR_RETURN(const TargetInspection look, LookAtFolder(log, dir));
-  const bool is_own = look.warm && !look.nested && look.target_office == TargetOffice::kThisOffice;
-  if (is_own || look.occupant != Occupant::kInUse) return {};
-  return {Code::kInvalid, FolderRefusal(look, dir).what(),
+Status CheckFolderForStandby(history::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(const TargetInspection inspection, InspectFolder(log, dir));
+  const bool is_own = inspection.warm && !inspection.nested &&
+                      inspection.target_office == TargetOffice::kThisOffice;
+  if (is_own || inspection.occupant != Occupant::kInUse) return {};
+  return {Code::kInvalid, FolderRefusal(inspection, dir).what(),
           Msg("a warm standby needs a directory of its own that is empty")};
 }
 
-Result<TargetInspection> LookAtFolderToRepair(restore::LogReader* log, const std::string& dir) {
-  ASSIGN_OR_RETURN(TargetInspection look, LookAtFolder(log, dir));
-  if (look.target_office == TargetOffice::kAnotherOffice) return FolderRefusal(look, dir);
-  return look;
+Result<TargetInspection> InspectFolderToRepair(history::LogReader* log, const std::string& dir) {
+  ASSIGN_OR_RETURN(TargetInspection inspection, InspectFolder(log, dir));
+  if (inspection.target_office == TargetOffice::kAnotherOffice)
+    return FolderRefusal(inspection, dir);
+  return inspection;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -12,31 +12,31 @@
 #include <vector>
 
 #include "tools/common/files/fetch.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/target/signs.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // Inspects `dir` and the folders above it. Without a `log`, only the agents' marks count. A folder
 // that does not exist is empty.
-Result<TargetInspection> LookAtFolder(restore::LogReader* log, const std::string& dir);
+Result<TargetInspection> InspectFolder(history::LogReader* log, const std::string& dir);
 // For a command that clears the folder: it also inspects all below it. `recorded` are the log's
 // files. With them, it finds a part of the uploads that is mounted under another name.
-Result<TargetInspection> LookThroughFolder(restore::LogReader* log, const std::string& dir,
-                                           const std::vector<documents::PlacedDocument>& recorded);
+Result<TargetInspection> InspectFolderTree(history::LogReader* log, const std::string& dir,
+                                           const std::vector<files::PlacedDocument>& recorded);
 
 // Whether the source's writer runs on this machine, and reads the path `dir`. The folder may be
 // gone.
-Result<bool> IsPathOfRunningAgent(restore::LogReader* log, const std::string& dir);
+Result<bool> IsPathOfRunningAgent(history::LogReader* log, const std::string& dir);
 
 // Says who has the folder `dir`, which is in use or foreign, and what the operator can do.
-Status FolderRefusal(const TargetInspection& look, const std::string& dir);
+Status FolderRefusal(const TargetInspection& inspection, const std::string& dir);
 
 // For a command that puts files of its own into `dir`. An agent must not record or delete them.
-Status CheckFolderIsUnused(restore::LogReader* log, const std::string& dir);
+Status CheckFolderIsUnused(history::LogReader* log, const std::string& dir);
 // For the agent of a warm standby. kInvalid: anybody but this warm standby uses the folder.
-Status CheckFolderForWarmCopy(restore::LogReader* log, const std::string& dir);
+Status CheckFolderForStandby(history::LogReader* log, const std::string& dir);
 // For a repair, which writes into its own office's uploads. It refuses those of another office.
-Result<TargetInspection> LookAtFolderToRepair(restore::LogReader* log, const std::string& dir);
+Result<TargetInspection> InspectFolderToRepair(history::LogReader* log, const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

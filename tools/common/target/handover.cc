@@ -8,14 +8,14 @@
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
 #include "tools/common/client/writer_gate.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 // An agent looks for orders every second.
 constexpr client::Millis kAgentAnswerWait{10'000};
-constexpr client::Millis kAgentLookEvery{250};
+constexpr client::Millis kAgentPollEvery{250};
 
 Result<client::PrimaryFollower*> PresentPrimary(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(client::PrimaryFollower * follower, handle.Follower());
@@ -90,7 +90,7 @@ void TakeReply(const client::LogHandle& handle, WriterItem what, AwaitedAgent* a
 Status AwaitReplies(const client::LogHandle& handle, WriterItem what,
                     std::list<AwaitedAgent>* agents) {
   while (std::ranges::any_of(*agents, &AwaitedAgent::waiting)) {
-    client::Backoff(kAgentLookEvery, kAgentLookEvery).Wait(client::Deadline::Never());
+    client::Backoff(kAgentPollEvery, kAgentPollEvery).Wait(client::Deadline::Never());
     for (AwaitedAgent& agent : *agents) {
       if (!agent.waiting) continue;
       ASSIGN_OR_RETURN(agent.items, agent.reader.Read(handle.deadline()));
@@ -200,8 +200,9 @@ Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& han
 }
 
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host, bool first_copy_lost) {
-  return MoveSource(handle, source, WriterOrder{.host = host, .first_copy_lost = first_copy_lost},
+                  const std::string& host, bool initial_sync_lost) {
+  return MoveSource(handle, source,
+                    WriterOrder{.host = host, .initial_sync_lost = initial_sync_lost},
                     TakeoverNote());
 }
 
@@ -229,7 +230,7 @@ Result<bool> WriterAnswers(const client::LogHandle& handle, const std::string& s
   ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle.Follower());
   client::WriterItemsReader reader(follower, source);
   const client::Deadline give_up = client::Deadline::After(kAgentAnswerWait);
-  while (client::Backoff(kAgentLookEvery, kAgentLookEvery).Wait(give_up)) {
+  while (client::Backoff(kAgentPollEvery, kAgentPollEvery).Wait(give_up)) {
     ASSIGN_OR_RETURN(const WriterItems items, reader.Read(handle.deadline()));
     if (items.reply.question >= asked->index()) return true;
   }
@@ -248,16 +249,16 @@ Status ResumeSource(const client::LogHandle& handle, const std::string& source) 
 
 Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source) {
   ASSIGN_OR_RETURN(const WriterItems items, WriterItemsOf(handle, source));
-  const WriterInstance instance = items.claim.value_or(Claim()).instance;
+  const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
   return SourceWriter{items.id(), instance.host, instance.place, items.IsStopped(),
                       items.IsMoving(WallUs())};
 }
 
 Status ForgetRefusals(const client::LogHandle& handle) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   std::vector<std::string> refusals;
   RETURN_IF_ERROR(log->List({.package = kNoPackage, .item_prefix = kRefusedPrefix},
-                            [&refusals](const restore::Version& version) {
+                            [&refusals](const history::Version& version) {
                               refusals.push_back(version.item);
                               return Status::Ok();
                             }));
@@ -268,4 +269,4 @@ Status ForgetRefusals(const client::LogHandle& handle) {
   return {};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -15,7 +15,7 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 struct AwaitedSource {
   std::string source;  // "postgres/epns_prod"
@@ -50,7 +50,7 @@ Result<std::vector<AwaitedSource>> StopSourcesAgain(const client::LogHandle& han
 // Lets the next other agent that comes under this name take the source. `host` is the name of the
 // only machine whose agent may do that (HostName); empty: any.
 Status MoveSource(const client::LogHandle& handle, const std::string& source,
-                  const std::string& host = "", bool first_copy_lost = false);
+                  const std::string& host = "", bool initial_sync_lost = false);
 // The same for a takeover. It sets `move.of`.
 Status MoveSource(const client::LogHandle& handle, const std::string& source, WriterOrder move,
                   const TakeoverNote& note);
@@ -74,4 +74,4 @@ struct SourceWriter {
 };
 Result<SourceWriter> WriterOf(const client::LogHandle& handle, const std::string& source);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

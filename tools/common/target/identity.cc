@@ -5,7 +5,7 @@
 
 #include "replicator/base/json.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 
 std::string EncodeIdentity(const postgres::SystemIdentity& identity) {
   const nlohmann::ordered_json json = {{"system_identifier", identity.system_identifier},
@@ -44,4 +44,4 @@ Status CheckSameDatabase(const std::string& source, const postgres::SystemIdenti
           "one has all of it: --accept-new-database")};
 }
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

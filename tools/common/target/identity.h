@@ -9,7 +9,7 @@
 
 #include "tools/common/postgres/replication.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 
 std::string EncodeIdentity(const postgres::SystemIdentity& identity);
 // Never fails: what cannot be read equals no server.
@@ -19,4 +19,4 @@ postgres::SystemIdentity DecodeIdentity(const std::string& payload);
 Status CheckSameDatabase(const std::string& source, const postgres::SystemIdentity& known,
                          const postgres::SystemIdentity& server);
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

@@ -8,7 +8,7 @@
 
 #include <cstdint>
 
-namespace kembar::admin {
+namespace kembar::common {
 
 enum class Occupant : uint8_t {
   kNone,     // nothing, or an earlier result of this command: it goes on
@@ -17,4 +17,4 @@ enum class Occupant : uint8_t {
   kForeign,  // anything else: the command refuses, or sets it aside and says where
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/common/target/signs.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 bool IsCanaryOfLog(CanarySign canary) {
@@ -34,7 +34,8 @@ TargetOffice OfficeOfDatabase(const DatabaseSigns& signs) {
   return claimed ? TargetOffice::kAnotherOffice : TargetOffice::kUnknown;
 }
 
-TargetInspection LookOfSigns(TargetOffice target_office, bool in_use, bool filled, bool warm) {
+TargetInspection InspectionOfSigns(TargetOffice target_office, bool in_use, bool filled,
+                                   bool warm) {
   const Occupant idle = target_office == TargetOffice::kAnotherOffice ? Occupant::kForeign
                         : !filled                                     ? Occupant::kNone
                         : target_office == TargetOffice::kThisOffice  ? Occupant::kEarlier
@@ -52,12 +53,12 @@ TargetInspection JudgeFolderSigns(const FolderSigns& signs) {
   const bool followed = signs.is_read && signs.canary != CanarySign::kEarlier;
   const bool written = signs.canary_made_here && (target_office == TargetOffice::kAnotherOffice ||
                                                   signs.canary == CanarySign::kAhead);
-  return LookOfSigns(target_office, followed || written || signs.strange_agent,
-                     signs.sampled > 0 || signs.canary != CanarySign::kNone, signs.warm);
+  return InspectionOfSigns(target_office, followed || written || signs.strange_agent,
+                           signs.sampled > 0 || signs.canary != CanarySign::kNone, signs.warm);
 }
 
 TargetInspection JudgeDatabaseSigns(const DatabaseSigns& signs) {
-  return LookOfSigns(OfficeOfDatabase(signs), signs.has_slot, signs.filled, signs.warm);
+  return InspectionOfSigns(OfficeOfDatabase(signs), signs.has_slot, signs.filled, signs.warm);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -9,7 +9,7 @@
 
 #include "tools/common/target/occupant.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 enum class TargetOffice : uint8_t { kUnknown, kThisOffice, kAnotherOffice };
 
@@ -74,4 +74,4 @@ struct DatabaseSigns {
 // its canary is kStrange.
 TargetInspection JudgeDatabaseSigns(const DatabaseSigns& signs);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

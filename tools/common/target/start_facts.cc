@@ -10,25 +10,26 @@
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/identity.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 namespace {
 
 // Whether the database has none of the tables that the log knows, whatever their names.
-Result<bool> WasReloaded(postgres::Connection* database, restore::LogReader* log) {
+Result<bool> WasReloaded(postgres::Connection* database, history::LogReader* log) {
   ASSIGN_OR_RETURN(const auto tables, postgres::ListTables(database));
   bool any = false, stayed = false;
-  const auto look = [&](const restore::Version& version) {
+  const auto visit = [&](const history::Version& version) {
     const Result<capture::TableShape> shape = capture::DecodeTable(version.payload);
     if (!shape.ok() || OidOf(*shape) == 0) return Status();
     any = true;
     const auto there = std::ranges::find(tables, OidOf(*shape), &postgres::TableInfo::oid);
-    const std::string& home = shape->identity.database;
-    if (there != tables.end() && (home.empty() || home == there->shape.identity.database))
+    const std::string& recorded_database = shape->identity.database;
+    if (there != tables.end() &&
+        (recorded_database.empty() || recorded_database == there->shape.identity.database))
       stayed = true;
     return Status();
   };
   RETURN_IF_ERROR(
-      log->List({.package = kNoPackage, .item_prefix = kTablePrefix, .with_payload = true}, look));
+      log->List({.package = kNoPackage, .item_prefix = kTablePrefix, .with_payload = true}, visit));
   return any && !stayed;
 }
 
@@ -42,12 +43,12 @@ StartFacts::Slot StateOfSlot(const std::optional<SlotState>& slot) {
 // The index of the newest canary in the log that the server has reached. 0: there is none.
 Result<uint64_t> FindReachedCanary(const DatabaseAndLog& both, const std::string& item) {
   constexpr uint32_t kCanariesMax = 4'096;  // an idle database needs more than a week for them
-  std::vector<restore::Version> canaries;   // the newest first
+  std::vector<history::Version> canaries;   // the newest first
   RETURN_IF_ERROR(both.log->List({.package = kNoPackage,
                                   .item_prefix = item,
                                   .versions_max = kCanariesMax,
                                   .with_payload = true},
-                                 [&](const restore::Version& version) {
+                                 [&](const history::Version& version) {
                                    if (version.item == item && !version.deleted)
                                      canaries.push_back(version);
                                    return Status();
@@ -75,7 +76,7 @@ Status CheckIdleSinceCanary(const DatabaseAndLog& both, const std::string& item)
   if (reached == 0) return diverged();
   bool copying = false;
   return both.log->ReadRange(
-      reached + 1, both.marker_index, [&](const restore::Version& record) -> Status {
+      reached + 1, both.marker_index, [&](const history::Version& record) -> Status {
         if (record.source != both.config.Source() || record.item == item) return {};
         const ItemKind kind = ParseItem(record.item).kind;
         if (kind == ItemKind::kTransaction || kind == ItemKind::kTransactionPart) {
@@ -132,7 +133,7 @@ Result<StartFacts> ReadStartFacts(const DatabaseAndLog& both, const postgres::Sy
   StartFacts facts{.flushed = server.flushed, .writes_canary = config.canary_every_s > 0};
   if (CheckSameDatabase(config.Source(), known, server).code() == Code::kInvalid) {
     facts.server = kOther;
-    ASSIGN_OR_RETURN(const WriterItems writer, admin::ReadWriterItems(log, config.Source()));
+    ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(log, config.Source()));
     facts.in_place = known.database == server.database && writer.claim &&
                      writer.claim->instance.place == database->where();
   } else if (server.timeline != known.timeline) {
@@ -154,4 +155,4 @@ Result<StartFacts> ReadStartFacts(const DatabaseAndLog& both, const postgres::Sy
   return facts;
 }
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

@@ -4,18 +4,18 @@
 // Thread-safety: none; it uses the connection and the reader that it is given.
 #pragma once
 
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/replication.h"
-#include "tools/common/target/beginning.h"
 #include "tools/common/target/capture_objects.h"
+#include "tools/common/target/start_plan.h"
 
-namespace kembar::agent {
+namespace kembar::common {
 
 // A database, and the log with which it is compared.
 struct DatabaseAndLog {
   const PostgresConfig& config;
   postgres::Connection* database;
-  restore::LogReader* log;
+  history::LogReader* log;
   uint64_t marker_index;  // of the source's last record
 };
 
@@ -26,4 +26,4 @@ Result<StartFacts::Canary> ReadCanaryState(const DatabaseAndLog& both);
 Result<StartFacts> ReadStartFacts(const DatabaseAndLog& both, const postgres::SystemIdentity& known,
                                   const postgres::SystemIdentity& server);
 
-}  // namespace kembar::agent
+}  // namespace kembar::common

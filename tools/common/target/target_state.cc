@@ -6,7 +6,7 @@
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 TargetState JudgeTargetState(const TargetStateEvidence& signs) {
   using enum TargetState;
@@ -18,33 +18,35 @@ TargetState JudgeTargetState(const TargetStateEvidence& signs) {
   if (signs.target_office == TargetOffice::kAnotherOffice) return kForeign;
   const bool is_ours = signs.target_office == TargetOffice::kThisOffice;
   // It stands where the result was. Somebody may have loaded that result again, with new work.
-  if (signs.move == MoveSign::kOffered && signs.has_agent) return is_ours ? kUntold : kForeign;
+  if (signs.move == MoveSign::kOffered && signs.has_agent)
+    return is_ours ? kUndetermined : kForeign;
   if (goes_on && signs.end != EndSign::kLacked)
-    return signs.end == EndSign::kReached ? kContinues : kUntold;
+    return signs.end == EndSign::kReached ? kContinues : kUndetermined;
   return is_ours ? kSuperseded : kForeign;
 }
 
 EndSign JudgeDatabaseEnd(const DatabaseEnd& end) {
-  using enum agent::Beginning::Way;
-  const agent::StartFacts& start = end.start;
-  const agent::Beginning beginning = agent::DecideBeginning(start);
-  if (beginning.way == kWait) return EndSign::kLacked;
-  if (beginning.way == kCount) {
+  using enum StartPlan::Way;
+  const StartFacts& start = end.start;
+  const StartPlan plan = DecideStart(start);
+  if (plan.way == kWait) return EndSign::kLacked;
+  if (plan.way == kCount) {
     // A reload from its own newest dump lacks nothing, but only a count of all rows shows that.
-    const bool may_be_whole = !start.open && beginning.kind == IncidentKind::kMadeAnew &&
-                              start.canary >= agent::StartFacts::Canary::kIdleSince;
+    const bool may_be_whole = !start.open && plan.kind == IncidentKind::kRecreated &&
+                              start.canary >= StartFacts::Canary::kIdleSince;
     return may_be_whole ? EndSign::kUnknown : EndSign::kLacked;
   }
-  if (beginning.stream == capture::Continuity::kDoubted) return EndSign::kUnknown;
-  const bool by_slot = start.slot == agent::StartFacts::Slot::kUsable && !end.stream_unread;
+  if (plan.stream == capture::Continuity::kDoubted) return EndSign::kUnknown;
+  const bool by_slot = start.slot == StartFacts::Slot::kUsable && !end.stream_unread;
   if (by_slot) return EndSign::kReached;
   if (start.open) return EndSign::kLacked;
   return end.same_machine ? EndSign::kReached : EndSign::kUnknown;
 }
 
 EndSign JudgeFolderEnd(const FolderEnd& end) {
-  if (end.by_canary == Trace::kOlder || end.by_files == Trace::kOlder) return EndSign::kLacked;
-  if (end.by_files == Trace::kContinues || end.found == end.logged) return EndSign::kReached;
+  if (end.by_canary == SourceTrace::kOlder || end.by_files == SourceTrace::kOlder)
+    return EndSign::kLacked;
+  if (end.by_files == SourceTrace::kContinues || end.found == end.logged) return EndSign::kReached;
   return end.found == 0 ? EndSign::kLacked : EndSign::kUnknown;
 }
 
@@ -57,4 +59,4 @@ uint64_t IndexInMark(const std::string& mark) {
   return std::strtoull(mark.c_str() + (mark.rfind(' ') + 1), nullptr, 10);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

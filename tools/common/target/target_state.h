@@ -4,7 +4,7 @@
 // A copy of a machine has its host name, its inodes, its system identifier and its canaries. So a
 // place continues the log only if both of these hold:
 // - An agent of this server would be the writer of its source there (JudgeApplicant).
-// - It has the end of the log, as that agent would judge it (DecideBeginning, TraceOfDirectory).
+// - It has the end of the log, as that agent would judge it (DecideStart, TraceOfDirectory).
 //
 // The result of a takeover does neither until the new agent has copied it, but SPSE may work on it.
 // So the takeover writes one mark into its result and into its order to move the source.
@@ -16,10 +16,10 @@
 #include <string>
 
 #include "replicator/schema/writer.h"
-#include "tools/common/target/beginning.h"
 #include "tools/common/target/signs.h"
+#include "tools/common/target/start_plan.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 enum class TargetState : uint8_t {
   kContinues,
@@ -27,11 +27,11 @@ enum class TargetState : uint8_t {
   kSuperseded,  // it is this office's, and the log has gone on without it
   kForeign,
   kAbsent,  // or empty
-  kUntold,
+  kUndetermined,
 };
 // Whether SPSE can work there as it is.
-inline bool IsLive(TargetState standing) {
-  return standing == TargetState::kContinues || standing == TargetState::kOwnResult;
+inline bool IsLive(TargetState state) {
+  return state == TargetState::kContinues || state == TargetState::kOwnResult;
 }
 
 // Whether a place has the last change that the log has of its source.
@@ -56,7 +56,7 @@ struct TargetStateEvidence {
 TargetState JudgeTargetState(const TargetStateEvidence& signs);
 
 struct DatabaseEnd {
-  agent::StartFacts start;
+  StartFacts start;
   bool same_machine = false;  // the writer has read it since this machine has started
   bool stream_unread =
       false;  // only the stream could show the last transaction, and it did not open
@@ -64,7 +64,8 @@ struct DatabaseEnd {
 EndSign JudgeDatabaseEnd(const DatabaseEnd& end);
 
 struct FolderEnd {
-  Trace by_canary = Trace::kNone, by_files = Trace::kNone;  // with its canary, and without it
+  SourceTrace by_canary = SourceTrace::kNone,
+              by_files = SourceTrace::kNone;  // with its canary, and without it
   uint64_t logged = 0, found = 0;  // paths of the log; they count only if `by_files` does not tell
 };
 EndSign JudgeFolderEnd(const FolderEnd& end);
@@ -73,4 +74,4 @@ EndSign JudgeFolderEnd(const FolderEnd& end);
 std::string MarkOfResult(uint64_t index, const std::string& unique);
 uint64_t IndexInMark(const std::string& mark);  // 0: it has none
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

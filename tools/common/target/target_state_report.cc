@@ -10,7 +10,7 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/takeover_note.h"
 #include "tools/common/files/trace.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
@@ -18,11 +18,11 @@
 #include "tools/common/target/identity.h"
 #include "tools/common/target/start_facts.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 // Reads the signs that both kinds of place have.
-class SourceLooker {
+class SourceInspector {
  public:
   struct Place {
     std::string name, object;  // as in a WriterInstance
@@ -30,14 +30,14 @@ class SourceLooker {
     std::string mark;
   };
 
-  SourceLooker(restore::LogReader* log, const TargetStateQuery& question)
+  SourceInspector(history::LogReader* log, const TargetStateQuery& question)
       : log_(log), question_(question) {}
 
   Status Read(const Place& place) {
     ASSIGN_OR_RETURN(items_, ReadWriterItems(log_, question_.source));
     ASSIGN_OR_RETURN(signs.move, ReadMove());
     const WriterInstance self = WriterInstanceAt(place),
-                         writer = items_.claim.value_or(Claim()).instance;
+                         writer = items_.claim.value_or(WriterClaim()).instance;
     const bool same_boot = (!self.system.empty() && writer.system == self.system) ||
                            IsInstanceOfProcess(writer, question_.agent_process);
     read_here_ = same_boot && (writer.place == self.place || writer.object == self.object);
@@ -53,14 +53,14 @@ class SourceLooker {
 
   // The state that the place must have at least.
   v1::AsOf expected() const {
-    return signs.marked && IndexInMark(mark_) != 0 ? restore::AtIndex(IndexInMark(mark_))
+    return signs.marked && IndexInMark(mark_) != 0 ? history::AtIndex(IndexInMark(mark_))
                                                    : v1::AsOf();
   }
   // Whether the owner and the end of the place could still change the answer.
   bool NeedsMore() const {
     return signs.filled && JudgeTargetState(signs) != TargetState::kOwnResult;
   }
-  TargetStateReport Look() const {
+  TargetStateReport Inspect() const {
     return {JudgeTargetState(signs), signs.has_agent, signs.is_writer, signs.move, read_here_,
             IndexInMark(mark_)};
   }
@@ -73,7 +73,7 @@ class SourceLooker {
 
   // It has the name of the place as the claim spells it.
   WriterInstance WriterInstanceAt(const Place& place) const {
-    const Claim claim = items_.claim.value_or(Claim());
+    const WriterClaim claim = items_.claim.value_or(WriterClaim());
     WriterInstance instance = InstanceOfThisProcess();
     instance.place = place.name;
     instance.object = place.object;
@@ -85,11 +85,11 @@ class SourceLooker {
 
   // The orders of a takeover do not count, because it can be given up.
   Result<bool> WouldBeWriter(const Place& place) {
-    Applicant agent{.instance = WriterInstanceAt(place), .trace = Trace::kContinues};
+    WriterApplicant agent{.instance = WriterInstanceAt(place), .trace = SourceTrace::kContinues};
     if (items_.claim && HasEnded(items_.claim->instance, agent.instance))
       agent.claimant = Liveness::kGone;
-    const Ruling ruling = JudgeApplicant({.claim = items_.claim}, agent, /*now_us=*/0);
-    if (ruling != Ruling::kAsk) return ruling == Ruling::kGoOn;
+    const WriterDecision ruling = JudgeApplicant({.claim = items_.claim}, agent, /*now_us=*/0);
+    if (ruling != WriterDecision::kAsk) return ruling == WriterDecision::kGoOn;
     ASSIGN_OR_RETURN(const bool lives, question_.writer_answers());
     // After a reboot, the agent of this server may have claimed the source meanwhile.
     ASSIGN_OR_RETURN(items_, ReadWriterItems(log_, question_.source));
@@ -120,15 +120,15 @@ class SourceLooker {
   }
 
   Status ReadIncidents() {
-    ASSIGN_OR_RETURN(const IncidentBook book, restore::ReadIncidents(log_, {}));
-    for (const Incident& one : book.Open(question_.source)) {
+    ASSIGN_OR_RETURN(const IncidentRegistry registry, history::ReadIncidents(log_, {}));
+    for (const Incident& one : registry.Open(question_.source)) {
       if (StopsCapture(one.kind)) stopping = one.kind;
       signs.log_keeps_more |= one.held > 0;
     }
     return {};
   }
 
-  restore::LogReader* const log_;
+  history::LogReader* const log_;
   const TargetStateQuery& question_;
   WriterItems items_;
   std::string mark_;  // of the move
@@ -138,11 +138,11 @@ class SourceLooker {
 // ---- A database ---------------------------------------------------------------------------------
 
 // The agent may run with a file that this command does not know.
-Result<agent::PostgresConfig> CaptureOfDatabase(const TargetStateQuery& question,
-                                                postgres::Connection* inside) {
+Result<PostgresConfig> CaptureOfDatabase(const TargetStateQuery& question,
+                                         postgres::Connection* inside) {
   const auto& known = question.agent.postgres;
   if (known && known->Source() == question.source) return *known;
-  agent::PostgresConfig config;
+  PostgresConfig config;
   config.name = question.source.substr(question.source.find('/') + 1);
   ASSIGN_OR_RETURN(
       const postgres::Value slot,
@@ -155,10 +155,10 @@ Result<agent::PostgresConfig> CaptureOfDatabase(const TargetStateQuery& question
 }
 
 // A copy can pass the log's last LSN with transactions of its own. A peek does not move the slot.
-void PeekAtLastTransaction(const agent::PostgresConfig& config, postgres::Connection* inside,
+void PeekAtLastTransaction(const PostgresConfig& config, postgres::Connection* inside,
                            DatabaseEnd* end) {
   const capture::Marker& marker = end->start.marker;
-  if (end->start.slot != agent::StartFacts::Slot::kUsable || end->start.confirmed >= marker.lsn ||
+  if (end->start.slot != StartFacts::Slot::kUsable || end->start.confirmed >= marker.lsn ||
       marker.xid == 0 || !marker.last)
     return;
   const Result<postgres::Value> found = inside->QueryValue(
@@ -172,53 +172,52 @@ void PeekAtLastTransaction(const agent::PostgresConfig& config, postgres::Connec
 }
 
 // The log is read first, because a working server is ahead of it.
-Result<EndSign> ReadDatabaseEnd(restore::LogReader* log, const agent::PostgresConfig& config,
-                                postgres::Connection* inside, const SourceLooker& looker) {
-  restore::Version last;
+Result<EndSign> ReadDatabaseEnd(history::LogReader* log, const PostgresConfig& config,
+                                postgres::Connection* inside, const SourceInspector& inspector) {
+  history::Version last;
   for (const bool whole : {true, false}) {
     ASSIGN_OR_RETURN(auto one, log->Get(kNoPackage, TransactionItem(config.Source(), whole), {}));
     if (one && one->index > last.index) last = *std::move(one);
   }
   ASSIGN_OR_RETURN(const auto recorded,
                    log->Get(kNoPackage, kIdentityPrefix + config.Source(), {}));
-  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, agent::IdentityOfServer(inside));
-  DatabaseEnd end{.same_machine = looker.Look().read_here};
-  ASSIGN_OR_RETURN(
-      end.start,
-      agent::ReadStartFacts({config, inside, log, last.index},
-                            agent::DecodeIdentity(recorded ? recorded->payload : ""), server));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, IdentityOfServer(inside));
+  DatabaseEnd end{.same_machine = inspector.Inspect().read_here};
+  ASSIGN_OR_RETURN(end.start,
+                   ReadStartFacts({config, inside, log, last.index},
+                                  DecodeIdentity(recorded ? recorded->payload : ""), server));
   ASSIGN_OR_RETURN(end.start.marker, capture::DecodeMarker(last.payload));
   end.start.has_state = true;
-  end.start.open = looker.stopping;
+  end.start.open = inspector.stopping;
   PeekAtLastTransaction(config, inside, &end);
   return JudgeDatabaseEnd(end);
 }
 
-Status ReadInsideDatabase(restore::LogReader* log, const TargetStateQuery& question,
+Status ReadInsideDatabase(history::LogReader* log, const TargetStateQuery& question,
                           const std::string& name, const ConnectInside& connect,
-                          SourceLooker* looker) {
-  TargetStateEvidence& signs = looker->signs;
+                          SourceInspector* inspector) {
+  TargetStateEvidence& signs = inspector->signs;
   ASSIGN_OR_RETURN(const auto inside, connect());
   RETURN_IF_ERROR(inside->Execute("SET lock_timeout = '5s'"));
-  ASSIGN_OR_RETURN(const agent::PostgresConfig config, CaptureOfDatabase(question, inside.get()));
-  ASSIGN_OR_RETURN(const bool emptied, agent::IsEmptied(inside.get(), config));
+  ASSIGN_OR_RETURN(const PostgresConfig config, CaptureOfDatabase(question, inside.get()));
+  ASSIGN_OR_RETURN(const bool emptied, IsEmptied(inside.get(), config));
   signs.filled = !emptied;
-  ASSIGN_OR_RETURN(const bool has_tables, agent::HasAnyTable(inside.get()));
+  ASSIGN_OR_RETURN(const bool has_tables, HasAnyTable(inside.get()));
   bool lacks_tables = false;
   if (!has_tables && (signs.marked || !emptied)) {
     ASSIGN_OR_RETURN(const auto logged,
-                     restore::ReadCaptured(log, looker->expected(), question.source));
+                     history::ReadCaptured(log, inspector->expected(), question.source));
     lacks_tables = !std::ranges::all_of(logged.tables,
-                                        [](const auto& one) { return restore::IsOwn(one.first); });
+                                        [](const auto& one) { return history::IsOwn(one.first); });
     if (signs.marked) signs.filled = !lacks_tables;
   }
-  if (!looker->NeedsMore()) return {};
+  if (!inspector->NeedsMore()) return {};
   if (!question.target_office) {
-    ASSIGN_OR_RETURN(const TargetInspection owner, LookAtDatabase(log, inside.get(), name));
+    ASSIGN_OR_RETURN(const TargetInspection owner, InspectDatabase(log, inside.get(), name));
     signs.target_office = owner.target_office;
   }
   if (!signs.is_writer) return {};
-  ASSIGN_OR_RETURN(signs.end, ReadDatabaseEnd(log, config, inside.get(), *looker));
+  ASSIGN_OR_RETURN(signs.end, ReadDatabaseEnd(log, config, inside.get(), *inspector));
   // The slot outlives dropped tables, and a stopped agent has not seen them go.
   if (lacks_tables) signs.end = EndSign::kLacked;
   return {};
@@ -226,10 +225,10 @@ Status ReadInsideDatabase(restore::LogReader* log, const TargetStateQuery& quest
 
 // ---- A folder -----------------------------------------------------------------------------------
 
-bool HasAnyUpload(const documents::Tree& tree) {
+bool HasAnyUpload(const files::Tree& tree) {
   bool found = false;
   const auto skip = [&](const std::string& path) {
-    if (found || documents::IsOwnFile(path) || path == "lost+found") return true;
+    if (found || files::IsOwnFile(path) || path == "lost+found") return true;
     found = tree.Stat(path).ok();
     return found;
   };
@@ -237,24 +236,24 @@ bool HasAnyUpload(const documents::Tree& tree) {
   return found;
 }
 
-Result<documents::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle,
-                                              const std::string& source, const v1::AsOf& as_of) {
+Result<files::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle,
+                                          const std::string& source, const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  documents::KnownFiles known;
-  const auto take = [&known](const documents::PlacedDocument& one) {
-    known[one.document.path] = documents::KnownFrom(one.package, one.document, one.time_us * 1'000);
+  files::KnownFiles known;
+  const auto take = [&known](const files::PlacedDocument& one) {
+    known[one.document.path] = files::KnownFrom(one.package, one.document, one.time_us * 1'000);
   };
-  RETURN_IF_ERROR(documents::ForEachDocument(node.get(), handle.log(), as_of, {.source = source},
-                                             take, nullptr));
+  RETURN_IF_ERROR(
+      files::ForEachDocument(node.get(), handle.log(), as_of, {.source = source}, take, nullptr));
   return known;
 }
 
-EndSign ReadFolderEnd(const documents::Tree& tree, documents::KnownFiles known) {
-  FolderEnd end{.by_canary = documents::TraceOfDirectory(tree, known, {})};
+EndSign ReadFolderEnd(const files::Tree& tree, files::KnownFiles known) {
+  FolderEnd end{.by_canary = files::TraceOfDirectory(tree, known, {})};
   known.erase(kCanaryFile);
-  end.by_files = documents::TraceOfDirectory(tree, known, {});
+  end.by_files = files::TraceOfDirectory(tree, known, {});
   end.logged = known.size();
-  if (end.by_files == Trace::kNone) {
+  if (end.by_files == SourceTrace::kNone) {
     for (const auto& [path, file] : known) end.found += tree.Stat(path).ok() ? 1U : 0U;
   }
   return JudgeFolderEnd(end);
@@ -283,67 +282,67 @@ Result<TargetStateReport> ReadDatabaseTargetState(const client::LogHandle& handl
                                                   postgres::Connection* server,
                                                   const std::string& name,
                                                   const ConnectInside& connect) {
-  ASSIGN_OR_RETURN(const auto reader, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto reader, history::OpenLog(handle));
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    server->Query("SELECT extract(epoch FROM pg_postmaster_start_time()),"
                                  " EXISTS (SELECT FROM pg_database WHERE datname = $1)",
                                  {name}));
-  SourceLooker::Place place{server->where(), postgres::Text(rows.at(0)[0]) + " " + name};
+  SourceInspector::Place place{server->where(), postgres::Text(rows.at(0)[0]) + " " + name};
   postgres::AppendOption("dbname", name, &place.name);
   if (const auto& own = question.agent.postgres; own && own->Source() == question.source)
     place.of_agent = own->dsn;
   ASSIGN_OR_RETURN(place.mark, ReadTakeoverMark(server, name));
-  SourceLooker looker(reader.get(), question);
-  RETURN_IF_ERROR(looker.Read(place));
-  looker.signs.target_office = question.target_office.value_or(TargetOffice::kUnknown);
-  looker.signs.filled = rows[0][1] == "t";
-  if (!looker.signs.filled) return looker.Look();
+  SourceInspector inspector(reader.get(), question);
+  RETURN_IF_ERROR(inspector.Read(place));
+  inspector.signs.target_office = question.target_office.value_or(TargetOffice::kUnknown);
+  inspector.signs.filled = rows[0][1] == "t";
+  if (!inspector.signs.filled) return inspector.Inspect();
   const Status inside =
-      ReadInsideDatabase(reader->Strict().get(), question, name, connect, &looker);
-  TargetStateReport look = looker.Look();
-  if (inside.ok() || !(look.is_writer || looker.signs.marked)) return look;
+      ReadInsideDatabase(reader->Strict().get(), question, name, connect, &inspector);
+  TargetStateReport inspection = inspector.Inspect();
+  if (inside.ok() || !(inspection.is_writer || inspector.signs.marked)) return inspection;
   // A takeover must be able to replace a database that is too damaged to be inspected.
   handle.audience()->Warn(inside);
-  look.standing = TargetState::kUntold;
-  return look;
+  inspection.state = TargetState::kUndetermined;
+  return inspection;
 }
 
 Result<TargetStateReport> ReadFolderTargetState(const client::LogHandle& handle,
                                                 const TargetStateQuery& question,
                                                 const std::string& dir) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  SourceLooker::Place place{dir};
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  const Result<files::Tree> tree = files::Tree::Open(dir);
+  SourceInspector::Place place{dir};
   if (const auto& own = question.agent.documents; own && own->options.Source() == question.source)
     place.of_agent = own->options.dir;
   if (tree.ok()) {
     place.object = std::to_string(tree->id().first) + ":" + std::to_string(tree->id().second);
-    place.mark = documents::ReadTakeoverMark(*tree);
+    place.mark = files::ReadTakeoverMark(*tree);
   }
-  SourceLooker looker(log.get(), question);
-  RETURN_IF_ERROR(looker.Read(place));
+  SourceInspector inspector(log.get(), question);
+  RETURN_IF_ERROR(inspector.Read(place));
   if (!tree.ok()) {  // the command itself says why a folder cannot be opened
-    TargetStateReport look = looker.Look();
-    if (tree.status().code() != Code::kNotFound) look.standing = TargetState::kUntold;
-    return look;
+    TargetStateReport inspection = inspector.Inspect();
+    if (tree.status().code() != Code::kNotFound) inspection.state = TargetState::kUndetermined;
+    return inspection;
   }
-  TargetStateEvidence& signs = looker.signs;
+  TargetStateEvidence& signs = inspector.signs;
   signs.filled = HasAnyUpload(*tree);
   if (!signs.filled && (signs.marked || signs.is_writer)) {
     ASSIGN_OR_RETURN(const auto logged,
-                     ReadLoggedFiles(handle, question.source, looker.expected()));
+                     ReadLoggedFiles(handle, question.source, inspector.expected()));
     signs.filled = logged.size() == logged.count(kCanaryFile);
   }
-  if (!looker.NeedsMore()) return looker.Look();
+  if (!inspector.NeedsMore()) return inspector.Inspect();
   ASSIGN_OR_RETURN(const TargetInspection owner,
                    question.target_office
                        ? TargetInspection{.target_office = *question.target_office}
-                       : LookAtFolder(log.get(), dir));
+                       : InspectFolder(log.get(), dir));
   signs.target_office = owner.target_office;
-  if (!signs.is_writer) return looker.Look();
-  ASSIGN_OR_RETURN(documents::KnownFiles logged, ReadLoggedFiles(handle, question.source, {}));
+  if (!signs.is_writer) return inspector.Inspect();
+  ASSIGN_OR_RETURN(files::KnownFiles logged, ReadLoggedFiles(handle, question.source, {}));
   signs.end = ReadFolderEnd(*tree, std::move(logged));
-  return looker.Look();
+  return inspector.Inspect();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

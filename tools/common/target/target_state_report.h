@@ -15,13 +15,13 @@
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/target/target_state.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 // What the inspection must know beside the place.
 struct TargetStateQuery {
   std::string site, source;
-  agent::AgentConfig agent = {};  // of this server
-  int agent_process = 0;          // 0: it does not run
+  AgentConfig agent = {};  // of this server
+  int agent_process = 0;   // 0: it does not run
   // Whether the agent that has claimed the source lives. It may take some seconds.
   std::function<Result<bool>()> writer_answers = {};
   std::optional<TargetOffice> target_office = {};  // if the caller has inspected it already
@@ -31,7 +31,7 @@ struct TargetStateQuery {
 };
 
 struct TargetStateReport {
-  TargetState standing = TargetState::kAbsent;
+  TargetState state = TargetState::kAbsent;
   bool has_agent = false, is_writer = false;  // as in TargetStateEvidence
   MoveSign move = MoveSign::kNone;
   bool read_here = false;  // the writer has read this place since this machine has started
@@ -55,4 +55,4 @@ bool NameOnePlace(const std::string& a, const std::string& b, bool is_database);
 // Whether a DSN leads to the machine on which it is used. Pure.
 bool IsLocalDsn(const std::string& dsn);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -8,10 +8,10 @@
 
 #include "tools/common/files/trace.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
-Status WriteFolderMark(const documents::Tree& tree, const std::string& dir, const char* name,
+Status WriteFolderMark(const files::Tree& tree, const std::string& dir, const char* name,
                        const std::string& line) {
   // The application may own the way to the folder, so the path leads through the open folder.
   const std::string path = "/proc/self/fd/" + std::to_string(tree.root()) + "/" + name;
@@ -27,30 +27,29 @@ Status WriteFolderMark(const documents::Tree& tree, const std::string& dir, cons
 }  // namespace
 
 Status MarkUploads(const std::string& dir, const std::string& log) {
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir));
   if (LogOfUploads(tree) == log || ::faccessat(tree.root(), ".", W_OK, 0) != 0) return {};
   return WriteFolderMark(tree, dir, kUploadsMark,
                          std::to_string(tree.id().second) + " " + log + "\n");
 }
 
 Status MarkRestoredFolder(const std::string& dir, const std::string& mark) {
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(dir));
-  return WriteFolderMark(tree, dir, documents::kTakeoverMark, mark + "\n");
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir));
+  return WriteFolderMark(tree, dir, files::kTakeoverMark, mark + "\n");
 }
 
 Status UnmarkUploads(const std::string& dir) {
-  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  const Result<files::Tree> tree = files::Tree::Open(dir);
   if (dir.empty() || !tree.ok()) return {};
   const auto remove = [&](const char* name) {
     const bool gone = ::unlinkat(tree->root(), name, 0) == 0 && ::fsync(tree->root()) == 0;
     return gone ? Status() : SystemError(Msg("delete {}", {dir + "/" + name}));
   };
-  if (!documents::ReadTakeoverMark(*tree).empty())
-    RETURN_IF_ERROR(remove(documents::kTakeoverMark));
+  if (!files::ReadTakeoverMark(*tree).empty()) RETURN_IF_ERROR(remove(files::kTakeoverMark));
   return LogOfUploads(*tree).empty() ? Status() : remove(kUploadsMark);
 }
 
-std::string LogOfUploads(const documents::Tree& tree) {
+std::string LogOfUploads(const files::Tree& tree) {
   constexpr size_t kMarkBytesMax = 512;
   const Result<Fd> file = tree.OpenFile(kUploadsMark);
   const Result<std::string> text =
@@ -61,4 +60,4 @@ std::string LogOfUploads(const documents::Tree& tree) {
   return inode == tree.id().second ? log : "";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

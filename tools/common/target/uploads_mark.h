@@ -9,7 +9,7 @@
 
 #include "tools/common/files/tree.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 
 inline constexpr char kUploadsMark[] = ".kembar-uploads";
 
@@ -21,6 +21,6 @@ Status MarkRestoredFolder(const std::string& dir, const std::string& mark);
 // site may share it.
 Status UnmarkUploads(const std::string& dir);
 // Empty: it has no mark, or the mark was copied from another folder.
-std::string LogOfUploads(const documents::Tree& tree);
+std::string LogOfUploads(const files::Tree& tree);
 
-}  // namespace kembar::admin
+}  // namespace kembar::common

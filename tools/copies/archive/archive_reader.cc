@@ -20,7 +20,7 @@ bool IsAboutTheObject(const Status& status) {
 
 }  // namespace
 
-Result<ArchiveReader> ArchiveReader::Open(ObjectStore* store, const Key* key,
+Result<ArchiveReader> ArchiveReader::Open(ObjectStore* store, const ArchiveKey* key,
                                           const std::string& log) {
   ArchiveReader archive_reader(store, key, log);
   const auto take = [&](const std::string& object) {
@@ -78,9 +78,9 @@ Result<std::array<std::vector<ObjectName>, 2>> ArchiveReader::OwnVersions(
     const StepName& step) const {
   const std::array versions = {VersionsOf(HeadObject(step)), VersionsOf(PackObject(*key_, step))};
   std::array<std::vector<ObjectName>, 2> own;
-  std::optional<Head> head;
+  std::optional<StepHead> head;
   if (versions[0].size() > 1 || versions[1].size() > 1) {
-    Result<Head> read = ReadHead(step);
+    Result<StepHead> read = ReadHead(step);
     if (read.status().code() != Code::kCorrupt) {
       ASSIGN_OR_RETURN(head, std::move(read));
     }
@@ -104,7 +104,7 @@ Result<std::array<std::vector<ObjectName>, 2>> ArchiveReader::OwnVersions(
   return own;
 }
 
-uint64_t ArchiveReader::FirstIncomplete(const Chain& chain) const {
+uint64_t ArchiveReader::FirstIncomplete(const StepChain& chain) const {
   if (!packs_listed_) return chain.first_missing;
   for (const StepName& step : chain.steps) {
     if (chain.first_missing != 0 && step.number > chain.first_missing) break;
@@ -126,10 +126,10 @@ Result<bool> ArchiveReader::TryVersions(const std::string& object, uint64_t byte
   return false;
 }
 
-Result<Head> ArchiveReader::ReadHead(const StepName& step) const {
-  Result<Head> head = Status(Code::kCorrupt, Msg("its head is missing"));
+Result<StepHead> ArchiveReader::ReadHead(const StepName& step) const {
+  Result<StepHead> head = Status(Code::kCorrupt, Msg("its head is missing"));
   const auto open = [&](std::string_view object) {
-    if (Result<Head> opened = OpenHead(*key_, step, object);
+    if (Result<StepHead> opened = OpenHead(*key_, step, object);
         opened.ok() || head.status().code() != Code::kUnimplemented) {
       head = std::move(opened);
     }
@@ -142,16 +142,16 @@ Result<Head> ArchiveReader::ReadHead(const StepName& step) const {
   return AtStep(step.number, Status(Code::kCorrupt, why.what(), why.advice()));
 }
 
-Result<Step> ArchiveReader::ReadStep(const StepName& name, const Wanted& wanted) const {
-  Step step;
+Result<ArchiveStep> ArchiveReader::ReadStep(const StepName& name, const Wanted& wanted) const {
+  ArchiveStep step;
   step.name = name;
-  Result<Head> head = ReadHead(name);
+  Result<StepHead> head = ReadHead(name);
   if (head.status().code() == Code::kCorrupt) {
     step.damage = head.status();
     return step;
   }
   ASSIGN_OR_RETURN(step.head, std::move(head));
-  const std::vector<Block>& blocks = step.head.blocks;
+  const std::vector<PackBlock>& blocks = step.head.blocks;
   step.contents.resize(blocks.size());
   if (wanted && !wanted(step.head)) return step;
   const std::string pack = PackObject(*key_, name);
@@ -171,35 +171,35 @@ Result<Step> ArchiveReader::ReadStep(const StepName& name, const Wanted& wanted)
 }
 
 Status ArchiveReader::ReadSteps(std::span<const StepName> names, const Wanted& wanted,
-                                const std::function<Status(const Step&)>& each) const {
-  InOrder<Result<Step>> reading;
+                                const std::function<Status(const ArchiveStep&)>& each) const {
+  InOrder<Result<ArchiveStep>> reading;
   const auto read_ahead = [&] {
     for (; !names.empty() && reading.size() < kStepsReadAtOnce; names = names.subspan(1)) {
       reading.Start([this, &wanted, name = &names.front()] { return ReadStep(*name, wanted); });
     }
   };
   for (read_ahead(); !reading.empty();) {
-    ASSIGN_OR_RETURN(const Step step, reading.Next());
+    ASSIGN_OR_RETURN(const ArchiveStep step, reading.Next());
     read_ahead();
     RETURN_IF_ERROR(each(step));
   }
   return {};
 }
 
-Result<Digest> ArchiveReader::RootAt(const Chain& chain, uint64_t records) const {
+Result<Digest> ArchiveReader::RootAt(const StepChain& chain, uint64_t records) const {
   // Look for the first step that reaches so far.
   size_t low = 0;
   for (size_t high = chain.steps.size() - 1; low < high;) {
     const size_t middle = low + (high - low) / 2;
-    ASSIGN_OR_RETURN(const Head head, ReadHead(chain.steps[middle]));
+    ASSIGN_OR_RETURN(const StepHead head, ReadHead(chain.steps[middle]));
     if (head.after.size() < records) {
       low = middle + 1;
     } else {
       high = middle;
     }
   }
-  const auto inside = [records](const Head& head) { return head.after.size() != records; };
-  ASSIGN_OR_RETURN(const Step step, ReadStep(chain.steps[low], inside));
+  const auto inside = [records](const StepHead& head) { return head.after.size() != records; };
+  ASSIGN_OR_RETURN(const ArchiveStep step, ReadStep(chain.steps[low], inside));
   if (step.damage.ok() && !inside(step.head)) return step.head.after.Root();
   merkle::Frontier tree = step.head.before;
   for (const std::string_view frame : step.frames) {
@@ -209,7 +209,7 @@ Result<Digest> ArchiveReader::RootAt(const Chain& chain, uint64_t records) const
   return Status(Code::kCorrupt, Msg("record {} cannot be read", {records}));
 }
 
-Status ListHeads(ObjectStore* store, const Key& key,
+Status ListHeads(ObjectStore* store, const ArchiveKey& key,
                  const std::function<Status(const StepName&, const ObjectInfo&)>& each) {
   for (const uint8_t format : kArchiveFormats) {
     RETURN_IF_ERROR(store->ListVersions(TopFolder(format), [&](const ObjectInfo& one) {
@@ -220,7 +220,7 @@ Status ListHeads(ObjectStore* store, const Key& key,
   return {};
 }
 
-Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key) {
+Result<std::vector<std::string>> FindLogs(ObjectStore* store, const ArchiveKey& key) {
   std::set<std::string> logs;
   std::set<std::string> named;           // the folders whose log is known
   std::map<std::string, Status> unread;  // by folder
@@ -233,7 +233,7 @@ Result<std::vector<std::string>> FindLogs(ObjectStore* store, const Key& key) {
       return unread.emplace(step.folder, object.status()).second ? Status() : object.status();
     }
     if (!object.ok()) return Status();
-    const Result<Head> head = OpenHead(key, step, *object);
+    const Result<StepHead> head = OpenHead(key, step, *object);
     if (head.status().code() == Code::kUnimplemented) newer = head.status();
     if (!head.ok()) return Status();
     logs.insert(head->log);

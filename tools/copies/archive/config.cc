@@ -17,11 +17,11 @@
 
 namespace kembar::archive {
 
-Result<Config> ParseConfig(std::string_view text, const std::string& file) {
+Result<ArchiveConfig> ParseConfig(std::string_view text, const std::string& file) {
   constexpr int64_t kHourS = 3'600, kDayS = 24 * kHourS;
   ASSIGN_OR_RETURN(const ConfigFile toml, ConfigFile::Parse(text, file, {"[archive]"}));
   const ConfigSection section = toml.One("archive");
-  Config config;
+  ArchiveConfig config;
   std::vector<ConfigKey> keys = BucketKeys(&config.bucket);
   keys.insert(
       keys.end(),
@@ -46,25 +46,26 @@ Result<Config> ParseConfig(std::string_view text, const std::string& file) {
   return config;
 }
 
-int64_t Setup::lock_us() const { return on_disk() ? 0 : config.lock_days * kDayUs; }
+int64_t ArchiveSetup::lock_us() const { return on_disk() ? 0 : config.lock_days * kDayUs; }
 
-Result<std::unique_ptr<ObjectStore>> Setup::OpenStore() const {
+Result<std::unique_ptr<ObjectStore>> ArchiveSetup::OpenStore() const {
   return on_disk() ? OpenObjectDirectory(config.directory) : OpenBucket(config.bucket);
 }
 
-Result<Setup> ReadSetup(const std::string& file) {
+Result<ArchiveSetup> ReadSetup(const std::string& file) {
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  ASSIGN_OR_RETURN(Config config, ParseConfig(text, file));
+  ASSIGN_OR_RETURN(ArchiveConfig config, ParseConfig(text, file));
   const Result<std::string> paper = ReadConfigFile(config.key_file);
   RETURN_IF_ERROR(
       paper.status().WithHint(Msg("type the key from its paper into this file; only for a new "
                                   "archive: kembarctl archive key")));
-  ASSIGN_OR_RETURN(Key key, Key::FromPaper(*paper).Prepend(Msg::Plain(config.key_file)));
-  return Setup{std::move(config), std::move(key)};
+  ASSIGN_OR_RETURN(ArchiveKey key,
+                   ArchiveKey::FromPaper(*paper).Prepend(Msg::Plain(config.key_file)));
+  return ArchiveSetup{std::move(config), std::move(key)};
 }
 
-Result<Key> MakeKeyFile(const std::string& file) {
-  Key key(RandomBytes(Key::kBytes));
+Result<ArchiveKey> MakeKeyFile(const std::string& file) {
+  ArchiveKey key(RandomBytes(ArchiveKey::kBytes));
   const Status stored = WriteFile(file, key.Paper(), {.mode = 0600, .must_be_new = true});
   if (stored.ok()) return key;
   if (stored.code() != Code::kExists) return stored;

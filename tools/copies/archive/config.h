@@ -17,7 +17,7 @@
 
 namespace kembar::archive {
 
-struct Config {
+struct ArchiveConfig {
   BucketConfig bucket;
   std::string directory;  // in the place of a bucket
   std::string key_file;
@@ -27,12 +27,12 @@ struct Config {
   std::vector<std::string> logs;
 };
 // Resolves paths relative to the directory of `file`, and fills in the defaults.
-Result<Config> ParseConfig(std::string_view text, const std::string& file);
+Result<ArchiveConfig> ParseConfig(std::string_view text, const std::string& file);
 
 // An archive that is set up. Its store is opened later, so that a failure there can be reported.
-struct Setup {
-  Config config;
-  Key key;
+struct ArchiveSetup {
+  ArchiveConfig config;
+  ArchiveKey key;
 
   // The name in reports and alarms. An archive with another key is another archive.
   std::string name() const { return config.name + "-" + key.Fingerprint(); }
@@ -41,9 +41,9 @@ struct Setup {
   int64_t lock_us() const;
   Result<std::unique_ptr<ObjectStore>> OpenStore() const;
 };
-Result<Setup> ReadSetup(const std::string& file);
+Result<ArchiveSetup> ReadSetup(const std::string& file);
 
 // Writes a new key, which only its owner can read. kExists: the file exists, and is not changed.
-Result<Key> MakeKeyFile(const std::string& file);
+Result<ArchiveKey> MakeKeyFile(const std::string& file);
 
 }  // namespace kembar::archive

@@ -40,11 +40,12 @@ Result<std::string> Label(ObjectStore* disk) {
   return label;
 }
 
-Result<DirectoryFacts> LookAtDirectory(ObjectStore* disk, const std::string& config_file) {
+Result<ArchiveDirectoryFacts> InspectArchiveDirectory(ObjectStore* disk,
+                                                      const std::string& config_file) {
   const std::string mountinfo = ContentOrNothing("/proc/self/mountinfo");
-  DirectoryFacts facts{.place = disk->where(),
-                       .path = FolderPath(disk->where()),
-                       .mount_point = MountPointOf(disk->where(), mountinfo)};
+  ArchiveDirectoryFacts facts{.place = disk->where(),
+                              .path = FolderPath(disk->where()),
+                              .mount_point = MountPointOf(disk->where(), mountinfo)};
   facts.on_own_disk =
       facts.mount_point == "/" || facts.mount_point == MountPointOf(config_file, mountinfo);
   for (const uint8_t format : kArchiveFormats) {
@@ -56,7 +57,8 @@ Result<DirectoryFacts> LookAtDirectory(ObjectStore* disk, const std::string& con
   return facts;
 }
 
-Status CheckDiskIsThere(const std::vector<ArchiveReport>& reports, const DirectoryFacts& now) {
+Status CheckDiskIsThere(const std::vector<ArchiveReport>& reports,
+                        const ArchiveDirectoryFacts& now) {
   for (const ArchiveReport& report : reports) {
     const std::string& was = report.mount_point;
     const Msg hint =

@@ -23,7 +23,7 @@ Result<std::string> ReadLabel(ObjectStore* disk);
 Result<std::string> Label(ObjectStore* disk);
 
 // What the directory of an archive is now. Paths are without links, and end with a slash.
-struct DirectoryFacts {
+struct ArchiveDirectoryFacts {
   std::string place;  // as ObjectStore::where says it
   std::string path;
   std::string mount_point;
@@ -32,11 +32,13 @@ struct DirectoryFacts {
 };
 
 // `config_file` is that of the archive.
-Result<DirectoryFacts> LookAtDirectory(ObjectStore* disk, const std::string& config_file);
+Result<ArchiveDirectoryFacts> InspectArchiveDirectory(ObjectStore* disk,
+                                                      const std::string& config_file);
 
 // `reports` are those of all disks of one archive, in all functions below.
 // kPrecondition: the archive was on a mounted disk, and the directory is only what lies under it.
-Status CheckDiskIsThere(const std::vector<ArchiveReport>& reports, const DirectoryFacts& now);
+Status CheckDiskIsThere(const std::vector<ArchiveReport>& reports,
+                        const ArchiveDirectoryFacts& now);
 // The report of the disk with this label, or a new one. Without a label, it is the one that tells
 // why no disk could be written: that of the last disk.
 ArchiveReport ReportOfDisk(const std::vector<ArchiveReport>& reports, const std::string& archive,

@@ -47,9 +47,9 @@ void ReadHeadList(ByteReader* in, const Read& read) {
   for (uint64_t count = in->Varint(); count > 0 && in->ok(); --count) read();
 }
 
-bool AreValidBlocks(const std::vector<Block>& blocks) {
+bool AreValidBlocks(const std::vector<PackBlock>& blocks) {
   uint64_t bytes = 0;
-  return std::ranges::all_of(blocks, [&bytes](const Block& block) {
+  return std::ranges::all_of(blocks, [&bytes](const PackBlock& block) {
     const bool known = block.kind == BlockKind::kRecords || block.kind == BlockKind::kChunk;
     const uint64_t most = block.kind == BlockKind::kChunk ? kChunkBytesMax : kPackPlainBytesMax;
     if (!known || block.size == 0 || block.size > most) return false;
@@ -59,7 +59,7 @@ bool AreValidBlocks(const std::vector<Block>& blocks) {
 }
 
 // Empty: it is damaged.
-std::string OpenBlock(const ObjectCipher& cipher, uint64_t part, const Block& block,
+std::string OpenBlock(const ObjectCipher& cipher, uint64_t part, const PackBlock& block,
                       std::string_view sealed) {
   std::string content;
   if (!cipher.Open(part, sealed, &content)) return {};
@@ -73,7 +73,7 @@ std::string OpenBlock(const ObjectCipher& cipher, uint64_t part, const Block& bl
 
 }  // namespace
 
-std::string EncodeHead(const Head& head) {
+std::string EncodeHead(const StepHead& head) {
   std::string bytes;
   ByteWriter out(&bytes);
   out.Str(head.log);
@@ -81,7 +81,7 @@ std::string EncodeHead(const Head& head) {
   WriteTree(head.before, &out);
   WriteTree(head.after, &out);
   out.Varint(head.blocks.size());
-  for (const Block& block : head.blocks) {
+  for (const PackBlock& block : head.blocks) {
     out.U8(static_cast<uint8_t>(block.kind));
     out.Varint(block.size);
     out.Raw(AsBytes(block.digest));
@@ -103,15 +103,15 @@ std::string EncodeHead(const Head& head) {
   return bytes;
 }
 
-Result<Head> DecodeHead(std::string_view bytes) {
+Result<StepHead> DecodeHead(std::string_view bytes) {
   ByteReader in(bytes);
-  Head head;
+  StepHead head;
   head.log = in.Str();
   head.written_us = in.I64();
   head.before = ReadTree(&in);
   head.after = ReadTree(&in);
   ReadHeadList(&in, [&] {
-    Block& block = head.blocks.emplace_back();
+    PackBlock& block = head.blocks.emplace_back();
     block.kind = static_cast<BlockKind>(in.U8());
     block.size = in.Varint();
     block.digest = ReadHeadDigest(&in);
@@ -147,14 +147,14 @@ Result<Head> DecodeHead(std::string_view bytes) {
   return head;
 }
 
-std::string SealHead(const Key& key, const StepName& step, std::string_view salt,
+std::string SealHead(const ArchiveKey& key, const StepName& step, std::string_view salt,
                      std::string_view head) {
   std::string object = ObjectHeader(step, salt);
   ObjectCipher(key, object, HeadObject(step)).Seal(0, head, &object);
   return object;
 }
 
-Result<Head> OpenHead(const Key& key, const StepName& step, std::string_view object) {
+Result<StepHead> OpenHead(const ArchiveKey& key, const StepName& step, std::string_view object) {
   Status damaged(Code::kCorrupt, Msg("its head is damaged"));
   if (object.size() < kObjectHeaderBytes || !object.starts_with(kObjectMagic)) return damaged;
   const auto format = static_cast<uint8_t>(object[kObjectMagic.size()]);
@@ -170,12 +170,12 @@ Result<Head> OpenHead(const Key& key, const StepName& step, std::string_view obj
                       {uint64_t{format}, uint64_t{kArchiveFormat}}),
                   Msg("use a newer kembarctl"));
   }
-  ASSIGN_OR_RETURN(Head head, DecodeHead(bytes));
+  ASSIGN_OR_RETURN(StepHead head, DecodeHead(bytes));
   if (format != step.format() || LogFolder(key, head.log, format) != step.folder) return damaged;
   return head;
 }
 
-std::string SealPack(const Key& key, const StepName& step, std::string_view salt,
+std::string SealPack(const ArchiveKey& key, const StepName& step, std::string_view salt,
                      std::vector<std::string> blocks) {
   std::string sizes, packed;
   size_t bytes = kObjectHeaderBytes + kTag;
@@ -194,24 +194,24 @@ std::string SealPack(const Key& key, const StepName& step, std::string_view salt
   return object;
 }
 
-uint64_t PackObjectBytesMax(const std::vector<Block>& blocks) {
+uint64_t PackObjectBytesMax(const std::vector<PackBlock>& blocks) {
   uint64_t bytes = PackBeginningBytes(blocks);
-  for (const Block& block : blocks) bytes += block.size + kTag;
+  for (const PackBlock& block : blocks) bytes += block.size + kTag;
   return bytes;
 }
 
-uint64_t PackBeginningBytes(const std::vector<Block>& blocks) {
+uint64_t PackBeginningBytes(const std::vector<PackBlock>& blocks) {
   return kObjectHeaderBytes + blocks.size() * sizeof(uint32_t) + kTag;
 }
 
-bool BeginsPack(const Key& key, const StepName& step, std::string_view beginning) {
+bool BeginsPack(const ArchiveKey& key, const StepName& step, std::string_view beginning) {
   ByteReader in(beginning);
   const ObjectCipher cipher(key, in.Raw(kObjectHeaderBytes), PackObject(key, step));
   std::string table;
   return cipher.Open(0, in.rest(), &table);
 }
 
-bool OpenPack(const Key& key, const StepName& step, const std::vector<Block>& blocks,
+bool OpenPack(const ArchiveKey& key, const StepName& step, const std::vector<PackBlock>& blocks,
               std::string_view object, std::vector<std::string>* contents) {
   ByteReader in(object);
   const ObjectCipher cipher(key, in.Raw(kObjectHeaderBytes), PackObject(key, step));
@@ -225,7 +225,7 @@ bool OpenPack(const Key& key, const StepName& step, const std::vector<Block>& bl
   return std::ranges::none_of(*contents, [](const std::string& one) { return one.empty(); });
 }
 
-Result<std::vector<std::string_view>> FramesOf(const Head& head,
+Result<std::vector<std::string_view>> FramesOf(const StepHead& head,
                                                const std::vector<std::string>& contents) {
   Status damaged(Code::kCorrupt, Msg("its records are not those that its head states"));
   std::vector<std::string_view> frames;
@@ -247,18 +247,19 @@ Result<std::vector<std::string_view>> FramesOf(const Head& head,
   return frames;
 }
 
-Result<bool> IsSignedStep(const Head& head) {
+Result<bool> IsSignedStep(const StepHead& head) {
   const Result<KeptCheckpoints> kept = ParseKeptCheckpoints(head.checkpoints);
   if (!kept.ok()) return Status(Code::kCorrupt, Msg("its checkpoint cannot be read"));
   bool is_signed = false;
   for (const CheckpointNote& one : kept->notes) {
-    const Checkpoint& said = one.checkpoint;
-    const std::optional<CheckpointOrigin> origin = ParseOrigin(said.origin);
-    const bool covers = said.size >= head.after.size();
+    const Checkpoint& signed_checkpoint = one.checkpoint;
+    const std::optional<CheckpointOrigin> origin = ParseOrigin(signed_checkpoint.origin);
+    const bool covers = signed_checkpoint.size >= head.after.size();
     if (!VerifyNote(one.note, kept->keys).ok()) {
       return Status(Code::kCorrupt, Msg("the signature of its checkpoint is wrong"));
     }
-    if (!origin || origin->log != head.log || (covers && said.root != head.after.Root())) {
+    if (!origin || origin->log != head.log ||
+        (covers && signed_checkpoint.root != head.after.Root())) {
       return Status(Code::kCorrupt, Msg("its checkpoint does not fit its records"));
     }
     is_signed = is_signed || covers;

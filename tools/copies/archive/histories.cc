@@ -9,11 +9,11 @@ namespace {
 
 // Whether the records of one end begin with those of the other. An end that lacks objects, and
 // cannot be compared for that reason, is damage and no history of its own.
-Result<bool> IsSameHistory(const ArchiveReader& archive_reader, const End& better,
-                           const End& worse) {
+Result<bool> IsSameHistory(const ArchiveReader& archive_reader, const HistoryEnd& better,
+                           const HistoryEnd& worse) {
   const bool grows = worse.records() > better.records();
-  const End& shorter = grows ? better : worse;
-  const End& longer = grows ? worse : better;
+  const HistoryEnd& shorter = grows ? better : worse;
+  const HistoryEnd& longer = grows ? worse : better;
   if (shorter.records() == 0) return true;
   const Result<Digest> root =
       archive_reader.RootAt(archive_reader.tree().ChainTo(longer.name), shorter.records());
@@ -24,19 +24,19 @@ Result<bool> IsSameHistory(const ArchiveReader& archive_reader, const End& bette
 
 }  // namespace
 
-Result<End> ReadEnd(const ArchiveReader& archive_reader, const StepName& name) {
-  ASSIGN_OR_RETURN(Head head, archive_reader.ReadHead(name));
-  return End{name, std::move(head),
-             archive_reader.FirstIncomplete(archive_reader.tree().ChainTo(name))};
+Result<HistoryEnd> ReadEnd(const ArchiveReader& archive_reader, const StepName& name) {
+  ASSIGN_OR_RETURN(StepHead head, archive_reader.ReadHead(name));
+  return HistoryEnd{name, std::move(head),
+                    archive_reader.FirstIncomplete(archive_reader.tree().ChainTo(name))};
 }
 
-Result<Ends> ReadEnds(const ArchiveReader& archive_reader, bool past_left) {
-  Ends ends;
+Result<HistoryEnds> ReadEnds(const ArchiveReader& archive_reader, bool past_left) {
+  HistoryEnds ends;
   std::map<std::string, Status> refused;  // by the id of the end
   for (const StepName& last : archive_reader.tree().Ends()) {
     for (const StepName* step = &last; step != nullptr;
          step = archive_reader.tree().ParentOf(*step)) {
-      Result<End> end = ReadEnd(archive_reader, *step);
+      Result<HistoryEnd> end = ReadEnd(archive_reader, *step);
       if (end.ok()) {
         ends.readable.push_back(*std::move(end));
         break;
@@ -48,7 +48,7 @@ Result<Ends> ReadEnds(const ArchiveReader& archive_reader, bool past_left) {
       if (step == &last) ends.unreadable.push_back(last);
     }
   }
-  for (const End& end : ends.readable) {
+  for (const HistoryEnd& end : ends.readable) {
     for (const std::string& id : end.head.left) {
       std::erase_if(ends.unreadable, [&id](const StepName& step) { return step.id == id; });
       if (past_left) refused.erase(id);
@@ -62,13 +62,13 @@ Result<Ends> ReadEnds(const ArchiveReader& archive_reader, bool past_left) {
   return ends;
 }
 
-Result<Histories> FindHistories(const ArchiveReader& archive_reader) {
-  ASSIGN_OR_RETURN(Ends ends, ReadEnds(archive_reader));
-  Histories found;
+Result<ArchiveHistories> FindHistories(const ArchiveReader& archive_reader) {
+  ASSIGN_OR_RETURN(HistoryEnds ends, ReadEnds(archive_reader));
+  ArchiveHistories found;
   if (!ends.unreadable.empty()) {
     found.doubt = archive_reader.ReadHead(ends.unreadable.front()).status();
   }
-  for (const End& end : ends.readable) {
+  for (const HistoryEnd& end : ends.readable) {
     bool known = false;
     for (size_t i = 0; i < found.best.size() && !known; ++i) {
       ASSIGN_OR_RETURN(known, IsSameHistory(archive_reader, found.best[i], end));
@@ -84,7 +84,7 @@ Result<Histories> FindHistories(const ArchiveReader& archive_reader) {
   return found;
 }
 
-Result<End> FindEnd(const ArchiveReader& archive_reader, const std::string& id) {
+Result<HistoryEnd> FindEnd(const ArchiveReader& archive_reader, const std::string& id) {
   const StepName* found = nullptr;
   size_t count = 0;
   for (const auto& entry : archive_reader.tree().by_id()) {

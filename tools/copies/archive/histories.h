@@ -17,25 +17,25 @@
 namespace kembar::archive {
 
 // kCorrupt: the head cannot be read.
-Result<End> ReadEnd(const ArchiveReader& archive_reader, const StepName& name);
+Result<HistoryEnd> ReadEnd(const ArchiveReader& archive_reader, const StepName& name);
 
-struct Ends {
+struct HistoryEnds {
   // The best first. For a head that cannot be read, this has the newest one before it that can.
-  std::vector<End> readable;
+  std::vector<HistoryEnd> readable;
   std::vector<StepName> unreadable;  // without those that a later run has left
 };
 // `past_left`: it is no error if the server cannot give an end that another one has left. Only a
 // run may say so, because it asks the log whether that other end is true.
-Result<Ends> ReadEnds(const ArchiveReader& archive_reader, bool past_left = false);
+Result<HistoryEnds> ReadEnds(const ArchiveReader& archive_reader, bool past_left = false);
 
-struct Histories {
-  std::vector<End> ends;  // all that can be read
-  std::vector<End> best;  // the best end of each history
-  Status doubt;           // kCorrupt: the archive has had more than these ends give
+struct ArchiveHistories {
+  std::vector<HistoryEnd> ends;  // all that can be read
+  std::vector<HistoryEnd> best;  // the best end of each history
+  Status doubt;                  // kCorrupt: the archive has had more than these ends give
 };
-Result<Histories> FindHistories(const ArchiveReader& archive_reader);
+Result<ArchiveHistories> FindHistories(const ArchiveReader& archive_reader);
 
 // The step whose id begins with these digits. kNotFound: there is not exactly one.
-Result<End> FindEnd(const ArchiveReader& archive_reader, const std::string& id);
+Result<HistoryEnd> FindEnd(const ArchiveReader& archive_reader, const std::string& id);
 
 }  // namespace kembar::archive

@@ -20,7 +20,7 @@ namespace {
 constexpr std::string_view kPaperAlphabet = "0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 constexpr std::string_view kPaperHeading = "KEMBAR-ARCHIVE-KEY-1";
 constexpr size_t kPaperLines = 4;
-constexpr size_t kLineSecretBytes = Key::kBytes / kPaperLines;
+constexpr size_t kLineSecretBytes = ArchiveKey::kBytes / kPaperLines;
 constexpr size_t kLineSigns = 16;
 
 // CRC-16/CCITT-FALSE over the line's number and its bytes. It finds every mistake in up to three
@@ -107,9 +107,11 @@ bool EndCipher(const CipherContext& context) {
 
 }  // namespace
 
-Key::Key(std::string secret) : secret_(std::move(secret)) { CHECK(secret_.size() == kBytes); }
+ArchiveKey::ArchiveKey(std::string secret) : secret_(std::move(secret)) {
+  CHECK(secret_.size() == kBytes);
+}
 
-Result<Key> Key::FromPaper(std::string_view text) {
+Result<ArchiveKey> ArchiveKey::FromPaper(std::string_view text) {
   const std::vector<std::string> lines = TypedLines(text);
   if (lines.size() != kPaperLines) {
     return Status(Code::kInvalid, Msg("this is not the key of an archive"),
@@ -128,10 +130,10 @@ Result<Key> Key::FromPaper(std::string_view text) {
     }
     secret += own;
   }
-  return Key(std::move(secret));
+  return ArchiveKey(std::move(secret));
 }
 
-std::string Key::Paper() const {
+std::string ArchiveKey::Paper() const {
   std::string text = std::string(kPaperHeading) + "\n";
   for (size_t line = 1; line <= kPaperLines; ++line) {
     const std::string own = secret_.substr((line - 1) * kLineSecretBytes, kLineSecretBytes);
@@ -144,9 +146,9 @@ std::string Key::Paper() const {
   return text;
 }
 
-std::string Key::Fingerprint() const { return ToHex(Mac("fingerprint", "")).substr(0, 6); }
+std::string ArchiveKey::Fingerprint() const { return ToHex(Mac("fingerprint", "")).substr(0, 6); }
 
-Digest Key::Mac(std::string_view purpose, std::string_view data) const {
+Digest ArchiveKey::Mac(std::string_view purpose, std::string_view data) const {
   const std::string text = std::string(purpose).append(1, '\0').append(data);
   Digest mac{};
   CHECK(HMAC(EVP_sha256(), secret_.data(), static_cast<int>(secret_.size()),
@@ -155,7 +157,7 @@ Digest Key::Mac(std::string_view purpose, std::string_view data) const {
   return mac;
 }
 
-ObjectCipher::ObjectCipher(const Key& key, std::string_view header, std::string_view name)
+ObjectCipher::ObjectCipher(const ArchiveKey& key, std::string_view header, std::string_view name)
     : key_(key.Mac("object", std::string(header).append(name))) {}
 
 void ObjectCipher::Seal(uint64_t part, std::string_view plain, std::string* out) const {

@@ -15,15 +15,15 @@
 
 namespace kembar::archive {
 
-class Key {
+class ArchiveKey {
  public:
   static constexpr size_t kBytes = 32;
 
   // `secret` has kBytes random bytes (CHECKed).
-  explicit Key(std::string secret);
+  explicit ArchiveKey(std::string secret);
   // Reads the result of Paper as a person has typed it: case, blanks and dashes do not matter.
   // kInvalid: the message names the line that has a mistake.
-  static Result<Key> FromPaper(std::string_view text);
+  static Result<ArchiveKey> FromPaper(std::string_view text);
 
   // A heading, and four lines of sixteen letters and digits. Each line has a check of its own.
   std::string Paper() const;
@@ -43,7 +43,7 @@ class ObjectCipher {
  public:
   static constexpr size_t kTagBytes = 16;
 
-  ObjectCipher(const Key& key, std::string_view header, std::string_view name);
+  ObjectCipher(const ArchiveKey& key, std::string_view header, std::string_view name);
 
   // Appends the encrypted part and its tag to `out`. Each part may be sealed only once.
   void Seal(uint64_t part, std::string_view plain, std::string* out) const;

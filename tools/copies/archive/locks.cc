@@ -148,8 +148,9 @@ Status CheckLocks(const ArchiveReader& archive_reader, std::span<const StepName>
   });
 }
 
-Renewed RenewLocks(const ArchiveReader& archive_reader, const Chain* needed, Renewal* renewal,
-                   const std::function<bool(const Renewed&)>& go_on) {
+LockRenewalResult RenewLocks(const ArchiveReader& archive_reader, const StepChain* needed,
+                             LockRenewal* renewal,
+                             const std::function<bool(const LockRenewalResult&)>& go_on) {
   std::map<uint64_t, std::vector<const StepName*>> by_number;
   for (const auto& entry : archive_reader.tree().by_id()) {
     by_number[entry.second.number].push_back(&entry.second);
@@ -158,7 +159,7 @@ Renewed RenewLocks(const ArchiveReader& archive_reader, const Chain* needed, Ren
     return needed == nullptr || std::ranges::count(needed->steps, step.id, &StepName::id) != 0;
   };
   const int64_t until_us = renewal->until_us();
-  Renewed result;
+  LockRenewalResult result;
   for (uint64_t untried = renewal->waiting(); untried > 0;) {
     const std::vector<uint64_t> numbers =
         renewal->Take(std::min<uint64_t>(untried, kLockRequestsAtOnce));

@@ -13,7 +13,7 @@
 
 #include "node/objects/objects.h"
 #include "tools/copies/archive/archive_reader.h"
-#include "tools/copies/archive/renewal.h"
+#include "tools/copies/archive/lock_renewal.h"
 
 namespace kembar::archive {
 
@@ -31,7 +31,7 @@ Result<bool> HidesFolders(ObjectStore* store);
 Status CheckLocks(const ArchiveReader& archive_reader, std::span<const StepName> steps,
                   int64_t until_us, uint64_t* failed);
 
-struct Renewed {
+struct LockRenewalResult {
   Status failure;             // the first one among the needed steps
   uint64_t failed_steps = 0;  // how many needed steps have failed
   uint64_t failed_left = 0;   // how many others have
@@ -40,7 +40,8 @@ struct Renewed {
 // `needed` that fails waits again; null: all are needed. After every few steps it tells `go_on`
 // what it has seen so far. It ends early if that returns false, or if the server has stopped
 // answering.
-Renewed RenewLocks(const ArchiveReader& archive_reader, const Chain* needed, Renewal* renewal,
-                   const std::function<bool(const Renewed&)>& go_on);
+LockRenewalResult RenewLocks(const ArchiveReader& archive_reader, const StepChain* needed,
+                             LockRenewal* renewal,
+                             const std::function<bool(const LockRenewalResult&)>& go_on);
 
 }  // namespace kembar::archive

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kStepNumberDigits = 10;
 constexpr size_t kFolderDigits = 16;
 
-std::string ShortMac(const Key& key, std::string_view purpose, std::string_view data) {
+std::string ShortMac(const ArchiveKey& key, std::string_view purpose, std::string_view data) {
   return ToHex(key.Mac(purpose, data)).substr(0, kIdDigits);
 }
 
@@ -31,7 +31,7 @@ std::string HeadObjectWithoutId(const StepName& step) {
 
 std::string TopFolder(uint8_t format) { return format == 1 ? "kembar/" : "kembar_"; }
 
-std::string LogFolder(const Key& key, const std::string& log, uint8_t format) {
+std::string LogFolder(const ArchiveKey& key, const std::string& log, uint8_t format) {
   const std::string top = TopFolder(format);
   return top + ShortMac(key, "log", log).substr(0, kFolderDigits) + top.back();
 }
@@ -39,7 +39,7 @@ std::string LogFolder(const Key& key, const std::string& log, uint8_t format) {
 std::string HeadsFolder(const std::string& folder) { return folder + "heads" + folder.back(); }
 std::string PacksFolder(const std::string& folder) { return folder + "packs" + folder.back(); }
 
-StepName NameStep(const Key& key, const std::string& folder, const StepName* parent,
+StepName NameStep(const ArchiveKey& key, const std::string& folder, const StepName* parent,
                   std::string_view head) {
   StepName step{.folder = folder,
                 .number = parent == nullptr ? 1 : parent->number + 1,
@@ -50,18 +50,18 @@ StepName NameStep(const Key& key, const std::string& folder, const StepName* par
   return step;
 }
 
-bool IsHeadOf(const Key& key, const StepName& step, std::string_view head) {
+bool IsHeadOf(const ArchiveKey& key, const StepName& step, std::string_view head) {
   return ShortMac(key, "head", head) == step.content;
 }
 
 std::string HeadObject(const StepName& step) { return HeadObjectWithoutId(step) + step.id; }
 
-std::string PackObject(const Key& key, const StepName& step) {
+std::string PackObject(const ArchiveKey& key, const StepName& step) {
   return PacksFolder(step.folder) + StepNumberText(step.number) + "_" +
          ShortMac(key, "pack", step.id);
 }
 
-std::optional<StepName> ParseHeadObject(const Key& key, std::string_view object) {
+std::optional<StepName> ParseHeadObject(const ArchiveKey& key, std::string_view object) {
   constexpr size_t kFolderBytes = std::string_view("kembar_").size() + kFolderDigits + 1;
   constexpr size_t kNumberAt = kFolderBytes + std::string_view("heads_").size();
   constexpr size_t kIdsAt = kNumberAt + kStepNumberDigits + 1;
@@ -100,8 +100,8 @@ std::vector<StepName> StepTree::Ends() const {
   return ends;
 }
 
-Chain StepTree::ChainTo(const StepName& end) const {
-  Chain chain;
+StepChain StepTree::ChainTo(const StepName& end) const {
+  StepChain chain;
   std::vector<StepName> ends;
   for (const StepName* step = &end; step != nullptr;) {
     chain.steps.push_back(*step);

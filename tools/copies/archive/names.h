@@ -46,24 +46,25 @@ struct StepName {
 // The names of all objects of this format begin with this.
 std::string TopFolder(uint8_t format = kArchiveFormat);
 // Those of this log begin with this. It does not reveal the log's name.
-std::string LogFolder(const Key& key, const std::string& log, uint8_t format = kArchiveFormat);
+std::string LogFolder(const ArchiveKey& key, const std::string& log,
+                      uint8_t format = kArchiveFormat);
 // Both take the result of LogFolder.
 std::string HeadsFolder(const std::string& folder);
 std::string PacksFolder(const std::string& folder);
 // Names the step with this encoded head. `parent` is null for the first step.
-StepName NameStep(const Key& key, const std::string& folder, const StepName* parent,
+StepName NameStep(const ArchiveKey& key, const std::string& folder, const StepName* parent,
                   std::string_view head);
 // Whether these are the bytes for which NameStep has made this name.
-bool IsHeadOf(const Key& key, const StepName& step, std::string_view head);
+bool IsHeadOf(const ArchiveKey& key, const StepName& step, std::string_view head);
 
 std::string HeadObject(const StepName& step);
 // Nobody without the key can tell the name of the head from that of its pack.
-std::string PackObject(const Key& key, const StepName& step);
+std::string PackObject(const ArchiveKey& key, const StepName& step);
 // The reverse of HeadObject. Takes any text. Nothing: the name was not made with this key.
-std::optional<StepName> ParseHeadObject(const Key& key, std::string_view object);
+std::optional<StepName> ParseHeadObject(const ArchiveKey& key, std::string_view object);
 
 // The steps that lead to one step, the oldest first.
-struct Chain {
+struct StepChain {
   std::vector<StepName> steps;
   // The number of the first step whose head is missing; 0: none is. Below a missing head, the chain
   // goes on with the newest end that is older.
@@ -80,7 +81,7 @@ class StepTree {
   const StepName* ParentOf(const StepName& step) const;
   // The steps that no other step continues, the highest number first.
   std::vector<StepName> Ends() const;
-  Chain ChainTo(const StepName& end) const;
+  StepChain ChainTo(const StepName& end) const;
 
  private:
   std::map<std::string, StepName> steps_;

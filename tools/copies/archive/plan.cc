@@ -13,10 +13,10 @@
 
 namespace kembar::archive {
 
-void SortBestFirst(std::vector<End>* ends) {
+void SortBestFirst(std::vector<HistoryEnd>* ends) {
   std::set<std::string> left;
-  for (const End& end : *ends) left.insert(end.head.left.begin(), end.head.left.end());
-  std::ranges::stable_sort(*ends, std::greater<>(), [&left](const End& end) {
+  for (const HistoryEnd& end : *ends) left.insert(end.head.left.begin(), end.head.left.end());
+  std::ranges::stable_sort(*ends, std::greater<>(), [&left](const HistoryEnd& end) {
     uint64_t lost = 0;
     for (const auto& gap : end.head.gaps) lost += gap.second - gap.first + 1;
     return std::tuple(end.first_incomplete == 0, UINT64_MAX - lost, end.records(),
@@ -24,20 +24,21 @@ void SortBestFirst(std::vector<End>* ends) {
   });
 }
 
-Result<Start> PlanStart(const std::vector<FittedEnd>& ends) {
+Result<ArchiveRunStart> PlanStart(const std::vector<FittedEnd>& ends) {
   // Only a step of this log's own history can say that another one was left.
   std::set<std::string> left;
   for (const FittedEnd& one : ends) {
-    if (one.fit == Fit::kContinued) left.insert(one.end.head.left.begin(), one.end.head.left.end());
+    if (one.fit == EndFit::kContinued)
+      left.insert(one.end.head.left.begin(), one.end.head.left.end());
   }
-  Start start{.end = {}, .left = {left.begin(), left.end()}, .others = {}};
-  std::vector<End> usable;
+  ArchiveRunStart start{.end = {}, .left = {left.begin(), left.end()}, .others = {}};
+  std::vector<HistoryEnd> usable;
   uint64_t ahead = 0;
   for (const FittedEnd& one : ends) {
     if (left.contains(one.end.name.id)) continue;
-    if (one.fit == Fit::kOther) start.others.push_back(one.end);
-    if (one.fit == Fit::kAhead) ahead = std::max(ahead, one.end.records());
-    if (one.fit == Fit::kContinued && one.end.first_incomplete == 0) usable.push_back(one.end);
+    if (one.fit == EndFit::kOther) start.others.push_back(one.end);
+    if (one.fit == EndFit::kAhead) ahead = std::max(ahead, one.end.records());
+    if (one.fit == EndFit::kContinued && one.end.first_incomplete == 0) usable.push_back(one.end);
   }
   if (ahead != 0 && start.others.empty()) {
     return Status(Code::kUnavailable,

@@ -17,9 +17,9 @@
 namespace kembar::archive {
 
 // A step at which a restore can end, or after which a run can go on.
-struct End {
+struct HistoryEnd {
   StepName name;
-  Head head;
+  StepHead head;
   uint64_t first_incomplete = 0;  // the first step before it that lacks an object; 0: none does
 
   uint64_t records() const { return head.after.size(); }
@@ -30,27 +30,27 @@ struct End {
 // Puts first the ends that lack no object, then those with the smallest gaps, and among those the
 // one with the most records. If two have as many, one that was not left comes first. Times never
 // count, because they can be forged.
-void SortBestFirst(std::vector<End>* ends);
+void SortBestFirst(std::vector<HistoryEnd>* ends);
 
 // How an end compares with the log that a node holds.
-enum class Fit : uint8_t {
+enum class EndFit : uint8_t {
   kContinued,  // the log begins with its records
   kOther,      // the log has other records, or has lost some of them
   kAhead,      // the node has not received all its records yet
 };
 struct FittedEnd {
-  End end;
-  Fit fit = Fit::kOther;
+  HistoryEnd end;
+  EndFit fit = EndFit::kOther;
 };
 
 // Where a run goes on.
-struct Start {
-  std::optional<End> end;         // nothing: it writes the first step
-  std::vector<std::string> left;  // StepHead::left for the next step
-  std::vector<End> others;        // ends of another history that nobody has left yet
+struct ArchiveRunStart {
+  std::optional<HistoryEnd> end;   // nothing: it writes the first step
+  std::vector<std::string> left;   // StepHead::left for the next step
+  std::vector<HistoryEnd> others;  // ends of another history that nobody has left yet
 };
 // kUnavailable: the node is behind the archive. The run must not go on while `others` has entries.
-Result<Start> PlanStart(const std::vector<FittedEnd>& ends);
+Result<ArchiveRunStart> PlanStart(const std::vector<FittedEnd>& ends);
 
 // Locks are renewed when a quarter of their time has passed. So the archive outlasts its writer by
 // at least the rest.

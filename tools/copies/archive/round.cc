@@ -6,19 +6,19 @@
 #include "node/service/random.h"
 #include "replicator/base/bytes.h"
 #include "tools/copies/archive/histories.h"
+#include "tools/copies/archive/history_reader.h"
 #include "tools/copies/archive/locks.h"
-#include "tools/copies/archive/reader.h"
 
 namespace kembar::archive {
 namespace {
 
 class RoundRunner {
  public:
-  RoundRunner(ObjectStore* store, const Key& key, const std::string& log, Source* source,
-              const RoundOptions& options, ArchiveReport* report)
+  RoundRunner(ObjectStore* store, const ArchiveKey& key, const std::string& log,
+              ArchiveSource* source, const RoundOptions& options, ArchiveReport* report)
       : store_(store), key_(key), log_(log), source_(source), options_(options), report_(report) {}
 
-  Round Run() {
+  ArchiveRoundResult Run() {
     if (report_->place != store_->where()) {
       *report_ = {.name = report_->name,
                   .place = store_->where(),
@@ -27,7 +27,7 @@ class RoundRunner {
                   .disk = report_->disk,
                   .mount_point = report_->mount_point};
     }
-    renewal_ = Renewal::Decode(key_, AboutRenewal(), report_->renewal);
+    renewal_ = LockRenewal::Decode(key_, AboutRenewal(), report_->renewal);
     // Damage is looked at again in each round, so its alarm lasts as long as its cause.
     const bool checks = IsSampleDue(report_->sampled_us, began_us_) || !report_->damage.empty();
     Note(Write());
@@ -69,7 +69,7 @@ class RoundRunner {
       return {};
     }
     const FoundStart& found = *start;
-    const std::optional<End>& last = found.start.end;
+    const std::optional<HistoryEnd>& last = found.start.end;
     if (found.most_records < report_->records && HasLocks()) {
       NoteDamaged({Code::kCorrupt,
                    Msg("the bucket had {} {record|records}, and has lost {it|some of them}",
@@ -79,14 +79,14 @@ class RoundRunner {
     WriteOptions write = options_.write;
     write.locked_until_us = archive_reader.tree().by_id().empty() ? INT64_MAX : 0;
     if (last) write.locked_until_us = last->head.locked_until_us;
-    const Chain kept = last ? archive_reader.tree().ChainTo(last->name) : Chain();
+    const StepChain kept = last ? archive_reader.tree().ChainTo(last->name) : StepChain();
     write.locked_until_us = RenewIfDue(&archive_reader, &kept, write.locked_until_us);
     write.must_write = found.leaves || round_.renewed || !last;
     if (!found.leaves) write.left_why.clear();
     ASSIGN_OR_RETURN(round_.written, WriteSteps(archive_reader, source_, found.start, write));
     if (!round_.written.end) return {};
     if (renewal_.waiting() == 0) renewal_ = {};  // the newest head tells of it now
-    const End& end = *round_.written.end;
+    const HistoryEnd& end = *round_.written.end;
     round_.new_records = end.records() - (last ? last->records() : 0);
     report_->records = end.records();
     report_->locked_until_us = end.head.locked_until_us;
@@ -95,12 +95,13 @@ class RoundRunner {
 
   // Begins or continues a renewal. Takes and returns the time before which no lock ends. New
   // records must not wait for a renewal that fails, so its error is only noted.
-  int64_t RenewIfDue(ArchiveReader* archive_reader, const Chain* needed, int64_t locked_until_us) {
+  int64_t RenewIfDue(ArchiveReader* archive_reader, const StepChain* needed,
+                     int64_t locked_until_us) {
     const int64_t lock_us = options_.write.lock_us;
     if (LastStep(*archive_reader) == 0) {
       renewal_ = {};
     } else if (IsRenewalDue(std::max(locked_until_us, renewal_.until_us()), lock_us, began_us_)) {
-      renewal_ = Renewal(began_us_ + lock_us, LastStep(*archive_reader));
+      renewal_ = LockRenewal(began_us_ + lock_us, LastStep(*archive_reader));
     }
     if (renewal_.waiting() > 0) {
       const Status listed = archive_reader->ListPacks();
@@ -110,12 +111,13 @@ class RoundRunner {
     return round_.renewed ? renewal_.until_us() : locked_until_us;
   }
 
-  Status Renew(const ArchiveReader& archive_reader, const Chain* needed, int64_t locked_until_us) {
+  Status Renew(const ArchiveReader& archive_reader, const StepChain* needed,
+               int64_t locked_until_us) {
     const bool urgent = IsRenewalUrgent(locked_until_us, options_.write.lock_us, began_us_);
     const int64_t start_us = options_.write.now_us();
     uint64_t turns = 0;
-    const Renewed renewed =
-        RenewLocks(archive_reader, needed, &renewal_, [&](const Renewed& so_far) {
+    const LockRenewalResult renewed =
+        RenewLocks(archive_reader, needed, &renewal_, [&](const LockRenewalResult& so_far) {
           // A server that fails slowly could take days.
           const bool pauses = options_.write.now_us() - start_us >= options_.renew_for_us &&
                               (!urgent || so_far.failed_steps > 0);
@@ -141,12 +143,12 @@ class RoundRunner {
     if (HasLocks()) RETURN_IF_ERROR(Judge(ProveLock(store_, options_.write.now_us())));
     ASSIGN_OR_RETURN(ArchiveReader archive_reader, ArchiveReader::Open(store_, &key_, log_));
     RETURN_IF_ERROR(archive_reader.ListPacks());
-    End end = *round_.written.end;
-    const Chain chain = archive_reader.tree().ChainTo(end.name);
+    HistoryEnd end = *round_.written.end;
+    const StepChain chain = archive_reader.tree().ChainTo(end.name);
     end.first_incomplete = archive_reader.FirstIncomplete(chain);
     const std::vector<StepName> sample =
         ChooseSample(chain.steps, report_->damaged_step, ReadBigEndian64(RandomBytes(8)));
-    ASSIGN_OR_RETURN(const Reading read, ReadSample(archive_reader, end, sample));
+    ASSIGN_OR_RETURN(const ArchiveReadResult read, ReadSample(archive_reader, end, sample));
     NoteDamaged(WithRewriteHint(read.damage, read.damaged_step));
     report_->damaged_step = read.damaged_step;
     round_.sampled_steps = read.steps;
@@ -157,7 +159,7 @@ class RoundRunner {
       uint64_t failed = 0;
       Status locked = CheckLocks(archive_reader, sample, until_us, &failed);
       if (locked.code() == Code::kCorrupt && !renewal_.Waits(failed)) {
-        renewal_ = Renewal(std::max(until_us, renewal_.until_us()), LastStep(archive_reader));
+        renewal_ = LockRenewal(std::max(until_us, renewal_.until_us()), LastStep(archive_reader));
         RETURN_IF_ERROR(Renew(archive_reader, &chain, end.head.locked_until_us));
         locked = CheckLocks(archive_reader, sample, until_us, &failed);
       }
@@ -171,20 +173,21 @@ class RoundRunner {
   bool HasLocks() const { return options_.write.lock_us != 0; }
 
   ObjectStore* const store_;
-  const Key& key_;
+  const ArchiveKey& key_;
   const std::string& log_;
-  Source* const source_;
+  ArchiveSource* const source_;
   const RoundOptions& options_;
   ArchiveReport* const report_;
   const int64_t began_us_ = options_.write.now_us();
-  Renewal renewal_;
-  Round round_;
+  LockRenewal renewal_;
+  ArchiveRoundResult round_;
 };
 
 }  // namespace
 
-Round RunRound(ObjectStore* store, const Key& key, const std::string& log, Source* source,
-               const RoundOptions& options, ArchiveReport* report) {
+ArchiveRoundResult RunRound(ObjectStore* store, const ArchiveKey& key, const std::string& log,
+                            ArchiveSource* source, const RoundOptions& options,
+                            ArchiveReport* report) {
   return RoundRunner(store, key, log, source, options, report).Run();
 }
 

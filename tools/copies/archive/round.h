@@ -26,8 +26,8 @@ struct RoundOptions {
   int64_t renew_for_us = INT64_MAX;
 };
 
-struct Round {
-  Written written;
+struct ArchiveRoundResult {
+  ArchiveWriteResult written;
   uint64_t new_records = 0;
   bool renewed = false;           // the locks of all older objects were renewed
   uint64_t steps_to_renew = 0;    // how many steps a renewal has left to the next run
@@ -38,8 +38,9 @@ struct Round {
 };
 
 // `report` is the last report of this archive in the log, or a new one. It is brought up to date.
-Round RunRound(ObjectStore* store, const Key& key, const std::string& log, Source* source,
-               const RoundOptions& options, ArchiveReport* report);
+ArchiveRoundResult RunRound(ObjectStore* store, const ArchiveKey& key, const std::string& log,
+                            ArchiveSource* source, const RoundOptions& options,
+                            ArchiveReport* report);
 
 // Adds the hint that says how the archive is written again from this step on.
 Status WithRewriteHint(const Status& damage, uint64_t step);

@@ -13,11 +13,11 @@
 #include "replicator/base/digest.h"
 #include "replicator/base/status.h"
 #include "replicator/log/checkpoint.h"
-#include "replicator/log/release_book.h"
+#include "replicator/log/erasure_orders.h"
 
 namespace kembar::archive {
 
-class Source {
+class ArchiveSource {
  public:
   struct Reach {
     uint64_t committed = 0;
@@ -31,7 +31,7 @@ class Source {
     std::string edge = {};  // that of the Merkle tree after them
   };
 
-  virtual ~Source() = default;
+  virtual ~ArchiveSource() = default;
 
   virtual Result<Reach> Now() = 0;
   // `records` is from 1 to Reach::committed.
@@ -43,7 +43,7 @@ class Source {
                             const std::function<void(const Digest&, std::string)>& each) = 0;
   // For each chunk, the first record up to `to` that names it. 0: none does, or that is not known.
   virtual Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) = 0;
-  virtual Result<ReleasedContents> ReadReleased() = 0;
+  virtual Result<ErasedContents> ReadErased() = 0;
   // The public keys and the newest notes. It waits some seconds for a note that covers `records`.
   virtual Result<KeptCheckpoints> Checkpoints(uint64_t records) = 0;
 };

@@ -8,28 +8,30 @@
 namespace kembar::archive {
 namespace {
 
-Result<Fit> FitOfEnd(Source* source, const Source::Reach& reach, const End& end) {
-  if (end.records() > reach.at_most) return Fit::kOther;
-  if (end.records() > reach.committed) return Fit::kAhead;
-  if (end.records() == 0) return Fit::kContinued;
+Result<EndFit> FitOfEnd(ArchiveSource* source, const ArchiveSource::Reach& reach,
+                        const HistoryEnd& end) {
+  if (end.records() > reach.at_most) return EndFit::kOther;
+  if (end.records() > reach.committed) return EndFit::kAhead;
+  if (end.records() == 0) return EndFit::kContinued;
   ASSIGN_OR_RETURN(const Digest root, source->RootAt(end.records()));
-  return root == end.head.after.Root() ? Fit::kContinued : Fit::kOther;
+  return root == end.head.after.Root() ? EndFit::kContinued : EndFit::kOther;
 }
 
 // The newest of these steps that the log continues. It halves the chain until it has found it.
-Result<std::optional<End>> LastContinued(const ArchiveReader& archive_reader, Source* source,
-                                         const Source::Reach& reach,
-                                         std::span<const StepName> steps) {
-  std::optional<End> found;
+Result<std::optional<HistoryEnd>> LastContinued(const ArchiveReader& archive_reader,
+                                                ArchiveSource* source,
+                                                const ArchiveSource::Reach& reach,
+                                                std::span<const StepName> steps) {
+  std::optional<HistoryEnd> found;
   while (!steps.empty()) {
     const size_t middle = steps.size() / 2;
-    Result<End> end = ReadEnd(archive_reader, steps[middle]);
-    Fit fit = Fit::kOther;
+    Result<HistoryEnd> end = ReadEnd(archive_reader, steps[middle]);
+    EndFit fit = EndFit::kOther;
     if (end.status().code() != Code::kCorrupt) {
       RETURN_IF_ERROR(end.status());
       ASSIGN_OR_RETURN(fit, FitOfEnd(source, reach, *end));
     }
-    if (fit == Fit::kContinued && end->first_incomplete == 0) {
+    if (fit == EndFit::kContinued && end->first_incomplete == 0) {
       found = *std::move(end);
       steps = steps.subspan(middle + 1);
     } else {
@@ -39,7 +41,7 @@ Result<std::optional<End>> LastContinued(const ArchiveReader& archive_reader, So
   return found;
 }
 
-Status OtherHistory(const End& other) {
+Status OtherHistory(const HistoryEnd& other) {
   return {Code::kDiverged,
           Msg("the log does not continue the {} {record|records} that the archive holds",
               {other.records()}),
@@ -49,29 +51,29 @@ Status OtherHistory(const End& other) {
 
 }  // namespace
 
-Result<FoundStart> FindStart(const ArchiveReader& archive_reader, Source* source,
+Result<FoundStart> FindStart(const ArchiveReader& archive_reader, ArchiveSource* source,
                              const StartOrders& orders) {
-  ASSIGN_OR_RETURN(const Ends ends, ReadEnds(archive_reader, /*past_left=*/true));
-  ASSIGN_OR_RETURN(const Source::Reach reach, source->Now());
+  ASSIGN_OR_RETURN(const HistoryEnds ends, ReadEnds(archive_reader, /*past_left=*/true));
+  ASSIGN_OR_RETURN(const ArchiveSource::Reach reach, source->Now());
   FoundStart found;
   std::vector<FittedEnd> fitted;
-  for (const End& end : ends.readable) {
-    ASSIGN_OR_RETURN(const Fit fit, FitOfEnd(source, reach, end));
+  for (const HistoryEnd& end : ends.readable) {
+    ASSIGN_OR_RETURN(const EndFit fit, FitOfEnd(source, reach, end));
     fitted.push_back({end, fit});
     if (end.first_incomplete == 0) found.most_records = std::max(found.most_records, end.records());
   }
   ASSIGN_OR_RETURN(found.start, PlanStart(fitted));
-  Start& start = found.start;
+  ArchiveRunStart& start = found.start;
   if (!start.others.empty() && !orders.new_history) return OtherHistory(start.others.front());
   const auto leave = [&found](const StepName& step) {
     found.start.left.push_back(step.id);
     found.leaves = true;
   };
   std::ranges::for_each(ends.unreadable, leave);
-  for (const End& other : start.others) {
+  for (const HistoryEnd& other : start.others) {
     leave(other.name);
-    const Chain chain = archive_reader.tree().ChainTo(other.name);
-    ASSIGN_OR_RETURN(std::optional<End> common,
+    const StepChain chain = archive_reader.tree().ChainTo(other.name);
+    ASSIGN_OR_RETURN(std::optional<HistoryEnd> common,
                      LastContinued(archive_reader, source, reach, chain.steps));
     if (common && (!start.end || common->records() > start.end->records())) {
       start.end = std::move(common);
@@ -79,7 +81,7 @@ Result<FoundStart> FindStart(const ArchiveReader& archive_reader, Source* source
   }
   if (orders.from_step != 0 && start.end && start.end->name.number >= orders.from_step) {
     leave(start.end->name);
-    const Chain chain = archive_reader.tree().ChainTo(start.end->name);
+    const StepChain chain = archive_reader.tree().ChainTo(start.end->name);
     const auto before = std::span(chain.steps).first(orders.from_step - 1);
     ASSIGN_OR_RETURN(start.end, LastContinued(archive_reader, source, reach, before));
   }

@@ -20,12 +20,12 @@ struct StartOrders {
 };
 
 struct FoundStart {
-  Start start;
+  ArchiveRunStart start;
   bool leaves = false;        // `start.left` has new entries, so a step must be written
   uint64_t most_records = 0;  // of any end that lacks no head
 };
 // kDiverged: the log does not continue what is archived. kUnavailable: the node is behind.
-Result<FoundStart> FindStart(const ArchiveReader& archive_reader, Source* source,
+Result<FoundStart> FindStart(const ArchiveReader& archive_reader, ArchiveSource* source,
                              const StartOrders& orders);
 
 }  // namespace kembar::archive

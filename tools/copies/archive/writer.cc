@@ -31,7 +31,7 @@ constexpr int64_t kFastPackMs = 10'000;
 
 // A step whose pack is in the store, and whose head is not yet.
 struct SentPack {
-  End end;
+  HistoryEnd end;
   std::string head;
   uint64_t bytes = 0;
   int64_t took_ms = 0;
@@ -41,7 +41,7 @@ Result<SentPack> SendPack(const ArchiveReader& archive_reader, SentPack step,
                           std::vector<std::string> blocks, int64_t until_us) {
   const int64_t start_ms = MonoMs();
   for (size_t i = 0; i < blocks.size(); ++i) {
-    const Block& block = step.end.head.blocks[i];
+    const PackBlock& block = step.end.head.blocks[i];
     if (block.kind != BlockKind::kChunk || Sha256({blocks[i]}) == block.digest) continue;
     return Status(Code::kUnavailable, Msg("the node has sent a wrong part of a document"),
                   Msg("kembarctl verify"));
@@ -63,8 +63,8 @@ Status BatchWithoutEnd() {
 
 class StepWriter {
  public:
-  StepWriter(const ArchiveReader& archive_reader, Source* source, const Start& start,
-             const WriteOptions& options)
+  StepWriter(const ArchiveReader& archive_reader, ArchiveSource* source,
+             const ArchiveRunStart& start, const WriteOptions& options)
       : archive_reader_(archive_reader),
         source_(source),
         options_(options),
@@ -82,7 +82,7 @@ class StepWriter {
     BeginStep();
   }
 
-  Result<Written> Run() {
+  Result<ArchiveWriteResult> Run() {
     const Status added = AddEverything();
     // What was under way is kept, also if the node has failed meanwhile.
     while (!sending_.empty() && !store_failed_) RETURN_IF_ERROR(FinishOldest());
@@ -97,11 +97,11 @@ class StepWriter {
   };
 
   Status AddEverything() {
-    ASSIGN_OR_RETURN(released_, source_->ReadReleased());
-    ASSIGN_OR_RETURN(const Source::Reach reach, source_->Now());
+    ASSIGN_OR_RETURN(erased_, source_->ReadErased());
+    ASSIGN_OR_RETURN(const ArchiveSource::Reach reach, source_->Now());
     RETURN_IF_ERROR(AddRecords(reach.committed));
     may_pause_ = false;
-    RETURN_IF_ERROR(ForgiveReleased());
+    RETURN_IF_ERROR(StopOwingErased());
     const bool needed = has_news_ || options_.must_write;
     if (head_.after.size() == 0 || (!needed && head_.signed_records == first_)) return {};
     const Result<bool> is_signed = AddCheckpoints();
@@ -133,9 +133,9 @@ class StepWriter {
   Status AddRecords(uint64_t to) {
     while (head_.after.size() < to) {
       // The node is never kept waiting within an answer, because a pack may take minutes.
-      std::vector<Source::Entry> entries;
+      std::vector<ArchiveSource::Entry> entries;
       size_t bytes = 0;
-      RETURN_IF_ERROR(source_->Read(head_.after.size() + 1, to, [&](Source::Entry entry) {
+      RETURN_IF_ERROR(source_->Read(head_.after.size() + 1, to, [&](ArchiveSource::Entry entry) {
         bytes += entry.frame.size() + sizeof entry;
         entries.push_back(std::move(entry));
         return bytes < kFramesAheadBytes;
@@ -143,7 +143,7 @@ class StepWriter {
       if (entries.empty())
         return {Code::kUnavailable, Msg("the node has not sent its newest records")};
       RETURN_IF_ERROR(LearnKnownChunks(entries));
-      for (const Source::Entry& entry : entries) {
+      for (const ArchiveSource::Entry& entry : entries) {
         RETURN_IF_ERROR(entry.frame.empty() ? AddGap(entry) : AddFrame(entry.frame));
         if (options_.progress) options_.progress(head_.after.size() - first_, to - first_);
       }
@@ -167,15 +167,15 @@ class StepWriter {
     WantChunksOf(*record);
     // A step ends with a whole batch, because a node takes no part of one.
     inside_batch_ = !record->batch_end;
-    const bool has_room = bytes_ < kPackPlainBytesMax - 2 * kPayloadBytesMax;
-    if (inside_batch_) return has_room ? Status() : BatchWithoutEnd();
+    const bool has_space = bytes_ < kPackPlainBytesMax - 2 * kPayloadBytesMax;
+    if (inside_batch_) return has_space ? Status() : BatchWithoutEnd();
     if (wanted_.size() >= kChunksPerRequest || wanted_bytes_ >= options_.pack_bytes) {
       RETURN_IF_ERROR(AddWantedChunks());
     }
     return IsFull() ? EndFullStep() : Status();
   }
 
-  Status AddGap(const Source::Entry& lost) {
+  Status AddGap(const ArchiveSource::Entry& lost) {
     Result<merkle::Frontier> after = TreeOfEdge(lost.last_lost, lost.edge);
     if (!after.ok() || lost.last_lost <= head_.after.size()) {
       return {Code::kPrecondition,
@@ -198,7 +198,7 @@ class StepWriter {
 
   void WantChunksOf(const RecordView& record) {
     if (record.kind != RecordKind::kPut || !IsDocument(record.item)) return;
-    if (released_.here.contains(record.index)) {
+    if (erased_.here.contains(record.index)) {
       owed_.insert(kOwedOrder);
       return;
     }
@@ -211,11 +211,11 @@ class StepWriter {
 
   // The archive holds or owes every chunk that its records name. The node has the same records, and
   // is nearer than the heads of all steps. A chunk about which it is not sure is sent again.
-  Status LearnKnownChunks(const std::vector<Source::Entry>& entries) {
+  Status LearnKnownChunks(const std::vector<ArchiveSource::Entry>& entries) {
     known_.clear();
     if (first_ == 0) return {};
     std::vector<Digest> chunks;
-    for (const Source::Entry& entry : entries) {
+    for (const ArchiveSource::Entry& entry : entries) {
       const Result<RecordView> record = ViewRecord(entry.frame);
       if (!record.ok()) continue;
       const std::vector<Digest> named = ChunksNamedBy(record->kind, record->item, record->payload);
@@ -227,16 +227,15 @@ class StepWriter {
       const auto hides = [index = uses[i]](const auto& gap) {
         return gap.first <= index && index <= gap.second;
       };
-      if (uses[i] == 0 || released_.anywhere.contains(uses[i])) continue;
+      if (uses[i] == 0 || erased_.anywhere.contains(uses[i])) continue;
       if (std::ranges::none_of(head_.gaps, hides)) known_.insert(chunks[i]);
     }
     return {};
   }
 
   // When the archive holds the orders, it no longer owes what only erased puts name.
-  Status ForgiveReleased() {
-    if (owed_.empty() || released_.here.empty() || head_.after.size() < released_.shown_at)
-      return {};
+  Status StopOwingErased() {
+    if (owed_.empty() || erased_.here.empty() || head_.after.size() < erased_.shown_at) return {};
     const std::vector<Digest> chunks(owed_.begin(), owed_.end());
     ASSIGN_OR_RETURN(const std::vector<uint64_t> uses,
                      source_->FirstUses(chunks, head_.after.size()));
@@ -348,18 +347,18 @@ class StepWriter {
   }
 
   const ArchiveReader& archive_reader_;
-  Source* const source_;
+  ArchiveSource* const source_;
   const WriteOptions& options_;
-  Written written_;
+  ArchiveWriteResult written_;
   uint64_t first_ = 0;  // how many records the archive had before this run
   const int64_t began_us_ = options_.now_us();
   bool may_pause_ = true;
   bool has_news_ = false;
-  ReleasedContents released_;
+  ErasedContents erased_;
 
   // The step that is being filled.
   std::optional<StepName> parent_;
-  Head head_;
+  StepHead head_;
   std::vector<std::string> blocks_;
   uint64_t bytes_ = 0;  // of `blocks_`
   std::string frames_;  // the next block of records
@@ -378,8 +377,8 @@ class StepWriter {
 
 }  // namespace
 
-Result<Written> WriteSteps(const ArchiveReader& archive_reader, Source* source, const Start& start,
-                           const WriteOptions& options) {
+Result<ArchiveWriteResult> WriteSteps(const ArchiveReader& archive_reader, ArchiveSource* source,
+                                      const ArchiveRunStart& start, const WriteOptions& options) {
   return StepWriter(archive_reader, source, start, options).Run();
 }
 

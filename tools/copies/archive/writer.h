@@ -29,15 +29,15 @@ struct WriteOptions {
   int64_t turn_us = INT64_MAX;  // after this time, it pauses at the end of a full step
 };
 
-struct Written {
-  std::optional<End> end;  // the newest step; nothing: the log has no record yet
-  uint64_t steps = 0;      // how many steps this run has written
-  uint64_t bytes = 0;      // the size of their objects
-  bool paused = false;     // its turn has ended, and another run must write the rest
+struct ArchiveWriteResult {
+  std::optional<HistoryEnd> end;  // the newest step; nothing: the log has no record yet
+  uint64_t steps = 0;             // how many steps this run has written
+  uint64_t bytes = 0;             // the size of their objects
+  bool paused = false;            // its turn has ended, and another run must write the rest
 };
 
 // A log that has got nothing but reports of archives counts as unchanged.
-Result<Written> WriteSteps(const ArchiveReader& archive_reader, Source* source, const Start& start,
-                           const WriteOptions& options);
+Result<ArchiveWriteResult> WriteSteps(const ArchiveReader& archive_reader, ArchiveSource* source,
+                                      const ArchiveRunStart& start, const WriteOptions& options);
 
 }  // namespace kembar::archive

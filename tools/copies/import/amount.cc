@@ -101,9 +101,9 @@ std::optional<AmountParts> SplitAmount(std::string_view typed) {
       parts.fraction = text.substr(last + 1);
       text = text.substr(0, last);
       // In "Rp 1500.000" somebody has left out a dot.
-      const bool slip =
+      const bool mistake =
           alone && last > 3 && parts.fraction.size() == 3 && (parts.rupiah || parts.point == ',');
-      if (slip || !IsDigits(parts.fraction)) return std::nullopt;
+      if (mistake || !IsDigits(parts.fraction)) return std::nullopt;
     }
   }
   if (!Ungroup(text, &parts)) return std::nullopt;
@@ -136,7 +136,7 @@ Result<std::string> ReadAmount(std::string_view text, AmountStyle style) {
     if (parts->power != 0 || !(parts->rupiah || proved)) {
       return Status(Code::kInvalid,
                     Msg("{} can mean two amounts; write all its digits without dots and commas",
-                        {Shown(text)}));
+                        {QuotedExcerpt(text)}));
     }
   }
   std::string amount;
@@ -146,9 +146,9 @@ Result<std::string> ReadAmount(std::string_view text, AmountStyle style) {
                           std::to_string(parts->power));
   }
   if (!amount.empty()) return amount;
-  return Status(
-      Code::kInvalid,
-      Msg("{} is not an amount in rupiah such as 150000000 or Rp 150.000.000,50", {Shown(text)}));
+  return Status(Code::kInvalid,
+                Msg("{} is not an amount in rupiah such as 150000000 or Rp 150.000.000,50",
+                    {QuotedExcerpt(text)}));
 }
 
 bool IsShortened(std::string_view text) {
@@ -163,7 +163,7 @@ Status DigitsLost(std::string_view text) {
   return {
       Code::kInvalid,
       Msg("{} has lost digits in a spreadsheet; format the cell as text, and type the number again",
-          {Shown(text)})};
+          {QuotedExcerpt(text)})};
 }
 
 std::string ExactDecimal(std::string_view text) {

@@ -20,12 +20,14 @@ inline constexpr size_t kTableCellsMax = 5'000'000;  // cells that are not empty
 inline constexpr size_t kTableColumnsMax = 16'384;   // as many as a sheet of Excel holds
 inline constexpr size_t kNestingMax = 128;           // in JSON, and in the XML of a workbook
 
-inline Status PastLimit(const Msg& what) {
+inline Status OverImportLimit(const Msg& what) {
   return {Code::kInvalid, what, Msg("split it into smaller files")};
 }
 inline Status TooLarge(size_t bytes_max) {
-  return PastLimit(Msg("is larger than {} MiB", {bytes_max >> 20}));
+  return OverImportLimit(Msg("is larger than {} MiB", {bytes_max >> 20}));
 }
-inline Status TooManyRows() { return PastLimit(Msg("has more than {} rows", {kImportRowsMax})); }
+inline Status TooManyRows() {
+  return OverImportLimit(Msg("has more than {} rows", {kImportRowsMax}));
+}
 
 }  // namespace kembar::import

@@ -168,14 +168,14 @@ void DateStyle::Learn(std::string_view text) {
 Msg DateStyle::Note() const {
   const Result<std::string> date = ReadDate(doubtful, *this);
   if (!date.ok() || !day_first.empty()) return {};
-  const Msg read = Msg("{} is read as {}", {Shown(doubtful), *date});
+  const Msg read = Msg("{} is read as {}", {QuotedExcerpt(doubtful), *date});
   if (month_first.empty()) return Msg("{}, with the day first", {read});
-  return Msg("{}, because {} shows that the month comes first", {read, Shown(month_first)});
+  return Msg("{}, because {} shows that the month comes first", {read, QuotedExcerpt(month_first)});
 }
 
 Result<std::string> ReadDate(std::string_view text, const DateStyle& style) {
   const auto wrong = [text](const Msg& why) {
-    return Status(Code::kInvalid, Msg("{}{}", {Shown(text), why}));
+    return Status(Code::kInvalid, Msg("{}{}", {QuotedExcerpt(text), why}));
   };
   std::optional<DateParts> parts = SplitDate(text);
   if (!parts)

@@ -32,31 +32,35 @@ void AddMapped(uint64_t number, Result<MappedRow> mapped, ImportFile* file) {
   file->drafts.push_back(std::move(mapped->draft));
 }
 
-Status OtherFormat(Format own) {
-  constexpr Words kHolds[] = {Words("holds procurement plans of SiRUP, or rows that refer to them"),
-                              Words("holds releases of OCDS"), Words("holds an ISB export of SPSE"),
-                              Words("holds contracts made by hand")};
+Status OtherFormat(ImportFormat own) {
+  constexpr MsgPattern kHolds[] = {
+      MsgPattern("holds procurement plans of SiRUP, or rows that refer to them"),
+      MsgPattern("holds releases of OCDS"), MsgPattern("holds an ISB export of SPSE"),
+      MsgPattern("holds contracts made by hand")};
   return {Code::kInvalid, kHolds[static_cast<size_t>(own)], Msg("use {}", {ImportCommand(own)})};
 }
 
-Status ReadJson(Format format, std::string_view text, ImportFile* file) {
-  ASSIGN_OR_RETURN(const std::vector<JsonRow> rows, FindJsonRows(text, format == Format::kOcds));
-  for (size_t i = 0; i < rows.size() && format != Format::kManual; ++i) {
+Status ReadJson(ImportFormat format, std::string_view text, ImportFile* file) {
+  ASSIGN_OR_RETURN(const std::vector<JsonRow> rows,
+                   FindJsonRows(text, format == ImportFormat::kOcds));
+  for (size_t i = 0; i < rows.size() && format != ImportFormat::kManual; ++i) {
     const RowSource source{.offset = static_cast<size_t>(rows[i].bytes.data() - text.data()),
                            .compiled = rows[i].compiled};
     AddMapped(i + 1, MapRow(format, rows[i].bytes, source), file);
   }
   if (!file->drafts.empty()) return {};
-  const std::optional<Format> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
-  if (own && own != format && own != Format::kManual) return OtherFormat(*own);
-  if (format == Format::kManual || own == Format::kManual) {
+  const std::optional<ImportFormat> own = rows.empty() ? std::nullopt : FormatOfRow(rows[0].bytes);
+  if (own && own != format && own != ImportFormat::kManual) return OtherFormat(*own);
+  if (format == ImportFormat::kManual || own == ImportFormat::kManual) {
     return {Code::kInvalid, Msg("is JSON, but contracts made by hand are read from a table"),
-            Msg("save them as .xlsx or CSV, and use {}", {ImportCommand(Format::kManual)})};
+            Msg("save them as .xlsx or CSV, and use {}", {ImportCommand(ImportFormat::kManual)})};
   }
-  if (own || format == Format::kOcds || rows.size() != 1 || text[text.find_first_of("[{")] == '[') {
+  if (own || format == ImportFormat::kOcds || rows.size() != 1 ||
+      text[text.find_first_of("[{")] == '[') {
     return {};
   }
-  return {Code::kInvalid, Msg("is a JSON object without rows; it begins with {}", {Shown(text)})};
+  return {Code::kInvalid,
+          Msg("is a JSON object without rows; it begins with {}", {QuotedExcerpt(text)})};
 }
 
 // The row as a JSON object. It has every named column, because the columns show the dataset.
@@ -76,7 +80,7 @@ Result<std::string> RowAsJson(const Table& table, const SheetRow& row) {
   return json + "}";
 }
 
-Status ReadExportTable(Format format, const Table& table, ImportFile* file) {
+Status ReadExportTable(ImportFormat format, const Table& table, ImportFile* file) {
   std::set<std::string> keys;
   RowSource source{.of_table = true};
   size_t header_bytes = 0;
@@ -104,39 +108,40 @@ Status ReadExportTable(Format format, const Table& table, ImportFile* file) {
   return {};
 }
 
-Status ReadAsTable(Format format, std::string_view bytes, ImportFile* file) {
+Status ReadAsTable(ImportFormat format, std::string_view bytes, ImportFile* file) {
   const auto is_known = [](const std::string& key) {
     return IsManualColumn(key) || IsExportColumn(key);
   };
   Result<Table> table = ReadTable(bytes, is_known);
-  if (format != Format::kManual && table.status().cause() == Cause::kNoHeader) {
+  if (format != ImportFormat::kManual && table.status().cause() == Cause::kNoHeader) {
     return {Code::kInvalid, Msg("is not JSON, and {}", {table.status().what()}),
             Msg("see kembarctl import --help")};
   }
   if (!table.ok() && table.status().hint().empty()) {
-    return table.status().WithHint(format == Format::kManual ? ManualHeaderHint()
-                                                             : Msg("see kembarctl import --help"));
+    return table.status().WithHint(
+        format == ImportFormat::kManual ? ManualHeaderHint() : Msg("see kembarctl import --help"));
   }
   RETURN_IF_ERROR(table.status());
   file->notes = std::move(table->notes);
   const auto has = [&table](const std::string& key) {
     return std::ranges::count(table->keys, key) > 0;
   };
-  const std::optional<Format> own = FormatOfColumns(has);
+  const std::optional<ImportFormat> own = FormatOfColumns(has);
   Status header = CheckManualHeader(*table);
-  if (format == Format::kManual && header.ok()) return ReadManual(*table, file);
-  if (own == Format::kOcds || (!own && format == Format::kOcds)) {
+  if (format == ImportFormat::kManual && header.ok()) return ReadManual(*table, file);
+  if (own == ImportFormat::kOcds || (!own && format == ImportFormat::kOcds)) {
     return {Code::kInvalid, Msg("is a table (CSV or a workbook), but OCDS is read only from JSON"),
-            Msg("download the JSON form, and use {}", {ImportCommand(Format::kOcds)})};
+            Msg("download the JSON form, and use {}", {ImportCommand(ImportFormat::kOcds)})};
   }
   if (own && own != format) return OtherFormat(*own);
-  if (format == Format::kManual) return header;
+  if (format == ImportFormat::kManual) return header;
   if (own) return ReadExportTable(format, *table, file);
-  return {Code::kInvalid, format == Format::kRup ? Msg("has no column kd_rup or id")
-                                                 : Msg("has neither kd_tender nor kd_nontender")};
+  return {Code::kInvalid, format == ImportFormat::kRup
+                              ? Msg("has no column kd_rup or id")
+                              : Msg("has neither kd_tender nor kd_nontender")};
 }
 
-Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
+Status ReadAnyForm(ImportFormat format, std::string_view bytes, ImportFile* file) {
   if (bytes.size() > kImportBytesMax) return TooLarge(kImportBytesMax);
   RETURN_IF_ERROR(CheckIsText(bytes));
   std::string converted;
@@ -144,7 +149,8 @@ Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
   ASSIGN_OR_RETURN(const std::string_view text, FromUnicode(bytes, &converted));
   if (IsJson(text)) return ReadJson(format, text, file);
   if (Trim(text.substr(0, 100)).starts_with('<')) {
-    return {Code::kInvalid, Msg("is a web page or XML; it begins with {}", {Shown(text, 24)}),
+    return {Code::kInvalid,
+            Msg("is a web page or XML; it begins with {}", {QuotedExcerpt(text, 24)}),
             Msg("if a spreadsheet opens it, save it as .xlsx; otherwise download it again")};
   }
   if (text.starts_with('\0')) return {Code::kInvalid, Msg("is not text")};
@@ -152,7 +158,8 @@ Status ReadAnyForm(Format format, std::string_view bytes, ImportFile* file) {
 }
 
 Status OutOfMemory(const std::string& name) {
-  return PastLimit(Msg("does not fit into the memory of this machine")).Prepend(Msg::Plain(name));
+  return OverImportLimit(Msg("does not fit into the memory of this machine"))
+      .Prepend(Msg::Plain(name));
 }
 
 }  // namespace
@@ -166,7 +173,8 @@ Result<std::string> ReadInput(const std::string& path, size_t bytes_max) try {
   return OutOfMemory(path);
 }
 
-Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes) try {
+Result<ImportFile> ParseImport(ImportFormat format, const std::string& name,
+                               std::string_view bytes) try {
   ImportFile file{.path = name};
   RETURN_IF_ERROR(ReadAnyForm(format, bytes, &file).Prepend(Msg::Plain(name)));
   file.sha256_hex = ToHex(Sha256({bytes}));
@@ -175,8 +183,8 @@ Result<ImportFile> ParseImport(Format format, const std::string& name, std::stri
   return OutOfMemory(name);
 }
 
-Result<ImportFile> ReadImportFile(Format format, const std::string& path) {
-  const size_t bytes_max = format == Format::kManual ? kTableBytesMax : kImportBytesMax;
+Result<ImportFile> ReadImportFile(ImportFormat format, const std::string& path) {
+  const size_t bytes_max = format == ImportFormat::kManual ? kTableBytesMax : kImportBytesMax;
   ASSIGN_OR_RETURN(const std::string bytes, ReadInput(path, bytes_max));
   return ParseImport(format, path, bytes);
 }

@@ -70,12 +70,13 @@ struct ImportFile {
   uint64_t rows = 0;          // the number of drafts and rejected rows together
 };
 
-enum class Format { kRup, kOcds, kIsb, kManual };
+enum class ImportFormat { kRup, kOcds, kIsb, kManual };
 
-Result<ImportFile> ReadImportFile(Format format, const std::string& path);
+Result<ImportFile> ReadImportFile(ImportFormat format, const std::string& path);
 
 // Like ReadImportFile, for bytes in memory. Messages use `name` instead of a path.
-Result<ImportFile> ParseImport(Format format, const std::string& name, std::string_view bytes);
+Result<ImportFile> ParseImport(ImportFormat format, const std::string& name,
+                               std::string_view bytes);
 
 // Returns the bytes of a file; "-" is standard input. kNotFound: it does not exist. kIo: it cannot
 // be read. kInvalid: it is larger than `bytes_max`, which is a whole number of MiB.

@@ -150,7 +150,7 @@ Result<std::vector<JsonRow>> FindJsonRows(std::string_view text, bool packages) 
   pos = SkipBlanks(text, pos);
   if (pos != text.size()) {
     return Status(Code::kInvalid, Msg("expected the end of the file at byte {}, found {}",
-                                      {pos, Shown(text.substr(pos), 24)}));
+                                      {pos, QuotedExcerpt(text.substr(pos), 24)}));
   }
   const bool is_whole_file = !is_array && values.size() == 1;
   std::vector<JsonRow> rows;

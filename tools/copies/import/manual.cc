@@ -186,14 +186,14 @@ class ContractReader {
     ASSIGN_OR_RETURN(std::string value,
                      is_number ? Result<std::string>(text) : ReadAmount(text, amounts_));
     if (IsZero(value) || value.starts_with('-')) {
-      return Status(Code::kInvalid, Msg("{} is not more than 0", {Shown(text)}));
+      return Status(Code::kInvalid, Msg("{} is not more than 0", {QuotedExcerpt(text)}));
     }
     const size_t point = std::min(value.find('.'), value.size());
     if (value.size() <= point + 3) return value;
     // Databases write four zeros and more. Three may be a group that has lost its dot.
     if (value.size() > point + 4 && IsZero(value.substr(point + 3)))
       return value.substr(0, point + 3);
-    return Status(Code::kInvalid, Msg("{} has more than two digits of sen", {Shown(text)}));
+    return Status(Code::kInvalid, Msg("{} has more than two digits of sen", {QuotedExcerpt(text)}));
   }
 
   Result<std::string> ReadContractDate(const std::string& text, bool is_number) const {
@@ -201,9 +201,9 @@ class ContractReader {
     if (date.empty() || !IsDecimal(text)) return ReadDate(text, dates_);
     if (is_number) return ReadDate(date);
     // A CSV file does not say from which year its spreadsheet counts.
-    return Status(
-        Code::kInvalid,
-        Msg("{} is a spreadsheet's number of a day; format the cell as a date", {Shown(text)}));
+    return Status(Code::kInvalid,
+                  Msg("{} is a spreadsheet's number of a day; format the cell as a date",
+                      {QuotedExcerpt(text)}));
   }
 
   const Table& table_;
@@ -251,7 +251,7 @@ void ChoosePackagesOfFile(PackageNames* names, ImportFile* file) {
   std::map<std::pair<std::string, std::string>, size_t> seen;  // (package, item) -> place in `good`
   for (RowDraft& draft : file->drafts) {
     const std::vector<std::string> found = names->Find(draft.package);
-    const std::string typed = "column \"package\": " + Shown(draft.package);
+    const std::string typed = "column \"package\": " + QuotedExcerpt(draft.package);
     if (found.size() > 1) {
       file->rejected.push_back({draft.row, Msg("{} may mean {} or {}; write the whole name",
                                                {typed, found[0], found[1]})});

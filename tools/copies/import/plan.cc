@@ -39,11 +39,12 @@ constexpr std::array<std::string RowDraft::*, 3> kStated = {&RowDraft::title, &R
 
 }  // namespace
 
-Digest VersionDigest(Format format, std::string_view payload) {
-  return format == Format::kManual ? Sha256({ContractEssence(payload)}) : Sha256({payload});
+Digest VersionDigest(ImportFormat format, std::string_view payload) {
+  return format == ImportFormat::kManual ? Sha256({ContractEssence(payload)}) : Sha256({payload});
 }
 
-Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVersions& known) {
+ImportPlan PlanImport(ImportFormat format, std::span<const ImportFile> files,
+                      const KnownVersions& known) {
   RowsByItem all;
   for (const ImportFile& file : files) {
     RowsByItem of_file;
@@ -58,7 +59,7 @@ Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVer
       }
     }
   }
-  Plan plan;
+  ImportPlan plan;
   for (const auto& [key, rows] : all) {
     const auto versions = known.find({std::string(key.first), std::string(key.second)});
     const size_t held = versions == known.end() ? 0 : Overlap(versions->second, rows.digests);
@@ -67,9 +68,9 @@ Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVer
   return plan;
 }
 
-Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
-                          const KnownVersions& known, const Plan& plan) {
-  if (format != Format::kRup) return {};
+Status CheckReplacedPlans(ImportFormat format, std::span<const ImportFile> files,
+                          const KnownVersions& known, const ImportPlan& plan) {
+  if (format != ImportFormat::kRup) return {};
   std::set<std::string_view> earlier;
   for (const ImportFile& file : files) {
     const bool lists_plans = std::ranges::any_of(file.drafts, &RowDraft::is_plan);
@@ -111,7 +112,7 @@ std::string CommonPackagePrefix(std::span<const ImportFile> files) {
 }
 
 void MergeReleases(std::span<const RowDraft> held, std::span<RowDraft* const> releases,
-                   const Plan& plan) {
+                   const ImportPlan& plan) {
   RowDraft merged;
   std::array<std::pair<bool, int64_t>, 3> ranks;
   ranks.fill({false, INT64_MIN});

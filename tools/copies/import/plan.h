@@ -25,14 +25,15 @@ namespace kembar::import {
 
 // (package, item) -> the VersionDigest of its versions, oldest first. A deletion has zero.
 using KnownVersions = std::map<std::pair<std::string, std::string>, std::vector<Digest>>;
-Digest VersionDigest(Format format, std::string_view payload);
+Digest VersionDigest(ImportFormat format, std::string_view payload);
 
 // The drafts to append. They point into the files.
-using Plan = std::set<const RowDraft*>;
-Plan PlanImport(Format format, std::span<const ImportFile> files, const KnownVersions& known);
+using ImportPlan = std::set<const RowDraft*>;
+ImportPlan PlanImport(ImportFormat format, std::span<const ImportFile> files,
+                      const KnownVersions& known);
 // kInvalid: a file that is no list of plans would replace a plan of SiRUP.
-Status CheckReplacedPlans(Format format, std::span<const ImportFile> files,
-                          const KnownVersions& known, const Plan& plan);
+Status CheckReplacedPlans(ImportFormat format, std::span<const ImportFile> files,
+                          const KnownVersions& known, const ImportPlan& plan);
 
 // Returns how many versions of each item the plan needs: as many as one item has rows.
 uint32_t VersionsNeeded(std::span<const ImportFile> files);
@@ -47,6 +48,6 @@ std::string CommonPackagePrefix(std::span<const ImportFile> files);
 // `releases` are those of one package in the order of the files. `held` are those in the log, in
 // the order of the log.
 void MergeReleases(std::span<const RowDraft> held, std::span<RowDraft* const> releases,
-                   const Plan& plan);
+                   const ImportPlan& plan);
 
 }  // namespace kembar::import

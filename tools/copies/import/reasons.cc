@@ -41,7 +41,7 @@ std::string RangesText(const std::vector<uint64_t>& rows) {
 
 }  // namespace
 
-std::vector<ReasonLine> SumUp(const std::vector<Reject>& reasons, size_t each_max) {
+std::vector<ReasonLine> SummarizeReasons(const std::vector<Reject>& reasons, size_t each_max) {
   std::vector<const Reject*> sorted;
   sorted.reserve(reasons.size());
   for (const Reject& reason : reasons) sorted.push_back(&reason);

@@ -18,6 +18,6 @@ struct ReasonLine {
 };
 // One line for each of the first `each_max` rows with the same fault, and one for all the others.
 // Two rows have the same fault if their reasons differ only in the values that they quote.
-std::vector<ReasonLine> SumUp(const std::vector<Reject>& reasons, size_t each_max);
+std::vector<ReasonLine> SummarizeReasons(const std::vector<Reject>& reasons, size_t each_max);
 
 }  // namespace kembar::import

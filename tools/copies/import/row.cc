@@ -100,15 +100,16 @@ class Row : public nlohmann::json_sax<nlohmann::json> {
     path_ += '/';
     for (const char c : name) path_ += c == '~' ? "~0" : c == '/' ? "~1" : std::string(1, c);
     return keys_.back().insert(name).second ||
-           Fail(Msg("key {} appears twice", {Shown(path_, 80)}));
+           Fail(Msg("key {} appears twice", {QuotedExcerpt(path_, 80)}));
   }
 
   bool parse_error(std::size_t position, const std::string&,
                    const nlohmann::json::exception& e) override {
     const size_t at = position > 0 ? position - 1 : 0;
-    return Fail(Msg("{} at byte {}, near {}",
-                    {PlainReason(e.what()), offset_ + at,
-                     Shown(bytes_.substr(at - std::min(at, kExcerptBytes / 2), kExcerptBytes))}));
+    return Fail(
+        Msg("{} at byte {}, near {}",
+            {PlainReason(e.what()), offset_ + at,
+             QuotedExcerpt(bytes_.substr(at - std::min(at, kExcerptBytes / 2), kExcerptBytes))}));
   }
 
  private:
@@ -178,9 +179,10 @@ Result<std::string> ReadCode(const Row& row, std::string_view key, const RowSour
   if (type == Type::kOther) return Wrong(key, Msg("is not a number"));
   const std::string text = PlainCode(row.At(key), source);
   if (IsShortened(text)) return Wrong(key, DigitsLost(text).what());
-  if (!IsDigits(text)) return Wrong(key, Msg("{} is not a whole positive number", {Shown(text)}));
+  if (!IsDigits(text))
+    return Wrong(key, Msg("{} is not a whole positive number", {QuotedExcerpt(text)}));
   if (text[0] == '0')
-    return Wrong(key, text == "0" ? Msg("is 0") : Msg("{} begins with 0", {Shown(text)}));
+    return Wrong(key, text == "0" ? Msg("is 0") : Msg("{} begins with 0", {QuotedExcerpt(text)}));
   int64_t code = 0;
   if (!ReadNumber(text, &code))
     return Wrong(key, Msg("{} does not fit in 64 bits", {Tidy(text, 40)}));
@@ -241,7 +243,7 @@ Result<bool> ReadRupiah(const Row& row, const std::string& path, const RowSource
   mapped->draft.value.clear();
   mapped->note = Msg(
       "{} has the currency {}; the release is recorded, but only rupiah become the package's value",
-      {path.substr(1), Shown(currency)});
+      {path.substr(1), QuotedExcerpt(currency)});
   return false;
 }
 
@@ -289,7 +291,7 @@ void ReadReleaseDate(const Row& row, MappedRow* mapped) {
     mapped->draft.date_us = *time_us;
   } else {
     mapped->note =
-        Msg("date {} cannot be read, so the release counts as the oldest", {Shown(text)});
+        Msg("date {} cannot be read, so the release counts as the oldest", {QuotedExcerpt(text)});
   }
 }
 
@@ -305,7 +307,8 @@ Status MapOcds(const Row& row, const RowSource& source, MappedRow* mapped) {
   }
   for (std::string_view taken : {"rup/", "tender/", "nontender/"}) {
     if (draft->package == kNoPackage || draft->package.starts_with(taken)) {
-      return Wrong("/ocid", Msg("{} is not an OCDS identifier", {Shown(draft->package, 80)}));
+      return Wrong("/ocid",
+                   Msg("{} is not an OCDS identifier", {QuotedExcerpt(draft->package, 80)}));
     }
   }
   draft->item = "release/" + id;
@@ -393,7 +396,8 @@ Result<std::string> ItemName(const Dataset& dataset, const Row& row, const RowSo
   const std::string typed = Tidy(row.At("/versi_addendum").text, 100);
   const std::string addendum = respelled ? ShortDecimal(ExactDecimal(typed)) : ExactDecimal(typed);
   if (!dataset.keys[0].empty() && addendum.empty() && !typed.empty() && typed != "-") {
-    return Wrong("/versi_addendum", Msg("{} is not a whole positive number", {Shown(typed)}));
+    return Wrong("/versi_addendum",
+                 Msg("{} is not a whole positive number", {QuotedExcerpt(typed)}));
   }
   if (!dataset.keys[0].empty() && !IsZero(addendum)) item += "|addendum " + addendum;
   if (item.size() <= kItemBytesMax) return item;
@@ -440,7 +444,7 @@ Status MapIsb(const Row& row, const RowSource& source, MappedRow* mapped) {
   return {};
 }
 
-std::optional<Format> FormatOfFields(const Row& row) {
+std::optional<ImportFormat> FormatOfFields(const Row& row) {
   return FormatOfColumns([&row](const std::string& key) { return row.Has("/" + key); });
 }
 
@@ -451,43 +455,46 @@ Status CheckLength(const Msg& what, std::string_view text, size_t bytes_max) {
 
 }  // namespace
 
-Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& source) {
+Result<MappedRow> MapRow(ImportFormat format, std::string_view json, const RowSource& source) {
   RETURN_IF_ERROR(CheckLength(Msg("the row"), json, kPayloadBytesMax));
   if (json.empty())
     return Status(Code::kInvalid, Msg("is empty, because there is a comma too many"));
   Row row;
   RETURN_IF_ERROR(row.Parse(json, source.offset));
-  if (format == Format::kRup && !row.Has(kRupValues[0])) {
+  if (format == ImportFormat::kRup && !row.Has(kRupValues[0])) {
     // An ISB row also names its RUP package, but no RUP row has the code of a tender.
-    const std::optional<Format> own = FormatOfFields(row);
-    if (own == Format::kOcds || own == Format::kIsb) {
+    const std::optional<ImportFormat> own = FormatOfFields(row);
+    if (own == ImportFormat::kOcds || own == ImportFormat::kIsb) {
       return Status(Code::kInvalid,
                     Msg("is a row of another format; use {}", {ImportCommand(*own)}));
     }
   }
   MappedRow mapped;
   mapped.draft.payload = json;
-  const auto map = format == Format::kRup ? MapRup : format == Format::kOcds ? MapOcds : MapIsb;
+  const auto map = format == ImportFormat::kRup    ? MapRup
+                   : format == ImportFormat::kOcds ? MapOcds
+                                                   : MapIsb;
   RETURN_IF_ERROR(map(row, source, &mapped));
   RETURN_IF_ERROR(CheckLength(Msg("the package's name"), mapped.draft.package, kNameBytesMax));
   RETURN_IF_ERROR(CheckLength(Msg("the item's name"), mapped.draft.item, kNameBytesMax));
   return mapped;
 }
 
-std::optional<Format> FormatOfColumns(const std::function<bool(const std::string&)>& has) {
+std::optional<ImportFormat> FormatOfColumns(const std::function<bool(const std::string&)>& has) {
   const auto has_one = [&has](std::span<const std::string_view> paths) {
     return std::ranges::any_of(paths,
                                [&has](auto path) { return has(std::string(path.substr(1))); });
   };
-  if (has("ocid") || has("releases") || has("records")) return Format::kOcds;
-  if (has("kd_tender") || has("kd_nontender")) return Format::kIsb;
-  if (has_one(kRupCodes) || (has("id") && has_one(kRupValues))) return Format::kRup;
-  if (has("status_satker")) return Format::kIsb;
-  if (has("contract_number") || has("nomor_kontrak") || has("no_kontrak")) return Format::kManual;
+  if (has("ocid") || has("releases") || has("records")) return ImportFormat::kOcds;
+  if (has("kd_tender") || has("kd_nontender")) return ImportFormat::kIsb;
+  if (has_one(kRupCodes) || (has("id") && has_one(kRupValues))) return ImportFormat::kRup;
+  if (has("status_satker")) return ImportFormat::kIsb;
+  if (has("contract_number") || has("nomor_kontrak") || has("no_kontrak"))
+    return ImportFormat::kManual;
   return std::nullopt;
 }
 
-std::optional<Format> FormatOfRow(std::string_view json) {
+std::optional<ImportFormat> FormatOfRow(std::string_view json) {
   Row row;
   if (json.size() > kPayloadBytesMax || !row.Parse(json, 0).ok()) return std::nullopt;
   return FormatOfFields(row);
@@ -505,7 +512,7 @@ bool IsExportColumn(const std::string& key) {
              0;
 }
 
-std::string ImportCommand(Format format) {
+std::string ImportCommand(ImportFormat format) {
   constexpr const char* kNames[] = {"rup", "ocds", "isb", "manual"};
   return std::string("kembarctl import ") + kNames[static_cast<size_t>(format)];
 }

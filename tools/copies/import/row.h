@@ -31,17 +31,17 @@ struct MappedRow {
 };
 
 // kInvalid: the row is rejected, and the message says why.
-Result<MappedRow> MapRow(Format format, std::string_view json, const RowSource& source = {});
+Result<MappedRow> MapRow(ImportFormat format, std::string_view json, const RowSource& source = {});
 
 // The format to which a row or a table belongs. `has` says whether it has a column with this key.
-std::optional<Format> FormatOfColumns(const std::function<bool(const std::string&)>& has);
-std::optional<Format> FormatOfRow(std::string_view json);
+std::optional<ImportFormat> FormatOfColumns(const std::function<bool(const std::string&)>& has);
+std::optional<ImportFormat> FormatOfRow(std::string_view json);
 
 // These two take a ColumnKey (table.h). An export column is one by which a header is recognised.
 bool IsAmountColumn(const std::string& key);
 bool IsExportColumn(const std::string& key);
 
 // "kembarctl import rup".
-std::string ImportCommand(Format format);
+std::string ImportCommand(ImportFormat format);
 
 }  // namespace kembar::import

@@ -38,7 +38,7 @@ class CsvReader {
       const std::string_view content = WithoutFormula(Trim(field));
       if (content.empty()) continue;
       if (column >= kTableColumnsMax) {
-        return PastLimit(Msg("has more than {} columns", {kTableColumnsMax}));
+        return OverImportLimit(Msg("has more than {} columns", {kTableColumnsMax}));
       }
       RETURN_IF_ERROR(budget_.AddCell(content.size()));
       row->cells.push_back({.column = column, .text = std::string(content)});
@@ -110,7 +110,7 @@ Status SheetBudget::AddCell(size_t bytes) {
   bytes_ += bytes;
   if (bytes_ > kTableBytesMax) return TooLarge(kTableBytesMax);
   if (++cells_ <= kTableCellsMax) return {};
-  return PastLimit(Msg("has more than {} cells", {kTableCellsMax}));
+  return OverImportLimit(Msg("has more than {} cells", {kTableCellsMax}));
 }
 
 Result<Sheet> ReadCsv(std::string_view text, char separator, size_t rows_max, CsvQuotes quotes) {

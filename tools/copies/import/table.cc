@@ -107,7 +107,7 @@ Result<Sheet> ChooseSheet(std::string_view bytes, const KnownColumn& is_known, T
       return Status(
           Code::kInvalid,
           Msg("the sheets {} and {} both hold such a table",
-              {Shown(chosen->name), Shown(sheets[i].name)}),
+              {QuotedExcerpt(chosen->name), QuotedExcerpt(sheets[i].name)}),
           Msg("hide the sheets that are not wanted, or save each sheet as a file of its own"));
     }
     chosen = &sheets[i];
@@ -115,7 +115,7 @@ Result<Sheet> ChooseSheet(std::string_view bytes, const KnownColumn& is_known, T
   if (chosen == nullptr) chosen = &sheets[static_cast<size_t>(best - headers.begin())];
   for (const Sheet& sheet : sheets) {
     if (&sheet != chosen)
-      table->notes.push_back({0, Msg("the sheet {} is not read", {Shown(sheet.name)})});
+      table->notes.push_back({0, Msg("the sheet {} is not read", {QuotedExcerpt(sheet.name)})});
   }
   return std::move(*chosen);
 }
@@ -174,7 +174,7 @@ void TakeRows(Sheet sheet, size_t first, const KnownColumn& is_known, Table* tab
     if (RepeatsHeader(row, table->header) || NumbersTheColumns(row)) continue;
     if (i >= end || is_total(row)) {
       table->notes.push_back({row.number, Msg("{} is taken as a total or a remark, and left out",
-                                              {Shown(row.cells.front().text)})});
+                                              {QuotedExcerpt(row.cells.front().text)})});
     } else {
       table->rows.push_back(std::move(row));
     }
@@ -206,7 +206,7 @@ std::string ColumnKey(std::string_view name) {
 }
 
 std::string Table::NameOf(size_t column) const {
-  if (const Cell& name = header.At(column); !name.text.empty()) return Shown(name.text);
+  if (const Cell& name = header.At(column); !name.text.empty()) return QuotedExcerpt(name.text);
   std::string letters;
   for (size_t rest = column + 1; rest > 0; rest = (rest - 1) / 26) {
     letters.insert(0, 1, static_cast<char>('A' + (rest - 1) % 26));
@@ -240,7 +240,7 @@ Status Table::CheckCell(const Cell& cell) const {
   constexpr std::string_view kErrors[] = {"#N/A",  "#REF!",  "#VALUE!", "#DIV/0!",
                                           "#NUM!", "#NAME?", "#NULL!",  "#SPILL!"};
   if (std::ranges::count(kErrors, cell.text) == 0 && !cell.text.starts_with("####")) return {};
-  return Wrong(cell.column, Msg("{} is an error of the spreadsheet", {Shown(cell.text)}));
+  return Wrong(cell.column, Msg("{} is an error of the spreadsheet", {QuotedExcerpt(cell.text)}));
 }
 
 Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
@@ -253,7 +253,7 @@ Result<Table> ReadTable(std::string_view bytes, const KnownColumn& is_known) {
   if (header.known == 0) {
     const std::vector<Cell>& first = sheet.rows.front().cells;
     return Status(Code::kInvalid, Msg("has no header with known columns; it begins with {}",
-                                      {Shown(first.empty() ? "" : first.front().text)}))
+                                      {QuotedExcerpt(first.empty() ? "" : first.front().text)}))
         .Because(Cause::kNoHeader);
   }
   table.header = sheet.rows[header.place];

@@ -50,21 +50,24 @@ Result<std::string> FromUtf16(std::string_view bytes, bool big_endian) {
 Status CheckIsText(std::string_view bytes) {
   struct Known {
     std::string_view begin;
-    Words what, hint;
+    MsgPattern what, hint;
   };
   static constexpr Known kKnown[] = {
-      {"\xff\xfe\0\0"sv, Words("is UTF-32 text"), Words("save it again, as UTF-8")},
-      {"\0\0\xfe\xff"sv, Words("is UTF-32 text"), Words("save it again, as UTF-8")},
-      {"\x1f\x8b", Words("is packed by gzip"),
-       Words("unpack it with gunzip, and import what comes out")},
-      {"\x28\xb5\x2f\xfd", Words("is packed by zstd"), Words("unpack it with unzstd")},
-      {"\3757zXZ", Words("is packed by xz"), Words("unpack it with unxz")},
-      {"Rar!\x1a", Words("is a RAR or 7z archive"), Words("unpack it, and import what comes out")},
-      {"7z\xbc\xaf", Words("is a RAR or 7z archive"),
-       Words("unpack it, and import what comes out")},
-      {"\xd0\xcf\x11\xe0", Words("is an Excel 97-2003 workbook, or a workbook with a password"),
-       Words("save it as .xlsx without a password")},
-      {"%PDF-", Words("is a PDF document"), Words("import the file from which it was printed")},
+      {"\xff\xfe\0\0"sv, MsgPattern("is UTF-32 text"), MsgPattern("save it again, as UTF-8")},
+      {"\0\0\xfe\xff"sv, MsgPattern("is UTF-32 text"), MsgPattern("save it again, as UTF-8")},
+      {"\x1f\x8b", MsgPattern("is packed by gzip"),
+       MsgPattern("unpack it with gunzip, and import what comes out")},
+      {"\x28\xb5\x2f\xfd", MsgPattern("is packed by zstd"), MsgPattern("unpack it with unzstd")},
+      {"\3757zXZ", MsgPattern("is packed by xz"), MsgPattern("unpack it with unxz")},
+      {"Rar!\x1a", MsgPattern("is a RAR or 7z archive"),
+       MsgPattern("unpack it, and import what comes out")},
+      {"7z\xbc\xaf", MsgPattern("is a RAR or 7z archive"),
+       MsgPattern("unpack it, and import what comes out")},
+      {"\xd0\xcf\x11\xe0",
+       MsgPattern("is an Excel 97-2003 workbook, or a workbook with a password"),
+       MsgPattern("save it as .xlsx without a password")},
+      {"%PDF-", MsgPattern("is a PDF document"),
+       MsgPattern("import the file from which it was printed")},
   };
   for (const Known& known : kKnown) {
     if (bytes.starts_with(known.begin)) return {Code::kInvalid, known.what, known.hint};
@@ -196,7 +199,7 @@ std::string Folded(std::string_view text) {
   return out;
 }
 
-std::string Shown(std::string_view bytes, size_t bytes_max) {
+std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max) {
   return "\"" + Tidy(ReadableText(bytes.substr(0, 4 * bytes_max)), bytes_max) + "\"";
 }
 

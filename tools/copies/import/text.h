@@ -41,6 +41,6 @@ std::string Squeeze(std::string_view text);
 std::string Folded(std::string_view text);
 
 // The beginning of any bytes, in quotes, for a message.
-std::string Shown(std::string_view bytes, size_t bytes_max = 60);
+std::string QuotedExcerpt(std::string_view bytes, size_t bytes_max = 60);
 
 }  // namespace kembar::import

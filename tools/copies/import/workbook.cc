@@ -137,9 +137,9 @@ class ZipArchive {
   Status Parse(const std::string& part, const XmlEvents& events) {
     zip_stat_t facts;
     if (zip_stat(zip_.get(), part.c_str(), 0, &facts) != 0)
-      return DamagedWorkbook(Msg::Plain(Shown(part)));
+      return DamagedWorkbook(Msg::Plain(QuotedExcerpt(part)));
     if (facts.size > kUnpackedBytesMax - unpacked_) {
-      return PastLimit(Msg("unpacks to more than {} MiB", {kUnpackedBytesMax >> 20}));
+      return OverImportLimit(Msg("unpacks to more than {} MiB", {kUnpackedBytesMax >> 20}));
     }
     unpacked_ += facts.size;
     const std::unique_ptr<zip_file_t, int (*)(zip_file_t*)> file(
@@ -152,7 +152,7 @@ class ZipArchive {
       if (got < 0) return DamagedWorkbook(Msg::Plain(zip_file_strerror(file.get())));
       const auto size = static_cast<size_t>(got);
       if (size > left)
-        return DamagedWorkbook(Msg::Plain(Shown(part)));  // the archive states a wrong size
+        return DamagedWorkbook(Msg::Plain(QuotedExcerpt(part)));  // the archive states a wrong size
       left -= size;
       RETURN_IF_ERROR(parser.Feed({buffer, size}));
       if (size == 0) return {};
@@ -410,7 +410,7 @@ class WorkbookReader {
       uint32_t named = ColumnIn(tag.Get("r"));
       if (named == 0) named = next + 1;
       if (named <= next || named > kTableColumnsMax)
-        return DamagedWorkbook(Msg::Plain(Shown(tag.Get("r"))));
+        return DamagedWorkbook(Msg::Plain(QuotedExcerpt(tag.Get("r"))));
       next = named;
       return Status();
     };

@@ -15,8 +15,8 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/fold_text.h"
 #include "node/service/reader_clock.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
@@ -24,7 +24,7 @@
 #include "replicator/health/conditions.h"
 #include "tools/kembarctl/terminal/screen.h"
 
-namespace kembar {
+namespace kembar::ctl {
 namespace {
 
 constexpr size_t kColumnWidthMin = 8;
@@ -107,14 +107,14 @@ size_t WidthOfRest(const Cells& row, size_t first) {
 // before it. A row that is too wide in any case does not count.
 size_t AlignedWidth(const std::vector<Cells>& rows, const std::vector<std::string>& lines, size_t c,
                     size_t width_max) {
-  size_t room = SIZE_MAX, width = 0;
+  size_t available = SIZE_MAX, width = 0;
   for (size_t r = 0; r < rows.size() && c > 0; ++r) {
     const size_t rest = WidthOfRest(rows[r], c + 1), others = DisplayWidth(lines[r]) + rest;
     if (rest > 0 && others + DisplayWidth(rows[r][c]) <= width_max)
-      room = std::min(room, width_max - others);
+      available = std::min(available, width_max - others);
   }
   for (const Cells& row : rows) {
-    if (DisplayWidth(row[c]) <= room) width = std::max(width, DisplayWidth(row[c]));
+    if (DisplayWidth(row[c]) <= available) width = std::max(width, DisplayWidth(row[c]));
   }
   return width;
 }
@@ -152,8 +152,8 @@ std::string FormatCount(uint64_t count) { return Say(CountMsg(count)); }
 
 std::string FormatTenths(double value) { return fmt::format("{:.1f}", value); }
 
-std::string FormatMoment(int64_t time_us) {
-  return MomentText(time_us, ReaderNowUs(), ReaderLanguage());
+std::string FormatTimestamp(int64_t time_us) {
+  return TimestampText(time_us, ReaderNowUs(), ReaderLanguage());
 }
 
 size_t DisplayWidth(std::string_view text) {
@@ -196,7 +196,7 @@ bool OutputsShareScreen() {
 }
 
 std::string ForScreen(const std::string& text, int fd) {
-  const std::string folded = FoldText(text, ColumnsOf(fd));
+  const std::string folded = WrapText(text, ColumnsOf(fd));
   return UseColor(fd) ? Coloured(folded) : folded;
 }
 
@@ -292,7 +292,7 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
   return line + "  " + Say("{} left", {DurationMsg(left_ms + 999)});
 }
 
-ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
+client::ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms) {
   const auto line = std::make_shared<ProgressLine>();
   line->next_ms = MonoMs() + delay_ms;
   return [label, out, line, start_ms = MonoMs()](uint64_t done, uint64_t total) {
@@ -306,8 +306,8 @@ ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_
   };
 }
 
-ProgressFn ShowProgress(const Msg& label) {
+client::ProgressFn ShowProgress(const Msg& label) {
   return DrawProgress(Say(label), isatty(STDOUT_FILENO) != 0 ? stderr : nullptr, 2'000);
 }
 
-}  // namespace kembar
+}  // namespace kembar::ctl

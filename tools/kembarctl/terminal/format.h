@@ -20,7 +20,7 @@
 #include "node/service/language.h"
 #include "tools/common/client/audience.h"
 
-namespace kembar {
+namespace kembar::ctl {
 
 // A message in the reader's language. Its values go through Printable.
 std::string Say(const Msg& message);
@@ -30,7 +30,7 @@ inline std::string Say(const char* pattern, std::initializer_list<Msg::Value> va
 }
 // Returns the last line of an answer, which says what to do or to type next.
 inline std::string NextText(const std::string& what) {
-  return Fill(PatternIn(ReaderLanguage(), Words("Next: {}")), {what}) + "\n";
+  return Fill(PatternIn(ReaderLanguage(), MsgPattern("Next: {}")), {what}) + "\n";
 }
 
 // "1234567890" → "Rp 1,234,567,890"; "" → "-". Fractions (sen) are shown, and never rounded. Text
@@ -41,7 +41,7 @@ std::string FormatCount(uint64_t count);
 // 14.34 → "14.3", in every language.
 std::string FormatTenths(double value);
 // Returns "17 Dec 2026 13:56:04 WIB", or only "13:56:04 WIB" for a time of today.
-std::string FormatMoment(int64_t time_us);
+std::string FormatTimestamp(int64_t time_us);
 
 // The number of terminal columns that `text` needs: 2 for East Asian wide characters and emoji, 0
 // for combining marks, 1 for a byte that is not valid UTF-8.
@@ -75,8 +75,8 @@ std::string ProgressText(const std::string& label, uint64_t done, uint64_t total
 // Returns a function that draws the progress on `out`, at most ten times a second, after
 // `delay_ms`. The line is erased when the last copy of the function is destroyed. If `out` is null,
 // nothing is drawn.
-ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
+client::ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_t delay_ms);
 // The same on standard error after 2 s, but only if standard output is a terminal.
-ProgressFn ShowProgress(const Msg& label);
+client::ProgressFn ShowProgress(const Msg& label);
 
-}  // namespace kembar
+}  // namespace kembar::ctl

@@ -10,14 +10,14 @@
 #include "replicator/text/file_names.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
 // The part of `json` at `path`; null if there is none. A format after the path is ignored.
-const Json& At(const Json& json, std::string_view path) {
+const common::Json& At(const common::Json& json, std::string_view path) {
   path = path.substr(0, path.find(':'));
-  static const Json* const nothing = new Json(nullptr);
-  const Json* at = &json;
+  static const common::Json* const nothing = new common::Json(nullptr);
+  const common::Json* at = &json;
   while (!path.empty()) {
     const size_t dot = std::min(path.find('.'), path.size());
     const auto found = at->find(std::string(path.substr(0, dot)));
@@ -28,37 +28,38 @@ const Json& At(const Json& json, std::string_view path) {
   return *at;
 }
 
-std::string AgoText(const Json& value) {
+std::string AgoText(const common::Json& value) {
   if (!value.is_number()) return Say("never");
   const auto ms = static_cast<int64_t>(std::max(0.0, value.get<double>()) * 1000);
   return Say("{} ago", {DurationMsg(ms)});
 }
 
-std::string PlainText(const Json& value) {
-  if (value.is_binary()) return Printable(Say(MsgOf(value)));
+std::string PlainText(const common::Json& value) {
+  if (value.is_binary()) return Printable(Say(common::MsgOf(value)));
   if (value.is_boolean()) return Say(value.get<bool>() ? Msg("yes") : Msg("NO"));
   if (value.is_string()) return Printable(value.get<std::string>());
   if (value.is_number_unsigned()) return FormatCount(value.get<uint64_t>());
   if (value.is_number_float())
     return Say(Msg(Msg::Kind::kNumber, FormatTenths(value.get<double>())));
-  if (!value.is_array()) return value.is_null() ? "?" : Printable(Dump(value));
+  if (!value.is_array()) return value.is_null() ? "?" : Printable(common::Dump(value));
   std::string text;
-  for (const Json& element : value) text += (text.empty() ? "" : ", ") + PlainText(element);
+  for (const common::Json& element : value) text += (text.empty() ? "" : ", ") + PlainText(element);
   return text;
 }
 
 // `part` is a path with or without a format: "value:rupiah".
-std::string Text(const Json& json, std::string_view part) {
-  const Json& value = At(json, part);
+std::string Text(const common::Json& json, std::string_view part) {
+  const common::Json& value = At(json, part);
   if (part.ends_with(":ago")) return AgoText(value);
   if (part.ends_with(":size")) return FormatCount(value.size());
-  if (part.ends_with(":plain") && value.is_number()) return Dump(value);
+  if (part.ends_with(":plain") && value.is_number()) return common::Dump(value);
   if (part.ends_with(":bytes") && value.is_number_unsigned()) {
     return BytesText(value.get<uint64_t>(), ReaderLanguage());
   }
   if (part.ends_with(":word") && value.is_array()) {
     std::string words;
-    for (const Json& element : value) words += (words.empty() ? "" : ", ") + Text(element, ":word");
+    for (const common::Json& element : value)
+      words += (words.empty() ? "" : ", ") + Text(element, ":word");
     return words;
   }
   if (!value.is_string()) return PlainText(value);
@@ -68,16 +69,16 @@ std::string Text(const Json& json, std::string_view part) {
   if (part.ends_with(":word")) return Say(Msg::Finished(text));
   if (!part.ends_with(":time")) return Printable(text);
   const Result<int64_t> time = ParseTime(text);
-  return time.ok() ? FormatMoment(*time) : Printable(text);
+  return time.ok() ? FormatTimestamp(*time) : Printable(text);
 }
 
-bool IsNothing(const Json& value) {
+bool IsNothing(const common::Json& value) {
   if (value.is_boolean()) return !value.get<bool>();
   if (value.is_number()) return value.get<double>() == 0;
   return value.is_string() ? value.get<std::string>().empty() : value.empty();
 }
 
-std::string RowsAsTable(const Json& list, const std::string& columns, bool with_extra,
+std::string RowsAsTable(const common::Json& list, const std::string& columns, bool with_extra,
                         size_t width) {
   std::vector<Cells> rows(list.size() + 1);  // the first one has the headers
   std::set<size_t> numbers;
@@ -109,7 +110,7 @@ size_t WidestLine(const std::string& text) {
 }  // namespace
 
 Layout Line(const char* pattern) {
-  return [pattern](const Json& json) {
+  return [pattern](const common::Json& json) {
     return Fill(PatternIn(ReaderLanguage(), pattern), {},
                 [&json](std::string_view part) { return Text(json, part); }) +
            "\n";
@@ -117,9 +118,9 @@ Layout Line(const char* pattern) {
 }
 
 Layout Rows(std::string path, const char* english) {
-  return [path = std::move(path), english](const Json& json) -> std::string {
+  return [path = std::move(path), english](const common::Json& json) -> std::string {
     const std::string columns(PatternIn(ReaderLanguage(), english));
-    const Json& list = At(json, path);
+    const common::Json& list = At(json, path);
     if (!list.is_array() || list.empty()) return "";
     const size_t width = TerminalWidth();
     const bool fits =
@@ -129,24 +130,24 @@ Layout Rows(std::string path, const char* english) {
 }
 
 Layout Each(std::string path, Layout layout) {
-  return [path = std::move(path), layout = std::move(layout)](const Json& json) {
+  return [path = std::move(path), layout = std::move(layout)](const common::Json& json) {
     std::string text;
-    const Json& list = At(json, path);
+    const common::Json& list = At(json, path);
     if (list.is_array()) {
-      for (const Json& element : list) text += layout(element);
+      for (const common::Json& element : list) text += layout(element);
     }
     return text;
   };
 }
 
 Layout If(std::string path, Layout layout) {
-  return [path = std::move(path), layout = std::move(layout)](const Json& json) {
+  return [path = std::move(path), layout = std::move(layout)](const common::Json& json) {
     return IsNothing(At(json, path)) ? std::string() : layout(json);
   };
 }
 
 Layout Stack(std::vector<Layout> layouts) {
-  return [layouts = std::move(layouts)](const Json& json) {
+  return [layouts = std::move(layouts)](const common::Json& json) {
     std::string text;
     for (const Layout& layout : layouts) text += layout(json);
     return text;
@@ -154,9 +155,9 @@ Layout Stack(std::vector<Layout> layouts) {
 }
 
 Layout Fixed(std::string text) {
-  return [text = std::move(text)](const Json&) { return text; };
+  return [text = std::move(text)](const common::Json&) { return text; };
 }
 
 Layout Fixed(const Msg& lines) { return Fixed(Say(lines)); }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -33,9 +33,9 @@
 #include "replicator/base/status.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
-using Layout = std::function<std::string(const Json&)>;
+using Layout = std::function<std::string(const common::Json&)>;
 
 // Prints a line of text, in which "{PATH}" is replaced by that part of the value.
 Layout Line(const char* pattern);
@@ -57,10 +57,10 @@ Layout Fixed(const Msg& lines);
 
 // The result of a command. It is printed as JSON or by its layout. A null value is not printed.
 struct Answer {
-  Json json;
+  common::Json json;
   Layout layout;
   int code = 0;    // the exit code
   Status trouble;  // if not OK: printed after the value, and the exit code is 1
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace kembar {
+namespace kembar::ctl {
 
 // The width of the terminal on this stream. For a pipe or a file it is that of the variable
 // COLUMNS, or else 0: scripts get each sentence on one line.
@@ -20,4 +20,4 @@ bool OutputsShareScreen();
 // must end with a line break.
 std::string ForScreen(const std::string& text, int fd);
 
-}  // namespace kembar
+}  // namespace kembar::ctl

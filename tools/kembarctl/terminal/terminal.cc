@@ -12,10 +12,10 @@
 #include <sstream>
 
 #include "node/service/clock.h"
-#include "node/service/fold_text.h"
+#include "node/service/wrap_text.h"
 #include "tools/kembarctl/terminal/screen.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
 
@@ -37,7 +37,7 @@ void PrintError(const Status& status) {
     text += ColumnsOf(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
   }
   std::fflush(stdout);
-  std::fprintf(stderr, "%s\n", FoldText(text, ColumnsOf(STDERR_FILENO)).c_str());
+  std::fprintf(stderr, "%s\n", WrapText(text, ColumnsOf(STDERR_FILENO)).c_str());
 }
 
 void Terminal::Update(const Msg& line) {
@@ -54,7 +54,7 @@ void Terminal::Update(const Msg& line) {
 bool Terminal::Agrees(const Msg& question, const std::string& word) {
   if (yes_) return true;
   std::fflush(stdout);
-  std::fprintf(stderr, "%s ", FoldText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
+  std::fprintf(stderr, "%s ", WrapText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
   std::string typed;
   std::getline(std::cin, typed);
   // Only a person at the terminal has ended the line of the question.
@@ -83,4 +83,4 @@ Result<std::string> Terminal::Ask(const Msg& question, const std::string& propos
   return typed.empty() ? proposal : typed;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -13,7 +13,7 @@
 #include "tools/common/client/deadline.h"
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 
 // Writes data to standard output; the write is checked when the program ends.
 void Print(std::string_view text);
@@ -25,14 +25,14 @@ void NoteText(const std::string& lines);
 // Prints "error: …" and "hint: …". In a pipe, both are on one line.
 void PrintError(const Status& status);
 
-class Terminal final : public Audience {
+class Terminal final : public client::Audience {
  public:
   // With `yes`, it asks no question.
   explicit Terminal(bool yes) : yes_(yes) {}
 
-  void Note(const Msg& lines) override { admin::Note(lines); }
+  void Note(const Msg& lines) override { ctl::Note(lines); }
   void Warn(const Status& trouble) override { PrintError(trouble); }
-  ProgressFn Progress(const Msg& label) override { return ShowProgress(label); }
+  client::ProgressFn Progress(const Msg& label) override { return ShowProgress(label); }
   void Update(const Msg& line) override;
   bool Agrees(const Msg& question, const std::string& word) override;
   bool CanAsk() const override;
@@ -47,4 +47,4 @@ class Terminal final : public Audience {
   int64_t next_update_ms_ = 0;  // where a line cannot be drawn again
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

@@ -16,21 +16,21 @@
 #include "node/service/language.h"
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
-#include "tools/common/postgres/scratch.h"
+#include "tools/common/postgres/scratch_server.h"
 #include "tools/common/settings/drill_file.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/settings/takeover_file.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/target/folder.h"
 #include "tools/office/drills/drill_limits.h"
-#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/leftovers/drill_records.h"
 #include "tools/office/rebuild/database_builder.h"
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/office/rebuild/restored_office.h"
-#include "tools/restore/plan/ask.h"
-#include "tools/restore/plan/whole_moment.h"
+#include "tools/restore/plan/complete_recovery_point.h"
+#include "tools/restore/plan/remote_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 namespace fs = std::filesystem;
@@ -61,9 +61,9 @@ std::string TextOf(const postgres::Rows& rows) {
 
 // Restores the copy of the site that --at names into a temporary database and directory, compares
 // them with the log, and deletes them. It restores with the code of a takeover.
-class Driller {
+class DrillRun {
  public:
-  Driller(const client::LogHandle& handle, const DrillOptions& options)
+  DrillRun(const client::LogHandle& handle, const DrillOptions& options)
       : handle_(handle), options_(options) {}
 
   // It fails only for a wrong folder. Any other error becomes a part of the result.
@@ -88,15 +88,15 @@ class Driller {
     return drill_;
   }
 
-  const Losses& losses() const { return plan_.losses; }
+  const restore::Losses& losses() const { return plan_.losses; }
 
  private:
   // Prepares everything that the drill needs. A failure here says nothing about the log.
   Status Prepare() {
-    ASSIGN_OR_RETURN(config_, ReadDrillConfig(options_.config));
+    ASSIGN_OR_RETURN(config_, common::ReadDrillConfig(options_.config));
     const std::string config_dir =
-        options_.config.empty() ? kConfigDir : fs::absolute(options_.config).parent_path();
-    ASSIGN_OR_RETURN(const TakeoverConfig takeover, ReadTakeoverConfig(config_dir));
+        options_.config.empty() ? common::kConfigDir : fs::absolute(options_.config).parent_path();
+    ASSIGN_OR_RETURN(const common::TakeoverConfig takeover, common::ReadTakeoverConfig(config_dir));
     extensions_ = takeover.options.extensions;
     RETURN_IF_ERROR(handle_.Open());
     const std::string& name = handle_.log();
@@ -106,41 +106,42 @@ class Driller {
       return {Code::kUnavailable,
               Msg("{} is not responding, or does not hold {}", {drill_.site, name})};
     }
-    const DrillRoom reserve = DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
-    const LogView view = MakeLogView(handle_.cluster()->nodes(), name);
-    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
-    const Status unused = CheckFolderIsUnused(log_.get(), options_.directory);
+    const DrillSpace reserve =
+        DrillReserve(config_.reserve_bytes, node->status.room_needed_bytes());
+    const common::LogView view = common::MakeLogView(handle_.cluster()->nodes(), name);
+    ASSIGN_OR_RETURN(log_, history::OpenLog(handle_));
+    const Status unused = common::CheckFolderIsUnused(log_.get(), options_.directory);
     wrong_folder_ = unused.code() == Code::kPrecondition;
     RETURN_IF_ERROR(unused);
     RETURN_IF_ERROR(Plan());
     drill_.as_of = plan_.index;
     drill_.age_seconds = AgeOfPlan(plan_, status->begun_us(), drill_.time_us);
     RETURN_IF_ERROR(TakeSample(view));
-    const DrillRoom needed = RoomOfRestored(plan_);
-    ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(options_.directory));
-    RETURN_IF_ERROR(CheckDrillRoom(options_.directory, free, needed, reserve));
+    const DrillSpace needed = SpaceOfRestored(plan_);
+    ASSIGN_OR_RETURN(const DrillSpace free, MeasureDrillSpace(options_.directory));
+    RETURN_IF_ERROR(CheckDrillSpace(options_.directory, free, needed, reserve));
     std::string programs = plan_.database ? options_.programs : "";
     if (plan_.database && programs.empty()) {
       ASSIGN_OR_RETURN(programs, postgres::FindServerPrograms());
     }
-    ASSIGN_OR_RETURN(scratch_, postgres::Scratch::Make(options_.directory, programs));
+    ASSIGN_OR_RETURN(scratch_, postgres::ScratchServer::Make(options_.directory, programs));
     Watch(reserve, DrillSeconds(config_.seconds_max, needed));
     return {};
   }
 
   // Leaves only a sample of the files in the copy, if the site has chosen that.
-  Status TakeSample(const LogView& view) {
-    std::vector<documents::PlacedDocument>& files = plan_.files.found.documents;
-    const auto is_own = [](const auto& one) { return documents::IsOwnFile(one.document.path); };
+  Status TakeSample(const common::LogView& view) {
+    std::vector<files::PlacedDocument>& files = plan_.files.found.documents;
+    const auto is_own = [](const auto& one) { return files::IsOwnFile(one.document.path); };
     const int64_t count = std::ssize(files) - std::ranges::count_if(files, is_own);
     if (config_.sample_files == 0 || count <= config_.sample_files) return {};
-    ASSIGN_OR_RETURN(const PastDrills past, ReadPastDrills(handle_));
-    if (const Msg why = WhyNoSample(past, ReleasesOf(view)); !why.empty()) {
+    ASSIGN_OR_RETURN(const DrillRecords drill_records, ReadDrillRecords(handle_));
+    if (const Msg why = WhyNoSample(drill_records, common::ReleasesOf(view)); !why.empty()) {
       handle_.audience()->Note(why);
       return {};
     }
     std::erase_if(files, is_own);
-    std::vector<documents::PlacedDocument> sample(static_cast<size_t>(config_.sample_files));
+    std::vector<files::PlacedDocument> sample(static_cast<size_t>(config_.sample_files));
     std::sample(files.begin(), files.end(), sample.begin(), sample.size(),
                 std::mt19937(std::random_device()()));
     files = std::move(sample);
@@ -149,11 +150,11 @@ class Driller {
   }
 
   // No setting of the server could end what a function of the log does, so the server is stopped.
-  void Watch(const DrillRoom& reserve, int64_t seconds) {
+  void Watch(const DrillSpace& reserve, int64_t seconds) {
     const client::Millis allowed = std::chrono::seconds(std::min<int64_t>(seconds, INT32_MAX));
     const client::Millis spent((MonoNs() - start_ns_) / kMsNs);
-    watch_.emplace(DrillWatch::Limits{options_.directory, reserve, seconds,
-                                      client::Deadline::After(allowed - spent)},
+    watch_.emplace(DrillWatchdog::Limits{options_.directory, reserve, seconds,
+                                         client::Deadline::After(allowed - spent)},
                    [this] { scratch_->StopServer(); });
   }
 
@@ -173,38 +174,45 @@ class Driller {
 
   // Steps back if the agent is still reading the tables of a migration.
   Status Plan() {
-    ASSIGN_OR_RETURN(PlanRequest request, RequestAtSite(handle_, {}));
-    ASSIGN_OR_RETURN(plan_, MakePlan(handle_, request));
-    const Loss* half = FindLoss(plan_.losses, LossKind::kAwaitsCopy);
-    if (half == nullptr) half = FindLoss(plan_.losses, LossKind::kUnknownValues);
-    if (half != nullptr && half->instead && FindLoss(plan_.losses, LossKind::kGap) == nullptr &&
-        (half->kind == LossKind::kAwaitsCopy ||
-         half->instead->time_us > plan_.database->captured.boundary.time_us - kRereadingMaxUs)) {
+    ASSIGN_OR_RETURN(restore::PlanRequest request, restore::RequestAtSite(handle_, {}));
+    ASSIGN_OR_RETURN(plan_, restore::MakePlan(handle_, request));
+    const restore::Loss* half = restore::FindLoss(plan_.losses, restore::LossKind::kAwaitsCopy);
+    if (half == nullptr) half = restore::FindLoss(plan_.losses, restore::LossKind::kUnknownValues);
+    if (half != nullptr && half->instead &&
+        restore::FindLoss(plan_.losses, restore::LossKind::kGap) == nullptr &&
+        (half->kind == restore::LossKind::kAwaitsCopy ||
+         half->instead->time_us >
+             plan_.database->captured.boundary.time_us - restore::kRereadingMaxUs)) {
       handle_.audience()->Note(Msg(
           "SPSE has just changed a table, so the drill uses the recovery point before that, {}.",
-          {MomentMsg(half->instead->time_us)}));
-      request.as_of = restore::AtIndex(half->instead->as_of);
+          {TimestampMsg(half->instead->time_us)}));
+      request.as_of = history::AtIndex(half->instead->as_of);
       plan_ = {};  // two lists of files would need twice the memory
-      ASSIGN_OR_RETURN(plan_, MakePlan(handle_, request));
+      ASSIGN_OR_RETURN(plan_, restore::MakePlan(handle_, request));
     }
-    handle_.audience()->Note(PlanText(plan_.notes, Noted(plan_.losses, Restoring::kDrill, false)));
-    for (const Loss& loss : plan_.losses) {
-      if (PolicyOf(loss.kind, Restoring::kDrill) != Policy::kWait) continue;
-      if (const Loss* const gap = FindLoss(plan_.losses, LossKind::kGap)) AddTrouble(gap->what);
+    handle_.audience()->Note(restore::PlanText(
+        plan_.notes,
+        restore::NonBlockingLosses(plan_.losses, restore::RestoreKind::kDrill, false)));
+    for (const restore::Loss& loss : plan_.losses) {
+      if (restore::PolicyOf(loss.kind, restore::RestoreKind::kDrill) != restore::LossPolicy::kWait)
+        continue;
+      if (const restore::Loss* const gap = restore::FindLoss(plan_.losses, restore::LossKind::kGap))
+        AddTrouble(gap->what);
       return {Code::kUnavailable, loss.what};
     }
     AddLosses(std::exchange(plan_.losses, {}));
     return {};
   }
 
-  void AddLosses(const Losses& found) {
+  void AddLosses(const restore::Losses& found) {
     plan_.losses.insert(plan_.losses.end(), found.begin(), found.end());
-    for (const Check& stop : Obstacles(found, Restoring::kDrill, false))
+    for (const CheckResult& stop :
+         restore::BlockingLosses(found, restore::RestoreKind::kDrill, false))
       AddTrouble(stop.result.what());
   }
 
   Status Examine(const RestoredOffice& office) {
-    ASSIGN_OR_RETURN(const Examined found,
+    ASSIGN_OR_RETURN(const RestoredOfficeReport found,
                      ExamineRestored(plan_, plan_.losses, office, handle_.audience()));
     drill_.rows += found.rows;
     drill_.files += found.files;
@@ -222,10 +230,10 @@ class Driller {
   // ---- Rows ----
 
   Status RestoreRows() {
-    const DatabaseCopy& copy = *plan_.database;
+    const restore::DatabaseCopy& copy = *plan_.database;
     ASSIGN_OR_RETURN(
         const TargetServer server,
-        TargetServer::Open(scratch_->Dsn(postgres::Scratch::kSuperuser, "postgres"), ""));
+        TargetServer::Open(scratch_->Dsn(postgres::ScratchServer::kSuperuser, "postgres"), ""));
     // Privileges may name this role, which every installed server has.
     RETURN_IF_ERROR(server.admin()->Execute("CREATE ROLE postgres SUPERUSER"));
     const std::string name = WorkName(handle_.log());
@@ -245,8 +253,8 @@ class Driller {
 
   Status RunChecks(const std::string& dsn) {
     ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = dsn}));
-    RETURN_IF_ERROR(restore::FindNames(connection.get()));
-    for (const DrillCheck& check : config_.checks) {
+    RETURN_IF_ERROR(restore::SetSearchPath(connection.get()));
+    for (const common::DrillCheck& check : config_.checks) {
       if (!check.log.empty() && check.log != handle_.log()) continue;
       const Result<postgres::Rows> rows = connection->Query(check.sql);
       const std::string answer = rows.ok() ? TextOf(*rows) : rows.status().message();
@@ -260,14 +268,14 @@ class Driller {
 
   // Restores only from this site, because the other one may be lost.
   Status RestoreFiles() {
-    const DocumentsOfMoment& found = plan_.files.found;
-    documents::Fetcher fetcher(handle_.log(), {found.node}, documents::Fetcher::kSilence,
-                               watch_->token());
+    const restore::DocumentSnapshot& found = plan_.files.found;
+    client::Fetcher fetcher(handle_.log(), {found.node}, client::Fetcher::kSilence,
+                            watch_->token());
     const std::string directory = scratch_->directory() + "/documents";
     // The readiness says whether this server has the application's user. Any user will do here.
-    const documents::Arrangement arrangement =
-        ArrangementOf(plan_.files, std::nullopt, documents::LocalOwner("nobody"));
-    const auto keeps = documents::TryDisk(directory, arrangement.others);
+    const files::OwnershipPlan arrangement =
+        ArrangementOf(plan_.files, std::nullopt, files::LocalOwner("nobody"));
+    const auto keeps = restore::ProbeDisk(directory, arrangement.others);
     if (!keeps.ok()) return {Code::kIo, keeps.status().what()};
     ASSIGN_OR_RETURN(auto troubles, FillDirectory(&fetcher, plan_.files, arrangement, directory,
                                                   /*sync=*/false, handle_.audience()));
@@ -282,13 +290,13 @@ class Driller {
   const client::LogHandle handle_;
   const DrillOptions& options_;
   Drill drill_{.site = handle_.at(), .time_us = WallUs()};
-  DrillConfig config_;
+  common::DrillConfig config_;
   bool wrong_folder_ = false;
   std::vector<std::string> extensions_;  // that the operator has agreed to
-  std::unique_ptr<restore::LogReader> log_;
-  RestorePlan plan_;
-  std::unique_ptr<postgres::Scratch> scratch_;
-  std::optional<DrillWatch> watch_;  // it uses scratch_
+  std::unique_ptr<history::LogReader> log_;
+  restore::RestorePlan plan_;
+  std::unique_ptr<postgres::ScratchServer> scratch_;
+  std::optional<DrillWatchdog> watch_;  // it uses scratch_
   const int64_t start_ns_ = MonoNs();
   uint64_t troubles_ = 0;  // counts all troubles, also those beyond kTroublesMax
 };
@@ -297,19 +305,19 @@ class Driller {
 Result<std::string> SiteToTry(const client::LogHandle& handle) {
   if (!handle.at().empty()) return handle.at();
   RETURN_IF_ERROR(handle.Open());
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  if (const NodeRow* mirror = BestMirror(view)) return mirror->name;
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
+  if (const common::NodeRow* mirror = common::BestMirror(view)) return mirror->name;
   ASSIGN_OR_RETURN(const client::NodeView* best, handle.BestNode());
   return best->name;
 }
 
 }  // namespace
 
-Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
+Result<DrillOutcome> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options) {
   ASSIGN_OR_RETURN(const std::string site, SiteToTry(handle));
-  Drilled done;
+  DrillOutcome done;
   {  // all that was restored is deleted before the record needs disk space
-    Driller driller(handle.At(site), options);
+    DrillRun driller(handle.At(site), options);
     ASSIGN_OR_RETURN(done.drill, driller.Run());
     done.losses = driller.losses();
   }
@@ -320,4 +328,4 @@ Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptio
   return done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/restore/plan/loss.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct DrillOptions {
   std::string config;
@@ -19,12 +19,12 @@ struct DrillOptions {
   bool due = false;       // run only the drills that are due; the timer sets this
 };
 
-struct Drilled {
+struct DrillOutcome {
   Drill drill;
-  Losses losses;
+  restore::Losses losses;
 };
 // Restores the copy of the site that `handle` reads, or else that of a mirror. Compares it with the
 // log, deletes it, and records the result in the log, where all sites see it.
-Result<Drilled> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
+Result<DrillOutcome> DrillAndRecord(const client::LogHandle& handle, const DrillOptions& options);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

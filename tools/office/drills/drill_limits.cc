@@ -7,57 +7,57 @@
 #include "node/service/disk.h"
 #include "node/service/language.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr uint64_t kDrillBlockBytes = 4'096;
 // An empty server, its WAL, and a database that is too small for the log to know its size.
-constexpr DrillRoom kDrillServer{.bytes = uint64_t{256} << 20, .files = 2'000};
+constexpr DrillSpace kDrillServer{.bytes = uint64_t{256} << 20, .files = 2'000};
 // What a fast disk takes between the last check and the end of all writing.
 constexpr uint64_t kDrillBrakingBytes = uint64_t{128} << 20;
 constexpr uint64_t kDrillFilesReserve = 1'000;
-constexpr client::Millis kDrillLookEvery{20};
+constexpr client::Millis kDrillPollInterval{20};
 
 // The sizes come from the log, so their sum may be anything.
 uint64_t SumOrMost(uint64_t a, uint64_t b) { return a + std::min(b, UINT64_MAX - a); }
 
 }  // namespace
 
-Result<DrillRoom> MeasureRoom(const std::string& directory) {
-  ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(directory));
-  return DrillRoom{disk.free_bytes, disk.free_inodes};
+Result<DrillSpace> MeasureDrillSpace(const std::string& directory) {
+  ASSIGN_OR_RETURN(const FileSystemSpace disk, MeasureDisk(directory));
+  return DrillSpace{disk.free_bytes, disk.free_inodes};
 }
 
-DrillRoom RoomOfRestored(const RestorePlan& copy) {
-  DrillRoom room;
+DrillSpace SpaceOfRestored(const restore::RestorePlan& copy) {
+  DrillSpace space;
   if (copy.database) {
-    room = kDrillServer;
-    room.bytes = SumOrMost(room.bytes, copy.database->office.bytes);
+    space = kDrillServer;
+    space.bytes = SumOrMost(space.bytes, copy.database->office.bytes);
   }
   std::set<std::string> directories = {""};
   const auto need = [&directories](std::string path) {
-    while (directories.insert(path).second) path = documents::ParentOf(path);
+    while (directories.insert(path).second) path = files::ParentOf(path);
   };
   for (const auto& [path, place] : copy.files.places) {
     if (place.directory) need(path);
   }
-  for (const documents::PlacedDocument& placed : copy.files.found.documents) {
-    need(documents::ParentOf(placed.document.path));
-    room.bytes = SumOrMost(room.bytes, placed.document.size);
+  for (const files::PlacedDocument& placed : copy.files.found.documents) {
+    need(files::ParentOf(placed.document.path));
+    space.bytes = SumOrMost(space.bytes, placed.document.size);
   }
   const uint64_t files = copy.files.found.documents.size() + directories.size();
-  return {SumOrMost(room.bytes, files * kDrillBlockBytes), room.files + files};
+  return {SumOrMost(space.bytes, files * kDrillBlockBytes), space.files + files};
 }
 
-DrillRoom DrillReserve(uint64_t configured, uint64_t node_bytes) {
+DrillSpace DrillReserve(uint64_t configured, uint64_t node_bytes) {
   constexpr uint64_t kOfOlderNode = uint64_t{4} << 30;  // as `init` has set it up
   const uint64_t of_node =
       SumOrMost(node_bytes != 0 ? node_bytes : kOfOlderNode, kDrillBrakingBytes);
   return {configured != 0 ? configured : of_node, kDrillFilesReserve};
 }
 
-Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const DrillRoom& needed,
-                      const DrillRoom& reserve) {
+Status CheckDrillSpace(const std::string& directory, const DrillSpace& free,
+                       const DrillSpace& needed, const DrillSpace& reserve) {
   if (free.bytes < SumOrMost(needed.bytes, reserve.bytes)) {
     return {Code::kFull,
             Msg("{} has {} free, but the restored data needs {}, and {} must stay free",
@@ -73,7 +73,7 @@ Status CheckDrillRoom(const std::string& directory, const DrillRoom& free, const
 
 // Two hours, and the time of a disk that writes 3 MiB or 20 files a second. The next night's drills
 // must be able to begin.
-int64_t DrillSeconds(int64_t configured, const DrillRoom& restored) {
+int64_t DrillSeconds(int64_t configured, const DrillSpace& restored) {
   constexpr uint64_t kHourSeconds = 3'600, kBytesEachSecond = uint64_t{3} << 20,
                      kFilesEachSecond = 20;
   if (configured != 0) return configured;
@@ -81,30 +81,30 @@ int64_t DrillSeconds(int64_t configured, const DrillRoom& restored) {
   return static_cast<int64_t>(std::min(2 * kHourSeconds + work, 20 * kHourSeconds));
 }
 
-double AgeOfPlan(const RestorePlan& plan, int64_t log_begun_us, int64_t now_us) {
+double AgeOfPlan(const restore::RestorePlan& plan, int64_t log_begun_us, int64_t now_us) {
   const int64_t age_ms =
       (now_us - (plan.safe_until_us != 0 ? plan.safe_until_us : log_begun_us)) / 1'000;
   return static_cast<double>(std::max<int64_t>(age_ms, 0)) / 1000;
 }
 
-DrillWatch::DrillWatch(Limits limits, std::function<void()> on_stop)
+DrillWatchdog::DrillWatchdog(Limits limits, std::function<void()> on_stop)
     : limits_(std::move(limits)),
       on_stop_(std::move(on_stop)),
       thread_([this](const std::stop_token& ended) { Run(ended); }) {}
 
-Status DrillWatch::reason() const {
+Status DrillWatchdog::reason() const {
   const std::lock_guard lock(mutex_);
   return reason_;
 }
 
-Status DrillWatch::Look() const {
+Status DrillWatchdog::Probe() const {
   if (limits_.deadline.expired()) {
     return {Code::kTimeout,
             Msg("restoring took more than the {} s that are allowed, so it was stopped",
                 {limits_.seconds}),
             Msg("drill.seconds_max sets this limit")};
   }
-  ASSIGN_OR_RETURN(const DrillRoom free, MeasureRoom(limits_.directory));
+  ASSIGN_OR_RETURN(const DrillSpace free, MeasureDrillSpace(limits_.directory));
   if (free.bytes >= limits_.reserve.bytes && free.files >= limits_.reserve.files) return {};
   return {
       Code::kFull,
@@ -113,11 +113,12 @@ Status DrillWatch::Look() const {
       Msg("--dir names another directory")};
 }
 
-void DrillWatch::Run(const std::stop_token& ended) {
-  Status found = Look();
+void DrillWatchdog::Run(const std::stop_token& ended) {
+  Status found = Probe();
   while (found.ok()) {
-    if (!client::WaitUnlessStopped(ended, client::Deadline::After(kDrillLookEvery).when())) return;
-    found = Look();
+    if (!client::WaitUnlessStopped(ended, client::Deadline::After(kDrillPollInterval).when()))
+      return;
+    found = Probe();
   }
   {
     const std::lock_guard lock(mutex_);
@@ -127,4 +128,4 @@ void DrillWatch::Run(const std::stop_token& ended) {
   on_stop_();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

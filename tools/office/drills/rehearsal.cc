@@ -19,7 +19,7 @@
 #include "tools/common/target/folder.h"
 #include "tools/office/drills/drill_limits.h"
 #include "tools/office/drills/rehearsal_plan.h"
-#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/leftovers/drill_records.h"
 #include "tools/office/leftovers/rehearsal_database.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/leftovers/rehearsal_folder.h"
@@ -29,7 +29,7 @@
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/readiness.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 class RehearsalRun {
@@ -37,26 +37,26 @@ class RehearsalRun {
   RehearsalRun(const TakeoverSetting& setting, RehearsalPlan plan)
       : handle_(setting.handle), setting_(setting), plan_(std::move(plan)) {}
 
-  Result<Rehearsed> Run(const AskPeople& ask) {
+  Result<RehearsalOutcome> Run(const AskPeople& ask) {
     const Status restored = Restore();
     drill_.seconds = SecondsSince(start_ns_);
     if (restored.ok()) handle_.audience()->Note(RehearsalTasks(handle_, plan_, password_tasks_));
     plan_.preflight.server.reset();  // people may restart PostgreSQL
     plan_.preflight.plan = {};
     if (restored.ok()) return Conclude(ask());
-    if (const Status ended = EndAndTell(setting_, /*killed=*/false); !ended.ok())
+    if (const Status ended = EndAndReport(setting_, /*killed=*/false); !ended.ok())
       handle_.audience()->Warn(ended);
     return restored;
   }
 
-  static Status EndAndTell(const TakeoverSetting& setting, bool killed) {
+  static Status EndAndReport(const TakeoverSetting& setting, bool killed) {
     ASSIGN_OR_RETURN(const std::vector<Msg> notes, EndRehearsal(setting, killed));
     for (const Msg& note : notes) setting.handle.audience()->Note(Msg("Note: {}", {note}));
     return {};
   }
 
  private:
-  const RestorePlan& copy() const { return plan_.preflight.plan; }
+  const restore::RestorePlan& copy() const { return plan_.preflight.plan; }
   const TakeoverFacts& facts() const { return plan_.preflight.facts; }
   const TargetServer& server() const { return *plan_.preflight.server; }
   Status Save() const { return WriteRehearsalState(setting_.options.config_dir, state_); }
@@ -71,15 +71,18 @@ class RehearsalRun {
   }
 
   Status Examine(const RestoredOffice& office) {
-    ASSIGN_OR_RETURN(const Examined found,
+    ASSIGN_OR_RETURN(const RestoredOfficeReport found,
                      ExamineRestored(copy(), plan_.losses, office, handle_.audience()));
     drill_.rows += found.rows;
     drill_.files += found.files;
     plan_.losses.insert(plan_.losses.end(), found.losses.begin(), found.losses.end());
-    for (const Check& stop : Obstacles(found.losses, Restoring::kRehearsal, facts().accept_loss))
+    for (const CheckResult& stop : restore::BlockingLosses(
+             found.losses, restore::RestoreKind::kRehearsal, facts().accept_loss))
       AddTrouble(stop.result.what());
-    for (const Loss& loss : Noted(found.losses, Restoring::kRehearsal, facts().accept_loss))
-      handle_.audience()->Note(Msg("Warning: {}", {LossText(ForPeople(loss))}));
+    for (const restore::Loss& loss : restore::NonBlockingLosses(
+             found.losses, restore::RestoreKind::kRehearsal, facts().accept_loss))
+      handle_.audience()->Note(
+          Msg("Warning: {}", {restore::LossText(restore::WithDisplayNames(loss))}));
     return {};
   }
 
@@ -96,9 +99,9 @@ class RehearsalRun {
     state_.begun_us = drill_.time_us;
     state_.token = FormatTime(state_.begun_us, "%Y%m%d_") + ToHex(RandomBytes(4));
     state_.index = drill_.as_of = copy().index;
-    const DrillRoom room = RoomOfRestored(copy());
-    state_.bytes = room.bytes;
-    state_.files = room.files;
+    const DrillSpace space = SpaceOfRestored(copy());
+    state_.bytes = space.bytes;
+    state_.files = space.files;
     if (facts().database) {
       state_.database = facts().database->name;
       ASSIGN_OR_RETURN(state_.system, SystemIdentifierOf(server()));
@@ -109,19 +112,20 @@ class RehearsalRun {
       state_.dir = facts().directory->dir;
       state_.dir_is_default = setting_.options.dir.empty() && plan_.warm_dir.empty();
     }
-    const LogView view = MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    const common::LogView view = common::MakeLogView(handle_.cluster()->nodes(), handle_.log());
     drill_.age_seconds = AgeOfPlan(copy(), view.drills.log_begun_us, drill_.time_us);
     return Save();
   }
 
   // The node must go on taking the office's documents.
-  Status CheckRoom(const std::string& dir, const DrillRoom& needed) const {
-    ASSIGN_OR_RETURN(const DiskRoom disk, MeasureDisk(dir));
+  Status CheckFreeSpace(const std::string& dir, const DrillSpace& needed) const {
+    ASSIGN_OR_RETURN(const FileSystemSpace disk, MeasureDisk(dir));
     ASSIGN_OR_RETURN(const client::NodeView* const node, handle_.Site(drill_.site));
     const std::string& of_node = node->status.disk().id();
     const bool shared = of_node.empty() || disk.id.empty() || of_node == disk.id;
-    return CheckDrillRoom(dir, {disk.free_bytes, disk.free_inodes}, needed,
-                          shared ? DrillReserve(0, node->status.room_needed_bytes()) : DrillRoom());
+    return CheckDrillSpace(
+        dir, {disk.free_bytes, disk.free_inodes}, needed,
+        shared ? DrillReserve(0, node->status.room_needed_bytes()) : DrillSpace());
   }
 
   // It runs in the transaction that makes the roles.
@@ -138,15 +142,15 @@ class RehearsalRun {
   }
 
   Status RestoreRows() {
-    Audience* const audience = handle_.audience();
+    client::Audience* const audience = handle_.audience();
     if (facts().database->free_bytes) {
       ASSIGN_OR_RETURN(const postgres::Value data,
                        server().admin()->QueryValue("SHOW data_directory"));
-      RETURN_IF_ERROR(CheckRoom(postgres::Text(data), {.bytes = facts().database->bytes})
+      RETURN_IF_ERROR(CheckFreeSpace(postgres::Text(data), {.bytes = facts().database->bytes})
                           .WithHint(Msg("enlarge that disk")));
     }
     audience->Note(Msg("The rehearsal restores the database {}.", {state_.database}));
-    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
     DatabaseBuilder builder(&server(), log.get(), &*copy().database, WorkName(state_.log),
                             setting_.options.trust_schema);
     ASSIGN_OR_RETURN(const LocalRoles before, server().Roles());
@@ -169,21 +173,22 @@ class RehearsalRun {
 
   // Restores only from this site, because the other one is lost on the day.
   Status RestoreFiles() {
-    const FilesCopy& files = copy().files;
+    const restore::FilesCopy& files = copy().files;
     const std::string& dir = state_.dir;
     handle_.audience()->Note(Msg("The rehearsal restores the files into {}.", {dir}));
-    const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+    const files::OwnershipPlan arrangement = ArrangementHere(setting_, files, dir);
     // The database may have taken long, and somebody may have mounted the uploads meanwhile.
-    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
-    ASSIGN_OR_RETURN(const TargetInspection look,
-                     LookThroughFolder(log.get(), dir, files.found.documents));
-    if (look.occupant == Occupant::kInUse) return FolderRefusal(look, dir);
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
+    ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                     common::InspectFolderTree(log.get(), dir, files.found.documents));
+    if (inspection.occupant == common::Occupant::kInUse)
+      return common::FolderRefusal(inspection, dir);
     RETURN_IF_ERROR(BorrowFolder(&state_, [this] { return Save(); }));
-    ASSIGN_OR_RETURN(const DirectoryState empty, LookAtDirectory(files, arrangement, dir));
-    ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, TryMounts(empty, arrangement, dir));
+    ASSIGN_OR_RETURN(const DirectoryState empty, InspectDirectory(files, arrangement, dir));
+    ASSIGN_OR_RETURN(const std::vector<DiskFacts> disks, ProbeMounts(empty, arrangement, dir));
     for (const DiskFacts& disk : disks)
-      RETURN_IF_ERROR(CheckRoom(disk.dir, {disk.bytes, disk.files}));
-    documents::Fetcher fetcher(handle_.log(), {files.found.node});
+      RETURN_IF_ERROR(CheckFreeSpace(disk.dir, {disk.bytes, disk.files}));
+    client::Fetcher fetcher(handle_.log(), {files.found.node});
     ASSIGN_OR_RETURN(const auto troubles, FillDirectory(&fetcher, files, arrangement, dir,
                                                         /*sync=*/true, handle_.audience()));
     constexpr int64_t kCoarsestTimeUs = 2'000'000;  // of a file system
@@ -201,9 +206,9 @@ class RehearsalRun {
       drill_.troubles.insert(drill_.troubles.begin(),
                              Msg("SPSE did not work on the restored data").English());
     }
-    ASSIGN_OR_RETURN(const PastDrills past, ReadPastDrills(handle_));
-    const LogView view = MakeLogView(handle_.cluster()->nodes(), handle_.log());
-    if (WouldMisleadOlderSite(past, drill_, ReleasesOf(view))) {
+    ASSIGN_OR_RETURN(const DrillRecords drill_records, ReadDrillRecords(handle_));
+    const common::LogView view = common::MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    if (WouldMisleadOlderSite(drill_records, drill_, common::ReleasesOf(view))) {
       handle_.audience()->Note(
           Msg("The answer is not recorded, because an older site would end the alarm of the failed "
               "drill."));
@@ -214,7 +219,7 @@ class RehearsalRun {
         .Prepend(Msg("the answer cannot be recorded"));
   }
 
-  Rehearsed Conclude(std::optional<bool> answer) {
+  RehearsalOutcome Conclude(std::optional<bool> answer) {
     Status trouble =
         answer ? Record(*answer)
                : Status(Code::kCancelled, Msg("nobody has answered, so nothing was recorded"));
@@ -230,11 +235,11 @@ class RehearsalRun {
       text = (passed ? Msg("The rehearsal has passed.") : Msg("The rehearsal has failed.")) + "\n";
     for (const std::string& one : drill_.troubles) text += "- " + Msg::Finished(one) + "\n";
     for (const Msg& remark : remarks) text += Msg("Note: {}", {remark}) + "\n";
-    Json json = {{"database", OrNull(!state_.database.empty(), state_.database)},
-                 {"dir", OrNull(!state_.dir.empty(), state_.dir)},
-                 {"drill", OrNull(answer.has_value(), DrillJson(drill_))},
-                 {"remarks", remarks},
-                 {"losses", LossesJson(plan_.losses)}};
+    common::Json json = {{"database", common::OrNull(!state_.database.empty(), state_.database)},
+                         {"dir", common::OrNull(!state_.dir.empty(), state_.dir)},
+                         {"drill", common::OrNull(answer.has_value(), common::DrillJson(drill_))},
+                         {"remarks", remarks},
+                         {"losses", restore::LossesJson(plan_.losses)}};
     return {std::move(json), text + TasksAfterRehearsal(plan_), passed, trouble};
   }
 
@@ -249,18 +254,19 @@ class RehearsalRun {
 
 }  // namespace
 
-Result<Rehearsed> Rehearse(const client::LogHandle& handle, const TakeoverOptions& options,
-                           const AskPeople& ask) {
+Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
+                                  const common::TakeoverOptions& options, const AskPeople& ask) {
   if (std::error_code error;
-      options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error))
-    return Rehearsed{};
+      options.due &&
+      !std::filesystem::exists(options.config_dir + "/" + common::kTakeoverFile, error))
+    return RehearsalOutcome{};
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(handle, options));
   ::umask(022);  // as in a takeover
   ASSIGN_OR_RETURN(const Fd lock, LockRehearsal(setting.options.config_dir));
-  RETURN_IF_ERROR(RehearsalRun::EndAndTell(setting, /*killed=*/true));
+  RETURN_IF_ERROR(RehearsalRun::EndAndReport(setting, /*killed=*/true));
   ASSIGN_OR_RETURN(RehearsalPlan plan, PlanRehearsal(setting));
   if (options.remember) RETURN_IF_ERROR(RememberOptions(setting));
   return RehearsalRun(setting, std::move(plan)).Run(ask);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

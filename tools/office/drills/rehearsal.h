@@ -15,17 +15,17 @@
 #include "tools/common/json/json.h"
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-struct Rehearsed {
-  Json json;  // null: it was not due
+struct RehearsalOutcome {
+  common::Json json;  // null: it was not due
   Msg text;
   bool passed = true;
   Status trouble = {};  // it was not answered, not recorded, or not taken back
 };
 // Asks whether SPSE has worked. nullopt: no answer will come.
 using AskPeople = std::function<std::optional<bool>()>;
-Result<Rehearsed> Rehearse(const client::LogHandle& handle, const TakeoverOptions& options,
-                           const AskPeople& ask);
+Result<RehearsalOutcome> Rehearse(const client::LogHandle& handle,
+                                  const common::TakeoverOptions& options, const AskPeople& ask);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,7 +16,7 @@
 #include "tools/office/takeover/login.h"
 #include "tools/restore/plan/incidents.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Another name or another folder does not help, because the SPSE of this server is the real one.
@@ -24,11 +24,12 @@ Result<bool> IsRecordedHere(const TakeoverSetting& setting, const Preflight& pre
   if (preflight.runs_here) return true;
   if (!preflight.facts.database) return false;
   const std::string& chosen = preflight.facts.database->name;
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(setting.handle));
   for (const std::string& name : std::set{chosen, preflight.place.second}) {
-    ASSIGN_OR_RETURN(const TargetInspection look, preflight.server->LookAt(log.get(), name));
-    if (look.occupant == Occupant::kInUse && !look.warm &&
-        (name == chosen || look.target_office == TargetOffice::kThisOffice))
+    ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                     preflight.server->Inspect(log.get(), name));
+    if (inspection.occupant == common::Occupant::kInUse && !inspection.warm &&
+        (name == chosen || inspection.target_office == common::TargetOffice::kThisOffice))
       return true;
   }
   return false;
@@ -47,7 +48,7 @@ Status CheckServerIsFree(const TakeoverSetting& setting, const Preflight& prefli
   ASSIGN_OR_RETURN(const bool recorded, IsRecordedHere(setting, preflight));
   if (recorded) return RefuseOwnServer();
   ASSIGN_OR_RETURN(const TakeoverJournal journal, ReadJournal(setting.options.config_dir));
-  if (!journal.log.empty() && journal.progress.phase != Phase::kFinished &&
+  if (!journal.log.empty() && journal.progress.phase != TakeoverPhase::kFinished &&
       IsCurrent(journal, writers) && !IsTaken(journal, writers)) {
     return {Code::kPrecondition,
             Msg("a takeover has begun on this server, so no rehearsal may run here")};
@@ -56,14 +57,14 @@ Status CheckServerIsFree(const TakeoverSetting& setting, const Preflight& prefli
   return {Code::kPrecondition, Msg("the log holds no database and no directory yet")};
 }
 
-Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
+Status AvoidWarmStandbys(TakeoverSetting setting, RehearsalPlan* plan) {
   const TakeoverFacts& facts = plan->preflight.facts;
   if (facts.database) {
     const std::string& name = facts.database->name;
     ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(*plan->preflight.server, name));
     // An agent that has not begun may be about to fill this database.
     const bool may_be_warm = facts.database->standby.empty() &&
-                             facts.database->occupant != Occupant::kNone &&
+                             facts.database->occupant != common::Occupant::kNone &&
                              setting.local.KeepsWarmDatabase();
     if (warm || may_be_warm) {
       plan->warm_database = name;
@@ -71,10 +72,10 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
     }
   }
   if (facts.directory &&
-      (facts.directory->warm || DirectoriesMeet(facts.directory->dir, setting.local.warm_dir))) {
+      (facts.directory->warm || DirectoriesOverlap(facts.directory->dir, setting.local.warm_dir))) {
     plan->warm_dir = facts.directory->dir;
     setting.options.dir = plan->warm_dir + ".rehearsal";
-    if (DirectoriesMeet(setting.options.dir, setting.local.warm_dir)) {
+    if (DirectoriesOverlap(setting.options.dir, setting.local.warm_dir)) {
       return {Code::kPrecondition,
               Msg("a rehearsal in {} would touch a warm standby", {plan->warm_dir}),
               Msg("--dir names another directory")};
@@ -87,21 +88,22 @@ Status AvoidWarmCopies(TakeoverSetting setting, RehearsalPlan* plan) {
 }
 
 // A rehearsal uses no warm standby, starts and stops no agent, and adds no user.
-Agenda JudgeForRehearsal(TakeoverFacts facts, const Losses& losses) {
+TakeoverAgenda JudgeForRehearsal(TakeoverFacts facts, const restore::Losses& losses) {
   facts.no_start = true;
   if (facts.database) facts.database->standby.clear();
   if (facts.directory) facts.directory->can_add_user = false;
-  if (facts.directory && facts.directory->shared) facts.directory->occupant = Occupant::kInUse;
-  return MakeAgenda(facts, losses, Restoring::kRehearsal);
+  if (facts.directory && facts.directory->shared)
+    facts.directory->occupant = common::Occupant::kInUse;
+  return MakeAgenda(facts, losses, restore::RestoreKind::kRehearsal);
 }
 
 // Names the oldest file of a package, because a new one may be a sealed bid.
-Msg OpeningTask(const client::LogHandle& handle, const RestorePlan& copy) {
-  const DocumentsOfMoment& found = copy.files.found;
+Msg OpeningTask(const client::LogHandle& handle, const restore::RestorePlan& copy) {
+  const restore::DocumentSnapshot& found = copy.files.found;
   const Document* oldest = nullptr;
   std::string package;
   const auto item_of = [](const Document& one) { return DocumentItem(EncodePath(one.path)); };
-  for (const documents::PlacedDocument& placed : found.documents) {
+  for (const files::PlacedDocument& placed : found.documents) {
     const Document& document = placed.document;
     if (document.size == 0 || (oldest != nullptr && document.mtime_ns >= oldest->mtime_ns))
       continue;
@@ -121,7 +123,7 @@ Msg OpeningTask(const client::LogHandle& handle, const RestorePlan& copy) {
   *request.mutable_as_of() = found.as_of;
   request.set_living(true);
   const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
-  std::string name = ShownPath(JsonPath(documents::FileName(oldest->path)));
+  std::string name = ShownPath(common::JsonPath(files::FileName(oldest->path)));
   if (shown.ok()) {
     if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
     for (const v1::NeededDocument& one : shown->documents()) {
@@ -144,13 +146,13 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
   // The preflight would ask the writers of these sources, which appends to the log.
   if (!setting.local.sources.empty()) return RefuseOwnServer();
   const client::LogHandle& handle = setting.handle;
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfTakeover(setting, open));
-  ASSIGN_OR_RETURN(RestorePlan restored, MakePlan(handle, request));
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, restore::OpenIncidents(handle));
+  ASSIGN_OR_RETURN(const restore::PlanRequest request, RequestOfTakeover(setting, open));
+  ASSIGN_OR_RETURN(restore::RestorePlan restored, restore::MakePlan(handle, request));
   RehearsalPlan plan;
   ASSIGN_OR_RETURN(plan.preflight, RunPreflight(setting, std::move(restored), /*resumed=*/false));
   RETURN_IF_ERROR(CheckServerIsFree(setting, plan.preflight));
-  RETURN_IF_ERROR(AvoidWarmCopies(setting, &plan));
+  RETURN_IF_ERROR(AvoidWarmStandbys(setting, &plan));
   if (plan.preflight.server) {  // the builder would drop it
     const std::string work = WorkName(handle.log());
     ASSIGN_OR_RETURN(const bool begun, plan.preflight.server->Has(work));
@@ -162,14 +164,14 @@ Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting) {
   }
   plan.preflight.target.locale.reset();  // that of a warm standby
   plan.losses = plan.preflight.AllLosses();
-  const Agenda judged = JudgeForRehearsal(plan.preflight.facts, plan.losses);
-  const auto blocking = std::ranges::find_if(judged.lacks, &Check::blocks);
+  const TakeoverAgenda judged = JudgeForRehearsal(plan.preflight.facts, plan.losses);
+  const auto blocking = std::ranges::find_if(judged.lacks, &CheckResult::blocks);
   if (blocking == judged.lacks.end() || judged.lacks.size() > 1)
     handle.audience()->Note(LacksText(judged.lacks));
   if (blocking != judged.lacks.end())
     return blocking->result.Prepend(Msg("the rehearsal cannot begin"));
   for (const Msg& warning : judged.warnings) handle.audience()->Note(Msg("Note: {}", {warning}));
-  handle.audience()->Note(PlanText(plan.preflight.plan.notes, plan.losses));
+  handle.audience()->Note(restore::PlanText(plan.preflight.plan.notes, plan.losses));
   return plan;
 }
 
@@ -212,4 +214,4 @@ Msg TasksAfterRehearsal(const RehearsalPlan& plan) {
          "\n";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,13 +9,13 @@
 
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct RehearsalPlan {
   Preflight preflight;  // of the places that the rehearsal uses
   // What a takeover would use, if a warm standby is there. Empty: the rehearsal uses the same.
   std::string warm_database = {}, warm_dir = {};
-  Losses losses = {};
+  restore::Losses losses = {};
 };
 // Changes nothing, and shows its warnings.
 Result<RehearsalPlan> PlanRehearsal(const TakeoverSetting& setting);
@@ -26,4 +26,4 @@ Msg RehearsalTasks(const client::LogHandle& handle, const RehearsalPlan& plan,
 // What they undo afterwards.
 Msg TasksAfterRehearsal(const RehearsalPlan& plan);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -4,7 +4,7 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/office/rebuild/database_builder.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::QuoteIdent;
@@ -68,9 +68,10 @@ Result<bool> RemoveRehearsed(const TargetServer& server, const RehearsalState& s
   const std::string& name = postgres::Text(found[0][0]);
   const bool half_dropped = found[0][1] == "t";
   if (name != kept) {
-    ASSIGN_OR_RETURN(const TargetInspection look, server.LookAt(nullptr, name));
+    ASSIGN_OR_RETURN(const common::TargetInspection inspection, server.Inspect(nullptr, name));
     ASSIGN_OR_RETURN(const bool warm, IsWarmDatabase(server, name));
-    if (look.occupant == Occupant::kInUse || warm || (name != built && name != state.database)) {
+    if (inspection.occupant == common::Occupant::kInUse || warm ||
+        (name != built && name != state.database)) {
       notes->push_back(
           Msg("The rehearsal's database {} was renamed, or an agent uses it now. So it stays.",
               {name}));
@@ -136,8 +137,8 @@ Result<bool> IsWarmDatabase(const TargetServer& server, const std::string& name)
                                  {name}));
   if (!owner) return false;
   if (owner->starts_with("kembar_standby")) return true;
-  ASSIGN_OR_RETURN(const TargetInspection look, server.LookAt(nullptr, name));
-  return look.warm;
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection, server.Inspect(nullptr, name));
+  return inspection.warm;
 }
 
 std::string NameWithSuffix(const std::string& name, const std::string& suffix) {
@@ -179,4 +180,4 @@ Status GiveDatabaseBack(const TargetServer& server, const RehearsalState& state,
   return {};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

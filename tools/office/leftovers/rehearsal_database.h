@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "tools/office/leftovers/rehearsal_state.h"
-#include "tools/office/rebuild/server.h"
+#include "tools/office/rebuild/target_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 Result<std::string> SystemIdentifierOf(const TargetServer& server);
 // 0: there is no such database.
@@ -34,4 +34,4 @@ Status BorrowDatabaseName(const TargetServer& server, const RehearsalState& stat
 Status GiveDatabaseBack(const TargetServer& server, const RehearsalState& state, bool keep,
                         std::vector<Msg>* notes);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

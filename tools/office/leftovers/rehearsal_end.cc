@@ -9,7 +9,7 @@
 #include "tools/office/leftovers/rehearsal_database.h"
 #include "tools/office/leftovers/rehearsal_folder.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 enum class EndedBy : uint8_t { kItself, kNextRehearsal, kTakeover };
@@ -19,23 +19,23 @@ std::vector<Document> RehearsedDocuments(const TakeoverSetting& setting,
                                          const RehearsalState& state) {
   std::vector<Document> restored;
   if (state.fixed.empty() || state.log != setting.handle.log()) return restored;
-  Result<DocumentsOfMoment> found =
-      ListFilesOfPlan(setting.handle, restore::AtIndex(state.index), {}, false);
+  Result<restore::DocumentSnapshot> found =
+      restore::ListFilesOfPlan(setting.handle, history::AtIndex(state.index), {}, false);
   if (!found.ok()) {
     setting.handle.audience()->Warn(found.status());
     return restored;
   }
-  for (documents::PlacedDocument& placed : found->documents)
+  for (files::PlacedDocument& placed : found->documents)
     restored.push_back(std::move(placed.document));
   return restored;
 }
 
 // The office may have grown, and the node needs disk space, too.
-bool HasRoomBesideRehearsal(const TakeoverSetting& setting, const RehearsalState& state) {
+bool HasSpaceBesideRehearsal(const TakeoverSetting& setting, const RehearsalState& state) {
   const client::NodeView* const node = setting.handle.cluster()->Find(setting.options.to);
   const uint64_t reserve = node == nullptr ? 0 : node->status.room_needed_bytes();
   return std::ranges::all_of(state.fixed, [&](const FixedDirectory& fixed) {
-    const Result<DiskRoom> disk = MeasureDisk(state.dir + "/" + fixed.path);
+    const Result<FileSystemSpace> disk = MeasureDisk(state.dir + "/" + fixed.path);
     return !disk.ok() ||
            (disk->free_bytes / 2 > state.bytes + reserve && disk->free_inodes / 2 > state.files);
   });
@@ -45,7 +45,7 @@ bool HasRoomBesideRehearsal(const TakeoverSetting& setting, const RehearsalState
 bool OfficeWorksOn(const TakeoverSetting& setting, const RehearsalState& state) {
   const client::LogHandle& handle = setting.handle;
   if (!handle.cluster()->Refresh().ok()) return false;
-  const LogView view = MakeLogView(handle.cluster()->nodes(), state.log);
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), state.log);
   constexpr int64_t kSilentMs = 600'000;
   return view.primary_reachable && view.primary != setting.options.to &&
          std::ranges::all_of(view.sources, [](const v1::SourceStatus& source) {
@@ -73,9 +73,9 @@ Status TakeRehearsalBack(const TakeoverSetting& setting, const RehearsalState& s
   }
   const LocalAgent agent = ReadLocalAgent(setting.options.config_dir, state.log);
   const bool used =
-      DirectoriesMeet(state.dir, agent.dir) || DirectoriesMeet(state.dir, agent.warm_dir);
+      DirectoriesOverlap(state.dir, agent.dir) || DirectoriesOverlap(state.dir, agent.warm_dir);
   // To set all files aside is faster, but they must not use the space that the takeover needs.
-  const bool keeps_all = used || (for_takeover && HasRoomBesideRehearsal(setting, state));
+  const bool keeps_all = used || (for_takeover && HasSpaceBesideRehearsal(setting, state));
   RehearsalState ending = state;
   ending.marked = false;
   const Status noted =
@@ -91,7 +91,7 @@ Result<std::vector<Msg>> EndAnyRehearsal(const TakeoverSetting& setting, EndedBy
   ASSIGN_OR_RETURN(const auto state, ReadRehearsalState(setting.options.config_dir));
   if (!state) return notes;
   setting.handle.audience()->Note(
-      Msg("Kembar ends the rehearsal of {}.", {MomentMsg(state->begun_us)}));
+      Msg("Kembar ends the rehearsal of {}.", {TimestampMsg(state->begun_us)}));
   if (by == EndedBy::kTakeover) {
     notes.push_back(
         Msg("If SPSE still runs from the rehearsal, stop it. Undo what you have changed for the "
@@ -108,15 +108,15 @@ Result<std::vector<Msg>> EndAnyRehearsal(const TakeoverSetting& setting, EndedBy
   return notes;
 }
 
-Status LookBehindDatabase(const TakeoverSetting& setting, const RehearsalState& state,
-                          const TargetServer& server, DatabaseFacts* facts) {
+Status InspectEarlierDatabase(const TakeoverSetting& setting, const RehearsalState& state,
+                              const TargetServer& server, DatabaseFacts* facts) {
   ASSIGN_OR_RETURN(const std::string system, SystemIdentifierOf(server));
   ASSIGN_OR_RETURN(const uint64_t oid, OidOfDatabase(server, facts->name));
   if (system != state.system || oid == 0 || oid != state.oid) return {};
   facts->sessions = facts->prepared = 0;
   const bool agreed = !state.earlier_needs_consent || setting.options.set_aside == facts->name;
-  facts->occupant = agreed ? Occupant::kEarlier : Occupant::kForeign;
-  if (state.earlier_oid == 0) facts->occupant = Occupant::kNone;
+  facts->occupant = agreed ? common::Occupant::kEarlier : common::Occupant::kForeign;
+  if (state.earlier_oid == 0) facts->occupant = common::Occupant::kNone;
   return {};
 }
 
@@ -137,30 +137,30 @@ Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting)
   return notes;
 }
 
-Result<Preflight> PreflightBehindRehearsal(TakeoverSetting setting, RestorePlan plan,
+Result<Preflight> PreflightBehindRehearsal(TakeoverSetting setting, restore::RestorePlan plan,
                                            std::vector<Msg>* warnings) {
   ASSIGN_OR_RETURN(const auto state, ReadRehearsalState(setting.options.config_dir));
   const bool borrowed = state && IsFolderBorrowed(*state);
   // The office's path is empty again when the rehearsal has ended.
   if (borrowed && state->dir_is_default && setting.options.dir.empty() &&
-      NameOnePlace(state->dir, plan.files.office.dir, /*is_database=*/false))
+      common::NameOnePlace(state->dir, plan.files.office.dir, /*is_database=*/false))
     setting.options.dir = state->dir;
   ASSIGN_OR_RETURN(Preflight preflight, RunPreflight(setting, std::move(plan), /*resumed=*/false));
   if (!state) return preflight;
   warnings->push_back(
       Msg("The rehearsal of {} has not ended. A takeover or a new rehearsal ends it.",
-          {MomentMsg(state->begun_us)}));
+          {TimestampMsg(state->begun_us)}));
   TakeoverFacts& facts = preflight.facts;
   if (facts.database && facts.database->trouble.ok())
-    RETURN_IF_ERROR(LookBehindDatabase(setting, *state, *preflight.server, &*facts.database));
+    RETURN_IF_ERROR(InspectEarlierDatabase(setting, *state, *preflight.server, &*facts.database));
   if (borrowed && facts.directory && facts.directory->dir == state->dir) {
-    facts.directory->occupant = Occupant::kNone;
+    facts.directory->occupant = common::Occupant::kNone;
     facts.directory->in_the_way.clear();
     facts.directory->lacking_bytes = 0;
-    for (const documents::PlacedDocument& placed : preflight.plan.files.found.documents)
+    for (const files::PlacedDocument& placed : preflight.plan.files.found.documents)
       facts.directory->lacking_bytes += placed.document.size;
   }
   return preflight;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

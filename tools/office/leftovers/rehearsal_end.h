@@ -10,7 +10,7 @@
 
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Takes back what rehearsal.state names, if that file exists. Returns what people must know. The
 // caller has the lock of a rehearsal. `killed`: nobody knows what its database was used for, so
@@ -21,7 +21,7 @@ Result<std::vector<Msg>> EndRehearsalForTakeover(const TakeoverSetting& setting)
 
 // As RunPreflight, but it finds what a takeover would find after it has ended a rehearsal. If there
 // is one, `warnings` gets a line.
-Result<Preflight> PreflightBehindRehearsal(TakeoverSetting setting, RestorePlan plan,
+Result<Preflight> PreflightBehindRehearsal(TakeoverSetting setting, restore::RestorePlan plan,
                                            std::vector<Msg>* warnings);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

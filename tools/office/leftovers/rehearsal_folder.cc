@@ -15,12 +15,12 @@
 #include "tools/common/files/tree.h"
 #include "tools/common/target/folder.h"
 #include "tools/office/rebuild/directory_builder.h"
-#include "tools/restore/files/naming.h"
+#include "tools/restore/files/rename_into_place.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-using documents::FileFacts, documents::FileName, documents::ParentOf, documents::Tree;
+using files::FileFacts, files::FileName, files::ParentOf, files::Tree;
 
 constexpr char kInnerShelf[] = ".kembar-aside";
 
@@ -47,13 +47,13 @@ Status SyncEntries(const Tree& tree) {
 
 Result<std::vector<std::string>> EntriesOf(const Tree& tree) {
   std::vector<std::string> names;
-  if (!documents::ListNames(tree.root(), &names))
+  if (!files::ListNames(tree.root(), &names))
     return SystemError(Msg("read {}", {tree.real_path()}));
   return names;
 }
 
 // A directory for what is set aside.
-struct AsideShelf {
+struct SetAsideFolder {
   std::string above, name;
 
   std::string path() const { return above + "/" + name; }
@@ -72,8 +72,8 @@ struct AsideShelf {
 
 // The best one is the first. Beside the folder, nobody deletes it together with the folder. But
 // only a shelf inside is always in the same mount.
-std::vector<AsideShelf> ShelvesOf(const RehearsalState& state, const FixedDirectory& fixed,
-                                  const std::string& suffix) {
+std::vector<SetAsideFolder> ShelvesOf(const RehearsalState& state, const FixedDirectory& fixed,
+                                      const std::string& suffix) {
   const std::string dir = PathWithoutLinks(state.dir);
   if (!fixed.path.empty()) return {{dir + "/" + fixed.path, kInnerShelf + suffix}};
   return {{ParentOf(dir), FileName(dir) + suffix}, {dir, kInnerShelf + suffix}};
@@ -107,7 +107,7 @@ class LentDirectory {
 
   Status GiveBack(const std::vector<Document>& restored) const {
     if (marked()) {
-      RemoveTrialFiles(tree_);
+      restore::RemoveProbeFiles(tree_);
       if (!restored.empty()) RETURN_IF_ERROR(DeleteRestored(restored));
       RETURN_IF_ERROR(SetAllAside(RehearsedSuffix(*state_)));
       RETURN_IF_ERROR(ResetOwner());
@@ -115,7 +115,7 @@ class LentDirectory {
       RETURN_IF_ERROR(Delete(RehearsalMark(*state_)));
       RETURN_IF_ERROR(SyncEntries(tree_));
     }
-    for (const AsideShelf& shelf : ShelvesOf(*state_, *fixed_, EarlierSuffix(*state_))) {
+    for (const SetAsideFolder& shelf : ShelvesOf(*state_, *fixed_, EarlierSuffix(*state_))) {
       if (shelf.exists()) RETURN_IF_ERROR(PutBack(shelf));
     }
     return {};
@@ -135,7 +135,7 @@ class LentDirectory {
 
   Status SetAllAside(const std::string& suffix) const {
     Status moved;
-    for (const AsideShelf& shelf : ShelvesOf(*state_, *fixed_, suffix)) {
+    for (const SetAsideFolder& shelf : ShelvesOf(*state_, *fixed_, suffix)) {
       moved = MoveAllTo(shelf);
       shelf.RemoveIfEmpty();
       if (moved.ok()) break;
@@ -143,7 +143,7 @@ class LentDirectory {
     return moved;
   }
 
-  Status MoveAllTo(const AsideShelf& shelf) const {
+  Status MoveAllTo(const SetAsideFolder& shelf) const {
     ASSIGN_OR_RETURN(std::vector<std::string> names, EntriesOf(tree_));
     std::erase_if(names, [this](const std::string& name) { return Stays(name); });
     if (names.empty()) return {};
@@ -160,7 +160,7 @@ class LentDirectory {
   }
 
   // An entry whose name is taken stays on the shelf.
-  Status PutBack(const AsideShelf& shelf) const {
+  Status PutBack(const SetAsideFolder& shelf) const {
     ASSIGN_OR_RETURN(const Tree from, shelf.Open(/*create=*/false));
     ASSIGN_OR_RETURN(const std::vector<std::string> names, EntriesOf(from));
     for (const std::string& name : names) {
@@ -176,8 +176,8 @@ class LentDirectory {
 
   Status ResetOwner() const {
     ASSIGN_OR_RETURN(const FileFacts now, tree_.StatDirectory(""));
-    const documents::Owner owner{fixed_->user, fixed_->group};
-    if (owner != documents::Owner{now.user, now.group}) RETURN_IF_ERROR(owner.Take(tree_.root()));
+    const files::Owner owner{fixed_->user, fixed_->group};
+    if (owner != files::Owner{now.user, now.group}) RETURN_IF_ERROR(owner.Take(tree_.root()));
     if (now.mode == fixed_->mode || ::fchmod(tree_.root(), fixed_->mode) == 0) return {};
     return SystemError(Msg("set the mode"));
   }
@@ -187,12 +187,11 @@ class LentDirectory {
     const Result<FileFacts> facts = tree_.Stat(path);
     if (!facts.ok() || facts->size != document.size) return false;
     const int64_t changed_us = facts->ctime_ns / 1'000;
-    if (documents::HasTime(*facts, document.mtime_ns) && changed_us > state_->begun_us &&
+    if (files::HasTime(*facts, document.mtime_ns) && changed_us > state_->begun_us &&
         changed_us < state_->filled_us)
       return true;
     Document there;
-    return documents::ReadContent(tree_, path, nullptr, &there).ok() &&
-           there.sha256 == document.sha256;
+    return files::ReadContent(tree_, path, nullptr, &there).ok() && there.sha256 == document.sha256;
   }
 
   Status Delete(const std::string& path) const {
@@ -202,10 +201,10 @@ class LentDirectory {
   }
 
   Status DeleteRestored(const std::vector<Document>& restored) const {
-    documents::TreeScan scan =
+    files::TreeScan scan =
         tree_.Scan("", {.skip = [this](const std::string& path) { return Stays(path); }});
     for (const std::string& mount : scan.mounts) {  // it has come during the rehearsal
-      const auto is_in = [&mount](const auto& one) { return documents::IsBelow(one.first, mount); };
+      const auto is_in = [&mount](const auto& one) { return files::IsBelow(one.first, mount); };
       std::erase_if(scan.files, is_in);
       std::erase_if(scan.directories, is_in);
     }
@@ -218,7 +217,7 @@ class LentDirectory {
     }
     for (const auto& [path, facts] : scan.files) {
       const std::string name = FileName(path);
-      if (name.starts_with(documents::kUnfinished) || name == documents::kTrialFile)
+      if (name.starts_with(restore::kUnfinishedRestorePrefix) || name == restore::kDiskProbeFile)
         RETURN_IF_ERROR(Delete(path));
     }
     std::set<std::string, std::greater<>> deepest_first;
@@ -238,13 +237,13 @@ class LentDirectory {
 
 void NameShelves(const RehearsalState& state, const FixedDirectory& fixed,
                  std::vector<Msg>* notes) {
-  for (const AsideShelf& shelf : ShelvesOf(state, fixed, RehearsedSuffix(state))) {
+  for (const SetAsideFolder& shelf : ShelvesOf(state, fixed, RehearsedSuffix(state))) {
     if (!shelf.exists()) continue;
     notes->push_back(
         Msg("Files from the time of the rehearsal are in {}. Delete them if nobody needs them.",
             {shelf.path()}));
   }
-  for (const AsideShelf& shelf : ShelvesOf(state, fixed, EarlierSuffix(state))) {
+  for (const SetAsideFolder& shelf : ShelvesOf(state, fixed, EarlierSuffix(state))) {
     if (!shelf.exists()) continue;
     notes->push_back(
         Msg("The files from before the rehearsal could not be put back. They are in {}.",
@@ -254,10 +253,10 @@ void NameShelves(const RehearsalState& state, const FixedDirectory& fixed,
 
 }  // namespace
 
-bool DirectoriesMeet(const std::string& one, const std::string& other) {
+bool DirectoriesOverlap(const std::string& one, const std::string& other) {
   if (one.empty() || other.empty()) return false;
   const std::string a = PathWithoutLinks(one), b = PathWithoutLinks(other);
-  return documents::IsBelow(a, b) || documents::IsBelow(b, a);
+  return files::IsBelow(a, b) || files::IsBelow(b, a);
 }
 
 Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) {
@@ -268,7 +267,7 @@ Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save) 
   RETURN_IF_ERROR(save());
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(state->dir, /*create=*/true));
   std::set<std::string> paths = {""};
-  for (std::string path : tree.Scan("", {.skip = documents::IsOwnFile}).mounts) {
+  for (std::string path : tree.Scan("", {.skip = files::IsOwnFile}).mounts) {
     while (paths.insert(path).second) path = ParentOf(path);
   }
   for (const std::string& path : paths) {
@@ -293,8 +292,9 @@ bool IsFolderBorrowed(const RehearsalState& state) {
 Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& restored, bool used,
                       std::vector<Msg>* notes) {
   if (state.fixed.empty() && state.made.empty()) return {};
-  ASSIGN_OR_RETURN(const TargetInspection look, LookThroughFolder(nullptr, state.dir, {}));
-  const bool taken = used || look.warm || !look.agent.empty();
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                   common::InspectFolderTree(nullptr, state.dir, {}));
+  const bool taken = used || inspection.warm || !inspection.agent.empty();
   bool all_ours = !taken;
   for (const FixedDirectory& fixed : state.fixed) {
     const Result<LentDirectory> lent = LentDirectory::Open(state, fixed);
@@ -319,4 +319,4 @@ Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& 
   return {};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,10 +16,10 @@
 #include "replicator/schema/document.h"
 #include "tools/office/leftovers/rehearsal_state.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Whether one of the directories is the other, or lies in it. An empty name meets nothing.
-bool DirectoriesMeet(const std::string& one, const std::string& other);
+bool DirectoriesOverlap(const std::string& one, const std::string& other);
 
 // Makes or empties `state->dir`. `save` writes the state.
 Status BorrowFolder(RehearsalState* state, const std::function<Status()>& save);
@@ -32,4 +32,4 @@ bool IsFolderBorrowed(const RehearsalState& state);
 Status GiveFolderBack(const RehearsalState& state, const std::vector<Document>& restored, bool used,
                       std::vector<Msg>* notes);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

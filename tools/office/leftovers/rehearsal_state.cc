@@ -12,7 +12,7 @@
 #include "tools/common/client/deadline.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr int kRehearsalFormat = 1;
@@ -52,19 +52,19 @@ void ForEachFixedField(Fixed* f, const Each& each) {
 }
 
 std::optional<RehearsalState> DecodeRehearsalState(const std::string& text) try {
-  const auto from = [](const Json& object) {
+  const auto from = [](const common::Json& object) {
     return [&object](const char* name, auto& field) { object.at(name).get_to(field); };
   };
-  const Json json = ParseJson<Json>(text, kOwnJson);
+  const common::Json json = ParseJson<common::Json>(text, kOwnJson);
   RehearsalState state;
   ForEachRehearsalField(&state, from(json));
-  for (const Json& one : json.at("fixed"))
+  for (const common::Json& one : json.at("fixed"))
     ForEachFixedField(&state.fixed.emplace_back(), from(one));
   const bool is_token = !state.token.empty() &&
                         state.token.find_first_not_of("0123456789abcdef_") == std::string::npos;
   if (json.at("format") != kRehearsalFormat || !is_token) return std::nullopt;
   return state;
-} catch (const Json::exception&) {
+} catch (const common::Json::exception&) {
   return std::nullopt;
 }
 
@@ -86,15 +86,15 @@ Result<std::optional<RehearsalState>> ReadRehearsalState(const std::string& conf
 }
 
 Status WriteRehearsalState(const std::string& config_dir, const RehearsalState& state) {
-  const auto to = [](Json* object) {
+  const auto to = [](common::Json* object) {
     return [object](const char* name, const auto& field) { (*object)[name] = field; };
   };
-  Json json = {{"format", kRehearsalFormat}, {"fixed", Json::array()}};
+  common::Json json = {{"format", kRehearsalFormat}, {"fixed", common::Json::array()}};
   ForEachRehearsalField(&state, to(&json));
   for (const FixedDirectory& one : state.fixed)
     ForEachFixedField(&one, to(&json["fixed"].emplace_back()));
-  const std::string text = Dump(json) + "\n";
-  if (ParseJson<Json>(text, kOwnJson) != json) {
+  const std::string text = common::Dump(json) + "\n";
+  if (ParseJson<common::Json>(text, kOwnJson) != json) {
     return {Code::kInvalid, Msg("the name of {}, or of a mount in it, is not UTF-8", {state.dir})};
   }
   return WriteFile(RehearsalStatePath(config_dir), text, {.mode = 0644});
@@ -143,4 +143,4 @@ Status StopRehearsal(const std::string& config_dir) {
           Msg("end it with Ctrl-C, and type the command again")};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

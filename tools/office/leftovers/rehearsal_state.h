@@ -14,7 +14,7 @@
 #include "node/service/fd.h"
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // A directory that a rehearsal uses and cannot move, as it was before: the folder itself, a mount
 // in it, or a directory above such a mount.
@@ -59,4 +59,4 @@ Result<Fd> LockRehearsal(const std::string& config_dir);
 // Ends the program that has this lock, if one has. The caller has the lock of a takeover.
 Status StopRehearsal(const std::string& config_dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,11 +10,11 @@
 #include "tools/common/client/writer_gate.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/handover.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/protect.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr client::Millis kOwnAgentWait{120'000}, kOwnAgentAbsence{10'000};
@@ -23,12 +23,12 @@ constexpr client::Millis kOwnAgentWait{120'000}, kOwnAgentAbsence{10'000};
 Result<WriterItems> AwaitOwnWriter(const client::LogHandle& handle, const std::string& source,
                                    const std::function<bool(const WriterItems&)>& done,
                                    const Msg& failure) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   const auto deadline = client::Deadline::After(std::max(kOwnAgentWait, handle.timeout()));
   auto gone = client::Deadline::After(kOwnAgentAbsence);
   for (client::Backoff backoff; backoff.Wait(deadline);) {
-    ASSIGN_OR_RETURN(WriterItems items, ReadWriterItems(log.get(), source));
-    if (DaemonRuns("kembar-agent", AgentFilePath())) {
+    ASSIGN_OR_RETURN(WriterItems items, common::ReadWriterItems(log.get(), source));
+    if (DaemonRuns("kembar-agent", common::AgentFilePath())) {
       if (done(items)) return items;
       gone = client::Deadline::After(kOwnAgentAbsence);
     } else if (gone.expired()) {
@@ -41,7 +41,7 @@ Result<WriterItems> AwaitOwnWriter(const client::LogHandle& handle, const std::s
 // It grows while the agent copies tables or sends files. Nothing: the agent does not tell.
 std::optional<uint64_t> AmountCaptured(const MovePlan& plan, const PlannedSource& source) {
   if (plan.file.http.empty()) return std::nullopt;
-  const Result<CopyState> state = AskAgent(plan.file.http);
+  const Result<InitialSyncStatus> state = FetchInitialSyncStatus(plan.file.http);
   if (!state.ok()) return std::nullopt;
   return source.is_database() ? state->rows : state->new_bytes;
 }
@@ -49,28 +49,28 @@ std::optional<uint64_t> AmountCaptured(const MovePlan& plan, const PlannedSource
 }  // namespace
 
 Status AwaitNewClaim(const client::LogHandle& handle, const PlannedSource& source) {
-  const std::string earlier = source.items.claim.value_or(Claim()).instance.run;
+  const std::string earlier = source.items.claim.value_or(WriterClaim()).instance.run;
   const auto is_claimed = [&earlier](const WriterItems& now) {
-    const WriterInstance writer = now.claim.value_or(Claim()).instance;
+    const WriterInstance writer = now.claim.value_or(WriterClaim()).instance;
     return writer.run != earlier && writer.host == client::HostName();
   };
   ASSIGN_OR_RETURN(const WriterItems items,
                    AwaitOwnWriter(handle, source.source, is_claimed,
                                   Msg("the agent has not taken {}", {source.source})));
   // An agent that continues the log does not use the move. No copy may use it later.
-  return items.IsMoving(WallUs()) ? ResumeSource(handle, source.source) : Status();
+  return items.IsMoving(WallUs()) ? common::ResumeSource(handle, source.source) : Status();
 }
 
 Status AwaitCapturing(const MovePlan& plan, const PlannedSource& source) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(plan.handle));
-  ASSIGN_OR_RETURN(const WriterItems items, ReadWriterItems(log.get(), source.source));
-  ASSIGN_OR_RETURN(const uint64_t order, OrderFlush(plan.handle, source.source, items));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(plan.handle));
+  ASSIGN_OR_RETURN(const WriterItems items, common::ReadWriterItems(log.get(), source.source));
+  ASSIGN_OR_RETURN(const uint64_t order, common::OrderFlush(plan.handle, source.source, items));
   plan.handle.audience()->Note(Msg("Checking that the agent records {}.", {source.source}));
   std::optional<uint64_t> amount;
   uint64_t left = 0;
   const auto captures = [&](const WriterItems& now) {
     const auto before = std::exchange(amount, AmountCaptured(plan, source));
-    if (HasFlushed(now, order) || (before && amount > before)) return true;
+    if (common::HasFlushed(now, order) || (before && amount > before)) return true;
     if (now.reply.flush < order || now.reply.left == client::kLeftNotCounted) return false;
     // A single unreadable file keeps a folder from catching up, and has an alarm of its own.
     if (!source.is_database()) return true;
@@ -82,4 +82,4 @@ Status AwaitCapturing(const MovePlan& plan, const PlannedSource& source) {
       .status();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -7,7 +7,7 @@
 
 #include "tools/office/move/plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Waits until a new process of the agent has become the writer of the source.
 Status AwaitNewClaim(const client::LogHandle& handle, const PlannedSource& source);
@@ -15,4 +15,4 @@ Status AwaitNewClaim(const client::LogHandle& handle, const PlannedSource& sourc
 // wait for the end of a backlog, which can take hours on a slow link.
 Status AwaitCapturing(const MovePlan& plan, const PlannedSource& source);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,24 +13,24 @@
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/restore/rows/compare.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-using RowsByItem = std::map<std::string, restore::Version>;
+using RowsByItem = std::map<std::string, history::Version>;
 
-v1::AsOf IndexOrNewest(uint64_t index) { return index == 0 ? v1::AsOf() : restore::AtIndex(index); }
+v1::AsOf IndexOrNewest(uint64_t index) { return index == 0 ? v1::AsOf() : history::AtIndex(index); }
 
 // The application's rows that are new or have other contents since record `index`.
-Result<RowsByItem> RowsWrittenSince(restore::LogReader* log, uint64_t index) {
+Result<RowsByItem> RowsWrittenSince(history::LogReader* log, uint64_t index) {
   RowsByItem rows;
   if (index == 0) return rows;
-  RETURN_IF_ERROR(log->List({.item_prefix = kRowPrefix}, [&](const restore::Version& one) {
-    if (one.index > index && !restore::IsOwn(ParseItem(one.item).table)) rows[one.item] = one;
+  RETURN_IF_ERROR(log->List({.item_prefix = kRowPrefix}, [&](const history::Version& one) {
+    if (one.index > index && !history::IsOwn(ParseItem(one.item).table)) rows[one.item] = one;
     return Status();
   }));
   if (rows.empty()) return rows;
-  const restore::ListQuery before{.item_prefix = kRowPrefix, .as_of = restore::AtIndex(index)};
-  RETURN_IF_ERROR(log->List(before, [&rows](const restore::Version& one) {
+  const history::ListQuery before{.item_prefix = kRowPrefix, .as_of = history::AtIndex(index)};
+  RETURN_IF_ERROR(log->List(before, [&rows](const history::Version& one) {
     const auto row = rows.find(one.item);
     if (row != rows.end() && row->second.sha256 == one.sha256) rows.erase(row);
     return Status();
@@ -58,35 +58,35 @@ PlaceDifference DifferenceOfReport(const restore::CompareReport& report) {
 }
 
 struct FilesOfFolder {
-  std::vector<documents::PlacedDocument> missing, changed;
+  std::vector<files::PlacedDocument> missing, changed;
   uint64_t same = 0, added = 0;
 };
 
 Result<FilesOfFolder> CompareFilesAt(const client::LogHandle& handle,
-                                     const documents::SourceOptions& folder, uint64_t index) {
+                                     const files::SourceOptions& folder, uint64_t index) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const auto excluded, capture::Exclusion::Parse(folder.exclude));
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder.dir));
-  FilesCopy logged;
+  ASSIGN_OR_RETURN(const auto excluded, mapping::Exclusion::Parse(folder.exclude));
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(folder.dir));
+  restore::FilesCopy logged;
   ASSIGN_OR_RETURN(logged.found.documents,
-                   documents::ListDocuments(node.get(), handle.log(), IndexOrNewest(index),
-                                            {.source = folder.Source()}));
-  std::erase_if(logged.found.documents, [&excluded](const documents::PlacedDocument& one) {
-    return documents::IsOwnFile(one.document.path) || excluded.Covers(one.document.path);
+                   files::ListDocuments(node.get(), handle.log(), IndexOrNewest(index),
+                                        {.source = folder.Source()}));
+  std::erase_if(logged.found.documents, [&excluded](const files::PlacedDocument& one) {
+    return files::IsOwnFile(one.document.path) || excluded.Covers(one.document.path);
   });
-  ASSIGN_OR_RETURN(const DirectoryState state, LookAtDirectory(logged, {}, folder.dir));
+  ASSIGN_OR_RETURN(const DirectoryState state, InspectDirectory(logged, {}, folder.dir));
   std::set<std::string> others(state.other.begin(), state.other.end());
   FilesOfFolder files{.same = state.equal};
-  const ProgressFn progress = handle.audience()->Progress(Msg("Comparison, in files"));
+  const client::ProgressFn progress = handle.audience()->Progress(Msg("Comparison, in files"));
   uint64_t done = 0;
-  for (const documents::PlacedDocument* const placed : state.lacking) {
+  for (const files::PlacedDocument* const placed : state.lacking) {
     progress(++done, state.lacking.size());
     if (others.erase(placed->document.path) == 0) {
       files.missing.push_back(*placed);
       continue;
     }
     Document read;
-    RETURN_IF_ERROR(documents::ReadContent(tree, placed->document.path, nullptr, &read));
+    RETURN_IF_ERROR(files::ReadContent(tree, placed->document.path, nullptr, &read));
     if (read.sha256 == placed->document.sha256) {
       ++files.same;
     } else {
@@ -109,9 +109,9 @@ const std::string& PackageByNeeds(const client::Needs& needs, const std::string&
 Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
                                            const std::string& source, uint64_t index,
                                            postgres::Connection* connection) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<restore::Captured> captured =
-      restore::ReadCaptured(log.get(), IndexOrNewest(index), source);
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  const Result<history::CapturedDatabase> captured =
+      history::ReadCaptured(log.get(), IndexOrNewest(index), source);
   if (captured.status().code() == Code::kNotFound) return ComparedPlace();  // no initial sync yet
   RETURN_IF_ERROR(captured.status());
   ASSIGN_OR_RETURN(const restore::Migration migration,
@@ -137,7 +137,7 @@ Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
 }
 
 Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
-                                         const documents::SourceOptions& folder, uint64_t index) {
+                                         const files::SourceOptions& folder, uint64_t index) {
   ASSIGN_OR_RETURN(const FilesOfFolder then, CompareFilesAt(handle, folder, index));
   ComparedPlace compared{{.same = then.same,
                           .changed = then.changed.size(),
@@ -145,9 +145,9 @@ Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
                           .added = then.added,
                           .lost = then.missing.size() + then.changed.size()}};
   if (index == 0 && compared.difference.lost == 0) return compared;
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf({}, {}));
-  const auto package_of = [&needs](const documents::PlacedDocument& one) -> std::string {
+  const auto package_of = [&needs](const files::PlacedDocument& one) -> std::string {
     return PackageByNeeds(needs, DocumentItem(EncodePath(one.document.path)), one.package);
   };
   for (const auto* list : {&then.missing, &then.changed}) {
@@ -157,12 +157,13 @@ Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
   if (index == 0) return compared;
   ASSIGN_OR_RETURN(const FilesOfFolder now, CompareFilesAt(handle, folder, 0));
   for (const auto* list : {&now.missing, &now.changed}) {
-    for (const documents::PlacedDocument& one : *list) {
+    for (const files::PlacedDocument& one : *list) {
       if (one.index > index)
-        compared.displaced.Add(package_of(one), /*is_file=*/true, JsonPath(one.document.path));
+        compared.displaced.Add(package_of(one), /*is_file=*/true,
+                               common::JsonPath(one.document.path));
     }
   }
   return compared;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,7 +14,7 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/office/move/rules.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct ComparedPlace {
   PlaceDifference difference;
@@ -29,6 +29,6 @@ Result<ComparedPlace> CompareNamedDatabase(const client::LogHandle& handle,
                                            postgres::Connection* connection);
 // It reads only those files whose size, time or mode is not that of the log.
 Result<ComparedPlace> CompareNamedFolder(const client::LogHandle& handle,
-                                         const documents::SourceOptions& folder, uint64_t index);
+                                         const files::SourceOptions& folder, uint64_t index);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,18 +16,18 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
 #include "tools/office/site/local_postgres.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // `first_record` gets the record of the first bid that has only one half.
-Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvidence* evidence,
-                          uint64_t* first_record) {
-  const auto take_file = [evidence](const restore::Version& record) -> Result<bool> {
+Status ReadUnmatchedFiles(history::LogReader* log, const common::LogView& view,
+                          DoubtEvidence* evidence, uint64_t* first_record) {
+  const auto take_file = [evidence](const history::Version& record) -> Result<bool> {
     if (IsDocument(record.item))
       evidence->files.push_back(record.item.substr(sizeof kDocumentPrefix - 1));
     return true;
@@ -38,14 +38,14 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
       continue;
     ASSIGN_OR_RETURN(const auto report, log->Get(kNoPackage, kProgressPrefix + witness.name, {}));
     if (!report) continue;
-    const Doubt doubt = DecodeCaptureReport(report->payload).value_or(CaptureReport{}).doubt;
+    const SourceDoubt doubt = DecodeCaptureReport(report->payload).value_or(CaptureReport{}).doubt;
     evidence->unmatched += doubt.unmatched;
     if (doubt.unmatched != 0) *first_record = doubt.from;
     evidence->whole_bids_again = evidence->whole_bids_again || doubt.whole_bids_again;
     for (const uint64_t index : doubt.file_records)
       RETURN_IF_ERROR(log->Read(index, index, take_file));
     if (doubt.file_records.empty() || doubt.unmatched <= doubt.file_records.size()) continue;
-    ASSIGN_OR_RETURN(const WriterItems writer, ReadWriterItems(log, witness.name));
+    ASSIGN_OR_RETURN(const WriterItems writer, common::ReadWriterItems(log, witness.name));
     if (!writer.claim || !writer.claim->instance.place.starts_with('/')) continue;
     evidence->listings.push_back("find -H " + ShellWord(writer.claim->instance.place) +
                                  " -type f -newerct @" +
@@ -55,8 +55,8 @@ Status ReadUnmatchedFiles(restore::LogReader* log, const LogView& view, DoubtEvi
 }
 
 // The items of the files that this record names, or of their folder.
-Result<std::vector<std::string>> FilesNamedByRecord(restore::LogReader* log,
-                                                    const restore::Version& record) {
+Result<std::vector<std::string>> FilesNamedByRecord(history::LogReader* log,
+                                                    const history::Version& record) {
   if (record.deleted) return std::vector<std::string>();
   if (record.item.starts_with(kAttachmentPrefix)) {
     ASSIGN_OR_RETURN(const Attachment row, DecodeAttachment(record.payload));
@@ -64,16 +64,16 @@ Result<std::vector<std::string>> FilesNamedByRecord(restore::LogReader* log,
   }
   if (!record.item.starts_with(kRowPrefix)) return std::vector<std::string>();
   ASSIGN_OR_RETURN(const auto row,
-                   log->Get(record.package, record.item, restore::AtIndex(record.index)));
+                   log->Get(record.package, record.item, history::AtIndex(record.index)));
   return row ? row->documents : std::vector<std::string>();
 }
 
 // A few of the files that the recorded folder lacks suffice to recognise the new folder.
-Status SearchLocalFolders(restore::LogReader* log, uint64_t first_record,
+Status SearchLocalFolders(history::LogReader* log, uint64_t first_record,
                           const std::filesystem::path& recorded, DoubtEvidence* evidence) {
   constexpr uint64_t kRecordsMax = 500;
   std::set<std::string> missing;
-  const auto take_record = [&](const restore::Version& record) -> Result<bool> {
+  const auto take_record = [&](const history::Version& record) -> Result<bool> {
     ASSIGN_OR_RETURN(const std::vector<std::string> items, FilesNamedByRecord(log, record));
     for (const std::string& item : items) {
       if (!IsDocument(item)) continue;
@@ -81,7 +81,7 @@ Status SearchLocalFolders(restore::LogReader* log, uint64_t first_record,
       std::error_code unreadable;
       if (!std::filesystem::exists(recorded / path, unreadable)) missing.insert(path);
     }
-    return missing.size() < Doubt::kFilesMax;
+    return missing.size() < SourceDoubt::kFilesMax;
   };
   RETURN_IF_ERROR(log->Read(first_record, first_record + kRecordsMax, take_record));
   if (missing.empty()) return {};
@@ -94,7 +94,7 @@ Status SearchLocalFolders(restore::LogReader* log, uint64_t first_record,
 }
 
 // It reads only the catalog, Kembar's own tables and the list of sessions.
-Status ExamineLocalDatabase(restore::LogReader* log, const std::set<TableName>& recorded,
+Status ExamineLocalDatabase(history::LogReader* log, const std::set<TableName>& recorded,
                             const std::string& agent_name, DatabaseInUse* one) {
   ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(one->database));
   RETURN_IF_ERROR(connection->Execute("SET statement_timeout = '10s'"));
@@ -116,21 +116,21 @@ Status ExamineLocalDatabase(restore::LogReader* log, const std::set<TableName>& 
     return recorded.contains({postgres::Text(row[0]), postgres::Text(row[1])});
   });
   if (2 * shared <= std::ssize(recorded)) return {};
-  ASSIGN_OR_RETURN(const TargetInspection look,
-                   LookAtDatabase(log, connection.get(), one->database.name));
-  one->fits = !look.warm && look.target_office != TargetOffice::kAnotherOffice;
-  one->is_ours = look.target_office == TargetOffice::kThisOffice;
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                   common::InspectDatabase(log, connection.get(), one->database.name));
+  one->fits = !inspection.warm && inspection.target_office != common::TargetOffice::kAnotherOffice;
+  one->is_ours = inspection.target_office == common::TargetOffice::kThisOffice;
   return {};
 }
 
 // A server or a database that admits nobody must not hide the others.
-Status ReadLocalDatabases(restore::LogReader* log, const agent::PostgresConfig& own,
+Status ReadLocalDatabases(history::LogReader* log, const common::PostgresConfig& own,
                           DoubtEvidence* evidence) {
-  ASSIGN_OR_RETURN(const restore::Captured captured,
-                   restore::ReadCaptured(log, v1::AsOf(), evidence->source));
+  ASSIGN_OR_RETURN(const history::CapturedDatabase captured,
+                   history::ReadCaptured(log, v1::AsOf(), evidence->source));
   std::set<TableName> recorded;
   for (const auto& [table, shape] : captured.tables) {
-    if (!restore::IsOwn(table)) recorded.insert(table);
+    if (!history::IsOwn(table)) recorded.insert(table);
   }
   const std::optional<std::string> own_port = LocalPortOf(own.dsn);
   const std::string own_name = postgres::KeywordsOf(own.dsn)["dbname"];
@@ -161,8 +161,8 @@ Msg UnmatchedText(const DoubtEvidence& evidence) {
   Msg text;
   if (evidence.whole_bids_again) text += Msg("Whole bids arrive in this database again.") + "\n";
   text += Msg(IsUnmatchedCountExact(evidence.unmatched)
-                  ? Words("It has no rows for {} {file|files}:")
-                  : Words("It has no rows for at least {} files:"),
+                  ? MsgPattern("It has no rows for {} {file|files}:")
+                  : MsgPattern("It has no rows for at least {} files:"),
               {evidence.unmatched}) +
           "\n";
   for (const std::string& file : evidence.files)
@@ -179,9 +179,9 @@ Msg DatabaseInUseText(const DatabaseInUse& one) {
   const Msg sessions =
       one.sessions == 0 ? Msg("no session")
                         : Msg("{} {session|sessions} of {}", {one.sessions, PlainLine(one.roles)});
-  return Msg(one.is_recorded ? Words("{} at port {}, which Kembar records: {}")
-             : one.fits      ? Words("{} at port {}, which has SPSE's tables: {}")
-                             : Words("{} at port {}: {}"),
+  return Msg(one.is_recorded ? MsgPattern("{} at port {}, which Kembar records: {}")
+             : one.fits      ? MsgPattern("{} at port {}, which has SPSE's tables: {}")
+                             : MsgPattern("{} at port {}: {}"),
              {PlainLine(one.database.name), one.database.port, sessions});
 }
 
@@ -198,10 +198,11 @@ Msg FoundFoldersText(const DoubtEvidence& evidence) {
 
 }  // namespace
 
-std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, const LogView& view,
-                                               const agent::AgentConfig* own) {
+std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle,
+                                               const common::LogView& view,
+                                               const common::AgentConfig* own) {
   std::set<std::string> doubted;
-  for (const AlarmRow& row : view.alarms) {
+  for (const common::AlarmRow& row : view.alarms) {
     if (row.alarm && row.alarm->condition == Condition::kSourceInDoubt)
       doubted.insert(row.alarm->source);
   }
@@ -211,7 +212,7 @@ std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, 
     const auto note = [&evidence](const Status& read) {
       if (!read.ok()) evidence.unknown.push_back(read.what());
     };
-    const auto log = restore::OpenLog(handle);
+    const auto log = history::OpenLog(handle);
     uint64_t first_record = 0;
     note(log.ok() ? ReadUnmatchedFiles(log->get(), view, &evidence, &first_record) : log.status());
     if (evidence.unmatched == 0 && evidence.unknown.empty())
@@ -281,23 +282,25 @@ Msg DoubtEvidenceText(const DoubtEvidence& evidence) {
   return text;
 }
 
-Json DoubtEvidenceJson(const DoubtEvidence& evidence) {
-  Json databases = Json::array(), files = Json::array(), folders = Json::array();
+common::Json DoubtEvidenceJson(const DoubtEvidence& evidence) {
+  common::Json databases = common::Json::array(), files = common::Json::array(),
+               folders = common::Json::array();
   for (const DatabaseInUse& one : evidence.databases) {
     databases.push_back({{"database", one.database.name},
                          {"port", one.database.port},
                          {"sessions", one.sessions},
                          {"recorded", one.is_recorded}});
   }
-  for (const std::string& file : evidence.files) files.push_back(JsonPath(PercentToBytes(file)));
+  for (const std::string& file : evidence.files)
+    files.push_back(common::JsonPath(PercentToBytes(file)));
   for (const FolderWithFiles& one : evidence.folders)
-    folders.push_back({{"folder", JsonPath(one.path)}, {"files", one.files}});
+    folders.push_back({{"folder", common::JsonPath(one.path)}, {"files", one.files}});
   return {{"source", evidence.source},
-          {"unmatched", OrNull(evidence.unmatched != 0, evidence.unmatched)},
+          {"unmatched", common::OrNull(evidence.unmatched != 0, evidence.unmatched)},
           {"files", std::move(files)},
           {"databases", std::move(databases)},
           {"folders", std::move(folders)},
           {"complete", evidence.unknown.empty()}};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -18,7 +18,7 @@
 #include "tools/office/move/folder_search.h"
 #include "tools/office/site/postgres_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct DatabaseInUse {
   FoundDatabase database;
@@ -43,8 +43,9 @@ struct DoubtEvidence {
 
 // One entry for each source in doubt. `own` configures this server's agent. If it is null, no
 // database or folder is examined.
-std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle, const LogView& view,
-                                               const agent::AgentConfig* own);
+std::vector<DoubtEvidence> GatherDoubtEvidence(const client::LogHandle& handle,
+                                               const common::LogView& view,
+                                               const common::AgentConfig* own);
 
 // ---- Pure
 
@@ -54,6 +55,6 @@ std::vector<NextStep> StepsToLikelyPlaces(const DoubtEvidence& evidence);
 // Inserts those steps before the general one that has a placeholder, if `steps` have it.
 void AddLikelyPlaces(const DoubtEvidence& evidence, std::vector<NextStep>* steps);
 Msg DoubtEvidenceText(const DoubtEvidence& evidence);
-Json DoubtEvidenceJson(const DoubtEvidence& evidence);
+common::Json DoubtEvidenceJson(const DoubtEvidence& evidence);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,7 +9,7 @@
 
 #include "node/service/program.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr size_t kFoundFoldersMax = 3;
@@ -64,4 +64,4 @@ Result<FolderSearch> FindFoldersWith(const std::vector<std::string>& missing,
   return search;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,7 +13,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct FolderWithFiles {
   std::string path;
@@ -30,4 +30,4 @@ struct FolderSearch {
 Result<FolderSearch> FindFoldersWith(const std::vector<std::string>& missing,
                                      const std::string& root = "/");
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

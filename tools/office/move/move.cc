@@ -15,14 +15,14 @@
 #include "tools/common/target/uploads_mark.h"
 #include "tools/office/move/agent_wait.h"
 #include "tools/office/move/plan_text.h"
-#include "tools/office/move/take_back.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/move/revert_takeover.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/protect.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/takeover/leave.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The other SPSE must have written nothing for so long.
@@ -49,9 +49,9 @@ Status TakeBackFromOtherSite(const MovePlan& plan, const std::string& reason) {
 // An agent with a critical alarm may still hold a folder that was replaced under it.
 bool NeedsAgentRestart(const MovePlan& plan) {
   if (plan.new_text != plan.file.text || std::ranges::any_of(plan.sources, &PlannedSource::moves) ||
-      !DaemonRuns("kembar-agent", AgentFilePath()))
+      !DaemonRuns("kembar-agent", common::AgentFilePath()))
     return true;
-  const Result<CopyState> state = AskAgent(plan.file.http);
+  const Result<InitialSyncStatus> state = FetchInitialSyncStatus(plan.file.http);
   return state.ok() && !state->alarm.empty();
 }
 
@@ -61,8 +61,9 @@ Status OrderMoves(const MovePlan& plan) {
   for (const PlannedSource& one : plan.sources) {
     if (!one.moves()) continue;
     const bool accepted = one.returns() && one.verdict == MoveVerdict::kMove;
-    RETURN_IF_ERROR(MoveSource(plan.handle, one.source, WriterOrder{.host = client::HostName()},
-                               TakeoverNote{accepted ? plan.site : ""}));
+    RETURN_IF_ERROR(common::MoveSource(plan.handle, one.source,
+                                       WriterOrder{.host = client::HostName()},
+                                       TakeoverNote{accepted ? plan.site : ""}));
   }
   return {};
 }
@@ -74,7 +75,7 @@ Status DropOldSlot(const MovePlan& plan, MoveOutcome* outcome) {
     return {};
   }
   // The restart of PostgreSQL may have closed the connection of the plan.
-  const agent::PostgresConfig& old = *plan.file.config.postgres;
+  const common::PostgresConfig& old = *plan.file.config.postgres;
   ASSIGN_OR_RETURN(const auto server, ConnectToAgentsServer(old.dsn, "postgres"));
   ASSIGN_OR_RETURN(const bool dropped,
                    postgres::DropSlot(server.get(), old.slot, {.wait = plan.handle.timeout()}));
@@ -85,10 +86,10 @@ Status DropOldSlot(const MovePlan& plan, MoveOutcome* outcome) {
 Status WriteNewAgentFile(const MovePlan& plan) {
   if (plan.new_text == plan.file.text) return {};
   std::error_code error;
-  const std::string path = std::filesystem::canonical(AgentFilePath(), error);
-  if (error) return {Code::kIo, Msg("cannot find {}", {AgentFilePath()})};
+  const std::string path = std::filesystem::canonical(common::AgentFilePath(), error);
+  if (error) return {Code::kIo, Msg("cannot find {}", {common::AgentFilePath()})};
   if (ContentOrNothing(path) != plan.file.text)
-    return {Code::kPrecondition, Msg("somebody has just changed {}", {AgentFilePath()})};
+    return {Code::kPrecondition, Msg("somebody has just changed {}", {common::AgentFilePath()})};
   ASSIGN_OR_RETURN(NewFile how, LikeFile(path));
   const std::optional<SystemUser> service = ServiceUser();
   if (service && plan.database && postgres::KeywordsOf(plan.database->dsn).contains("password"))
@@ -98,17 +99,17 @@ Status WriteNewAgentFile(const MovePlan& plan) {
 
 Status SwitchPlaces(const MovePlan& plan, MoveOutcome* outcome) {
   const client::LogHandle& handle = plan.handle;
-  if (DaemonRuns("kembar-agent", AgentFilePath()))
-    RETURN_IF_ERROR(StopOwnAgent(kConfigDir, handle.deadline()));
+  if (DaemonRuns("kembar-agent", common::AgentFilePath()))
+    RETURN_IF_ERROR(StopOwnAgent(common::kConfigDir, handle.deadline()));
   RETURN_IF_ERROR(OrderMoves(plan));
   RETURN_IF_ERROR(DropOldSlot(plan, outcome));
   RETURN_IF_ERROR(WriteNewAgentFile(plan));
   for (const PlannedSource& one : plan.sources) {
     if (one.is_database() || !one.moves() || one.returns()) continue;
-    if (const Status marked = MarkUploads(one.setting, handle.log()); !marked.ok())
+    if (const Status marked = common::MarkUploads(one.setting, handle.log()); !marked.ok())
       handle.audience()->Warn(marked);
   }
-  return ForgetRefusals(handle);
+  return common::ForgetRefusals(handle);
 }
 
 // After a failed move, synchronous commits must not be left waiting for a stopped agent.
@@ -117,8 +118,8 @@ void StartAgentAfterFailure(const MovePlan& plan) {
     if (!done.ok()) plan.handle.audience()->Warn(done);
   };
   for (const PlannedSource& one : plan.sources) {
-    if (one.moves() && !one.returns() && ContentOrNothing(AgentFilePath()) != plan.new_text)
-      warn(ResumeSource(plan.handle, one.source));
+    if (one.moves() && !one.returns() && ContentOrNothing(common::AgentFilePath()) != plan.new_text)
+      warn(common::ResumeSource(plan.handle, one.source));
   }
   warn(StartInstalledAgent());
 }
@@ -127,7 +128,7 @@ Status SwitchWithStoppedAgent(const MovePlan& plan, MoveOutcome* outcome) {
   // The agent of the old place must not use up a move.
   RETURN_IF_ERROR(RunToEnd({"systemctl", "stop", "kembar-agent"}));
   const Status switched = SwitchPlaces(plan, outcome);
-  if (!switched.ok() && !plan.release_commits.empty()) StartAgentAfterFailure(plan);
+  if (!switched.ok() && !plan.unblock_commits.empty()) StartAgentAfterFailure(plan);
   RETURN_IF_ERROR(switched);
   return StartInstalledAgent();
 }
@@ -136,7 +137,7 @@ Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
   const client::LogHandle& handle = plan.handle;
   // Neither Ctrl-C nor a lost terminal may leave synchronous commits without their agent.
   std::map<int, void (*)(int)> handlers;
-  if (!plan.release_commits.empty()) {
+  if (!plan.unblock_commits.empty()) {
     for (const int number : {SIGINT, SIGHUP, SIGPIPE})
       handlers[number] = std::signal(number, SIG_IGN);
   }
@@ -150,21 +151,21 @@ Status RestartAtNewPlaces(const MovePlan& plan, MoveOutcome* outcome) {
 }
 
 Status FollowMovePlan(const MovePlan& plan, const std::string& reason, MoveOutcome* outcome) {
-  Audience* const audience = plan.handle.audience();
+  client::Audience* const audience = plan.handle.audience();
   if (const auto& named = plan.database; named && named->local)
-    RETURN_IF_ERROR(FollowPlan(*named->local, named->facts, named->plan, audience));
+    RETURN_IF_ERROR(ApplyPostgresPlan(*named->local, named->facts, named->plan, audience));
   if (!plan.other_site.empty()) RETURN_IF_ERROR(TakeBackFromOtherSite(plan, reason));
   if (NeedsAgentRestart(plan)) RETURN_IF_ERROR(RestartAtNewPlaces(plan, outcome));
   for (const PlannedSource& one : plan.sources) {
     // A confirmation that fails must not end the alarm.
     if (!one.moves()) RETURN_IF_ERROR(AwaitCapturing(plan, one));
-    RETURN_IF_ERROR(ConfirmPlace(plan.handle, one.source));
+    RETURN_IF_ERROR(common::ConfirmPlace(plan.handle, one.source));
   }
   if (!plan.file.http.empty() && std::ranges::any_of(plan.sources, &PlannedSource::moves)) {
     audience->Note(
         Msg("The agent compares the new place with the log. It goes on if you press Ctrl-C."));
     // The agent's own advice has placeholders where `doctor` prints the port and the names.
-    RETURN_IF_ERROR(WatchFirstCopy(plan.file.http, {.in_log = true}, audience)
+    RETURN_IF_ERROR(WatchInitialSync(plan.file.http, {.in_log = true}, audience)
                         .status()
                         .WithHint(Msg("kembarctl doctor")));
   }
@@ -185,4 +186,4 @@ Result<MoveOutcome> CarryOutMove(const MovePlan& plan, const std::string& reason
                              : done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

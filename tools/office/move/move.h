@@ -12,7 +12,7 @@
 
 #include "tools/office/move/plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct MoveOutcome {
   std::string dropped_slot = {};  // empty: none
@@ -21,4 +21,4 @@ struct MoveOutcome {
 // `reason` is recorded with a change of the primary site.
 Result<MoveOutcome> CarryOutMove(const MovePlan& plan, const std::string& reason);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,7 +13,7 @@
 #include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/dsn.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/common/target/capture_objects.h"
 #include "tools/common/target/identity.h"
@@ -22,14 +22,14 @@
 #include "tools/office/site/site_files.h"
 #include "tools/office/takeover/leave.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::DsnKeywords, postgres::DsnOfKeywords;
 
 // ---- On this machine
 
-Result<NamedDatabase> PresentDatabase(const agent::PostgresConfig& present) {
+Result<NamedDatabase> PresentDatabase(const common::PostgresConfig& present) {
   auto connection = LogInAsService(present.dsn);
   RETURN_IF_ERROR(connection.status().WithHint(
       Msg("if SPSE uses another database, name it with --database, --port or --dsn")));
@@ -45,7 +45,7 @@ Result<NamedDatabase> PlanLocalDatabase(const FoundDatabase& database, const std
   return named;
 }
 
-Result<NamedDatabase> LocalDatabase(const agent::PostgresConfig& present, std::string name,
+Result<NamedDatabase> LocalDatabase(const common::PostgresConfig& present, std::string name,
                                     const std::string& port) {
   const std::string present_name = postgres::KeywordsOf(present.dsn)["dbname"];
   if (name.empty()) name = present_name;
@@ -129,7 +129,7 @@ Result<Msg> StepsOnOtherHost(const NamedDatabase& named, const Status& login,
          "\n" + Msg("The server's answer to the agent was: {}", {login.what()}) + "\n";
 }
 
-Result<NamedDatabase> RemoteDatabase(const agent::AgentConfig& config, const DsnKeywords& given) {
+Result<NamedDatabase> RemoteDatabase(const common::AgentConfig& config, const DsnKeywords& given) {
   NamedDatabase named;
   ASSIGN_OR_RETURN(named.connection, postgres::OpenForOperator(DsnOfKeywords(given)));
   ASSIGN_OR_RETURN(named.facts, ReadPostgresFactsAt(named.connection.get()));
@@ -161,9 +161,9 @@ Result<std::string> StartOfServer(postgres::Connection* connection) {
 
 }  // namespace
 
-Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
+Result<NamedDatabase> FindNamedDatabase(const common::AgentConfig& config,
                                         const DatabaseOptions& options) {
-  const agent::PostgresConfig& present = *config.postgres;
+  const common::PostgresConfig& present = *config.postgres;
   if (options.empty()) return PresentDatabase(present);
   if (options.dsn.empty()) return LocalDatabase(present, options.name, options.port);
   DsnKeywords given = postgres::KeywordsOf(options.dsn);
@@ -186,12 +186,12 @@ Status PrepareReplacement(NamedDatabase* named) {
   return {};
 }
 
-Result<DatabaseIdentity> IdentifyDatabase(restore::LogReader* log,
-                                          const agent::PostgresConfig& config,
+Result<DatabaseIdentity> IdentifyDatabase(history::LogReader* log,
+                                          const common::PostgresConfig& config,
                                           postgres::Connection* named) {
-  const Result<std::optional<agent::SlotState>> slot = agent::ReadSlot(named, config);
+  const Result<std::optional<common::SlotState>> slot = common::ReadSlot(named, config);
   if (slot.status().code() != Code::kInvalid) RETURN_IF_ERROR(slot.status());
-  const std::optional<agent::SlotState> own = slot.ok() ? *slot : std::nullopt;
+  const std::optional<common::SlotState> own = slot.ok() ? *slot : std::nullopt;
   DatabaseIdentity identity{
       .is_replaced = !slot.ok(),
       .has_slot = own && own->lost_by.empty() && !own->wal_gone && !own->unfinished};
@@ -202,24 +202,24 @@ Result<DatabaseIdentity> IdentifyDatabase(restore::LogReader* log,
       const postgres::Value may_ask,
       named->QueryValue("SELECT has_function_privilege('pg_control_system()', 'EXECUTE')"));
   if (!recorded || may_ask != "t") return identity;
-  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, agent::IdentityOfServer(named));
-  const postgres::SystemIdentity known = agent::DecodeIdentity(recorded->payload);
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, common::IdentityOfServer(named));
+  const postgres::SystemIdentity known = common::DecodeIdentity(recorded->payload);
   // In another cluster, a slot of that name may belong to another office, and must not be dropped.
   if (known.system_identifier != server.system_identifier) RETURN_IF_ERROR(slot.status());
-  if (!agent::CheckSameDatabase(config.Source(), known, server).ok()) identity.is_replaced = true;
+  if (!common::CheckSameDatabase(config.Source(), known, server).ok()) identity.is_replaced = true;
   return identity;
 }
 
-Result<Msg> CommandToReleaseCommits(const agent::PostgresConfig& config,
+Result<Msg> CommandToUnblockCommits(const common::PostgresConfig& config,
                                     postgres::Connection* server) {
   ASSIGN_OR_RETURN(const postgres::Value names,
                    server->QueryValue("SHOW synchronous_standby_names"));
   if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return Msg();
-  return postgres::ReleaseCommitsHint(server->where());
+  return postgres::UnblockCommitsHint(server->where());
 }
 
-Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
-                                      postgres::Connection* named) {
+Result<OldDatabase> InspectOldDatabase(const common::PostgresConfig& old,
+                                       postgres::Connection* named) {
   DsnKeywords keywords = postgres::KeywordsOf(old.dsn);
   const std::string name = keywords["dbname"];
   const std::string place = DsnOfKeywords(
@@ -229,7 +229,7 @@ Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
           Msg("The replication slot {} stays in the old database ({}). If that PostgreSQL runs "
               "again, the slot retains WAL until you drop it there:",
               {old.slot, place}) +
-          "\n  " + agent::DropSlotHint(postgres::PlaceOfDsn(old.dsn), old.slot) + "\n"};
+          "\n  " + common::DropSlotHint(postgres::PlaceOfDsn(old.dsn), old.slot) + "\n"};
   auto server = ConnectToAgentsServer(old.dsn, "postgres");
   if (!server.ok()) return found;
   found.server = *std::move(server);
@@ -250,4 +250,4 @@ Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
   return found;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,12 +9,12 @@
 #include <optional>
 #include <string>
 
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/office/site/postgres_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The options of the command. If all are empty, the database is that of agent.toml.
 struct DatabaseOptions {
@@ -32,7 +32,7 @@ struct NamedDatabase {
   Msg to_run_there = {};  // on another host, before the agent can record it; empty: nothing
 };
 // Changes nothing.
-Result<NamedDatabase> FindNamedDatabase(const agent::AgentConfig& config,
+Result<NamedDatabase> FindNamedDatabase(const common::AgentConfig& config,
                                         const DatabaseOptions& options);
 
 // A database that has replaced the recorded one at its address may lack the agent's rights. This
@@ -45,12 +45,12 @@ struct DatabaseIdentity {
   bool is_replaced = false;  // the log holds another database, or another one has the agent's slot
   bool has_slot = false;     // the agent need not create one
 };
-Result<DatabaseIdentity> IdentifyDatabase(restore::LogReader* log,
-                                          const agent::PostgresConfig& config,
+Result<DatabaseIdentity> IdentifyDatabase(history::LogReader* log,
+                                          const common::PostgresConfig& config,
                                           postgres::Connection* named);
 
 // The command that switches synchronous commit off. Empty: no commit there waits for the agent.
-Result<Msg> CommandToReleaseCommits(const agent::PostgresConfig& config,
+Result<Msg> CommandToUnblockCommits(const common::PostgresConfig& config,
                                     postgres::Connection* server);
 
 // The database that agent.toml names before the move.
@@ -61,7 +61,7 @@ struct OldDatabase {
   Msg slot_advice = {};  // how a person drops the slot
 };
 // kPrecondition: the commits of that server would wait for an agent that has left it.
-Result<OldDatabase> LookAtOldDatabase(const agent::PostgresConfig& old,
-                                      postgres::Connection* named);
+Result<OldDatabase> InspectOldDatabase(const common::PostgresConfig& old,
+                                       postgres::Connection* named);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,25 +15,26 @@
 #include "tools/common/target/handover.h"
 #include "tools/common/target/target_state_report.h"
 #include "tools/office/move/plan_text.h"
-#include "tools/office/move/take_back.h"
+#include "tools/office/move/revert_takeover.h"
 #include "tools/office/rebuild/local_files.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
-#include "tools/office/switching/late_list.h"
+#include "tools/office/switching/late_data.h"
 #include "tools/office/takeover/leave.h"
-#include "tools/restore/plan/ask.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/remote_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-Result<AgentFile> ReadOwnAgentFile() {
+Result<common::AgentFile> ReadOwnAgentFile() {
   std::error_code error;
-  if (std::filesystem::exists(AgentFilePath(), error)) return ReadAgentFile(AgentFilePath());
-  const std::string retired = std::string(kConfigDir) + "/" + kRetiredAgentFile;
+  if (std::filesystem::exists(common::AgentFilePath(), error))
+    return common::ReadAgentFile(common::AgentFilePath());
+  const std::string retired = std::string(common::kConfigDir) + "/" + kRetiredAgentFile;
   return Status(Code::kNotFound, Msg("this server has no agent, so it has no source to move"),
                 std::filesystem::exists(retired, error)
-                    ? Msg("if SPSE still works here: mv {} {}", {retired, AgentFilePath()})
+                    ? Msg("if SPSE still works here: mv {} {}", {retired, common::AgentFilePath()})
                     : Msg("type the command on SPSE's server"));
 }
 
@@ -45,13 +46,13 @@ class MovePlanner {
   Status Run() {
     RETURN_IF_ERROR(CheckOptions());
     RETURN_IF_ERROR(handle_.Open());
-    view_ = MakeLogView(handle_.cluster()->nodes(), handle_.log());
+    view_ = common::MakeLogView(handle_.cluster()->nodes(), handle_.log());
     RETURN_IF_ERROR(CheckOnePrimary());
     plan_.diverged = DivergedSite(handle_);
     if (!plan_.diverged.empty() && plan_.diverged != plan_.site)
       handle_ = handle_.At(plan_.diverged);
-    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
-    ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+    ASSIGN_OR_RETURN(log_, history::OpenLog(handle_));
+    ASSIGN_OR_RETURN(open_, restore::OpenIncidents(handle_));
     plan_.doubts = GatherDoubtEvidence(handle_, view_, &config_);
     handle_.audience()->Note(DoubtsText(plan_));
     RETURN_IF_ERROR(ChooseSources());
@@ -70,7 +71,7 @@ class MovePlanner {
         (!config_.postgres && !config_.documents)) {
       return {Code::kInvalid,
               Msg("{} has no section {}, so there is no such source to move",
-                  {AgentFilePath(), lacks_database ? "[postgres]" : "[documents]"})};
+                  {common::AgentFilePath(), lacks_database ? "[postgres]" : "[documents]"})};
     }
     if (!named_.folder.empty() && !named_.folder.starts_with('/'))
       return {Code::kInvalid, Msg("{} does not begin with /", {named_.folder})};
@@ -94,7 +95,7 @@ class MovePlanner {
     if (config_.postgres) plan_.sources.push_back({config_.postgres->Source()});
     if (config_.documents) plan_.sources.push_back({config_.documents->options.Source()});
     for (PlannedSource& one : plan_.sources) RETURN_IF_ERROR(FindWriter(&one));
-    ASSIGN_OR_RETURN(const TakeoverBook book, ReadTakeoverBook(handle_));
+    ASSIGN_OR_RETURN(const TakeoverHistory history, ReadTakeoverHistory(handle_));
     const bool returns = std::ranges::any_of(plan_.sources, &PlannedSource::returns);
     if (!returns && !plan_.diverged.empty()) {
       return {Code::kPrecondition,
@@ -102,7 +103,7 @@ class MovePlanner {
                   {handle_.log()}),
               Msg::Plain("kembarctl status")};
     }
-    for (const auto& [stopped_at, takeover] : book.takeovers) {
+    for (const auto& [stopped_at, takeover] : history.takeovers) {
       if (takeover.site != plan_.site && !plan_.site.empty()) {
         plan_.other_site = takeover.site;
       } else if (!returns) {
@@ -120,21 +121,22 @@ class MovePlanner {
   // A copy of this machine has its identity. But then the agent of the original answers.
   Result<bool> IsOwnWriter(PlannedSource* one) const {
     const auto runs_here = [one] {
-      return IsInstanceOfProcess(one->items.claim.value_or(Claim()).instance,
-                                 DaemonProcess("kembar-agent", AgentFilePath()));
+      return common::IsInstanceOfProcess(one->items.claim.value_or(WriterClaim()).instance,
+                                         DaemonProcess("kembar-agent", common::AgentFilePath()));
     };
     if (!one->items.claim || runs_here()) return true;
-    const WriterInstance self = InstanceOfThisProcess(), writer = one->items.claim->instance;
+    const WriterInstance self = common::InstanceOfThisProcess(),
+                         writer = one->items.claim->instance;
     if (writer.machine != self.machine) return false;
-    if (HasEnded(writer, self) || !plan_.diverged.empty()) return true;
-    ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle_, one->source));
-    ASSIGN_OR_RETURN(one->items, ReadWriterItems(log_.get(), one->source));
+    if (common::HasEnded(writer, self) || !plan_.diverged.empty()) return true;
+    ASSIGN_OR_RETURN(const bool answers, common::WriterAnswers(handle_, one->source));
+    ASSIGN_OR_RETURN(one->items, common::ReadWriterItems(log_.get(), one->source));
     return !answers || runs_here();
   }
 
   Status FindWriter(PlannedSource* one) {
     MoveFacts& facts = one->facts;
-    ASSIGN_OR_RETURN(one->items, ReadWriterItems(log_.get(), one->source));
+    ASSIGN_OR_RETURN(one->items, common::ReadWriterItems(log_.get(), one->source));
     ASSIGN_OR_RETURN(const bool is_own, IsOwnWriter(one));
     facts.stopped = one->items.IsStopped();
     // A move of this command names a host, and must not lift a refusal of its next run.
@@ -150,7 +152,7 @@ class MovePlanner {
         takeover && !plan_.site.empty() ? WriterSite::kTakenOver : WriterSite::kOtherServer;
     if (!takeover) return {};
     one->compared_at = takeover->as_of;
-    ASSIGN_OR_RETURN(const std::vector<Incident> incidents, AllIncidents(handle_));
+    ASSIGN_OR_RETURN(const std::vector<Incident> incidents, restore::AllIncidents(handle_));
     facts.went_back = MayFollowBreakIn(*takeover, incidents);
     return {};
   }
@@ -167,7 +169,7 @@ class MovePlanner {
     }
     if (plan_.to_stop.empty() || !plan_.diverged.empty()) return {};
     RETURN_IF_ERROR(AwaitOtherAgents(handle_, plan_.to_stop));
-    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+    ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle_, {}));
     plan_.seen_to = now.last;
     plan_.seen_ms = MonoMs();
     return {};
@@ -180,22 +182,23 @@ class MovePlanner {
     if (identity.is_replaced && !one->returns()) RETURN_IF_ERROR(PrepareReplacement(&named));
     postgres::Connection* const connection = named.connection.get();
     resynchronises_ = identity.is_replaced || !identity.has_slot || one->returns();
-    ASSIGN_OR_RETURN(plan_.release_commits, CommandToReleaseCommits(*config_.postgres, connection));
+    ASSIGN_OR_RETURN(plan_.unblock_commits, CommandToUnblockCommits(*config_.postgres, connection));
     one->setting = named.dsn;
     one->place = connection->where();
     ASSIGN_OR_RETURN(const postgres::Value name,
                      connection->QueryValue("SELECT current_database()"));
-    ASSIGN_OR_RETURN(const TargetInspection look,
-                     LookAtDatabase(log_.get(), connection, postgres::Text(name)));
-    if (look.target_office == TargetOffice::kAnotherOffice) return DatabaseRefusal(look);
-    if (look.warm) return RefusalOfWarmCopy(one->place);
-    one->facts.is_ours = look.target_office == TargetOffice::kThisOffice;
+    ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                     common::InspectDatabase(log_.get(), connection, postgres::Text(name)));
+    if (inspection.target_office == common::TargetOffice::kAnotherOffice)
+      return common::DatabaseRefusal(inspection);
+    if (inspection.warm) return RefusalOfWarmStandby(one->place);
+    one->facts.is_ours = inspection.target_office == common::TargetOffice::kThisOffice;
     // A database that has only lost data is still the recorded one. The agent opens an incident.
-    one->facts.is_recorded =
-        !identity.is_replaced && one->items.claim.value_or(Claim()).instance.place == one->place;
+    one->facts.is_recorded = !identity.is_replaced &&
+                             one->items.claim.value_or(WriterClaim()).instance.place == one->place;
     const bool has_new_address = named.dsn != config_.postgres->dsn;
     if (has_new_address || identity.is_replaced) {
-      ASSIGN_OR_RETURN(OldDatabase old, LookAtOldDatabase(*config_.postgres, connection));
+      ASSIGN_OR_RETURN(OldDatabase old, InspectOldDatabase(*config_.postgres, connection));
       one->facts.old_place_works = has_new_address && old.exists && !old.is_same;
       if (old.server || !one->facts.is_recorded) plan_.old_database = std::move(old);
     }
@@ -208,19 +211,20 @@ class MovePlanner {
   }
 
   Status ExamineFolder(PlannedSource* one) {
-    documents::SourceOptions folder = config_.documents->options;
+    files::SourceOptions folder = config_.documents->options;
     const std::string old = folder.dir;
-    if (!named_.folder.empty() && !NameOnePlace(named_.folder, old, /*is_database=*/false))
+    if (!named_.folder.empty() && !common::NameOnePlace(named_.folder, old, /*is_database=*/false))
       folder.dir = named_.folder;
     one->setting = one->place = folder.dir;
-    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(folder.dir));
-    ASSIGN_OR_RETURN(const TargetInspection look, LookAtFolderToRepair(log_.get(), folder.dir));
-    if (look.warm) return RefusalOfWarmCopy(folder.dir);
-    const WriterInstance writer = one->items.claim.value_or(Claim()).instance;
+    ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(folder.dir));
+    ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                     common::InspectFolderToRepair(log_.get(), folder.dir));
+    if (inspection.warm) return RefusalOfWarmStandby(folder.dir);
+    const WriterInstance writer = one->items.claim.value_or(WriterClaim()).instance;
     one->facts.is_recorded =
         writer.place == folder.dir &&
         writer.object == std::to_string(tree.id().first) + ":" + std::to_string(tree.id().second);
-    const Result<documents::Tree> old_tree = documents::Tree::Open(old);
+    const Result<files::Tree> old_tree = files::Tree::Open(old);
     one->facts.old_place_works = old_tree.ok() && old_tree->id() != tree.id();
     ASSIGN_OR_RETURN(ComparedPlace compared, CompareNamedFolder(handle_, folder, one->compared_at));
     Take(std::move(compared), one);
@@ -230,7 +234,7 @@ class MovePlanner {
   void Take(ComparedPlace compared, PlannedSource* one) const {
     one->facts.difference = std::move(compared.difference);
     if (!one->returns()) return;
-    const WriterInstance other = one->items.claim.value_or(Claim()).instance;
+    const WriterInstance other = one->items.claim.value_or(WriterClaim()).instance;
     const std::string name =
         one->is_database() ? postgres::KeywordsOf(other.place)["dbname"] : other.place;
     one->displaced = {.source = one->source,
@@ -258,13 +262,13 @@ class MovePlanner {
 
   // A new slot waits for the running commits, and those would wait for the agent.
   Status CheckSynchronousCommit() {
-    if (resynchronises_ && !plan_.release_commits.empty()) return RefusalOfSynchronousCommit(plan_);
+    if (resynchronises_ && !plan_.unblock_commits.empty()) return RefusalOfSynchronousCommit(plan_);
     if (plan_.database || !config_.postgres) return {};
     // The move of a folder restarts the agent too. It is allowed while PostgreSQL is down.
     const auto server = LogInAsService(config_.postgres->dsn);
     if (!server.ok()) return {};
-    ASSIGN_OR_RETURN(plan_.release_commits,
-                     CommandToReleaseCommits(*config_.postgres, server->get()));
+    ASSIGN_OR_RETURN(plan_.unblock_commits,
+                     CommandToUnblockCommits(*config_.postgres, server->get()));
     return {};
   }
 
@@ -274,38 +278,38 @@ class MovePlanner {
       const std::string& present = one.is_database() ? plan_.file.dsn : plan_.file.documents;
       if (one.setting.empty() || one.setting == present) continue;
       ASSIGN_OR_RETURN(plan_.new_text,
-                       WithSourcePlace(plan_.new_text, one.is_database(), one.setting)
-                           .Prepend(Msg::Plain(AgentFilePath())));
+                       common::WithSourcePlace(plan_.new_text, one.is_database(), one.setting)
+                           .Prepend(Msg::Plain(common::AgentFilePath())));
     }
     // The agent is restarted, and would not start with a mistake in any other key.
-    return agent::ParseConfig(plan_.new_text, AgentFilePath()).status();
+    return common::ParseConfig(plan_.new_text, common::AgentFilePath()).status();
   }
 
   const NamedPlaces& named_;
   MovePlan& plan_;
   client::LogHandle handle_;  // it reads the log that has the takeover
-  const agent::AgentConfig& config_;
-  LogView view_;
-  std::unique_ptr<restore::LogReader> log_;
+  const common::AgentConfig& config_;
+  common::LogView view_;
+  std::unique_ptr<history::LogReader> log_;
   std::vector<Incident> open_;
   bool resynchronises_ = false;  // the agent cannot simply continue the stream of the database
 };
 
 }  // namespace
 
-TakeoverBook MovePlan::Displaced() const {
-  TakeoverBook book;
+TakeoverHistory MovePlan::Displaced() const {
+  TakeoverHistory history;
   for (const PlannedSource& one : sources) {
-    if (one.returns()) book.finds[one.source] = one.displaced;
+    if (one.returns()) history.finds[one.source] = one.displaced;
   }
-  return book;
+  return history;
 }
 
 Result<MovePlan> PlanMove(const client::LogHandle& handle, const NamedPlaces& named) {
-  ASSIGN_OR_RETURN(AgentFile file, ReadOwnAgentFile());
+  ASSIGN_OR_RETURN(common::AgentFile file, ReadOwnAgentFile());
   MovePlan plan{HandleOfAgent(handle, file), named.site, std::move(file)};
   RETURN_IF_ERROR(MovePlanner(named, &plan).Run());
   return plan;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

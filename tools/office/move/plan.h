@@ -17,7 +17,7 @@
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/move/named_database.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct NamedPlaces {
   DatabaseOptions database = {};
@@ -43,14 +43,14 @@ struct PlannedSource {
 struct MovePlan {
   client::LogHandle handle;  // of the agent's log
   std::string site;
-  AgentFile file;
+  common::AgentFile file;
   std::string new_text = {};  // of agent.toml
   std::vector<PlannedSource> sources = {};
   std::optional<NamedDatabase> database = {};
   std::optional<OldDatabase> old_database = {};  // unset: the database stays
   std::vector<DoubtEvidence> doubts = {};
   // The command that switches synchronous commit off. Empty: no commit waits for the agent.
-  Msg release_commits = {};
+  Msg unblock_commits = {};
   // The site at which the log says that SPSE works, if that is not this one.
   std::string other_site = {};
   // After a split brain: the site whose log has stopped. No agent can record then, so the plan is
@@ -65,10 +65,10 @@ struct MovePlan {
   bool DropsOldSlot() const {
     return old_database && old_database->server && !old_database->is_same;
   }
-  TakeoverBook Displaced() const;
+  TakeoverHistory Displaced() const;
 };
 
 // An error says why the sources cannot move there.
 Result<MovePlan> PlanMove(const client::LogHandle& handle, const NamedPlaces& named);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -6,10 +6,10 @@
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
 #include "replicator/text/texts.h"
-#include "tools/office/switching/late_list.h"
+#include "tools/office/switching/late_data.h"
 #include "tools/restore/plan/loss.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 Msg AmountOfSource(const PlannedSource& source, uint64_t count) {
@@ -21,7 +21,7 @@ Msg TakeBackText(const MovePlan& plan) {
   const std::string other = SiteName(plan.other_site);
   Msg text;
   if (std::ranges::any_of(plan.sources, &PlannedSource::returns)) {
-    const TakeoverBook displaced = plan.Displaced();
+    const TakeoverHistory displaced = plan.Displaced();
     text +=
         Msg("This takes back the takeover by {}. SPSE there must be stopped, and stay stopped.",
             {other}) +
@@ -58,7 +58,8 @@ Msg DifferencesText(const MovePlan& plan) {
             Msg("only in the log: {}", {AmountOfSource(one, found.missing)}) + "\n  " +
             Msg("with other contents: {}", {AmountOfSource(one, found.changed)}) + "\n";
     if (!found.packages.empty())
-      text += "  " + Msg("affected packages: {}", {FirstNames(found.packages)}) + "\n";
+      text +=
+          "  " + Msg("affected packages: {}", {restore::AbbreviatedList(found.packages)}) + "\n";
   }
   return text;
 }
@@ -74,10 +75,10 @@ Msg DoubtsText(const MovePlan& plan) {
 }
 
 Msg SynchronousCommitText(const MovePlan& plan) {
-  if (plan.release_commits.empty()) return {};
+  if (plan.unblock_commits.empty()) return {};
   return Msg("Synchronous commit is on, so SPSE waits whenever the agent is not recording. If SPSE "
              "stays blocked, switch it off:") +
-         "\n  " + plan.release_commits + "\n";
+         "\n  " + plan.unblock_commits + "\n";
 }
 
 Msg MovePlanText(const MovePlan& plan) {
@@ -107,7 +108,8 @@ Msg MovePlanText(const MovePlan& plan) {
             "\n";
   }
   if (plan.new_text != plan.file.text)
-    text += Msg("{} gets the new place, and the agent is restarted.", {AgentFilePath()}) + "\n";
+    text +=
+        Msg("{} gets the new place, and the agent is restarted.", {common::AgentFilePath()}) + "\n";
   return text + SynchronousCommitText(plan);
 }
 
@@ -121,7 +123,7 @@ Msg StepsAtOtherSite(const MovePlan& plan) {
 }
 
 Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict) {
-  const WriterInstance writer = source.items.claim.value_or(Claim()).instance;
+  const WriterInstance writer = source.items.claim.value_or(WriterClaim()).instance;
   const std::string name = ShellWord(source.source);
   const std::string takeover =
       "kembarctl takeover --to " + (plan.site.empty() ? "SITE" : plan.site);
@@ -175,12 +177,12 @@ Status RefusalOfSynchronousCommit(const MovePlan& plan) {
               "this database; nothing was changed"),
           Msg("switch it off, repeat this command, and switch it on again when the status is Safe. "
               "To switch it off: {}",
-              {plan.release_commits})};
+              {plan.unblock_commits})};
 }
 
-Status RefusalOfWarmCopy(const std::string& place) {
+Status RefusalOfWarmStandby(const std::string& place) {
   return {Code::kPrecondition, Msg("{} is a warm standby, which Kembar itself fills", {place}),
           Msg("to let SPSE work with it, use kembarctl takeover")};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

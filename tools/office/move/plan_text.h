@@ -8,7 +8,7 @@
 
 #include "tools/office/move/plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // For each source: what its place lacks, and what the log lacks.
 Msg DifferencesText(const MovePlan& plan);
@@ -24,6 +24,6 @@ Msg StepsAtOtherSite(const MovePlan& plan);
 // OK: the verdict is no refusal.
 Status RefusalOfMove(const MovePlan& plan, const PlannedSource& source, MoveVerdict verdict);
 Status RefusalOfSynchronousCommit(const MovePlan& plan);
-Status RefusalOfWarmCopy(const std::string& place);
+Status RefusalOfWarmStandby(const std::string& place);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/move/rules.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Equal keys with other contents prove nothing, because all offices number their rows alike.
@@ -38,4 +38,4 @@ MoveVerdict JudgeMove(const MoveFacts& facts) {
   return differs ? kMoveWithLoss : kMove;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

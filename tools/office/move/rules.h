@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // How a database or a folder differs from the log, in rows or in files.
 struct PlaceDifference {
@@ -58,4 +58,4 @@ enum class MoveVerdict : uint8_t {
 };
 MoveVerdict JudgeMove(const MoveFacts& facts);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

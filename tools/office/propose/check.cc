@@ -13,8 +13,8 @@ namespace kembar::propose {
 namespace {
 
 // Returns the values of a rule in the rows for which it holds; null: the table lacks its column.
-const Field* FieldOfRule(Fields* fields, size_t table, const capture::RowTemplate& value,
-                         const capture::RowCondition& only) {
+const Field* FieldOfRule(Fields* fields, size_t table, const mapping::RowTemplate& value,
+                         const mapping::RowCondition& only) {
   if (only.where.empty()) return fields->Matching(table, value);
   std::vector<std::string> columns = value.Columns();
   const Field* const whole = columns.empty() ? nullptr : fields->Column(table, columns.front());
@@ -28,7 +28,7 @@ const Field* FieldOfRule(Fields* fields, size_t table, const capture::RowTemplat
   return &fields->Part(*whole, std::move(sample));
 }
 
-const Field* FieldOfMember(Fields* fields, size_t table, const capture::MemberTable& rule) {
+const Field* FieldOfMember(Fields* fields, size_t table, const mapping::MemberTable& rule) {
   return rule.only.where.empty() ? fields->Column(table, rule.column)
                                  : FieldOfRule(fields, table, rule.value, rule.only);
 }
@@ -38,8 +38,8 @@ class MappingDoubter {
  public:
   explicit MappingDoubter(Study* study) : study_(study), fields_(study->fields) {}
 
-  Result<std::vector<Msg>> Run(const capture::Mapping& mapping) {
-    for (const capture::MemberTable& rule : mapping.members()) {
+  Result<std::vector<Msg>> Run(const mapping::Mapping& mapping) {
+    for (const mapping::MemberTable& rule : mapping.members()) {
       const std::optional<size_t> table = fields_.IndexOf(rule.table),
                                   parent = fields_.IndexOf(rule.parent);
       if (!table || !parent || rule.confirmed) continue;
@@ -47,11 +47,11 @@ class MappingDoubter {
       const Field* const key = fields_.KeyOf(*parent);
       if (IsOpen(field, key, rule.only)) NoteDoubt(*field, *key, rule.only);
     }
-    for (const capture::AttachmentColumn& rule : mapping.attachments().columns()) {
+    for (const mapping::AttachmentColumn& rule : mapping.attachments().columns()) {
       const std::optional<size_t> table = fields_.IndexOf(rule.table),
                                   to = fields_.IndexOf(rule.to);
       if (!table || !to || rule.confirmed || table == to) continue;
-      const capture::NumberedTable& numbered = *mapping.attachments().Find(rule.to);
+      const mapping::NumberedTable& numbered = *mapping.attachments().Find(rule.to);
       const Field* const field = FieldOfRule(&fields_, *table, rule.column, rule.only);
       const Field* const number = fields_.Matching(*to, numbered.number);
       if (!IsOpen(field, number, rule.only)) continue;
@@ -64,7 +64,7 @@ class MappingDoubter {
 
  private:
   // Whether the rule has enough values to judge it, and no certain link says the same.
-  bool IsOpen(const Field* field, const Field* target, const capture::RowCondition& only) const {
+  bool IsOpen(const Field* field, const Field* target, const mapping::RowCondition& only) const {
     if (field == nullptr || target == nullptr || field->ids.size() < 5) return false;
     if (!fields_.table(target->table).unread.empty()) return false;
     const auto proves = [&](const Link& link) {
@@ -79,7 +79,7 @@ class MappingDoubter {
     const bool by_name =
         only.where.empty() && !HasKinds(*field) && RepeatsKey(field->value, target->value) &&
         study_->names.Between(field->value, &fields_.table(field->table), *target) ==
-            Agreement::kWhole;
+            NameAgreement::kWhole;
     return !by_name && std::ranges::none_of(study_->links.found, proves);
   }
 
@@ -88,19 +88,19 @@ class MappingDoubter {
     return link != nullptr && link->part != nullptr;
   }
 
-  Result<bool> Holds(const Field& field, const Field& number, const capture::NumberedTable& rule) {
+  Result<bool> Holds(const Field& field, const Field& number, const mapping::NumberedTable& rule) {
     if (!holders_.contains(&number)) {
       FileTable table{.table = number.table, .rule = rule, .kept = true};
       RETURN_IF_ERROR(ReadFileTable(fields_, study_->index, &number, &table));
       ASSIGN_OR_RETURN(holders_[&number], study_->HoldersOf(table, {}, {}));
     }
-    return std::ranges::any_of(holders_[&number].columns, [&field](const Holder& one) {
+    return std::ranges::any_of(holders_[&number].columns, [&field](const FileNumberHolder& one) {
       return one.proven && one.link == nullptr && one.field->column == field.column &&
              one.field->value == field.value;
     });
   }
 
-  void NoteDoubt(const Field& field, const Field& target, const capture::RowCondition& only) {
+  void NoteDoubt(const Field& field, const Field& target, const mapping::RowCondition& only) {
     if (only.where.empty() && HasKinds(field)) {
       doubts_.push_back(
           Msg("{} refers to different tables, depending on {}, but its rule has no where",
@@ -113,31 +113,31 @@ class MappingDoubter {
 
   Study* const study_;
   Fields& fields_;
-  std::map<const Field*, Holders> holders_;  // by the number of a table
+  std::map<const Field*, FileNumberHolders> holders_;  // by the number of a table
   std::vector<Msg> doubts_;
 };
 
 class MappingChecker {
  public:
-  MappingChecker(Survey* survey, const capture::Mapping& mapping)
+  MappingChecker(Survey* survey, const mapping::Mapping& mapping)
       : mapping_(mapping), fields_(survey) {}
 
-  Result<std::vector<Check>> Run(bool has_uploads) {
+  Result<std::vector<CheckResult>> Run(bool has_uploads) {
     const auto exists = [this](const auto& rule) {
       return fields_.IndexOf(rule.table).has_value();
     };
-    const std::vector<capture::PackageTable>& packages = mapping_.packages();
+    const std::vector<mapping::PackageTable>& packages = mapping_.packages();
     if (!packages.empty() && std::ranges::none_of(packages, exists)) {
       Warn(Msg("the database has no table {}, so no row belongs to a package",
                {packages[0].table.Display()}));
     }
-    for (const capture::MemberTable& rule : mapping_.members()) RETURN_IF_ERROR(CheckMember(rule));
-    for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
+    for (const mapping::MemberTable& rule : mapping_.members()) RETURN_IF_ERROR(CheckMember(rule));
+    for (const mapping::AttachmentColumn& rule : mapping_.attachments().columns()) {
       RETURN_IF_ERROR(CheckAttachment(rule));
     }
     if (has_uploads) {
-      for (const capture::NumberedTable& rule : FileRulesOf(mapping_)) CheckFiles(rule);
-      for (const capture::AttachmentColumn& rule : mapping_.attachments().columns())
+      for (const mapping::NumberedTable& rule : FileRulesOf(mapping_)) CheckFiles(rule);
+      for (const mapping::AttachmentColumn& rule : mapping_.attachments().columns())
         RETURN_IF_ERROR(CheckFolders(rule));
       RETURN_IF_ERROR(CheckPatterns());
     }
@@ -149,7 +149,7 @@ class MappingChecker {
   void Fail(const Msg& what) { findings_.push_back({"mapping", {Code::kInvalid, what}}); }
   void Warn(const Msg& what) { findings_.push_back({"mapping", {}, {Code::kInvalid, what}}); }
 
-  void Judge(const Tally& tally, const Msg& what) {
+  void Judge(const HitRate& tally, const Msg& what) {
     if (tally.tried >= 3 && tally.share() < 0.5)
       Fail(Msg("only {} of {} {}", {CountMsg(tally.hits), CountMsg(tally.tried), what}));
   }
@@ -161,20 +161,20 @@ class MappingChecker {
     // "12.00" of a numeric column is the number 12 for an attachment.
     if (field->kind == ValueKind::kNumber && !field->ids.numeric) return {};
     ASSIGN_OR_RETURN(const IdSet* const ids, fields_.AllIds(*target));
-    Tally tally{.tried = field->ids.size()};
+    HitRate tally{.tried = field->ids.size()};
     for (const int64_t id : field->ids.ids) tally.hits += ids->RankOf(id) ? 1U : 0U;
     Judge(tally, Msg("values of {} are in {}", {fields_.NameOf(*field), fields_.NameOf(*target)}));
     return {};
   }
 
-  Status CheckMember(const capture::MemberTable& rule) {
+  Status CheckMember(const mapping::MemberTable& rule) {
     const std::optional<size_t> table = fields_.IndexOf(rule.table),
                                 parent = fields_.IndexOf(rule.parent);
     return table && parent ? JudgeIds(FieldOfMember(&fields_, *table, rule), fields_.KeyOf(*parent))
                            : Status();
   }
 
-  Status CheckAttachment(const capture::AttachmentColumn& rule) {
+  Status CheckAttachment(const mapping::AttachmentColumn& rule) {
     const std::optional<size_t> table = fields_.IndexOf(rule.table), to = fields_.IndexOf(rule.to);
     if (!table || rule.optional) return {};
     if (!to) {
@@ -185,13 +185,13 @@ class MappingChecker {
                     fields_.Matching(*to, mapping_.attachments().Find(rule.to)->number));
   }
 
-  void CheckFiles(const capture::NumberedTable& rule) {
+  void CheckFiles(const mapping::NumberedTable& rule) {
     const std::optional<size_t> table = fields_.IndexOf(rule.table);
     if (!table) return;
     // A doubtful rule may say which of its rows have files.
-    if (rule.has_files && mapping_.text().find(capture::kDoubtsAboutFiles) != std::string::npos &&
+    if (rule.has_files && mapping_.text().find(mapping::kDoubtsAboutFiles) != std::string::npos &&
         std::ranges::count(mapping_.attachments().columns(), rule.table,
-                           &capture::AttachmentColumn::to) == 0)
+                           &mapping::AttachmentColumn::to) == 0)
       return;
     FileTable tested{.table = *table, .rule = rule, .only = OwnCondition(mapping_, rule.table)};
     TestFileTable(fields_, &tested);
@@ -210,13 +210,13 @@ class MappingChecker {
     Judge(tested.hashes, Msg("hashes in {} are those of the files", {name}));
   }
 
-  Status CheckFolders(const capture::AttachmentColumn& way) {
-    const capture::NumberedTable& rule = *mapping_.attachments().Find(way.to);
+  Status CheckFolders(const mapping::AttachmentColumn& way) {
+    const mapping::NumberedTable& rule = *mapping_.attachments().Find(way.to);
     const std::optional<size_t> table = fields_.IndexOf(rule.table);
     if (!rule.is_folder || !table) return {};
     ASSIGN_OR_RETURN(std::vector<std::string> paths, fields_.survey()->ListFiles());
     std::ranges::sort(paths);
-    Tally tally;
+    HitRate tally;
     for (size_t row = 0; row < fields_.table(*table).sampled(); ++row) {
       const auto folder = rule.PathOf(fields_.RowAt(*table, row, rule.path.Columns()));
       if (!folder) continue;
@@ -242,14 +242,14 @@ class MappingChecker {
     return {};
   }
 
-  const capture::Mapping& mapping_;
+  const mapping::Mapping& mapping_;
   Fields fields_;
-  std::vector<Check> findings_;
+  std::vector<CheckResult> findings_;
 };
 
 }  // namespace
 
-std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping) {
+std::vector<TableName> TablesOfMapping(const mapping::Mapping& mapping) {
   std::vector<TableName> tables;
   for (const auto& rule : mapping.packages()) tables.push_back(rule.table);
   for (const auto& rule : mapping.members()) tables.push_back(rule.table);
@@ -258,15 +258,15 @@ std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping) {
   return tables;
 }
 
-Result<std::vector<Msg>> DoubtMapping(Survey* survey, const capture::Mapping& mapping) {
+Result<std::vector<Msg>> DoubtMapping(Survey* survey, const mapping::Mapping& mapping) {
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
   Study study(survey, std::move(paths));
   RETURN_IF_ERROR(study.Load());
   return MappingDoubter(&study).Run(mapping);
 }
 
-Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
-                                        bool has_uploads) {
+Result<std::vector<CheckResult>> CheckMapping(Survey* survey, const mapping::Mapping& mapping,
+                                              bool has_uploads) {
   return MappingChecker(survey, mapping).Run(has_uploads);
 }
 

@@ -21,7 +21,7 @@ constexpr char kOptionalLine[] = "optional = true\n";
 class Proposer {
  public:
   // `trusting`: it also proposes what only chance may support.
-  Proposer(Study* study, const capture::Mapping& given, bool trusting)
+  Proposer(Study* study, const mapping::Mapping& given, bool trusting)
       : given_(given),
         trusting_(trusting),
         study_(study),
@@ -50,8 +50,8 @@ class Proposer {
     const auto first = example != nullptr ? fields_.IndexOf(example->table) : std::nullopt;
     do {
       placed_ = PlaceTables(fields_, links_, use_, KeptTables(), trusting_, first);
-    } while (ReleaseChildren());
-    for (const Placed& placed : placed_) AddTableRules(placed);
+    } while (DropChildHolders());
+    for (const PlacedTable& placed : placed_) AddTableRules(placed);
     for (size_t i = 0; i < file_tables_.size(); ++i) AddFileRules(file_tables_[i], holders_[i]);
     for (const FileTable& table : file_tables_) {
       AddVersionRules(table);
@@ -68,8 +68,8 @@ class Proposer {
 
  private:
   std::string NameOf(size_t table) const { return fields_.table(table).name.Display(); }
-  const Placed* PlaceOf(size_t table) const {
-    const auto found = std::ranges::find(placed_, table, &Placed::table);
+  const PlacedTable* PlaceOf(size_t table) const {
+    const auto found = std::ranges::find(placed_, table, &PlacedTable::table);
     return found == placed_.end() ? nullptr : &*found;
   }
   void AddRule(const char* kind, size_t table, std::string evidence, std::string keys) {
@@ -78,22 +78,23 @@ class Proposer {
 
   // ---- What the given mapping has ----
 
-  std::vector<Placed> KeptTables() const {
-    std::vector<Placed> kept;
+  std::vector<PlacedTable> KeptTables() const {
+    std::vector<PlacedTable> kept;
     for (size_t table = 0; table < fields_.table_count(); ++table) {
       const TableName& name = fields_.table(table).name;
-      const capture::NumberedTable* const numbered = given_.attachments().Find(name);
+      const mapping::NumberedTable* const numbered = given_.attachments().Find(name);
       if (given_.FindPackage(name) != nullptr) {
-        kept.push_back({.table = table, .tie = Tie::kPackage, .kept = true});
+        kept.push_back({.table = table, .tie = PackageRelation::kPackage, .kept = true});
       } else if (given_.FindMember(name) != nullptr) {
-        kept.push_back({.table = table, .tie = Tie::kMember, .kept = true});
+        kept.push_back({.table = table, .tie = PackageRelation::kMember, .kept = true});
       } else if (numbered != nullptr && !numbered->has_files) {
-        const auto points_at = [&name](const capture::AttachmentColumn& rule) {
+        const auto points_at = [&name](const mapping::AttachmentColumn& rule) {
           return rule.to == name && !rule.optional;
         };
         const bool envelope = std::ranges::any_of(given_.attachments().columns(), points_at);
-        kept.push_back(
-            {.table = table, .tie = envelope ? Tie::kPointedAt : Tie::kByValue, .kept = true});
+        kept.push_back({.table = table,
+                        .tie = envelope ? PackageRelation::kPointedAt : PackageRelation::kByValue,
+                        .kept = true});
       }
     }
     return kept;
@@ -101,7 +102,7 @@ class Proposer {
 
   Result<std::vector<FileTable>> KeptFileTables() const {
     std::vector<FileTable> kept;
-    for (const capture::NumberedTable& rule : FileRulesOf(given_)) {
+    for (const mapping::NumberedTable& rule : FileRulesOf(given_)) {
       const std::optional<size_t> table = fields_.IndexOf(rule.table);
       if (!table || !fields_.table(*table).unread.empty()) continue;
       const auto exists = [&](const auto& name) { return fields_.Column(*table, name) != nullptr; };
@@ -117,7 +118,7 @@ class Proposer {
 
   std::vector<const Field*> KeptHolders(size_t to) const {
     std::vector<const Field*> kept;
-    for (const capture::AttachmentColumn& rule : given_.attachments().columns()) {
+    for (const mapping::AttachmentColumn& rule : given_.attachments().columns()) {
       const std::optional<size_t> table = fields_.IndexOf(rule.table);
       if (!table || rule.to != fields_.table(to).name) continue;
       if (const Field* const field = fields_.Matching(*table, rule.column)) kept.push_back(field);
@@ -138,7 +139,7 @@ class Proposer {
           use_.used.insert(&field);
         }
       }
-      Holders& holders = holders_.emplace_back();
+      FileNumberHolders& holders = holders_.emplace_back();
       // Only the first rule of a table can have a number, and only if it holds for all rows.
       if (!use_.naming.insert(table.table).second || !table.only.where.empty()) continue;
       // What refers to the table of packages means the package, even if that has a file.
@@ -147,13 +148,15 @@ class Proposer {
         continue;
       }
       ASSIGN_OR_RETURN(holders, study_->HoldersOf(table, KeptHolders(table.table), taken));
-      const auto unproven = [this](const Holder& one) { return !one.proven && !trusting_; };
+      const auto unproven = [this](const FileNumberHolder& one) {
+        return !one.proven && !trusting_;
+      };
       if (std::erase_if(holders.columns, unproven) > 0) doubts_ = true;
       if (holders.columns.empty()) holders = {};
       const bool only_paths = !table.kept && table.size.empty() && table.hash.empty();
       if (only_paths && IsListOfNames(table.table, holders)) holders = {};
       if (holders.number != nullptr) use_.numbered.insert(table.table);
-      for (const Holder& holder : holders.columns) {
+      for (const FileNumberHolder& holder : holders.columns) {
         taken.push_back(holder.field);
         if (holder.link == nullptr) use_.used.insert(holder.field);
         use_.holding.insert(holder.field->table);
@@ -163,8 +166,8 @@ class Proposer {
   }
 
   // Officials may have a photo. What refers to them, again and again, does not mean the photo.
-  bool IsListOfNames(size_t table, const Holders& holders) const {
-    const auto means_file = [](const Holder& one) {
+  bool IsListOfNames(size_t table, const FileNumberHolders& holders) const {
+    const auto means_file = [](const FileNumberHolder& one) {
       return one.field->held > 0 && one.field->MostlyUnique();
     };
     return TitleOf(fields_, table, use_) != nullptr &&
@@ -182,10 +185,10 @@ class Proposer {
   // other way to a package is then its child, and does not hold a number of a file. If all its rows
   // have a package, no guess about its numbers is needed either. Returns whether it changed
   // anything.
-  bool ReleaseChildren() {
+  bool DropChildHolders() {
     bool any = false;
     for (size_t i = 0; i < file_tables_.size(); ++i) {
-      const Placed* const placed = PlaceOf(file_tables_[i].table);
+      const PlacedTable* const placed = PlaceOf(file_tables_[i].table);
       if (placed == nullptr) continue;
       const Field* const up = placed->link == nullptr ? nullptr : placed->link->field;
       const bool all_placed = up == nullptr || up->filled == up->sample->size();
@@ -193,15 +196,15 @@ class Proposer {
       // A row would get the files of all owners whose rows have its number.
       const Field* const number = holders_[i].number;
       const bool mixes = names_owner && number != nullptr && number->ids.size() < number->held;
-      std::erase_if(holders_[i].columns, [&](const Holder& holder) {
+      std::erase_if(holders_[i].columns, [&](const FileNumberHolder& holder) {
         const Link* const link = links_.Of(*holder.field);
         const bool child = link != nullptr && link->parent == placed->table &&
                            PlaceOf(holder.field->table) == nullptr;
-        const bool release = child || mixes || holder.link != nullptr ||
-                             ((all_placed || names_owner) && !holder.proven);
-        if (release) use_.used.erase(holder.field);
-        any = any || release;
-        return release;
+        const bool drops = child || mixes || holder.link != nullptr ||
+                           ((all_placed || names_owner) && !holder.proven);
+        if (drops) use_.used.erase(holder.field);
+        any = any || drops;
+        return drops;
       });
     }
     return any;
@@ -228,15 +231,15 @@ class Proposer {
   bool NamesItsParent(const Field& field, size_t parent) const {
     if (const Link* const link = PlaceOf(field.table)->link)
       return link->field == &field && link->parent == parent;
-    const capture::MemberTable* const rule = given_.FindMember(fields_.table(field.table).name);
+    const mapping::MemberTable* const rule = given_.FindMember(fields_.table(field.table).name);
     return rule != nullptr && rule->column == field.value &&
            rule->parent == fields_.table(parent).name;
   }
 
-  void AddFileRules(const FileTable& table, const Holders& holders) {
-    const Placed* const placed = PlaceOf(table.table);
+  void AddFileRules(const FileTable& table, const FileNumberHolders& holders) {
+    const PlacedTable* const placed = PlaceOf(table.table);
     const bool has_rule = HasNumberRule(table.table);
-    const auto in_package = [&](const Holder& one) {
+    const auto in_package = [&](const FileNumberHolder& one) {
       return PlaceOf(one.field->table) != nullptr && !NamesItsParent(*one.field, table.table);
     };
     MarkNamed(table);
@@ -283,25 +286,27 @@ class Proposer {
     proposal_.rules.push_back(OwnFilesRule(NameOf(table.table), number, table.only));
     proposal_.rules.back().doubt = table.doubt;
     if (table.doubtful && !table.rule.is_folder)
-      proposal_.rules.back().rests_on = RestsOn::kNumbersOfFiles;
+      proposal_.rules.back().rests_on = RuleBasis::kNumbersOfFiles;
   }
 
   // A number that repeats, such as that of an author, leads to a row. That row need not be a file.
-  static RestsOn GroundOf(const FileTable& table, const Holder& holder) {
-    if (!holder.ids->numeric) return RestsOn::kMore;
-    if (table.doubtful) return RestsOn::kNumbersOfFiles;
+  static RuleBasis GroundOf(const FileTable& table, const FileNumberHolder& holder) {
+    if (!holder.ids->numeric) return RuleBasis::kMore;
+    if (table.doubtful) return RuleBasis::kNumbersOfFiles;
     const bool only_paths = !table.kept && table.size.empty() && table.hash.empty();
-    return !holder.proven || (only_paths && !holder.field->MostlyUnique()) ? RestsOn::kNumbersOfRows
-                                                                           : RestsOn::kMore;
+    return !holder.proven || (only_paths && !holder.field->MostlyUnique())
+               ? RuleBasis::kNumbersOfRows
+               : RuleBasis::kMore;
   }
 
-  void AddHolderRules(const FileTable& table, const Holders& holders) {
+  void AddHolderRules(const FileTable& table, const FileNumberHolders& holders) {
     const std::vector<const Field*> kept = KeptHolders(table.table);
     const IdSet& numbers = table.all_ids.at(holders.number);
-    std::vector<Holder> columns = holders.columns;
-    std::ranges::sort(columns, {},
-                      [](const Holder& one) { return std::pair(one.field->table, one.field); });
-    for (const Holder& holder : columns) {
+    std::vector<FileNumberHolder> columns = holders.columns;
+    std::ranges::sort(columns, {}, [](const FileNumberHolder& one) {
+      return std::pair(one.field->table, one.field);
+    });
+    for (const FileNumberHolder& holder : columns) {
       const Field& field = *holder.field;
       if (PlaceOf(field.table) == nullptr) {
         outside_[field.table] = field.value + " holds numbers of files";
@@ -336,7 +341,7 @@ class Proposer {
 
   void AddMemberRule(const Link& link) {
     // A given rule for this table decides, unless it only names other kinds of rows.
-    const auto decides = [&](const capture::MemberTable& rule) {
+    const auto decides = [&](const mapping::MemberTable& rule) {
       return rule.table == fields_.table(link.child).name &&
              (rule.only.where != link.where || rule.only.is == link.is);
     };
@@ -346,16 +351,16 @@ class Proposer {
                 ConditionLines(link));
   }
 
-  void AddTableRules(const Placed& placed) {
-    if (placed.tie == Tie::kPackage) AddPackageRule(placed);
-    if (placed.tie == Tie::kMember) {
+  void AddTableRules(const PlacedTable& placed) {
+    if (placed.tie == PackageRelation::kPackage) AddPackageRule(placed);
+    if (placed.tie == PackageRelation::kMember) {
       if (placed.link != nullptr) AddMemberRule(*placed.link);
       for (const Link* const other : placed.others) AddMemberRule(*other);
       return;
     }
     if (placed.link == nullptr) return;
     const Link& link = *placed.link;
-    const bool down = placed.tie == Tie::kByValue;
+    const bool down = placed.tie == PackageRelation::kByValue;
     const std::string& number = down ? link.value : link.parent_value;
     const auto files = std::ranges::find(file_tables_, placed.table, &FileTable::table);
     if (given_.attachments().Find(fields_.table(placed.table).name) != nullptr) return;
@@ -367,7 +372,7 @@ class Proposer {
       AddRule("linked", placed.table, link.evidence, KeyLine("number", number));
     }
     // A parent need not have children. But an envelope exists only for its files.
-    const bool optional = down && PlaceOf(link.parent)->tie != Tie::kPointedAt;
+    const bool optional = down && PlaceOf(link.parent)->tie != PackageRelation::kPointedAt;
     AddRule("attachment", down ? link.parent : link.child, link.evidence,
             KeyLine("column", down ? link.parent_value : link.value) +
                 KeyLine("to", NameOf(placed.table)) +
@@ -375,7 +380,7 @@ class Proposer {
                 (optional || (down && files == file_tables_.end()) ? kOptionalLine : ""));
   }
 
-  void AddPackageRule(const Placed& placed) {
+  void AddPackageRule(const PlacedTable& placed) {
     const TableName& name = fields_.table(placed.table).name;
     if (placed.kept) {
       prefixes_[placed.table] = given_.FindPackage(name)->prefix;
@@ -384,7 +389,7 @@ class Proposer {
     const auto is_free = [this](const std::string& prefix) {
       const auto has_it = [&prefix](const auto& other) { return other.second == prefix; };
       return std::ranges::none_of(prefixes_, has_it) &&
-             std::ranges::count(given_.packages(), prefix, &capture::PackageTable::prefix) == 0;
+             std::ranges::count(given_.packages(), prefix, &mapping::PackageTable::prefix) == 0;
     };
     std::string prefix = PercentEncode(name.table, {}) + "/";
     while (!is_free(prefix)) prefix = PercentEncode(name.schema, {}) + "-" + prefix;
@@ -400,8 +405,8 @@ class Proposer {
     if (!title.empty()) evidence += " " + title + " holds titles.";
     if (value != nullptr) evidence += " " + value->value + " holds large amounts.";
     for (const size_t rival : placed.rivals) {
-      const Placed* const other = PlaceOf(rival);
-      if (other != nullptr && other->tie == Tie::kPackage) continue;
+      const PlacedTable* const other = PlaceOf(rival);
+      if (other != nullptr && other->tie == PackageRelation::kPackage) continue;
       evidence += " " + NameOf(rival) +
                   " came close. If its rows are the packages, name one of them with --example.";
       break;
@@ -415,13 +420,13 @@ class Proposer {
   void NoteUnits() {
     std::string tables;
     for (const Link& link : links_.found) {
-      const Placed* const child = PlaceOf(link.child);
+      const PlacedTable* const child = PlaceOf(link.child);
       if (child == nullptr || PlaceOf(link.parent) != nullptr || !link.to_key) continue;
       const auto to_package = [&](const Link& other) {
         return other.child == link.child && prefixes_.contains(other.parent);
       };
       const bool near =
-          child->tie == Tie::kPackage || std::ranges::any_of(links_.found, to_package);
+          child->tie == PackageRelation::kPackage || std::ranges::any_of(links_.found, to_package);
       const Field* const title = near ? TitleOf(fields_, link.parent, use_) : nullptr;
       if (title == nullptr || use_.naming.contains(link.parent)) continue;
       units_.push_back({&link, title});
@@ -455,7 +460,7 @@ class Proposer {
 
   void AddRowFolder(const FileTable& table) {
     const auto is_free = [this](uint32_t file) { return states_[file] == FileUseState::kUnnamed; };
-    const Placed* const placed = PlaceOf(table.table);
+    const PlacedTable* const placed = PlaceOf(table.table);
     const bool taken =
         std::ranges::count_if(table.files, is_free) * 10 < std::ssize(table.files) * 9;
     if (taken || HasNumberRule(table.table)) return;
@@ -512,7 +517,7 @@ class Proposer {
       why += (why.empty() ? "" : "; ") + link.value + " may refer to " + NameOf(link.parent) +
              ", but its values do not prove it";
     }
-    for (const Doubt& doubt : links_.doubts) {
+    for (const AmbiguousColumn& doubt : links_.doubts) {
       const auto placed = [this](size_t parent) { return PlaceOf(parent) != nullptr; };
       if (doubt.field->table != table || use_.used.contains(doubt.field)) continue;
       if (std::ranges::none_of(doubt.parents, placed)) continue;
@@ -537,7 +542,7 @@ class Proposer {
     }
   }
 
-  const capture::Mapping& given_;
+  const mapping::Mapping& given_;
   const bool trusting_;
   Study* const study_;
   Fields& fields_;
@@ -549,9 +554,9 @@ class Proposer {
   const ExampleFit* example_ = nullptr;
   bool doubts_ = false;
   std::vector<FileTable> file_tables_;
-  std::vector<Holders> holders_;  // for each of file_tables_
+  std::vector<FileNumberHolders> holders_;  // for each of file_tables_
   FileUse use_;
-  std::vector<Placed> placed_;
+  std::vector<PlacedTable> placed_;
 
   std::map<size_t, std::string> prefixes_;  // of the tables of packages
   std::set<size_t> numbered_;               // tables that have got [[files]] or [[linked]]
@@ -563,12 +568,12 @@ class Proposer {
 
 }  // namespace
 
-Result<RuleDraft> DraftRules(Study* study, const capture::Mapping& given, bool trusting,
+Result<RuleDraft> DraftRules(Study* study, const mapping::Mapping& given, bool trusting,
                              const ExampleFit* example) {
   return Proposer(study, given, trusting).Run(example);
 }
 
-Result<FileUse> FindFileUse(Study* study, const capture::Mapping& given) {
+Result<FileUse> FindFileUse(Study* study, const mapping::Mapping& given) {
   return Proposer(study, given, true).FindFiles();
 }
 

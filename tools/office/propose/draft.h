@@ -31,9 +31,9 @@ struct RuleDraft {
 };
 
 // `trusting`: it also proposes what only chance may support. `example` may be null.
-Result<RuleDraft> DraftRules(Study* study, const capture::Mapping& given, bool trusting,
+Result<RuleDraft> DraftRules(Study* study, const mapping::Mapping& given, bool trusting,
                              const ExampleFit* example);
 // Only finds which tables have to do with files.
-Result<FileUse> FindFileUse(Study* study, const capture::Mapping& given);
+Result<FileUse> FindFileUse(Study* study, const mapping::Mapping& given);
 
 }  // namespace kembar::propose

@@ -31,7 +31,7 @@ size_t AddValue(std::string_view value, ValueKind kind, IdSet* ids, int64_t* fir
     return *first != 0 ? 1 : 0;
   }
   size_t held = 0;
-  for (const std::string& number : capture::NumbersIn(value)) {
+  for (const std::string& number : mapping::NumbersIn(value)) {
     const int64_t id = ids->Add(number);
     if (id != 0 && held++ == 0) *first = id;
   }
@@ -163,11 +163,11 @@ std::optional<size_t> IdSet::RankOf(int64_t id) const {
   return *at == id ? std::optional(static_cast<size_t>(at - ids.begin())) : std::nullopt;
 }
 
-double Fit::share() const { return Ratio(matched, distinct); }
+double IdOverlap::share() const { return Ratio(matched, distinct); }
 
-Fit FitOf(const Field& field, const IdSet& targets) {
+IdOverlap IdOverlapOf(const Field& field, const IdSet& targets) {
   const std::vector<int64_t>& ids = field.ids.ids;
-  Fit fit{.distinct = ids.size()};
+  IdOverlap fit{.distinct = ids.size()};
   const size_t tries = field.ids.numeric ? 6 : 40;  // a few texts among many are evidence, too
   bool any = false;
   for (size_t i = 0; i < tries && !ids.empty() && !any; ++i) {
@@ -294,7 +294,7 @@ const Field* Fields::KeyOf(size_t index) const {
   return table(index).key.size() == 1 ? Column(index, table(index).key[0]) : nullptr;
 }
 
-const Field* Fields::Matching(size_t index, const capture::RowTemplate& value) const {
+const Field* Fields::Matching(size_t index, const mapping::RowTemplate& value) const {
   const std::vector<std::string> columns = value.Columns();
   if (columns.size() != 1) return nullptr;
   for (const Field& field : fields_[index]) {
@@ -322,9 +322,9 @@ Result<const IdSet*> Fields::AllIds(const Field& field) {
   const SurveyedTable& of = table(field.table);
   if (of.rows <= of.sampled()) return &field.ids;
   if (const auto known = all_ids_.find(&field); known != all_ids_.end()) return &known->second;
-  capture::RowTemplate inside;
+  mapping::RowTemplate inside;
   if (!field.IsColumn()) {
-    ASSIGN_OR_RETURN(inside, capture::RowTemplate::Parse(field.value));
+    ASSIGN_OR_RETURN(inside, mapping::RowTemplate::Parse(field.value));
   }
   IdSet ids;
   RETURN_IF_ERROR(survey_->Scan(of.name, {field.column->name}, [&](const capture::Row& row) {

@@ -57,7 +57,7 @@ struct Field {
 inline constexpr double kBeyondChance = 15;
 
 // How the ids of a column lie among the ids that it may refer to.
-struct Fit {
+struct IdOverlap {
   size_t distinct = 0, matched = 0;
   // How much of the range of the targets they span, from 0 to 1. A status or a count stays at the
   // low end, but references go on to the newest row.
@@ -73,7 +73,7 @@ struct Fit {
   double share() const;
 };
 // Gives up early, with nothing matched, if the first ids that it tries are all absent.
-Fit FitOf(const Field& field, const IdSet& targets);
+IdOverlap IdOverlapOf(const Field& field, const IdSet& targets);
 
 class Fields {
  public:
@@ -87,7 +87,7 @@ class Fields {
   // These return null if there is none.
   const Field* Column(size_t table, const std::string& name) const;
   const Field* KeyOf(size_t table) const;  // if the key has one column
-  const Field* Matching(size_t table, const capture::RowTemplate& value) const;
+  const Field* Matching(size_t table, const mapping::RowTemplate& value) const;
 
   // Returns a field like `whole` with other values, such as those of only some rows.
   const Field& Part(const Field& whole, std::vector<Value> sample);

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "replicator/base/decimal.h"
-#include "tools/office/propose/names.h"
+#include "tools/office/propose/name_matcher.h"
 
 namespace kembar::propose {
 namespace {
@@ -52,8 +52,9 @@ std::vector<FoundFile> FilesOfSample(const Fields& fields, FileTable* table) {
   return found;
 }
 
-Tally TestSizes(const Fields& fields, const FileTable& table, const std::vector<FoundFile>& files) {
-  Tally tally;
+HitRate TestSizes(const Fields& fields, const FileTable& table,
+                  const std::vector<FoundFile>& files) {
+  HitRate tally;
   for (const FoundFile& file : files) {
     const capture::Row row = fields.RowAt(table.table, file.row, table.rule.size.Columns());
     const std::optional<uint64_t> stated = table.rule.StatedBy(row).size;
@@ -65,15 +66,15 @@ Tally TestSizes(const Fields& fields, const FileTable& table, const std::vector<
 
 // `files` are sorted by size. The very smallest may be those that were cut short, so it tries files
 // from all over the smaller half.
-Tally TestHashes(const Fields& fields, const FileTable& table,
-                 const std::vector<FoundFile>& files) {
+HitRate TestHashes(const Fields& fields, const FileTable& table,
+                   const std::vector<FoundFile>& files) {
   std::vector<std::pair<const FoundFile*, std::string>> stated;
   for (const FoundFile& file : files) {
     const capture::Row row = fields.RowAt(table.table, file.row, table.rule.hash.Columns());
     std::string hash = table.rule.StatedBy(row).hash;
     if (!hash.empty()) stated.emplace_back(&file, std::move(hash));
   }
-  Tally tally;
+  HitRate tally;
   uint64_t bytes = 0;
   const size_t step = std::max<size_t>(stated.size() / kFilesHashed / 2, 1);
   for (size_t i = 0; i < stated.size() && tally.tried < kFilesHashed; i += step) {
@@ -123,11 +124,11 @@ void FindSizeAndHash(const Fields& fields, FileTable* table) {
   const std::vector<FoundFile> files = FilesOfSample(fields, table);
   FindOwnName(fields, files, table);
   for (const Field& field : fields.Of(table->table)) {
-    const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(field.value);
+    const Result<mapping::RowTemplate> value = mapping::RowTemplate::Parse(field.value);
     if (!value.ok() || field.filled == 0 || !FitsTemplate(field.column->name)) continue;
     FileTable trial{.table = table->table, .rule = {}};
     trial.rule.size = *value;
-    const Tally sizes = TestSizes(fields, trial, files);
+    const HitRate sizes = TestSizes(fields, trial, files);
     // A column of zeros equals the size of an empty file.
     if (sizes.share() >= 0.6 && sizes.hits > table->sizes.hits && field.ids.size() > 0) {
       table->size = field.value;
@@ -147,12 +148,12 @@ void FindSizeAndHash(const Fields& fields, FileTable* table) {
     const size_t label = LabelBytes(usual);
     const std::string hash =
         label == 0 ? field.value : "{" + field.value + ":" + std::to_string(label) + "..99}";
-    const Result<capture::RowTemplate> hash_value = capture::RowTemplate::Parse(hash);
+    const Result<mapping::RowTemplate> hash_value = mapping::RowTemplate::Parse(hash);
     if (!hash_value.ok()) continue;
     trial.rule.hash = *hash_value;
     trial.rule.algorithm = HashKindOfLength(field, usual.size() - label);
     if (trial.rule.algorithm <= table->rule.algorithm) continue;
-    if (const Tally hashes = TestHashes(fields, trial, files); hashes.share() >= 0.6) {
+    if (const HitRate hashes = TestHashes(fields, trial, files); hashes.share() >= 0.6) {
       table->hash = hash;
       table->rule.hash = *hash_value;
       table->rule.algorithm = trial.rule.algorithm;
@@ -179,13 +180,13 @@ struct FileTrial {
 FileTrial TryTemplate(const Fields& fields, const FileIndex& index, size_t table,
                       const PathTemplate& found) {
   FileTrial best{.table = {.table = table, .rule = {}}, .files = {}};
-  const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(found.path);
+  const Result<mapping::RowTemplate> value = mapping::RowTemplate::Parse(found.path);
   if (!value.ok()) return best;
   const std::vector<std::string> columns = value->Columns();
   for (const auto& [zone, zone_s] : kPathZones) {
     FileTrial trial{.table = {.table = table, .rule = {}, .path = found.path, .zone = zone},
                     .files = {}};
-    capture::NumberedTable& rule = trial.table.rule;
+    mapping::NumberedTable& rule = trial.table.rule;
     rule.has_files = true;
     rule.path = *value;
     rule.base = found.base;
@@ -220,10 +221,10 @@ bool LimitToOneKind(const Fields& fields, const FileIndex& index, FileTable* tab
     const bool sorts = sorter.kind == ValueKind::kText && sorter.IsColumn() &&
                        FitsTemplate(sorter.value) && sorter.ids.size() <= 10;
     if (!sorts || std::ranges::count(columns, sorter.value) > 0) continue;
-    std::map<Value, Tally> kinds;
+    std::map<Value, HitRate> kinds;
     for (size_t row = 0; row < sorter.sample->size(); ++row) {
       const auto path = table->rule.PathOf(fields.RowAt(table->table, row, columns));
-      Tally& tally = kinds[(*sorter.sample)[row]];
+      HitRate& tally = kinds[(*sorter.sample)[row]];
       if (path) ++tally.tried;
       if (path && index.Find(*path)) ++tally.hits;
     }
@@ -231,7 +232,7 @@ bool LimitToOneKind(const Fields& fields, const FileIndex& index, FileTable* tab
       if (text.value_or("").empty() || tally.hits < 3 || tally.hits != table->paths.hits ||
           tally.share() < 0.9)
         continue;
-      table->only = {sorter.value, text.value_or(""), *capture::RowTemplate::Parse(sorter.value)};
+      table->only = {sorter.value, text.value_or(""), *mapping::RowTemplate::Parse(sorter.value)};
       table->paths = tally;
       return true;
     }
@@ -340,23 +341,23 @@ FileTable TableOfTemplate(const Fields& fields, const FileIndex& index, size_t t
   return TryTemplate(fields, index, table, found).table;
 }
 
-std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping) {
-  std::vector<capture::NumberedTable> rules;
-  for (const capture::NumberedTable& rule : mapping.attachments().tables()) {
+std::vector<mapping::NumberedTable> FileRulesOf(const mapping::Mapping& mapping) {
+  std::vector<mapping::NumberedTable> rules;
+  for (const mapping::NumberedTable& rule : mapping.attachments().tables()) {
     if (rule.has_files && !rule.is_folder) rules.push_back(rule);
   }
-  for (const capture::DocumentColumn& column : mapping.document_columns()) {
+  for (const mapping::DocumentColumn& column : mapping.document_columns()) {
     if (!FitsTemplate(column.column)) continue;
-    capture::NumberedTable& rule = rules.emplace_back();
+    mapping::NumberedTable& rule = rules.emplace_back();
     rule.table = column.table;
-    rule.path = *capture::RowTemplate::Parse(column.column);
+    rule.path = *mapping::RowTemplate::Parse(column.column);
     rule.base = column.base;
   }
   return rules;
 }
 
-capture::RowCondition OwnCondition(const capture::Mapping& mapping, const TableName& table) {
-  for (const capture::AttachmentColumn& rule : mapping.attachments().columns()) {
+mapping::RowCondition OwnCondition(const mapping::Mapping& mapping, const TableName& table) {
+  for (const mapping::AttachmentColumn& rule : mapping.attachments().columns()) {
     if (rule.table == table && rule.to == table) return rule.only;
   }
   return {};
@@ -378,7 +379,7 @@ void TestFileTable(const Fields& fields, FileTable* table) {
 Status ReadFileTable(const Fields& fields, const FileIndex& files, const Field* number,
                      FileTable* table) {
   struct NumberReader {
-    capture::RowTemplate value;
+    mapping::RowTemplate value;
     std::vector<int64_t>* of_rows;
     IdSet* all;
   };
@@ -386,7 +387,7 @@ Status ReadFileTable(const Fields& fields, const FileIndex& files, const Field* 
   std::vector<NumberReader> readers;
   for (const Field* const field :
        number != nullptr ? std::vector{number} : NumberFields(fields, *table)) {
-    ASSIGN_OR_RETURN(capture::RowTemplate value, capture::RowTemplate::Parse(field->value));
+    ASSIGN_OR_RETURN(mapping::RowTemplate value, mapping::RowTemplate::Parse(field->value));
     readers.push_back({std::move(value), &table->row_ids[field], &table->all_ids[field]});
     columns.push_back(field->column->name);
   }

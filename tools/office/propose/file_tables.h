@@ -15,7 +15,7 @@
 
 namespace kembar::propose {
 
-struct Tally {
+struct HitRate {
   uint64_t hits = 0, tried = 0;
 
   double share() const { return Ratio(hits, tried); }
@@ -24,15 +24,15 @@ struct Tally {
 
 struct FileTable {
   size_t table = 0;
-  capture::NumberedTable rule;
+  mapping::NumberedTable rule;
   // The keys of the rule as they are written. They are empty if the rule is `kept`.
   std::string path = {}, size = {}, hash = {}, zone = {}, name = {};
-  capture::RowCondition only = {};  // the other rows have no file, whatever their columns spell
+  mapping::RowCondition only = {};  // the other rows have no file, whatever their columns spell
   bool doubtful = false;            // only numbers that count 1, 2, 3 tie the rows to the files
   bool kept = false;                // a given mapping has the rule
   std::string doubt = {};           // as ProposedRule::doubt, for the rules that lead to its files
 
-  Tally paths = {}, sizes = {}, hashes = {};
+  HitRate paths = {}, sizes = {}, hashes = {};
 
   // ReadFileTable sets these, each with one entry for each row that has a path.
   static constexpr uint32_t kNoFile = UINT32_MAX;
@@ -47,11 +47,11 @@ FileTable TableOfTemplate(const Fields& fields, const FileIndex& index, size_t t
                           const PathTemplate& found);
 
 // Returns the condition under which the rows of a table need their own files.
-capture::RowCondition OwnCondition(const capture::Mapping& mapping, const TableName& table);
+mapping::RowCondition OwnCondition(const mapping::Mapping& mapping, const TableName& table);
 
 // Returns the rules of a mapping that name files: [[files]], and [[document_column]] in that form.
 // Rules for folders are left out.
-std::vector<capture::NumberedTable> FileRulesOf(const capture::Mapping& mapping);
+std::vector<mapping::NumberedTable> FileRulesOf(const mapping::Mapping& mapping);
 
 // Returns the number for a table whose rows need their own files. With the path in it, a row that
 // has no path needs no file. With the key in it, rows stay apart although equal files are stored

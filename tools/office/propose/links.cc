@@ -94,13 +94,14 @@ bool Linker::MayBeParent(const Field& field, const Candidate& candidate) const {
   // A column often begins like its own table's key, and numbers that count its rows equal that key.
   const bool own_table = field.column != nullptr && target.table == field.table;
   const bool unlikely = own_table || &target != fields_->KeyOf(target.table);
-  if (unlikely && !proven && candidate.names != Agreement::kWhole) return false;
+  if (unlikely && !proven && candidate.names != NameAgreement::kWhole) return false;
   if (field.column == nullptr || &field != fields_->KeyOf(field.table)) return true;
   const SurveyedTable& own = fields_->table(field.table);
   const SurveyedTable& parent = fields_->table(target.table);
   if (field.column->counts || parent.rows * 10 < own.rows * 9) return false;
-  return proven || (candidate.names == Agreement::kWhole && own.name.table != parent.name.table &&
-                    names_.NamesOnly(field.value, parent.name));
+  return proven ||
+         (candidate.names == NameAgreement::kWhole && own.name.table != parent.name.table &&
+          names_.NamesOnly(field.value, parent.name));
 }
 
 std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::string& name,
@@ -108,17 +109,17 @@ std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::strin
   std::vector<Candidate> ranked;
   for (const Target& target : targets_) {
     if (target.field == &field) continue;
-    Candidate candidate{.target = &target, .fit = FitOf(field, *target.ids)};
+    Candidate candidate{.target = &target, .fit = IdOverlapOf(field, *target.ids)};
     const bool empty = field.ids.size() == 0;
     if (empty && target.field != fields_->KeyOf(target.field->table)) continue;
     if (empty ? field.kind != target.field->kind : candidate.fit.share() < kShareByName) continue;
     candidate.names = names_.Between(name, own, *target.field);
-    const bool whole = candidate.names == Agreement::kWhole;
+    const bool whole = candidate.names == NameAgreement::kWhole;
     if (!whole && candidate.fit.share() < kShareByValues) continue;
     if (!MayBeParent(field, candidate)) continue;
     const TableName& parent = fields_->table(target.field->table).name;
     candidate.score = candidate.fit.likelihood;
-    if (candidate.names != Agreement::kNone) {
+    if (candidate.names != NameAgreement::kNone) {
       candidate.score += whole ? kForWholeName : kForPartOfName;
     }
     if (own != nullptr && own->name.schema == parent.schema) candidate.score += kForSameSchema;
@@ -134,7 +135,7 @@ std::vector<Linker::Candidate> Linker::Rank(const Field& field, const std::strin
 }
 
 bool Linker::RunsThrough(const Field& field, const Candidate& candidate) const {
-  const Fit& fit = candidate.fit;
+  const IdOverlap& fit = candidate.fit;
   if (fit.distinct < 5 || fit.reach < 0.8 || field.order < 0.7) return false;
   double rows_for_each = Ratio(field.held, candidate.target->ids->size());
   if (field.column != nullptr) {
@@ -163,10 +164,11 @@ const Linker::Candidate* Linker::WrittenWith(const Field& field,
 
 std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candidate>& ranked) const {
   if (ranked.empty()) return std::nullopt;
-  const bool plain = ranked[0].fit.gaps >= kBeyondChance || ranked[0].names == Agreement::kWhole;
+  const bool plain =
+      ranked[0].fit.gaps >= kBeyondChance || ranked[0].names == NameAgreement::kWhole;
   const Candidate* const together = plain ? nullptr : WrittenWith(field, ranked);
   const Candidate& best = together != nullptr ? *together : ranked.front();
-  const Fit& fit = best.fit;
+  const IdOverlap& fit = best.fit;
   const Field& target = *best.target->field;
   const bool leads = ranked.size() == 1 || best.score - ranked[1].score >= kLead;
   // Amounts are round numbers, and they may grow from row to row.
@@ -182,15 +184,15 @@ std::optional<Link> Linker::Decide(const Field& field, const std::vector<Candida
     why = times_->Compare(field, target).why;
   } else if (fit.gaps >= kBeyondChance) {
     why = "Chance cannot explain that.";
-  } else if (best.names == Agreement::kWhole && (leads || fit.distinct > 0)) {
+  } else if (best.names == NameAgreement::kWhole && (leads || fit.distinct > 0)) {
     why = "The names agree.";
     // Two tables whose keys have one telling name hold the same things.
-    certain = leads || ranked[1].names != Agreement::kWhole ||
+    certain = leads || ranked[1].names != NameAgreement::kWhole ||
               (ranked[1].target->field->value == target.value && field.value == target.value);
     const bool spreads = fit.distinct >= 3 && fit.reach >= 0.5;
     if (field.column != nullptr && !spreads && !unusual && !RepeatsKey(field.value, target.value))
       certain = false;
-  } else if (best.names == Agreement::kPartial && leads && (fit.reach >= 0.6 || unusual)) {
+  } else if (best.names == NameAgreement::kPartial && leads && (fit.reach >= 0.6 || unusual)) {
     why = "The names agree in part, and no other table fits as well.";
     // A count may have the name of what it counts. But it does not grow with the age of the rows.
     certain =
@@ -237,7 +239,7 @@ std::optional<Linker::Candidate> Linker::NamedByWord(const Field& field,
                                                      const std::string& word) const {
   for (const Candidate& one : Rank(field, word, nullptr)) {
     const Field& key = *one.target->field;
-    if (one.names == Agreement::kWhole && &key == fields_->KeyOf(key.table) &&
+    if (one.names == NameAgreement::kWhole && &key == fields_->KeyOf(key.table) &&
         one.fit.share() >= 0.95)
       return one;
   }
@@ -272,7 +274,8 @@ void Linker::LinkPairs(size_t table, Links* links) const {
     if (!link) continue;
     link->evidence += " Its table is named after both parents.";
     std::erase_if(links->found, [&field](const Link& one) { return one.field == &field; });
-    std::erase_if(links->doubts, [&field](const Doubt& one) { return one.field == &field; });
+    std::erase_if(links->doubts,
+                  [&field](const AmbiguousColumn& one) { return one.field == &field; });
     links->found.push_back(*std::move(link));
   }
 }
@@ -289,7 +292,7 @@ Links Linker::FindAll() const {
         links.found.push_back(*std::move(link));
         continue;
       }
-      Doubt doubt{.field = &field, .parents = {}};
+      AmbiguousColumn doubt{.field = &field, .parents = {}};
       for (const Candidate& candidate : ranked) {
         const bool near = ranked.front().score - candidate.score < kLead;
         if (near && candidate.fit.distinct >= 3 && candidate.fit.reach >= 0.5) {

@@ -19,8 +19,8 @@
 #include <string>
 #include <vector>
 
-#include "tools/office/propose/names.h"
-#include "tools/office/propose/times.h"
+#include "tools/office/propose/name_matcher.h"
+#include "tools/office/propose/write_times.h"
 
 namespace kembar::propose {
 
@@ -42,21 +42,21 @@ struct Link {
 };
 
 // A column whose values are keys of these tables, although that proves no link.
-struct Doubt {
+struct AmbiguousColumn {
   const Field* field = nullptr;
   std::vector<size_t> parents;
 };
 
 struct Links {
   std::vector<Link> found;
-  std::vector<Doubt> doubts;
+  std::vector<AmbiguousColumn> doubts;
 
   const Link* Of(const Field& field) const;  // null: it has none
 };
 
 class Linker {
  public:
-  Linker(Fields* fields, const Names& names, Times* times)
+  Linker(Fields* fields, const NameMatcher& names, WriteTimes* times)
       : fields_(fields), names_(names), times_(times) {}
 
   // Reads the keys of the tables. Call it first.
@@ -74,8 +74,8 @@ class Linker {
   };
   struct Candidate {
     const Target* target = nullptr;
-    Fit fit;
-    Agreement names = Agreement::kNone;
+    IdOverlap fit;
+    NameAgreement names = NameAgreement::kNone;
     double score = 0;
   };
 
@@ -107,8 +107,8 @@ class Linker {
   void SplitByOwner(size_t table, Links* links) const;
 
   Fields* const fields_;
-  const Names& names_;
-  Times* const times_;
+  const NameMatcher& names_;
+  WriteTimes* const times_;
   mutable std::map<std::vector<std::string>, const Target*> named_;  // by NamedTarget
   std::vector<Target> targets_;
 };

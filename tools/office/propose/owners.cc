@@ -141,7 +141,7 @@ std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kin
     if (kind.named == nullptr) {
       // The name of the column is the same for all kinds, so it says nothing.
       if (part.ids.size() > 0) link = Decide(part, Rank(part, "", &fields_->table(field.table)));
-    } else if (const Fit fit = FitOf(part, *kind.named->ids); fit.share() >= 0.6) {
+    } else if (const IdOverlap fit = IdOverlapOf(part, *kind.named->ids); fit.share() >= 0.6) {
       const Field& key = *kind.named->field;
       link =
           Link{.child = field.table,
@@ -169,9 +169,9 @@ std::vector<Link> Linker::LinksOfKinds(const Field& field, const std::vector<Kin
 bool Linker::FailsForOneKind(const Link& link, const Field& sorter) const {
   const auto target = std::ranges::find(targets_, link.target, &Target::field);
   if (target == targets_.end()) return false;
-  const bool by_gaps = FitOf(*link.field, *target->ids).gaps >= kBeyondChance;
-  const Together none;
-  const Together& together = by_gaps ? none : times_->Compare(*link.field, *link.target);
+  const bool by_gaps = IdOverlapOf(*link.field, *target->ids).gaps >= kBeyondChance;
+  const TimeCorrelation none;
+  const TimeCorrelation& together = by_gaps ? none : times_->Compare(*link.field, *link.target);
   std::map<Value, std::pair<size_t, size_t>> tallies;  // rows that agree, and all rows
   size_t agreeing = 0, all = 0;
   for (size_t row = 0; row < sorter.sample->size(); ++row) {
@@ -209,7 +209,7 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
     const Link* const whole = links->Of(field);
     const bool sure = whole != nullptr && whole->certain;
     const bool by_name =
-        sure && names_.Between(field.value, &own, *whole->target) != Agreement::kNone;
+        sure && names_.Between(field.value, &own, *whole->target) != NameAgreement::kNone;
     bool mixed = !split.empty();
     for (const Field& sorter : fields_->Of(table)) {
       if (mixed || &sorter == &field || !MaySortRows(sorter)) continue;
@@ -235,7 +235,7 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
         const Link* const link = links->Of(other);
         const auto fits = [&](const Kind& kind) {
           return kind.named == nullptr ||
-                 FitOf(fields_->Part(other, kind.sample), *kind.named->ids).share() >= 0.9;
+                 IdOverlapOf(fields_->Part(other, kind.sample), *kind.named->ids).share() >= 0.9;
         };
         if (!is_free(other) || !other.ids.numeric || other.ids.size() < 5) return false;
         return (&other == &field || link == nullptr || !link->certain || link->part != nullptr) &&
@@ -253,7 +253,8 @@ void Linker::SplitByOwner(size_t table, Links* links) const {
     }
     if (!mixed) continue;
     std::erase_if(links->found, [&field](const Link& link) { return link.field == &field; });
-    std::erase_if(links->doubts, [&field](const Doubt& doubt) { return doubt.field == &field; });
+    std::erase_if(links->doubts,
+                  [&field](const AmbiguousColumn& doubt) { return doubt.field == &field; });
     links->found.insert(links->found.end(), split.begin(), split.end());
   }
 }

@@ -81,14 +81,14 @@ const Field* ValueOf(const Fields& fields, const Links& links, size_t table, con
 }
 
 struct Root {
-  Placed placed;
+  PlacedTable placed;
   double score = 0;
 };
 
 class Placer {
  public:
-  Placer(const Fields& fields, const Links& links, const FileUse& files, std::vector<Placed> kept,
-         bool trusting)
+  Placer(const Fields& fields, const Links& links, const FileUse& files,
+         std::vector<PlacedTable> kept, bool trusting)
       : fields_(fields), files_(files), placed_(std::move(kept)), all_(links), trusting_(trusting) {
     for (const Link& link : links.found) {
       if (link.child != link.parent && !files.used.contains(link.field)) links_.push_back(&link);
@@ -97,28 +97,28 @@ class Placer {
       if (!files.naming.contains(table) && LooksLikePackages(fields, links, table, files))
         priced_.push_back(table);
     }
-    for (const Placed& one : placed_) ties_[one.table] = {one.tie, 0};
+    for (const PlacedTable& one : placed_) ties_[one.table] = {one.tie, 0};
     for (const Link* const link : links_) {
       if (NamesOwnerOfMostFiles(*link)) AddOwner(link->parent, link->child);
     }
   }
 
-  std::vector<Placed> Run(std::optional<size_t> first) {
-    std::optional<Placed> root;
+  std::vector<PlacedTable> Run(std::optional<size_t> first) {
+    std::optional<PlacedTable> root;
     if (first && !IsPlaced(*first)) {
-      root = Placed{.table = *first};
+      root = PlacedTable{.table = *first};
     } else {
       Grow();
       root = NextRoot();
     }
     for (; root; root = NextRoot()) {
-      ties_[root->table] = {Tie::kPackage, 0};
+      ties_[root->table] = {PackageRelation::kPackage, 0};
       placed_.push_back(*std::move(root));
       const size_t at = placed_.size() - 1;
       Grow();
       placed_[at].dependents = placed_.size() - at - 1;
     }
-    for (Placed& one : placed_) AddOtherWays(&one);
+    for (PlacedTable& one : placed_) AddOtherWays(&one);
     return std::move(placed_);
   }
 
@@ -157,20 +157,20 @@ class Placer {
 
   bool HangsOn(size_t table, size_t above) const {
     if (table == above) return true;
-    const auto placed = std::ranges::find(placed_, table, &Placed::table);
+    const auto placed = std::ranges::find(placed_, table, &PlacedTable::table);
     // The way of a given rule is not known here.
     if (placed->link == nullptr)
-      return placed->tie != Tie::kPackage &&
-             std::ranges::find(placed_, above, &Placed::table)->kept;
+      return placed->tie != PackageRelation::kPackage &&
+             std::ranges::find(placed_, above, &PlacedTable::table)->kept;
     const auto leads_there = [&](const Link* link) { return HangsOn(link->parent, above); };
-    return placed->tie != Tie::kMember || leads_there(placed->link) ||
+    return placed->tie != PackageRelation::kMember || leads_there(placed->link) ||
            std::ranges::any_of(placed->others, leads_there);
   }
 
   // Rows of one table may have owners of different kinds: one column refers to several tables, or
   // each row fills only one of several columns.
-  void AddOtherWays(Placed* placed) {
-    if (placed->tie != Tie::kMember) return;
+  void AddOtherWays(PlacedTable* placed) {
+    if (placed->tie != PackageRelation::kMember) return;
     const Link* const first = placed->link;
     for (const Link* const link : links_) {
       if (link->child != placed->table || link == first || !IsPlaced(link->parent)) continue;
@@ -224,7 +224,7 @@ class Placer {
   Root Judge(size_t table, const Field* title) const {
     Root root{
         .placed = {.table = table, .title = title, .value = ValueOf(fields_, all_, table, files_)}};
-    const Placed& placed = root.placed;
+    const PlacedTable& placed = root.placed;
     if (files_.naming.contains(table) && placed.value == nullptr) return root;
     const std::set<size_t> below = Below(table);
     // Large applications have many tables that an office never uses.
@@ -268,7 +268,7 @@ class Placer {
   }
 
   // A second table of packages must look like the first, and no package may refer to it.
-  bool IsFurtherRoot(const Placed& root) const {
+  bool IsFurtherRoot(const PlacedTable& root) const {
     const auto mentions = [&](const Link* link) {
       return link->parent == root.table && IsPlaced(link->child);
     };
@@ -278,7 +278,7 @@ class Placer {
            (Below(root.table).size() > 1 || has_files) && std::ranges::none_of(links_, mentions);
   }
 
-  std::optional<Placed> NextRoot() const {
+  std::optional<PlacedTable> NextRoot() const {
     std::vector<Root> roots;
     for (size_t table = 0; table < fields_.table_count(); ++table) {
       if (IsPlaced(table) || fields_.table(table).key.empty()) continue;
@@ -289,7 +289,7 @@ class Placer {
     }
     if (roots.empty()) return std::nullopt;
     std::ranges::stable_sort(roots, std::greater{}, &Root::score);
-    Placed best = roots.front().placed;
+    PlacedTable best = roots.front().placed;
     for (size_t i = 1; i < roots.size() && roots[i].score >= 0.6 * roots[0].score; ++i) {
       best.rivals.push_back(roots[i].placed.table);
     }
@@ -305,8 +305,9 @@ class Placer {
   }
 
   bool CanBeMember(const Link& link) const {
-    const Tie parent = ties_.at(link.parent).first;
-    return link.to_key && (parent == Tie::kPackage || parent == Tie::kMember);
+    const PackageRelation parent = ties_.at(link.parent).first;
+    return link.to_key &&
+           (parent == PackageRelation::kPackage || parent == PackageRelation::kMember);
   }
 
   bool LeadsDown(const Link& link) const {
@@ -316,7 +317,7 @@ class Placer {
     const bool has_files =
         files_.naming.contains(link.child) ||
         (files_.holding.contains(link.child) && TitleOf(fields_, link.child, files_) == nullptr);
-    if (ties_.at(link.parent).first == Tie::kPointedAt && !has_files) return false;
+    if (ties_.at(link.parent).first == PackageRelation::kPointedAt && !has_files) return false;
     // A table of files has only one number.
     if (files_.numbered.contains(link.child)) return link.certain && CanBeMember(link);
     return CanBeMember(link) ||
@@ -353,30 +354,31 @@ class Placer {
         if (LeadsDown(*link) && (best == nullptr || Merit(*link) > Merit(*best))) best = link;
       }
       if (best != nullptr) {
-        Add(best->child, CanBeMember(*best) ? Tie::kMember : Tie::kByValue, best, best->parent);
+        Add(best->child, CanBeMember(*best) ? PackageRelation::kMember : PackageRelation::kByValue,
+            best, best->parent);
         continue;
       }
       const auto up =
           std::ranges::find_if(links_, [this](auto* one) { return LeadsToEnvelope(*one); });
       if (up == links_.end()) return;
-      Add((*up)->parent, Tie::kPointedAt, *up, (*up)->child);
+      Add((*up)->parent, PackageRelation::kPointedAt, *up, (*up)->child);
     }
   }
 
-  void Add(size_t table, Tie tie, const Link* link, size_t through) {
+  void Add(size_t table, PackageRelation tie, const Link* link, size_t through) {
     ties_[table] = {tie, ties_.at(through).second + 1};
     placed_.push_back({.table = table, .tie = tie, .link = link});
   }
 
   const Fields& fields_;
   const FileUse& files_;
-  std::vector<Placed> placed_;
+  std::vector<PlacedTable> placed_;
   const Links& all_;
   const bool trusting_;
-  std::vector<size_t> priced_;                  // the tables with titles and amounts
-  std::set<size_t> owners_;                     // of the files, if their rows name a table
-  std::vector<const Link*> links_;              // without those that lead to files
-  std::map<size_t, std::pair<Tie, int>> ties_;  // with the distance from the package
+  std::vector<size_t> priced_;      // the tables with titles and amounts
+  std::set<size_t> owners_;         // of the files, if their rows name a table
+  std::vector<const Link*> links_;  // without those that lead to files
+  std::map<size_t, std::pair<PackageRelation, int>> ties_;  // with the distance from the package
 };
 
 }  // namespace
@@ -415,9 +417,9 @@ double MeritAsPackages(const Fields& fields, const Links& links, const FileUse& 
   return Placer(fields, sure, files, {}, false).MeritOf(table, title);
 }
 
-std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept, bool trusting,
-                                std::optional<size_t> first) {
+std::vector<PlacedTable> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
+                                     std::vector<PlacedTable> kept, bool trusting,
+                                     std::optional<size_t> first) {
   return Placer(fields, links, files, std::move(kept), trusting).Run(first);
 }
 

@@ -19,16 +19,16 @@
 
 namespace kembar::propose {
 
-enum class Tie : uint8_t {
+enum class PackageRelation : uint8_t {
   kPackage,
   kMember,     // its rows refer to the key of a package or member
   kByValue,    // its rows refer to something else that belongs to a package
   kPointedAt,  // a row that belongs to a package refers to each of its rows
 };
 
-struct Placed {
+struct PlacedTable {
   size_t table = 0;
-  Tie tie = Tie::kPackage;
+  PackageRelation tie = PackageRelation::kPackage;
   const Link* link = nullptr;  // null for a package, and if a given mapping has the rule
   bool kept = false;
   std::vector<const Link*> others = {};  // for the rows of a member that `link` does not place
@@ -62,8 +62,8 @@ double MeritAsPackages(const Fields& fields, const Links& links, const FileUse& 
 
 // Returns `kept`, and then all other tables that belong to packages, each after its first parent.
 // `trusting`: doubtful links place tables, too. `first` is known to be a table of packages.
-std::vector<Placed> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
-                                std::vector<Placed> kept, bool trusting,
-                                std::optional<size_t> first);
+std::vector<PlacedTable> PlaceTables(const Fields& fields, const Links& links, const FileUse& files,
+                                     std::vector<PlacedTable> kept, bool trusting,
+                                     std::optional<size_t> first);
 
 }  // namespace kembar::propose

@@ -20,19 +20,19 @@ constexpr size_t kLacksNamedMax = 10;
 // Reads each table on the way to a file, and keeps only the rows of the chosen packages.
 class PackageWalk {
  public:
-  PackageWalk(Survey* survey, const capture::Mapping& mapping, bool all, std::set<std::string> also)
+  PackageWalk(Survey* survey, const mapping::Mapping& mapping, bool all, std::set<std::string> also)
       : survey_(survey), mapping_(mapping), all_(all), also_(std::move(also)) {}
 
   Result<MappingTrial> Run() {
     if (!mapping_.documents().empty() ||
-        std::ranges::any_of(mapping_.attachments().tables(), &capture::NumberedTable::is_folder)) {
+        std::ranges::any_of(mapping_.attachments().tables(), &mapping::NumberedTable::is_folder)) {
       ASSIGN_OR_RETURN(paths_, survey_->ListFiles());
       std::ranges::sort(paths_);
     }
-    for (const capture::PackageTable& rule : mapping_.packages())
+    for (const mapping::PackageTable& rule : mapping_.packages())
       RETURN_IF_ERROR(ReadPackages(rule));
     std::set<std::pair<size_t, TableName>> members;
-    for (const capture::MemberTable& rule : mapping_.members()) {
+    for (const mapping::MemberTable& rule : mapping_.members()) {
       if (LeadsToFiles(rule.table)) members.emplace(mapping_.Rank(rule.table), rule.table);
     }
     for (const auto& [rank, table] : members) RETURN_IF_ERROR(ReadMembers(table));
@@ -63,12 +63,12 @@ class PackageWalk {
   }
 
   bool LeadsToFiles(const TableName& table) const {
-    const auto below = [&](const capture::MemberTable& rule) {
+    const auto below = [&](const mapping::MemberTable& rule) {
       return rule.parent == table && LeadsToFiles(rule.table);
     };
     return std::ranges::count(mapping_.attachments().columns(), table,
-                              &capture::AttachmentColumn::table) > 0 ||
-           std::ranges::count(mapping_.document_columns(), table, &capture::DocumentColumn::table) >
+                              &mapping::AttachmentColumn::table) > 0 ||
+           std::ranges::count(mapping_.document_columns(), table, &mapping::DocumentColumn::table) >
                0 ||
            std::ranges::any_of(mapping_.members(), below);
   }
@@ -107,25 +107,25 @@ class PackageWalk {
   Status Scan(const SurveyedTable& table, std::set<std::string> more,
               const std::function<void(const capture::Row&)>& each) {
     more.insert(table.key.begin(), table.key.end());
-    const auto add = [&more](const capture::RowTemplate& value) {
+    const auto add = [&more](const mapping::RowTemplate& value) {
       for (std::string& column : value.Columns()) more.insert(std::move(column));
     };
-    for (const capture::MemberTable& rule : mapping_.members()) {
+    for (const mapping::MemberTable& rule : mapping_.members()) {
       if (rule.table != table.name) continue;
       more.insert(rule.column);
       add(rule.value);
       add(rule.only.value);
     }
-    for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
+    for (const mapping::AttachmentColumn& rule : mapping_.attachments().columns()) {
       if (rule.table != table.name) continue;
       add(rule.column);
       add(rule.only.value);
     }
-    for (const capture::DocumentColumn& rule : mapping_.document_columns()) {
+    for (const mapping::DocumentColumn& rule : mapping_.document_columns()) {
       if (rule.table == table.name) more.insert(rule.column);
     }
-    if (const capture::NumberedTable* const rule = mapping_.attachments().Find(table.name)) {
-      for (const capture::RowTemplate* value :
+    if (const mapping::NumberedTable* const rule = mapping_.attachments().Find(table.name)) {
+      for (const mapping::RowTemplate* value :
            {&rule->number, &rule->path, &rule->name, &rule->size})
         add(*value);
     }
@@ -152,7 +152,7 @@ class PackageWalk {
     packages_[way.package].missing.insert(path);
   }
 
-  void AddFilesOfRow(const Way& way, const capture::NumberedTable& rule, const capture::Row& row) {
+  void AddFilesOfRow(const Way& way, const mapping::NumberedTable& rule, const capture::Row& row) {
     const std::optional<std::string> path = rule.PathOf(row);
     if (!path) return NoteLack(way, "number " + rule.number.Of(row).value_or(""));
     if (!rule.is_folder)
@@ -163,7 +163,7 @@ class PackageWalk {
   }
 
   void FollowNumbers(const TableName& table, const capture::Row& row, const Way& way) {
-    for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
+    for (const mapping::AttachmentColumn& rule : mapping_.attachments().columns()) {
       if (rule.table != table) continue;
       const auto mark = [&] {
         return RuleMark{"attachment",
@@ -178,9 +178,9 @@ class PackageWalk {
   void TakeRow(const SurveyedTable& table, const capture::Row& row, const Way& way) {
     if (table.key.size() == 1) rows_[table.name].emplace(row.Text(table.key[0]).value_or(""), way);
     FollowNumbers(table.name, row, way);
-    for (const capture::DocumentColumn& rule : mapping_.document_columns()) {
+    for (const mapping::DocumentColumn& rule : mapping_.document_columns()) {
       const auto path = rule.table == table.name
-                            ? capture::CleanPath(row.Text(rule.column).value_or(""), rule.base)
+                            ? mapping::CleanPath(row.Text(rule.column).value_or(""), rule.base)
                             : std::nullopt;
       const auto mark = [&] {
         return RuleMark{"document_column",
@@ -190,20 +190,20 @@ class PackageWalk {
     }
   }
 
-  Status ReadPackages(const capture::PackageTable& rule) {
+  Status ReadPackages(const mapping::PackageTable& rule) {
     const SurveyedTable* const table = Readable(rule.table);
     if (table == nullptr || table->key.empty()) return {};
     const auto& sample =
         std::ranges::find(table->columns, table->key[0], &SurveyedColumn::name)->sample;
     const std::set<Value> chosen(sample.begin(), sample.end());
-    capture::PackageIndex index(&mapping_);
+    mapping::PackageIndex index(&mapping_);
     const capture::TableShape shape{.name = rule.table, .root = rule.table, .key = table->key};
     const auto mark = [&] { return RuleMark{"package", {KeyLine("table", rule.table.Display())}}; };
     return Scan(*table, {rule.title}, [&](const capture::Row& row) {
       std::vector<std::string_view> key;
       key.reserve(table->key.size());
       for (const std::string& column : table->key) key.push_back(row.Text(column).value_or(""));
-      capture::Placement place = index.Place(shape, RowItem(rule.table, key), row);
+      mapping::Placement place = index.Place(shape, RowItem(rule.table, key), row);
       if (!all_ && !chosen.contains(std::string(key[0])) && !also_.contains(place.package)) return;
       packages_.push_back({std::move(place.package), std::move(place.title)});
       TakeRow(*table, row, Through({.package = packages_.size() - 1}, &rule, mark));
@@ -214,7 +214,7 @@ class PackageWalk {
     const SurveyedTable* const table = Readable(name);
     if (table == nullptr) return {};
     return Scan(*table, {}, [&](const capture::Row& row) {
-      const capture::MemberTable* const rule = mapping_.MemberFor(name, row);
+      const mapping::MemberTable* const rule = mapping_.MemberFor(name, row);
       if (rule == nullptr) return;
       const auto& parents = rows_[rule->parent];
       const auto parent = parents.find(rule->KeyIn(row).value_or(""));
@@ -229,14 +229,14 @@ class PackageWalk {
 
   Status ReadNumbered(const TableName& name, const Wanted& wanted) {
     const SurveyedTable* const table = Readable(name);
-    const capture::NumberedTable& rule = *mapping_.attachments().Find(name);
+    const mapping::NumberedTable& rule = *mapping_.attachments().Find(name);
     if (table == nullptr) return {};
     const auto mark = [&] {
       return RuleMark{rule.has_files ? "files" : "linked", {KeyLine("table", name.Display())}};
     };
     std::unordered_set<const Way*> answered;
     RETURN_IF_ERROR(Scan(*table, {}, [&](const capture::Row& row) {
-      const std::vector<std::string> own = capture::NumbersIn(rule.number.Of(row).value_or(""));
+      const std::vector<std::string> own = mapping::NumbersIn(rule.number.Of(row).value_or(""));
       if (own.empty()) return;
       for (auto [at, end] = wanted.equal_range(own.front()); at != end; ++at) {
         answered.insert(&at->second);
@@ -268,7 +268,7 @@ class PackageWalk {
   }
 
   Survey* const survey_;
-  const capture::Mapping& mapping_;
+  const mapping::Mapping& mapping_;
   const bool all_;  // not only the packages of the sample
   const std::set<std::string> also_;
   std::vector<std::string> paths_;  // sorted; read only for rules about folders
@@ -283,7 +283,7 @@ class PackageWalk {
 
 }  // namespace
 
-Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const capture::Mapping& mapping,
+Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const mapping::Mapping& mapping,
                                                     const std::set<std::string>& also) {
   ASSIGN_OR_RETURN(MappingTrial trial, PackageWalk(survey, mapping, false, also).Run());
   return std::move(trial.packages);
@@ -326,7 +326,7 @@ RuleTrial MappingTrial::OfAllRules() const {
   return all;
 }
 
-Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping) {
+Result<MappingTrial> TryMapping(Survey* survey, const mapping::Mapping& mapping) {
   return PackageWalk(survey, mapping, true, {}).Run();
 }
 

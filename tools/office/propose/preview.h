@@ -25,7 +25,7 @@ struct PreviewPackage {
 
 // Follows the rules for the packages of the survey's sample, and for those that `also` names. Those
 // without files are left out.
-Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const capture::Mapping& mapping,
+Result<std::vector<PreviewPackage>> PreviewPackages(Survey* survey, const mapping::Mapping& mapping,
                                                     const std::set<std::string>& also = {});
 // Chooses packages that show as many rules as possible, with few files, from all over the table.
 // It begins with one that `first` names. It takes up to twice `count`, to show the rules `wanted`.
@@ -47,6 +47,6 @@ struct MappingTrial {
   RuleTrial OfAllRules() const;
 };
 // Follows the rules for all rows.
-Result<MappingTrial> TryMapping(Survey* survey, const capture::Mapping& mapping);
+Result<MappingTrial> TryMapping(Survey* survey, const mapping::Mapping& mapping);
 
 }  // namespace kembar::propose

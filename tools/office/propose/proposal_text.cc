@@ -17,7 +17,7 @@ constexpr size_t kFoldersListed = 50;
 constexpr std::string_view kRestBegins = "\n# ---- What stays unassigned ----\n";
 constexpr std::string_view kRestEnds = "# ---- End of what stays unassigned ----\n";
 
-using capture::kDoubtMark;
+using mapping::kDoubtMark;
 
 // Each line keeps its end.
 std::vector<std::string> LinesOfText(std::string_view text) {
@@ -87,7 +87,7 @@ std::string RestText(const Proposal& proposal) {
         "These rules are doubtful, and not in force: chance may explain them. At a terminal, "
         "kembarctl mapping check shows packages with their files, and asks you.");
   }
-  if (proposal.doubts_about_files) text += capture::kDoubtsAboutFiles;
+  if (proposal.doubts_about_files) text += mapping::kDoubtsAboutFiles;
   text += DoubtfulText(proposal.doubtful);
   if (!proposal.doubtful.empty()) text += "#\n";
   for (const std::string& note : proposal.notes) text += TomlComment(note) + "#\n";
@@ -188,9 +188,9 @@ std::string WithDoubtful(std::string_view text, const std::set<RuleMark>* marks)
     const bool ties = rule.starts_with("[[member]]") || rule.starts_with("[[attachment]]");
     out += rule + (ties ? "confirmed = true\n" : "");
   }
-  const size_t doubts = out.find(capture::kDoubtsAboutFiles);
+  const size_t doubts = out.find(mapping::kDoubtsAboutFiles);
   if (doubts != std::string::npos && !files_stay_doubtful)
-    out.erase(doubts, capture::kDoubtsAboutFiles.size());
+    out.erase(doubts, mapping::kDoubtsAboutFiles.size());
   if (out.find(kDoubtMark) != std::string::npos) return out;
   return WithDoubtfulFiles(std::move(out), false);
 }
@@ -214,7 +214,7 @@ std::string WithoutFileRules(std::string_view text) {
     if (!inside || !line.starts_with("confirmed = "))
       out.append(inside && is_key ? kDoubtMark : "").append(line);
   }
-  if (out.find(capture::kDoubtsAboutFiles) == std::string::npos) out += capture::kDoubtsAboutFiles;
+  if (out.find(mapping::kDoubtsAboutFiles) == std::string::npos) out += mapping::kDoubtsAboutFiles;
   return out;
 }
 

@@ -9,7 +9,7 @@
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/text/texts.h"
-#include "tools/office/propose/chance.h"
+#include "tools/office/propose/chance_rules.h"
 #include "tools/office/propose/draft.h"
 #include "tools/office/propose/example.h"
 #include "tools/office/propose/preview.h"
@@ -22,9 +22,9 @@ namespace {
 constexpr size_t kFileExamples = 3;
 constexpr size_t kManyPackagesMin = 3;
 
-Result<capture::Mapping> WriteProposal(const capture::Mapping& given, Proposal* proposal) {
+Result<mapping::Mapping> WriteProposal(const mapping::Mapping& given, Proposal* proposal) {
   proposal->text = ProposalText(*proposal, given.text());
-  Result<capture::Mapping> whole = capture::Mapping::Parse(proposal->text, "the proposal");
+  Result<mapping::Mapping> whole = mapping::Mapping::Parse(proposal->text, "the proposal");
   RETURN_IF_ERROR(
       whole.status().Prepend(Msg("the new rules do not go together with the given ones")));
   return whole;
@@ -62,13 +62,13 @@ bool SetDoubtfulAside(Proposal* proposal) {
   return std::erase_if(proposal->rules, has_doubt) > 0;
 }
 
-bool MayGiveFiles(const ProposedRule& rule, const capture::Mapping& in_force) {
-  const auto has_files = [&rule](const capture::AttachmentColumn& one) {
+bool MayGiveFiles(const ProposedRule& rule, const mapping::Mapping& in_force) {
+  const auto has_files = [&rule](const mapping::AttachmentColumn& one) {
     return one.table.Display() == rule.table;
   };
   if (rule.kind == "member")
     return std::ranges::any_of(in_force.attachments().columns(), has_files);
-  const auto is_target = [&rule](const capture::NumberedTable& one) {
+  const auto is_target = [&rule](const mapping::NumberedTable& one) {
     return one.has_files && rule.keys.find(KeyLine("to", one.table.Display())) != std::string::npos;
   };
   if (std::ranges::any_of(in_force.attachments().tables(), is_target)) return true;
@@ -105,7 +105,7 @@ void CountProposedFiles(const FileIndex& index, const std::vector<FileUseState>&
   std::ranges::stable_sort(proposal->folders, std::greater{}, &UnassignedFiles::files);
 }
 
-Result<ExampleFit> SettleExample(Study* study, const capture::Mapping& given,
+Result<ExampleFit> SettleExample(Study* study, const mapping::Mapping& given,
                                  const TenderExample& example, std::vector<std::string>* notes) {
   ASSIGN_OR_RETURN(const FileUse files, FindFileUse(study, given));
   ASSIGN_OR_RETURN(const std::vector<ExampleFit> fits, FindExample(*study, files, example.text));
@@ -132,12 +132,12 @@ Result<ExampleFit> SettleExample(Study* study, const capture::Mapping& given,
 
 bool HasLineOfDoubt(const std::string& text) {
   return text.find(kDoubtfulFiles) != text.npos ||
-         text.find(capture::kDoubtsAboutFiles) != text.npos;
+         text.find(mapping::kDoubtsAboutFiles) != text.npos;
 }
 
 // Adds the files that only `wider` gives to a package of `mapping`.
-Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
-                       const capture::Mapping& wider, MappingGap* gap) {
+Status AddFurtherFiles(Survey* survey, const mapping::Mapping& mapping,
+                       const mapping::Mapping& wider, MappingGap* gap) {
   ASSIGN_OR_RETURN(const MappingTrial before, TryMapping(survey, mapping));
   ASSIGN_OR_RETURN(const MappingTrial after, TryMapping(survey, wider));
   std::set<std::pair<std::string_view, std::string_view>> assigned;
@@ -145,7 +145,7 @@ Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
     for (const auto& file : package.files) assigned.emplace(package.package, file.first);
   }
   for (const PreviewPackage& package : after.packages) {
-    const auto has_it = [&package](const capture::PackageTable& rule) {
+    const auto has_it = [&package](const mapping::PackageTable& rule) {
       return package.package.starts_with(rule.prefix);
     };
     if (std::ranges::none_of(mapping.packages(), has_it)) continue;
@@ -161,8 +161,8 @@ Status AddFurtherFiles(Survey* survey, const capture::Mapping& mapping,
 }  // namespace
 
 Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text) {
-  ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(text, "the proposal"));
-  const auto wider = capture::Mapping::Parse(WithDoubtful(text, nullptr), "");
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(text, "the proposal"));
+  const auto wider = mapping::Mapping::Parse(WithDoubtful(text, nullptr), "");
   // Rules that do not go with the others cannot be tried, so the doubt stays.
   if (!wider.ok()) return WithDoubtfulFiles(text, HasLineOfDoubt(text));
   MappingGap gap;
@@ -170,7 +170,7 @@ Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text) {
   return WithDoubtfulFiles(text, !gap.files.empty());
 }
 
-Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
+Result<Proposal> ProposeMapping(Survey* survey, const mapping::Mapping& given,
                                 const TenderExample& example) {
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
   Study study(survey, std::move(paths));
@@ -185,14 +185,14 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
   proposal.example = fit;
   proposal.notes.insert(proposal.notes.begin(), notes.begin(), notes.end());
   RETURN_IF_ERROR(DropChanceRules(survey, given, &proposal.rules, &proposal.notes));
-  ASSIGN_OR_RETURN(capture::Mapping in_force, WriteProposal(given, &proposal));
+  ASSIGN_OR_RETURN(mapping::Mapping in_force, WriteProposal(given, &proposal));
   // What a trusting draft would add to the rules in force is doubtful.
   if (draft.doubts) {
     ASSIGN_OR_RETURN(RuleDraft more, DraftRules(&study, in_force, true, nullptr));
     proposal.doubtful = std::move(more.proposal.rules);
     RETURN_IF_ERROR(DropChanceRules(survey, in_force, &proposal.doubtful, &proposal.notes));
     const auto wider =
-        capture::Mapping::Parse(WithDoubtful(ProposalText(proposal, given.text()), nullptr), "");
+        mapping::Mapping::Parse(WithDoubtful(ProposalText(proposal, given.text()), nullptr), "");
     const auto gives_files = [&in_force](const ProposedRule& rule) {
       return MayGiveFiles(rule, in_force);
     };
@@ -213,7 +213,7 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
       [&in_force](const ProposedRule& rule) { return MayGiveFiles(rule, in_force); });
   if (!given.text().empty()) {
     ASSIGN_OR_RETURN(const auto findings, CheckMapping(survey, given, proposal.files_in_all > 0));
-    for (const Check& finding : findings) {
+    for (const CheckResult& finding : findings) {
       if (!finding.result.ok())
         proposal.notes.push_back("A rule that was kept is wrong: " + finding.result.message() +
                                  ".");
@@ -224,20 +224,20 @@ Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
   return std::move(proposal);
 }
 
-Msg MappingGap::Told() const {
+Msg MappingGap::ToMsg() const {
   return Msg("the rows of packages lead to {} {file|files} that no rule assigns, such as {}",
              {CountMsg(files.size()), ReadableText(*files.begin())});
 }
 
-Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mapping) {
+Result<MappingGap> FindMappingGap(Survey* survey, const mapping::Mapping& mapping) {
   MappingGap gap;
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
   if (paths.empty()) return gap;
   Study study(survey, std::move(paths));
   RETURN_IF_ERROR(study.Load());
   // A rule that is doubtful already must not be offered twice.
-  const auto trusting = capture::Mapping::Parse(WithDoubtful(mapping.text(), nullptr), "");
-  const capture::Mapping& known = trusting.ok() ? *trusting : mapping;
+  const auto trusting = mapping::Mapping::Parse(WithDoubtful(mapping.text(), nullptr), "");
+  const mapping::Mapping& known = trusting.ok() ? *trusting : mapping;
   ASSIGN_OR_RETURN(RuleDraft draft, DraftRules(&study, known, false, nullptr));
   std::vector<ProposedRule>& rules = draft.proposal.rules;
   RETURN_IF_ERROR(DropNamedChanceRules(survey, known, &rules));
@@ -245,7 +245,7 @@ Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mappin
   const bool awaits_answer = HasLineOfDoubt(mapping.text());
   if (rules.empty() && !awaits_answer) return gap;
   gap.text = mapping.text() + DoubtfulText(rules);
-  const auto wider = capture::Mapping::Parse(WithDoubtful(gap.text, nullptr), "");
+  const auto wider = mapping::Mapping::Parse(WithDoubtful(gap.text, nullptr), "");
   if (!wider.ok()) return gap;  // TOML cannot add a rule to a list that is written in one line
   RETURN_IF_ERROR(AddFurtherFiles(survey, awaits_answer ? mapping : known, *wider, &gap));
   return gap;

@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "replicator/schema/code_columns.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/office/propose/survey.h"
@@ -29,7 +29,7 @@
 namespace kembar::propose {
 
 // What ties the rows of a rule to its files.
-enum class RestsOn : uint8_t {
+enum class RuleBasis : uint8_t {
   kMore,           // names, sizes, hashes or other evidence
   kNumbersOfRows,  // only numbers lead to the rows, which name their files
   kNumbersOfFiles  // the files themselves are only called 1, 2, 3
@@ -41,7 +41,7 @@ struct ProposedRule {
   std::string evidence;
   std::string keys;        // lines of TOML
   std::string doubt = {};  // why it is doubtful, although chance does not explain it
-  RestsOn rests_on = RestsOn::kMore;
+  RuleBasis rests_on = RuleBasis::kMore;
 };
 struct UnassignedTable {
   std::string table;
@@ -86,7 +86,7 @@ struct Proposal {
 };
 
 // Keeps the text of `given`, and adds what that lacks. kNotFound: no table has the example.
-Result<Proposal> ProposeMapping(Survey* survey, const capture::Mapping& given,
+Result<Proposal> ProposeMapping(Survey* survey, const mapping::Mapping& given,
                                 const TenderExample& example = {});
 
 // The files to which the rows of packages lead, although a mapping has no rule for them.
@@ -94,20 +94,20 @@ struct MappingGap {
   std::set<std::string> files, packages;
   std::string text;  // the mapping, with the missing rules as doubtful ones
 
-  Msg Told() const;  // if there are files
+  Msg ToMsg() const;  // if there are files
 };
-Result<MappingGap> FindMappingGap(Survey* survey, const capture::Mapping& mapping);
+Result<MappingGap> FindMappingGap(Survey* survey, const mapping::Mapping& mapping);
 // Returns the text of a mapping with the line kDoubtfulFiles, if its doubtful rules would give a
 // package a further file.
 Result<std::string> MarkDoubtfulFiles(Survey* survey, const std::string& text);
 
-std::vector<TableName> TablesOfMapping(const capture::Mapping& mapping);
+std::vector<TableName> TablesOfMapping(const mapping::Mapping& mapping);
 // A failed check: the mapping gives false answers. A warning: it only says too little.
 // Single files may really be missing. So a rule is at fault only if it fails for most rows.
 // `has_uploads`: the survey knows the files.
-Result<std::vector<Check>> CheckMapping(Survey* survey, const capture::Mapping& mapping,
-                                        bool has_uploads);
+Result<std::vector<CheckResult>> CheckMapping(Survey* survey, const mapping::Mapping& mapping,
+                                              bool has_uploads);
 // Names the rules in force that only chance may support, unless a person has confirmed them.
-Result<std::vector<Msg>> DoubtMapping(Survey* survey, const capture::Mapping& mapping);
+Result<std::vector<Msg>> DoubtMapping(Survey* survey, const mapping::Mapping& mapping);
 
 }  // namespace kembar::propose

@@ -127,8 +127,8 @@ bool IsFolderSure(const Fields& fields, const FolderTrial& trial) {
     std::set<std::string> values;  // of a time, only the day counts
     for (const Value& text : *field->sample) values.insert(text.value_or("").substr(0, 10));
     // Other tables grow on the same days, so a day is evidence only if nearly all rows fit.
-    const bool tells = field->kind == ValueKind::kNumber || trial.table.paths.share() >= 0.9;
-    return tells && field != trial.anchor && values.size() >= kNumberedFoldersMin;
+    const bool is_evidence = field->kind == ValueKind::kNumber || trial.table.paths.share() >= 0.9;
+    return is_evidence && field != trial.anchor && values.size() >= kNumberedFoldersMin;
   };
   return std::ranges::any_of(trial.table.rule.path.Columns(), varies);
 }
@@ -220,10 +220,10 @@ void DropPartsOfFolders(const Study& study, std::vector<FileTable>* tables) {
   });
 }
 
-Result<std::vector<FileTable>> FindRowFolders(const Study& study, const capture::Mapping& given,
-                                              const std::vector<Placed>& placed,
+Result<std::vector<FileTable>> FindRowFolders(const Study& study, const mapping::Mapping& given,
+                                              const std::vector<PlacedTable>& placed,
                                               std::vector<FileUseState>* states) {
-  for (const capture::NumberedTable& rule : given.attachments().tables()) {
+  for (const mapping::NumberedTable& rule : given.attachments().tables()) {
     const std::optional<size_t> table = study.fields.IndexOf(rule.table);
     if (!rule.is_folder || !table || !study.fields.table(*table).unread.empty()) continue;
     FolderTrial kept{.table = {.table = *table, .rule = rule}};
@@ -237,12 +237,12 @@ Result<std::vector<FileTable>> FindRowFolders(const Study& study, const capture:
   // A deleted row may have left its folder behind, which the keys of a larger table still cover.
   std::ranges::stable_sort(trials, std::greater{}, [&](const FolderTrial& trial) {
     const FileTable& table = trial.table;
-    const auto place = std::ranges::find(placed, table.table, &Placed::table);
+    const auto place = std::ranges::find(placed, table.table, &PlacedTable::table);
     const double worth = static_cast<double>(table.files.size()) *
                          std::pow(table.paths.share(), table.doubtful ? 0.25 : 0.1) *
                          (table.doubtful ? 1 : 1.2) * (trial.HasFixedNumber() ? 0.9 : 1);
     return std::tuple(worth, std::ranges::count(*trial.folders.begin(), '/'), place != placed.end(),
-                      place != placed.end() && place->tie == Tie::kPackage,
+                      place != placed.end() && place->tie == PackageRelation::kPackage,
                       table.path.find(":%") == std::string::npos,
                       study.links.Of(*trial.anchor) != nullptr);
   });

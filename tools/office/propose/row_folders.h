@@ -21,8 +21,8 @@ void DropPartsOfFolders(const Study& study, std::vector<FileTable>* tables);
 
 // In each result, `files` are all files of the folders, and no other result has one of them. It
 // first marks the files of the given rules for folders as named.
-Result<std::vector<FileTable>> FindRowFolders(const Study& study, const capture::Mapping& given,
-                                              const std::vector<Placed>& placed,
+Result<std::vector<FileTable>> FindRowFolders(const Study& study, const mapping::Mapping& given,
+                                              const std::vector<PlacedTable>& placed,
                                               std::vector<FileUseState>* states);
 
 }  // namespace kembar::propose

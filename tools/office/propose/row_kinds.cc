@@ -17,23 +17,23 @@ namespace {
 constexpr size_t kKindsOfTextMax = 10, kKindsOfNumberMax = 3, kKindsCountedMax = 1'000;
 
 struct KindCount {
-  Tally paths;
-  Tally left_out;  // those of the rows for which no given condition holds
+  HitRate paths;
+  HitRate left_out;  // those of the rows for which no given condition holds
 };
 struct KindCounts {
   KindCount all;
   std::map<std::pair<const Field*, std::string>, KindCount> kinds;
 };
 
-capture::RowCondition ConditionOfKind(const std::pair<const Field*, std::string>& kind) {
-  return {kind.first->value, kind.second, *capture::RowTemplate::Parse(kind.first->value)};
+mapping::RowCondition ConditionOfKind(const std::pair<const Field*, std::string>& kind) {
+  return {kind.first->value, kind.second, *mapping::RowTemplate::Parse(kind.first->value)};
 }
 
 Result<KindCounts> CountKinds(const Fields& fields, const FileIndex& index, const FileTable& table,
-                              const std::vector<capture::RowCondition>& given) {
+                              const std::vector<mapping::RowCondition>& given) {
   const std::vector<std::string> of_path = table.rule.path.Columns();
   std::set<std::string> asked;
-  for (const capture::RowCondition& one : given) {
+  for (const mapping::RowCondition& one : given) {
     for (std::string& column : one.value.Columns()) asked.insert(std::move(column));
   }
   std::vector<const Field*> sorters;
@@ -96,11 +96,11 @@ std::string DoubtOfKinds(const std::vector<std::pair<const Field*, std::string>>
 }
 
 // The key `number` of a table of files, as the mapping has it.
-Result<std::string> WrittenNumber(const capture::Mapping& mapping,
-                                  const capture::NumberedTable& rule) {
+Result<std::string> WrittenNumber(const mapping::Mapping& mapping,
+                                  const mapping::NumberedTable& rule) {
   ASSIGN_OR_RETURN(
       const ConfigFile file,
-      ConfigFile::Parse(capture::Mapping::FromStored(mapping.text()), "",
+      ConfigFile::Parse(mapping::Mapping::FromStored(mapping.text()), "",
                         {"[[package]]", "[[member]]", "[[unit]]", "[[document]]",
                          "[[document_column]]", "[[files]]", "[[linked]]", "[[attachment]]"}));
   const auto nth = static_cast<size_t>(&rule - mapping.attachments().tables().data());
@@ -110,7 +110,7 @@ Result<std::string> WrittenNumber(const capture::Mapping& mapping,
 }  // namespace
 
 ProposedRule OwnFilesRule(const std::string& table, const std::string& number,
-                          const capture::RowCondition& only) {
+                          const mapping::RowCondition& only) {
   return {"attachment", table, "Each row of this table names its own file.",
           KeyLine("column", number) + KeyLine("to", table) + KeyLine("where", only.where) +
               KeyLine("is", only.is)};
@@ -127,15 +127,15 @@ Status SettleKind(const Fields& fields, const FileIndex& index, FileTable* table
   return {};
 }
 
-Status AddOtherKinds(const Fields& fields, const FileIndex& index, const capture::Mapping& given,
+Status AddOtherKinds(const Fields& fields, const FileIndex& index, const mapping::Mapping& given,
                      const FileTable& table, std::vector<ProposedRule>* rules) {
   const TableName& name = table.rule.table;
   if (!table.rule.has_files ||
       (given.FindMember(name) == nullptr && given.FindPackage(name) == nullptr))
     return {};
-  std::vector<capture::RowCondition> conditions;
+  std::vector<mapping::RowCondition> conditions;
   bool held = false;
-  for (const capture::AttachmentColumn& rule : given.attachments().columns()) {
+  for (const mapping::AttachmentColumn& rule : given.attachments().columns()) {
     if (rule.to != name) continue;
     if (rule.table == name && rule.only.where.empty()) return {};
     if (rule.table == name) conditions.push_back(rule.only);
@@ -145,7 +145,7 @@ Status AddOtherKinds(const Fields& fields, const FileIndex& index, const capture
   ASSIGN_OR_RETURN(const KindCounts counts, CountKinds(fields, index, table, conditions));
   ASSIGN_OR_RETURN(const std::string number, WrittenNumber(given, *given.attachments().Find(name)));
   const auto fitting = FittingKinds(counts);
-  const Tally& left_out = counts.all.left_out;
+  const HitRate& left_out = counts.all.left_out;
   if (left_out.share() >= 0.9 || (left_out.hits > 0 && fitting.empty() && conditions.empty())) {
     rules->push_back(OwnFilesRule(name.Display(), number, {}));
   } else if (!fitting.empty()) {

@@ -15,13 +15,13 @@ namespace kembar::propose {
 
 // The rule by which the rows of a table need their own files.
 ProposedRule OwnFilesRule(const std::string& table, const std::string& number,
-                          const capture::RowCondition& only);
+                          const mapping::RowCondition& only);
 
 // Chooses the condition of a new table again. It is a doubt if several fit, or none.
 Status SettleKind(const Fields& fields, const FileIndex& index, FileTable* table);
 
 // Adds rules for the rows of a kept table that have files, although the given rules leave them out.
-Status AddOtherKinds(const Fields& fields, const FileIndex& index, const capture::Mapping& given,
+Status AddOtherKinds(const Fields& fields, const FileIndex& index, const mapping::Mapping& given,
                      const FileTable& table, std::vector<ProposedRule>* rules);
 
 }  // namespace kembar::propose

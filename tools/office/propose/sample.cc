@@ -19,7 +19,7 @@ struct SampleGroup {
 };
 
 // Even an empty file takes disk space.
-uint64_t RoomOfSampled(const SampleEntry& file) { return file.second.bytes + 4'096; }
+uint64_t SpaceOfSampled(const SampleEntry& file) { return file.second.bytes + 4'096; }
 
 std::set<std::string> TakeGroups(const std::vector<SampleGroup>& groups, uint64_t enough,
                                  uint64_t most) {
@@ -28,7 +28,7 @@ std::set<std::string> TakeGroups(const std::vector<SampleGroup>& groups, uint64_
   for (const SampleGroup& group : groups) {
     uint64_t more = 0;
     for (const SampleEntry* file : group.files)
-      more += taken.contains(file->first) ? 0 : RoomOfSampled(*file);
+      more += taken.contains(file->first) ? 0 : SpaceOfSampled(*file);
     if (more > most) continue;
     if (used >= enough || used + more > most) break;
     used += more;
@@ -69,7 +69,7 @@ std::set<std::string> ChooseSample(const std::vector<PreviewPackage>& packages,
   uint64_t all = 0;
   for (const SampleEntry& file : files) {
     singles.push_back({.changed_ns = file.second.changed_ns, .files = {&file}});
-    all += RoomOfSampled(file);
+    all += SpaceOfSampled(file);
   }
   if (all > std::min(enough, most)) {
     std::set<std::string> taken = TakeGroups(NewestPackagesFirst(packages, files), enough, most);

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "tools/office/propose/holders.h"
+#include "tools/office/propose/file_number_holders.h"
 
 namespace kembar::propose {
 
@@ -27,8 +27,8 @@ struct Study {
   }
 
   // As FindHolders. The times of the files themselves count as those of their rows.
-  Result<Holders> HoldersOf(const FileTable& table, const std::vector<const Field*>& kept,
-                            const std::vector<const Field*>& taken) {
+  Result<FileNumberHolders> HoldersOf(const FileTable& table, const std::vector<const Field*>& kept,
+                                      const std::vector<const Field*>& taken) {
     for (const auto& [number, ids] : table.row_ids) {
       std::vector<std::pair<int64_t, const std::string*>> files;
       for (size_t row = 0; row < ids.size(); ++row) {
@@ -41,8 +41,8 @@ struct Study {
   }
 
   Fields fields;
-  const Names names;
-  Times times;
+  const NameMatcher names;
+  WriteTimes times;
   Linker linker;
   const FileIndex index;
   Links links;

@@ -135,7 +135,7 @@ class TemplateSearch {
   bool FindFilesOfRows(const std::vector<size_t>& filled, const char* form) {
     rows_.clear();
     start_.clear();
-    const capture::RowTemplate value = *capture::RowTemplate::Parse(form);
+    const mapping::RowTemplate value = *mapping::RowTemplate::Parse(form);
     const size_t tried = std::min(kRowsTried, filled.size());
     for (size_t i = 0; i < tried; ++i) {
       const size_t row = filled[i * filled.size() / tried];
@@ -189,7 +189,7 @@ class TemplateSearch {
     Piece piece{.written = "{" + field.value + (format.empty() ? "" : ":") + format + "}",
                 .texts = {},
                 .liking = liking};
-    const Result<capture::RowTemplate> value = capture::RowTemplate::Parse(piece.written);
+    const Result<mapping::RowTemplate> value = mapping::RowTemplate::Parse(piece.written);
     if (!value.ok()) return;
     for (const size_t row : rows_) {
       const capture::Row values = fields_.RowAt(field.table, row, {field.column->name});

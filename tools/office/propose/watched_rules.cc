@@ -15,7 +15,7 @@ namespace {
 
 class WatchedRuleFinder {
  public:
-  WatchedRuleFinder(const FileIndex& index, const capture::Mapping& mapping, const TableName& table,
+  WatchedRuleFinder(const FileIndex& index, const mapping::Mapping& mapping, const TableName& table,
                     std::vector<ProposedRule>* rules)
       : index_(index), mapping_(mapping), table_(table), rules_(rules) {}
 
@@ -24,7 +24,7 @@ class WatchedRuleFinder {
       return TakeOwner(row);
     const WatchedFiles watched = mapping_.WatchedIn(table_, row);
     if (watched.empty()) return;
-    for (const capture::AttachmentColumn& rule : mapping_.attachments().columns()) {
+    for (const mapping::AttachmentColumn& rule : mapping_.attachments().columns()) {
       const std::string kind = rule.only.value.Of(row).value_or("");
       if (rule.table != table_ || rule.to == table_ || kind.empty() || rule.only.Holds(row))
         continue;
@@ -41,7 +41,7 @@ class WatchedRuleFinder {
 
  private:
   void TakeColumn(const std::string& column, const std::string& text) {
-    const auto has_it = [&](const capture::AttachmentColumn& rule) {
+    const auto has_it = [&](const mapping::AttachmentColumn& rule) {
       return rule.table == table_ && rule.written == column;
     };
     if (!FitsTemplate(column) || std::ranges::any_of(mapping_.attachments().columns(), has_it))
@@ -62,7 +62,7 @@ class WatchedRuleFinder {
   void TakeOwner(const capture::Row& row) {
     const auto owner = mapping_.UnruledOwner(table_, row);
     if (!owner || owner->first == table_) return;
-    const capture::MemberTable& known = *mapping_.FindMember(table_);
+    const mapping::MemberTable& known = *mapping_.FindMember(table_);
     const std::string sorter = known.only.value.Columns().front();
     std::string column = known.column, where = sorter, kind(row.Text(sorter).value_or(""));
     if (known.value.Columns() == known.only.value.Columns()) {  // "paket,12"
@@ -83,7 +83,7 @@ class WatchedRuleFinder {
              rule.keys.find(KeyLine("", column)) != std::string::npos &&
              rule.keys.find(KeyLine("is", is)) != std::string::npos;
     };
-    const auto is_given = [&](const capture::AttachmentColumn& rule) {
+    const auto is_given = [&](const mapping::AttachmentColumn& rule) {
       return rule.table == table_ && rule.written == column &&
              (rule.only.is.empty() || rule.only.is == is);
     };
@@ -96,7 +96,7 @@ class WatchedRuleFinder {
   }
 
   const FileIndex& index_;
-  const capture::Mapping& mapping_;
+  const mapping::Mapping& mapping_;
   const TableName& table_;
   std::vector<ProposedRule>* const rules_;
   std::set<std::pair<std::string, std::string>> seen_;
@@ -105,7 +105,7 @@ class WatchedRuleFinder {
 // The [[member]] for each table that the agent watches without a rule, unless `rules` give it
 // files.
 std::map<TableName, ProposedRule> MembersByName(const Fields& fields,
-                                                const capture::Mapping& mapping,
+                                                const mapping::Mapping& mapping,
                                                 const std::vector<ProposedRule>& rules) {
   std::map<TableName, ProposedRule> members;
   for (size_t table = 0; table < fields.table_count(); ++table) {
@@ -126,11 +126,11 @@ std::map<TableName, ProposedRule> MembersByName(const Fields& fields,
 }  // namespace
 
 Status AddWatchedRules(const Fields& fields, const FileIndex& index,
-                       const capture::Mapping& mapping, std::vector<ProposedRule>* rules) {
+                       const mapping::Mapping& mapping, std::vector<ProposedRule>* rules) {
   constexpr size_t kValueBytesMax = 300;
   std::map<TableName, bool> watched;
-  for (const capture::PackageTable& rule : mapping.packages()) watched[rule.table] = rule.watch;
-  for (const capture::MemberTable& rule : mapping.members())
+  for (const mapping::PackageTable& rule : mapping.packages()) watched[rule.table] = rule.watch;
+  for (const mapping::MemberTable& rule : mapping.members())
     watched.try_emplace(rule.table, true).first->second &= rule.watch;
   const std::map<TableName, ProposedRule> members = MembersByName(fields, mapping, *rules);
   for (const auto& member : members) watched[member.first] = true;

@@ -14,6 +14,6 @@ namespace kembar::propose {
 
 // Adds those that `rules` lacks. Removes rules for the files of tables that are not watched.
 Status AddWatchedRules(const Fields& fields, const FileIndex& index,
-                       const capture::Mapping& mapping, std::vector<ProposedRule>* rules);
+                       const mapping::Mapping& mapping, std::vector<ProposedRule>* rules);
 
 }  // namespace kembar::propose

@@ -15,13 +15,13 @@ namespace {
 constexpr size_t kUnitNamesShown = 4;
 
 // Nothing: the mapping has no rule that could get the key `unit` for this table.
-std::optional<TableName> PackageTableAbove(const capture::Mapping& mapping, TableName table) {
-  while (const capture::MemberTable* const member = mapping.FindMember(table))
+std::optional<TableName> PackageTableAbove(const mapping::Mapping& mapping, TableName table) {
+  while (const mapping::MemberTable* const member = mapping.FindMember(table))
     table = member->parent;
   return mapping.FindPackage(table) != nullptr ? std::optional(table) : std::nullopt;
 }
 
-bool SaysUnits(const capture::Mapping& mapping) {
+bool SaysUnits(const mapping::Mapping& mapping) {
   const auto has_key = [](const auto& rule) { return !rule.unit.empty(); };
   return mapping.unit_table() || std::ranges::any_of(mapping.packages(), has_key) ||
          std::ranges::any_of(mapping.members(), has_key);
@@ -46,7 +46,7 @@ std::vector<std::string> SomeUnitNames(const Field& field) {
 }  // namespace
 
 Result<std::vector<UnitCandidate>> FindUnitCandidates(Survey* survey,
-                                                      const capture::Mapping& mapping) {
+                                                      const mapping::Mapping& mapping) {
   std::vector<UnitCandidate> candidates;
   if (SaysUnits(mapping) || mapping.packages().empty()) return candidates;
   ASSIGN_OR_RETURN(std::vector<std::string> paths, survey->ListFiles());
@@ -77,7 +77,7 @@ Result<std::vector<UnitCandidate>> FindUnitCandidates(Survey* survey,
   return candidates;
 }
 
-Result<std::string> WithUnits(const capture::Mapping& mapping, const UnitCandidate& chosen) {
+Result<std::string> WithUnits(const mapping::Mapping& mapping, const UnitCandidate& chosen) {
   std::string text;
   bool takes_unit = false, in_note = false;
   std::istringstream lines(mapping.text());
@@ -97,10 +97,10 @@ Result<std::string> WithUnits(const capture::Mapping& mapping, const UnitCandida
   }
   text += "\n# A person has chosen this table as that of the work units.\n" +
           RuleLines({"unit", chosen.units.table.Display(), "", KeyLine("name", chosen.units.name)});
-  ASSIGN_OR_RETURN(const auto changed, capture::Mapping::Parse(text, "the proposal"));
+  ASSIGN_OR_RETURN(const auto changed, mapping::Mapping::Parse(text, "the proposal"));
   for (const TableName& holder : chosen.holders) {
-    const capture::PackageTable* const package = changed.FindPackage(holder);
-    const capture::MemberTable* const member = changed.FindMember(holder);
+    const mapping::PackageTable* const package = changed.FindPackage(holder);
+    const mapping::MemberTable* const member = changed.FindMember(holder);
     if ((package != nullptr && !package->unit.empty()) ||
         (member != nullptr && !member->unit.empty()))
       continue;

@@ -15,7 +15,7 @@
 namespace kembar::propose {
 
 struct UnitCandidate {
-  capture::UnitTable units;
+  mapping::UnitTable units;
   std::string column;  // it holds the key of a unit
   // The tables with that column. No two of them lead to the same table of packages.
   std::vector<TableName> holders = {};
@@ -24,9 +24,9 @@ struct UnitCandidate {
 
 // None, if the mapping says anything about work units already.
 Result<std::vector<UnitCandidate>> FindUnitCandidates(Survey* survey,
-                                                      const capture::Mapping& mapping);
+                                                      const mapping::Mapping& mapping);
 // The text of the mapping with these work units. kInvalid: a rule that needs the key `unit` is not
 // written as Kembar writes it.
-Result<std::string> WithUnits(const capture::Mapping& mapping, const UnitCandidate& chosen);
+Result<std::string> WithUnits(const mapping::Mapping& mapping, const UnitCandidate& chosen);
 
 }  // namespace kembar::propose

@@ -7,17 +7,17 @@
 #include "replicator/base/escape.h"
 #include "replicator/text/paragraphs.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string MajorOf(int version) { return std::to_string(version / 10'000); }
 
-void AddLack(Agenda* agenda, bool blocks, const Msg& what, const Msg& hint) {
+void AddLack(TakeoverAgenda* agenda, bool blocks, const Msg& what, const Msg& hint) {
   agenda->lacks.push_back(
       {.what = "takeover", .result = {Code::kPrecondition, what, hint}, .blocks = blocks});
 }
 
-void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeVersion(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DatabaseFacts& database = *facts.database;
   if (database.office_version == 0) {
     agenda->warnings.push_back(
@@ -37,31 +37,33 @@ void JudgeVersion(const TakeoverFacts& facts, Agenda* agenda) {
 
 // The hint that chooses a value for an option, now and for the day of the disaster.
 Msg Choosing(const TakeoverFacts& facts, const std::string& option, const std::string& value) {
-  return Msg::Plain(TakeoverCommand(facts.again, option) + " " + option + " " + ShellWord(value));
+  return Msg::Plain(common::TakeoverCommand(facts.again, option) + " " + option + " " +
+                    ShellWord(value));
 }
 
 Msg AnotherDirectory(const TakeoverFacts& facts) {
-  return Msg("choose another directory: {} --dir DIR", {TakeoverCommand(facts.again, "--dir")});
+  return Msg("choose another directory: {} --dir DIR",
+             {common::TakeoverCommand(facts.again, "--dir")});
 }
 
-void JudgeExtensions(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeExtensions(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   if (facts.database->not_agreed.empty()) return;
-  std::string command = TakeoverCommand(facts.again);
+  std::string command = common::TakeoverCommand(facts.again);
   for (const std::string& name : facts.database->not_agreed)
     command += " --extension " + ShellWord(name);
   // This loss is never needed, so --accept-loss does not accept it. A warm standby has them all.
   AddLack(agenda, facts.database->standby.empty(),
           Msg("only a superuser may create these extensions: {}",
-              {FirstNames(facts.database->not_agreed)}),
+              {restore::AbbreviatedList(facts.database->not_agreed)}),
           Msg("if you trust them: {}", {command}));
 }
 
-void JudgeOccupant(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeOccupant(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DatabaseFacts& database = *facts.database;
   const Msg other_name = Choosing(facts, "--database", database.name.substr(0, 50) + "_kembar");
-  if (database.occupant == Occupant::kInUse) {
+  if (database.occupant == common::Occupant::kInUse) {
     AddLack(agenda, true, database.refusal.what(), other_name);
-  } else if (database.occupant == Occupant::kForeign) {
+  } else if (database.occupant == common::Occupant::kForeign) {
     AddLack(agenda, true,
             Msg("the database {} exists, and is not that of this office", {database.name}),
             database.can_set_aside
@@ -80,7 +82,7 @@ void JudgeOccupant(const TakeoverFacts& facts, Agenda* agenda) {
   }
 }
 
-void JudgeDisks(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeDisks(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DatabaseFacts* const database = facts.database ? &*facts.database : nullptr;
   for (const DiskFacts& disk : facts.directory->disks) {
     const bool shared =
@@ -104,20 +106,20 @@ void JudgeDisks(const TakeoverFacts& facts, Agenda* agenda) {
   }
 }
 
-void JudgeContents(const DatabaseFacts& database, Agenda* agenda) {
-  for (const Msg& setting : database.stopping_settings) agenda->warnings.push_back(setting);
+void JudgeContents(const DatabaseFacts& database, TakeoverAgenda* agenda) {
+  for (const Msg& setting : database.blocking_settings) agenda->warnings.push_back(setting);
   if (!database.powerful_roles.empty()) {
     agenda->warnings.push_back(
         Msg("These roles have special rights here, so they own nothing without --trust-schema: {}.",
-            {FirstNames(database.powerful_roles)}));
+            {restore::AbbreviatedList(database.powerful_roles)}));
   }
   if (!database.shared_roles.empty()) {
     agenda->warnings.push_back(Msg("These roles exist here already, and are used as they are: {}.",
-                                   {FirstNames(database.shared_roles)}));
+                                   {restore::AbbreviatedList(database.shared_roles)}));
   }
 }
 
-void JudgeDatabase(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeDatabase(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DatabaseFacts& database = *facts.database;
   if (!database.trouble.ok()) return agenda->lacks.push_back({kDatabaseStep, database.trouble});
   JudgeVersion(facts, agenda);
@@ -143,7 +145,7 @@ void JudgeDatabase(const TakeoverFacts& facts, Agenda* agenda) {
 }
 
 // The path comes from the log, so the hint asks the person to check it.
-void AskForDirectory(const TakeoverFacts& facts, Agenda* agenda) {
+void AskForDirectory(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DirectoryFacts& directory = *facts.directory;
   const std::string path = directory.office_dir.substr(0, 200);
   const Msg command = Choosing(facts, "--dir", directory.office_dir);
@@ -173,16 +175,16 @@ void AskForDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   AddLack(agenda, true, what, hint);
 }
 
-void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
+void JudgeDirectory(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DirectoryFacts& directory = *facts.directory;
   if (directory.dir.empty()) AskForDirectory(facts, agenda);
-  if (directory.occupant == Occupant::kInUse)
+  if (directory.occupant == common::Occupant::kInUse)
     return AddLack(agenda, true, directory.refusal.what(), directory.refusal.advice());
   if (directory.trouble.code() == Code::kDenied && !directory.trouble.advice().empty())
     return AddLack(agenda, true, directory.trouble.what(), directory.trouble.advice());
   if (!directory.trouble.ok())
     return AddLack(agenda, true, directory.trouble.what(), AnotherDirectory(facts));
-  if (directory.occupant == Occupant::kForeign) {
+  if (directory.occupant == common::Occupant::kForeign) {
     AddLack(agenda, true, Msg("the files in {} are not those of this office", {directory.dir}),
             AnotherDirectory(facts));
   } else if (!directory.in_the_way.empty()) {
@@ -202,7 +204,7 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   } else if (!user.empty()) {
     AddLack(agenda, true, Msg("this server has no user {}, who owns the files", {user}),
             Msg("useradd -- {}; or name SPSE's user: {} --owner USER",
-                {ShellWord(user), TakeoverCommand(facts.again, "--owner")}));
+                {ShellWord(user), common::TakeoverCommand(facts.again, "--owner")}));
   } else if (directory.owner.empty()) {
     agenda->warnings.push_back(
         Msg("The files will belong to you. Root can give them to SPSE's user with --owner."));
@@ -210,7 +212,7 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
   if (!directory.other_missing_users.empty()) {
     agenda->warnings.push_back(
         Msg("This server lacks these users, so SPSE's user gets their files: {}.",
-            {FirstNames(directory.other_missing_users)}));
+            {restore::AbbreviatedList(directory.other_missing_users)}));
   }
   if (!directory.dir.empty() && !directory.office_dir.empty() &&
       directory.office_dir != directory.dir) {
@@ -218,21 +220,21 @@ void JudgeDirectory(const TakeoverFacts& facts, Agenda* agenda) {
                                    {directory.office_dir.substr(0, 200), directory.dir}));
   }
   if (!directory.other_sources.empty()) {
-    agenda->warnings.push_back(
-        Msg("The files of {} go into the same directory.", {FirstNames(directory.other_sources)}));
+    agenda->warnings.push_back(Msg("The files of {} go into the same directory.",
+                                   {restore::AbbreviatedList(directory.other_sources)}));
   }
 }
 
 // SPSE may have work there that the log lacks, and that nobody has given up.
-void JudgeReplacing(const TakeoverFacts& facts, Agenda* agenda) {
-  const auto judge = [&](const std::string& place, TargetState standing) {
+void JudgeReplacing(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
+  const auto judge = [&](const std::string& place, common::TargetState standing) {
     const std::string command =
-        TakeoverCommand(facts.real, "--set-aside") + " --set-aside " + ShellWord(place);
-    if (standing == TargetState::kOwnResult) {
+        common::TakeoverCommand(facts.real, "--set-aside") + " --set-aside " + ShellWord(place);
+    if (standing == common::TargetState::kOwnResult) {
       AddLack(agenda, true,
               Msg("{} is the result of the last takeover, and SPSE may have worked on it", {place}),
               Msg("to set it aside and restore again: {}", {command}));
-    } else if (standing == TargetState::kUntold) {
+    } else if (standing == common::TargetState::kUndetermined) {
       AddLack(agenda, true, Msg("it cannot be told whether {} has all that the log has", {place}),
               Msg("if SPSE runs here, start the agent, and see kembarctl status. To set it aside "
                   "and restore: {}",
@@ -240,14 +242,14 @@ void JudgeReplacing(const TakeoverFacts& facts, Agenda* agenda) {
     }
   };
   if (facts.may_replace) return;
-  if (facts.database) judge(facts.database->name, facts.database->look.standing);
+  if (facts.database) judge(facts.database->name, facts.database->state_report.state);
   if (!facts.directory || facts.directory->dir.empty()) return;
   const DirectoryFacts& directory = *facts.directory;
   // A doubt about the folder changes nothing if the database must be restored in any case.
-  const bool matters = directory.look.standing == TargetState::kOwnResult
+  const bool matters = directory.state_report.state == common::TargetState::kOwnResult
                            ? directory.other_files > 0
-                           : !facts.database || IsLive(facts.database->look.standing);
-  if (matters && directory.trouble.ok()) judge(directory.dir, directory.look.standing);
+                           : !facts.database || common::IsLive(facts.database->state_report.state);
+  if (matters && directory.trouble.ok()) judge(directory.dir, directory.state_report.state);
 }
 
 Msg FailoverStepText(const TakeoverFacts& facts) {
@@ -260,8 +262,9 @@ Msg FailoverStepText(const TakeoverFacts& facts) {
   }
   std::vector<std::string> lost(facts.lost.size());
   std::ranges::transform(facts.lost, lost.begin(), SiteName);
-  return lost.empty() ? Msg("Make {} the primary site.", {site})
-                      : Msg("Make {} the primary site, without {}.", {site, FirstNames(lost)});
+  return lost.empty()
+             ? Msg("Make {} the primary site.", {site})
+             : Msg("Make {} the primary site, without {}.", {site, restore::AbbreviatedList(lost)});
 }
 
 Msg DatabaseStepText(const DatabaseFacts& database) {
@@ -272,7 +275,7 @@ Msg DatabaseStepText(const DatabaseFacts& database) {
   if (!database.can_be_recorded && database.can_be_restarted) {
     text += " " + Msg("PostgreSQL is restarted for this.");
   }
-  if (database.occupant == Occupant::kEarlier) {
+  if (database.occupant == common::Occupant::kEarlier) {
     text += " " + Msg("The old database is kept under another name.");
   }
   return text;
@@ -287,7 +290,7 @@ Msg FilesStepText(const DirectoryFacts& directory) {
           : Msg("Restore {} {file|files} ({}) into {}.",
                 {CountMsg(directory.files), BytesMsg(directory.lacking_bytes), directory.dir});
   if (!directory.owner.empty()) text += " " + Msg("They belong to {}.", {directory.owner});
-  if (directory.occupant == Occupant::kEarlier) {
+  if (directory.occupant == common::Occupant::kEarlier) {
     text += " " + Msg("{} other {file|files} there {is|are} set aside.",
                       {CountMsg(directory.other_files)});
   }
@@ -296,9 +299,10 @@ Msg FilesStepText(const DirectoryFacts& directory) {
 
 }  // namespace
 
-Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses, Restoring command) {
-  Agenda agenda;
-  agenda.lacks = Obstacles(losses, command, facts.accept_loss);
+TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& losses,
+                          restore::RestoreKind command) {
+  TakeoverAgenda agenda;
+  agenda.lacks = restore::BlockingLosses(losses, command, facts.accept_loss);
   JudgeReplacing(facts, &agenda);
   if (facts.database) JudgeDatabase(facts, &agenda);
   if (facts.directory) JudgeDirectory(facts, &agenda);
@@ -326,7 +330,7 @@ Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses, Restoring co
   return agenda;
 }
 
-Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done) {
+Msg AgendaText(const TakeoverAgenda& agenda, const std::map<std::string, std::string>& done) {
   std::vector<Msg> steps;
   for (const PlannedStep& step : agenda.steps) {
     if (step.text.empty()) continue;
@@ -335,9 +339,9 @@ Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& d
   return NumberedList(steps);
 }
 
-Msg LacksText(const std::vector<Check>& lacks) {
+Msg LacksText(const std::vector<CheckResult>& lacks) {
   Msg text;
-  for (const Check& lack : lacks) {
+  for (const CheckResult& lack : lacks) {
     Msg item = lack.result.what();
     if (!lack.result.advice().empty()) item += "\n" + Msg("hint: {}", {lack.result.advice()});
     text += ListItem("- ", item);
@@ -345,4 +349,4 @@ Msg LacksText(const std::vector<Check>& lacks) {
   return text;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

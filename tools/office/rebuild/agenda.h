@@ -12,14 +12,14 @@
 #include <utility>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "replicator/base/status.h"
 #include "tools/common/settings/takeover_options.h"
 #include "tools/common/target/occupant.h"
 #include "tools/common/target/target_state_report.h"
-#include "tools/restore/plan/fit.h"
+#include "tools/restore/plan/target_losses.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // A file system that gets files.
 struct DiskFacts {
@@ -27,7 +27,7 @@ struct DiskFacts {
   uint64_t device = 0;
   uint64_t files = 0, bytes = 0;  // that it must take
   uint64_t free_files = UINT64_MAX, free_bytes = 0;
-  documents::DiskKeeps keeps = {};
+  restore::PreservedAttributes keeps = {};
 };
 
 struct DatabaseFacts {
@@ -39,19 +39,19 @@ struct DatabaseFacts {
   int version = 0;
   bool can_be_recorded = true;  // its settings allow that
   bool can_be_restarted = false;
-  std::vector<Msg> stopping_settings = {};  // SPSE could save nothing with them
+  std::vector<Msg> blocking_settings = {};  // SPSE could save nothing with them
   std::optional<uint64_t> free_bytes = {};
   uint64_t device = 0;                                              // of its disk; 0: not known
   std::vector<std::string> not_agreed = {};                         // as in ExtensionFacts
   std::vector<std::string> shared_roles = {}, powerful_roles = {};  // as in RolePlan
-  Occupant occupant = Occupant::kNone;
+  common::Occupant occupant = common::Occupant::kNone;
   Status refusal = {};        // says who has it, if it is in use
   bool can_set_aside = true;  // false: PostgreSQL itself needs the occupant
   uint64_t sessions = 0;      // of other programs in the occupant
   uint64_t prepared = 0;      // its prepared transactions, which prevent a new name
   std::string standby = {};   // the warm standby; empty: there is none
-  std::optional<TargetOffice> target_office = {};
-  TargetStateReport look = {};
+  std::optional<common::TargetOffice> target_office = {};
+  common::TargetStateReport state_report = {};
 };
 
 // What this server has at the path where the office had its files.
@@ -73,17 +73,17 @@ struct DirectoryFacts {
   uint64_t files = 0, lacking_bytes = 0;
   std::vector<DiskFacts> disks = {};
   std::string in_the_way = {};  // a link or a mount where the log has a file or a directory
-  Occupant occupant = Occupant::kNone;
+  common::Occupant occupant = common::Occupant::kNone;
   bool shared = false;  // it is the very folder that the office's agent reads, or has read last
   Status refusal = {};  // says who has it, if it is in use or shared
   uint64_t other_files = 0;
   std::string owner = {};         // who gets the files; empty: the user who types the command
   std::string missing_user = {};  // the usual owner, if this machine does not have him
   bool can_add_user = false;
-  std::optional<TargetOffice> target_office = {};
+  std::optional<common::TargetOffice> target_office = {};
   std::vector<std::string> other_missing_users = {};
   std::vector<std::string> other_sources = {};  // further captured directories
-  TargetStateReport look = {};
+  common::TargetStateReport state_report = {};
 };
 
 struct TakeoverFacts {
@@ -99,8 +99,8 @@ struct TakeoverFacts {
   // A person has asked to replace what SPSE may work on: by --set-aside, or by an earlier --as-of.
   bool may_replace = false;
   // The command to which a hint adds an option. In a dry run it writes that into takeover.toml.
-  TakeoverOptions again = {.dry_run = true, .remember = true};
-  TakeoverOptions real = {};  // the takeover itself, for a choice that is never remembered
+  common::TakeoverOptions again = {.dry_run = true, .remember = true};
+  common::TakeoverOptions real = {};  // the takeover itself, for a choice that is never remembered
   std::optional<DatabaseFacts> database = {};
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here
@@ -112,9 +112,9 @@ struct PlannedStep {
   Msg text;          // empty: there is nothing to do
 };
 
-struct Agenda {
+struct TakeoverAgenda {
   std::vector<PlannedStep> steps;
-  std::vector<Check> lacks;
+  std::vector<CheckResult> lacks;
   std::vector<Msg> warnings;
 };
 
@@ -124,13 +124,13 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
                       kConfigurationStep[] = "configuration", kSourcesStep[] = "sources",
                       kAgentStep[] = "agent";
 
-// `losses` are those of FitPlan. The ones that stop the command are the first lacks.
-Agenda MakeAgenda(const TakeoverFacts& facts, const Losses& losses = {},
-                  Restoring command = Restoring::kTakeover);
+// `losses` are those of LossesOnTarget. The ones that stop the command are the first lacks.
+TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& losses = {},
+                          restore::RestoreKind command = restore::RestoreKind::kTakeover);
 
 // The numbered steps, for people. `done` names steps that have ended.
-Msg AgendaText(const Agenda& agenda, const std::map<std::string, std::string>& done);
+Msg AgendaText(const TakeoverAgenda& agenda, const std::map<std::string, std::string>& done);
 // Each lack with its hint.
-Msg LacksText(const std::vector<Check>& lacks);
+Msg LacksText(const std::vector<CheckResult>& lacks);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

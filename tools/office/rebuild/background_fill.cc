@@ -3,12 +3,12 @@
 
 #include <utility>
 
-namespace kembar::admin {
+namespace kembar::office {
 
-BackgroundFill::BackgroundFill(const client::LogHandle& handle, const FilesCopy& copy,
-                               documents::Arrangement arrangement, std::string dir,
-                               documents::TrustsFile trusts)
-    : fetcher_(handle.log(), NodesOf(handle, copy.found), documents::Fetcher::kSilence,
+BackgroundFill::BackgroundFill(const client::LogHandle& handle, const restore::FilesCopy& copy,
+                               files::OwnershipPlan arrangement, std::string dir,
+                               restore::TrustsFile trusts)
+    : fetcher_(handle.log(), restore::NodesOf(handle, copy.found), client::Fetcher::kSilence,
                stop_.get_token()) {
   auto fill = [this, &copy, owners = std::move(arrangement), to = std::move(dir),
                known = std::move(trusts)] {
@@ -21,10 +21,10 @@ BackgroundFill::BackgroundFill(const client::LogHandle& handle, const FilesCopy&
   result_ = std::async(std::launch::async, std::move(fill));
 }
 
-Result<std::vector<documents::Trouble>> BackgroundFill::Finish(Audience* audience) {
-  const documents::OnBytes show = ShowFilling(audience);
+Result<std::vector<files::DocumentTrouble>> BackgroundFill::Finish(client::Audience* audience) {
+  const restore::OnBytes show = ShowFilling(audience);
   while (result_.wait_for(client::Millis(200)) != std::future_status::ready) show(done_, total_);
   return result_.get();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

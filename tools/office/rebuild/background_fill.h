@@ -13,25 +13,25 @@
 
 #include "tools/office/rebuild/directory_builder.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 class BackgroundFill {
  public:
   // Begins the work of FillDirectory, with syncs. `copy` must stay as it is until that has ended.
-  BackgroundFill(const client::LogHandle& handle, const FilesCopy& copy,
-                 documents::Arrangement arrangement, std::string dir,
-                 documents::TrustsFile trusts = {});
+  BackgroundFill(const client::LogHandle& handle, const restore::FilesCopy& copy,
+                 files::OwnershipPlan arrangement, std::string dir,
+                 restore::TrustsFile trusts = {});
   // Stops the work, and waits for that.
   ~BackgroundFill() { stop_.request_stop(); }
 
   // Shows the progress until all is on the disk, and returns what is missing. Call it once.
-  Result<std::vector<documents::Trouble>> Finish(Audience* audience);
+  Result<std::vector<files::DocumentTrouble>> Finish(client::Audience* audience);
 
  private:
   std::stop_source stop_;
-  documents::Fetcher fetcher_;
+  client::Fetcher fetcher_;
   std::atomic<uint64_t> done_ = 0, total_ = 0;
-  std::future<Result<std::vector<documents::Trouble>>> result_;  // its thread uses all above
+  std::future<Result<std::vector<files::DocumentTrouble>>> result_;  // its thread uses all above
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,7 +12,7 @@
 #include "tools/office/rebuild/extensions.h"
 #include "tools/restore/rows/standby.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::QuoteIdent, postgres::QuoteLiteral;
@@ -37,7 +37,7 @@ Status RunEachOf(postgres::Connection* connection, const std::string& query,
 
 // The options of CREATE DATABASE, from the best to one that every server accepts. Only the order
 // of sorting differs between them.
-std::vector<std::string> LocaleChoices(const capture::DatabaseOffice& office, int version) {
+std::vector<std::string> LocaleChoices(const mapping::DatabaseOffice& office, int version) {
   const auto with = [](const std::string& collate, const std::string& ctype) {
     return " LC_COLLATE " + QuoteLiteral(collate) + " LC_CTYPE " + QuoteLiteral(ctype);
   };
@@ -116,7 +116,7 @@ restore::MadeRoles DatabaseBuilder::Owners() const {
 
 Result<std::string> DatabaseBuilder::WorkerDsn(const std::string& database) {
   if (!dsns_.contains(database)) {
-    ASSIGN_OR_RETURN(std::string dsn, server_->WayIn(work_, password_, database));
+    ASSIGN_OR_RETURN(std::string dsn, server_->FindLoginDsn(work_, password_, database));
     dsns_[database] = std::move(dsn);
   }
   return dsns_.at(database);
@@ -162,12 +162,12 @@ Status DatabaseBuilder::ApplyRoleSettings(const std::string& database) {
   return inside->Execute("COMMIT");
 }
 
-Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>& extensions,
-                                                  const restore::OnProgress& progress,
-                                                  const std::string& name) {
+Result<restore::RestoredDatabase> DatabaseBuilder::Create(
+    const std::vector<std::string>& extensions, const history::OnProgress& progress,
+    const std::string& name) {
   const std::string& database = name.empty() ? work_ : name;
   postgres::Connection* const admin = server_->admin();
-  const capture::DatabaseOffice& office = copy_->office;
+  const mapping::DatabaseOffice& office = copy_->office;
   RETURN_IF_ERROR(admin->Execute("DROP DATABASE IF EXISTS " + database));
   const std::string create = "CREATE DATABASE " + database + " TEMPLATE template0 OWNER " +
                              QuoteIdent(roles_.owner) + " ENCODING " +
@@ -180,7 +180,7 @@ Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>
   RETURN_IF_ERROR(created);
   const std::string alter = "ALTER DATABASE " + database;
   RETURN_IF_ERROR(admin->Execute(alter + " SET " + kHalfBuiltSetting + " = on"));
-  Result<restore::Restored> filled = Fill(database, extensions, progress);
+  Result<restore::RestoredDatabase> filled = Fill(database, extensions, progress);
   if (!filled.ok()) {
     // The disk may be full. If the server is gone, the next run drops the database.
     if (EndWorkerSessions().ok()) admin->Execute("DROP DATABASE " + database).IgnoreError();
@@ -190,9 +190,9 @@ Result<restore::Restored> DatabaseBuilder::Create(const std::vector<std::string>
   return filled;
 }
 
-Result<restore::Restored> DatabaseBuilder::Fill(const std::string& database,
-                                                const std::vector<std::string>& extensions,
-                                                const restore::OnProgress& progress) {
+Result<restore::RestoredDatabase> DatabaseBuilder::Fill(const std::string& database,
+                                                        const std::vector<std::string>& extensions,
+                                                        const history::OnProgress& progress) {
   RETURN_IF_ERROR(ApplySettings(database));
   {
     ASSIGN_OR_RETURN(const auto inside, server_->Connect(database));
@@ -213,7 +213,7 @@ Result<restore::Restored> DatabaseBuilder::Fill(const std::string& database,
 }
 
 // REASSIGN OWNED also takes the databases and tablespaces of the role, so these are given back.
-Status DatabaseBuilder::TakeFromSink(const TargetServer::Standby& standby) {
+Status DatabaseBuilder::DetachStandby(const TargetServer::Standby& standby) {
   ASSIGN_OR_RETURN(const auto inside, server_->Connect(standby.database));
   RETURN_IF_ERROR(inside->Execute("BEGIN"));
   if (!standby.owner_is_superuser && standby.owner != work_) {
@@ -242,7 +242,7 @@ Status DatabaseBuilder::Promote(const TargetServer::Standby& standby) {
     trust_ = true;
     RETURN_IF_ERROR(server_->admin()->Execute("ALTER ROLE " + work_ + " SUPERUSER"));
   }
-  RETURN_IF_ERROR(TakeFromSink(standby));
+  RETURN_IF_ERROR(DetachStandby(standby));
   RETURN_IF_ERROR(ApplySettings(standby.database));
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(standby.database));
   const restore::PromoteOptions options{.dsn = dsn,
@@ -265,7 +265,7 @@ Status DatabaseBuilder::PrepareComparison(const std::string& database) {
 }
 
 Result<restore::CompareReport> DatabaseBuilder::Compare(const std::string& database,
-                                                        const restore::OnProgress& progress) {
+                                                        const history::OnProgress& progress) {
   // Policies may hide rows even from the owner of a table.
   RETURN_IF_ERROR(server_->admin()->Execute("ALTER ROLE " + work_ + " BYPASSRLS"));
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
@@ -278,7 +278,7 @@ Result<restore::CompareReport> DatabaseBuilder::Compare(const std::string& datab
 Status DatabaseBuilder::TryAsApplication(const std::string& database) {
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({dsn}));
-  RETURN_IF_ERROR(restore::FindNames(connection.get()));
+  RETURN_IF_ERROR(restore::SetSearchPath(connection.get()));
   RETURN_IF_ERROR(
       connection->Execute("SET row_security = on; SET ROLE " + QuoteIdent(roles_.application)));
   // A row that is locked for an update is written, but no trigger fires.
@@ -327,4 +327,4 @@ Status DatabaseBuilder::Finish(const std::string& database) {
   return server_->admin()->Execute("ALTER ROLE " + work_ + " NOLOGIN NOSUPERUSER PASSWORD NULL");
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -17,11 +17,11 @@
 #include <utility>
 #include <vector>
 
-#include "tools/office/rebuild/server.h"
+#include "tools/office/rebuild/target_server.h"
 #include "tools/restore/rows/log_sums.h"
 #include "tools/restore/rows/restore.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The name of the worker, and of the database while it is built.
 std::string WorkName(const std::string& log);
@@ -32,8 +32,8 @@ Result<bool> IsHalfBuilt(const TargetServer& server, const std::string& database
 class DatabaseBuilder {
  public:
   // With `trust_schema`, the worker is a superuser. All pointers must outlive the builder.
-  DatabaseBuilder(const TargetServer* server, restore::LogReader* log, const DatabaseCopy* copy,
-                  std::string work_name, bool trust_schema)
+  DatabaseBuilder(const TargetServer* server, history::LogReader* log,
+                  const restore::DatabaseCopy* copy, std::string work_name, bool trust_schema)
       : server_(server),
         log_(log),
         copy_(copy),
@@ -48,9 +48,9 @@ class DatabaseBuilder {
 
   // Creates and fills a database. Without a `name`, which needs no quotes, it gets that of the
   // worker. A superuser creates `extensions`. After a failure the database is gone, or IsHalfBuilt.
-  Result<restore::Restored> Create(const std::vector<std::string>& extensions,
-                                   const restore::OnProgress& progress,
-                                   const std::string& name = {});
+  Result<restore::RestoredDatabase> Create(const std::vector<std::string>& extensions,
+                                           const history::OnProgress& progress,
+                                           const std::string& name = {});
   // Makes Create use one connection and one transaction, which is slower and lighter.
   void UseOneConnection() { parallel_ = false; }
   // Promotes a warm standby. It must be at the recovery point of the copy.
@@ -59,7 +59,7 @@ class DatabaseBuilder {
   // Begins to read the log's side of the next Compare in the background.
   Status PrepareComparison(const std::string& database);
   Result<restore::CompareReport> Compare(const std::string& database,
-                                         const restore::OnProgress& progress);
+                                         const history::OnProgress& progress);
   // Reads and writes as the application's role, and undoes that.
   Status TryAsApplication(const std::string& database);
   // The DSN of the worker.
@@ -74,17 +74,17 @@ class DatabaseBuilder {
  private:
   Status MakeWorker();
   Status EndWorkerSessions() const;
-  Result<restore::Restored> Fill(const std::string& database,
-                                 const std::vector<std::string>& extensions,
-                                 const restore::OnProgress& progress);
+  Result<restore::RestoredDatabase> Fill(const std::string& database,
+                                         const std::vector<std::string>& extensions,
+                                         const history::OnProgress& progress);
   Status ApplySettings(const std::string& database);
   Status ApplyRoleSettings(const std::string& database);
-  Status TakeFromSink(const TargetServer::Standby& standby);
+  Status DetachStandby(const TargetServer::Standby& standby);
   restore::MadeRoles Owners() const;
 
   const TargetServer* const server_;
-  restore::LogReader* const log_;
-  const DatabaseCopy* const copy_;
+  history::LogReader* const log_;
+  const restore::DatabaseCopy* const copy_;
   const std::string work_;
   bool trust_;
   bool parallel_ = true;
@@ -100,4 +100,4 @@ class DatabaseBuilder {
   std::unique_ptr<restore::LogSums> log_sums_;  // see PrepareComparison
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,35 +15,35 @@
 #include "replicator/base/check.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-using documents::Arrangement, documents::FileFacts, documents::ParentOf, documents::Tree;
+using files::OwnershipPlan, files::FileFacts, files::ParentOf, files::Tree;
 
-using documents::kTrialFile;
+using restore::kDiskProbeFile;
 
 constexpr uint64_t kBlockBytes = 4'096;  // each file may waste so much
 // For a log that does not know the modes. Bids are not for every user of the machine.
 constexpr uint32_t kPrivateDirectory = 0750;
 
-Status AsFileOwner(const documents::Owner& user, const std::function<Status()>& work) {
+Status AsFileOwner(const files::Owner& user, const std::function<Status()>& work) {
   return ::geteuid() == 0 ? AsUser({user.user, user.group}, work) : work();
 }
 
-bool IsArranged(const Arrangement& arrangement, const std::string& path, const FileFacts& facts,
+bool IsArranged(const OwnershipPlan& arrangement, const std::string& path, const FileFacts& facts,
                 bool directory) {
-  const std::optional<documents::Owner> owner = arrangement.OwnerFor(path, directory);
-  if (owner && *owner != documents::Owner{facts.user, facts.group}) return false;
+  const std::optional<files::Owner> owner = arrangement.OwnerFor(path, directory);
+  if (owner && *owner != files::Owner{facts.user, facts.group}) return false;
   return !directory || ::geteuid() != 0 || arrangement.ModeFor(path) == facts.mode;
 }
 
 // Whether the application's user has this file, may read it, and may write beside it.
-bool IsFitForTrial(const Document& document, const Arrangement& arrangement) {
+bool IsFitForTrial(const Document& document, const OwnershipPlan& arrangement) {
   const auto is_his = [&](const std::string& path, bool directory) {
     return arrangement.OwnerFor(path, directory) == arrangement.others;
   };
   std::string path = document.path;
-  if (documents::IsOwnFile(path) || !is_his(path, false) || (document.mode & S_IRUSR) == 0) {
+  if (files::IsOwnFile(path) || !is_his(path, false) || (document.mode & S_IRUSR) == 0) {
     return false;
   }
   do {
@@ -57,12 +57,12 @@ bool IsFitForTrial(const Document& document, const Arrangement& arrangement) {
 
 Status WriteTrialFile(const Tree& tree, const std::string& directory) {
   ASSIGN_OR_RETURN(const Fd parent, tree.OpenDirectory(directory));
-  ::unlinkat(parent.get(), kTrialFile, 0);
-  const Fd file(::openat(parent.get(), kTrialFile,
+  ::unlinkat(parent.get(), kDiskProbeFile, 0);
+  const Fd file(::openat(parent.get(), kDiskProbeFile,
                          O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   const bool written = file.ok() && ::write(file.get(), "1", 1) == 1;
   Status status = written ? Status() : SystemError(Msg("write a file"));
-  ::unlinkat(parent.get(), kTrialFile, 0);
+  ::unlinkat(parent.get(), kDiskProbeFile, 0);
   return status;
 }
 
@@ -75,7 +75,7 @@ std::string MountOfPath(const DirectoryState& state, std::string path) {
 }
 
 // What a restore could neither replace nor set aside on the way to `path`; empty: nothing.
-std::string ObstacleTo(const Tree& tree, const documents::TreeScan& scan, const std::string& path) {
+std::string ObstacleTo(const Tree& tree, const files::TreeScan& scan, const std::string& path) {
   if (scan.mounts.contains(path)) return path;
   if (scan.symlinks + scan.special == 0) return {};
   if (std::string link = tree.LinkOnTheWayTo(path); !link.empty()) return link;
@@ -91,16 +91,16 @@ Status MoveAside(const Tree& from, const std::string& path, const Tree& to,
                  const std::string& place) {
   ASSIGN_OR_RETURN(const Fd source, from.OpenParent(path));
   ASSIGN_OR_RETURN(const Fd target, to.OpenParent(place, /*create=*/true));
-  const std::string name = documents::FileName(place);
+  const std::string name = files::FileName(place);
   std::string free_name = name;
   struct stat there {};
   for (int n = 2; ::fstatat(target.get(), free_name.c_str(), &there, AT_SYMLINK_NOFOLLOW) == 0;
        ++n) {
     free_name = name + "." + std::to_string(n);
   }
-  const std::string old_name = documents::FileName(path);
+  const std::string old_name = files::FileName(path);
   if (::renameat(source.get(), old_name.c_str(), target.get(), free_name.c_str()) == 0) return {};
-  return SystemError(Msg("set {} aside", {JsonPath(path)}));
+  return SystemError(Msg("set {} aside", {common::JsonPath(path)}));
 }
 
 // The directory beside a tree, for the files that are set aside. The application's user may own the
@@ -125,12 +125,12 @@ class BesideTree {
     std::string path = directory.empty() ? Name() : Name() + "/" + directory;
     for (; above_.ok() && !path.empty(); path = ParentOf(path)) {
       const Result<Fd> parent = above_->OpenParent(path);
-      if (parent.ok()) ::unlinkat(parent->get(), documents::FileName(path).c_str(), AT_REMOVEDIR);
+      if (parent.ok()) ::unlinkat(parent->get(), files::FileName(path).c_str(), AT_REMOVEDIR);
     }
   }
 
  private:
-  std::string Name() const { return documents::FileName(path_); }
+  std::string Name() const { return files::FileName(path_); }
 
   const std::string path_;
   const Result<Tree> above_;
@@ -149,7 +149,7 @@ Status CopyAside(const Tree& from, const std::string& path, const Tree& to, cons
   const Fd copy(
       ::openat(to.root(), temporary, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600));
   if (!copy.ok()) return SystemError(Msg("create {}", {temporary}));
-  documents::ContentReader reader(from, path);
+  files::ContentReader reader(from, path);
   for (uint64_t at = 0;;) {
     ASSIGN_OR_RETURN(const std::string chunk, reader.Next());
     if (chunk.empty()) break;
@@ -159,7 +159,7 @@ Status CopyAside(const Tree& from, const std::string& path, const Tree& to, cons
   const int64_t mtime_ns = std::max<int64_t>(reader.facts().mtime_ns, 0);
   const timespec times[] = {{0, UTIME_OMIT}, {mtime_ns / 1'000'000'000, mtime_ns % 1'000'000'000}};
   if (::futimens(copy.get(), times) != 0 || ::fsync(copy.get()) != 0)
-    return SystemError(Msg("set {} aside", {JsonPath(path)}));
+    return SystemError(Msg("set {} aside", {common::JsonPath(path)}));
   return MoveAside(to, temporary, to, path);
 }
 
@@ -170,9 +170,9 @@ Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::s
   constexpr char kTemporary[] = ".kembar-copy";
   if (paths.empty()) return paths;
   const Result<Tree> to = beside.Make();
-  struct statvfs room {};
-  if (!to.ok() || ::fstatvfs(to->root(), &room) != 0) return paths;
-  const uint64_t free_bytes = room.f_bavail * room.f_frsize;
+  struct statvfs disk_space {};
+  if (!to.ok() || ::fstatvfs(to->root(), &disk_space) != 0) return paths;
+  const uint64_t free_bytes = disk_space.f_bavail * disk_space.f_frsize;
   uint64_t spare = (free_bytes - std::min(free_bytes, restore_bytes)) / 10;
   std::vector<std::string> copied, left;
   for (std::string& path : paths) {
@@ -186,8 +186,8 @@ Result<std::vector<std::string>> CopyBeside(const Tree& tree, std::vector<std::s
   if (::syncfs(to->root()) != 0) return SystemError(Msg("set {} aside", {beside.path()}));
   for (const std::string& path : copied) {
     ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
-    if (::unlinkat(parent.get(), documents::FileName(path).c_str(), 0) != 0)
-      return SystemError(Msg("set {} aside", {JsonPath(path)}));
+    if (::unlinkat(parent.get(), files::FileName(path).c_str(), 0) != 0)
+      return SystemError(Msg("set {} aside", {common::JsonPath(path)}));
   }
   if (copied.empty()) beside.RemoveEmpty("");
   return left;
@@ -204,35 +204,37 @@ Status MoveInside(const Tree& tree, const std::string& path, const std::string& 
 
 }  // namespace
 
-Arrangement ArrangementOf(const FilesCopy& copy, const std::optional<documents::Owner>& given,
-                          const std::optional<documents::Owner>& fallback) {
-  Arrangement arrangement{.places = copy.places};
-  arrangement.places.emplace("", documents::Place{true, kPrivateDirectory, "?"});
+OwnershipPlan ArrangementOf(const restore::FilesCopy& copy,
+                            const std::optional<files::Owner>& given,
+                            const std::optional<files::Owner>& fallback) {
+  OwnershipPlan arrangement{.places = copy.places};
+  arrangement.places.emplace("", files::Place{true, kPrivateDirectory, "?"});
   if (::geteuid() != 0) return arrangement;
   arrangement.others = given;
   if (given) return arrangement;
-  arrangement.accounts = documents::LocalAccounts(copy.places);
+  arrangement.accounts = files::LocalAccounts(copy.places);
   const auto usual = arrangement.accounts.find(copy.usual_owner);
   arrangement.others = usual == arrangement.accounts.end() ? fallback : usual->second;
   return arrangement;
 }
 
-std::vector<documents::Trouble> TroublesOf(const DirectoryState& state) {
-  std::vector<documents::Trouble> troubles;
+std::vector<files::DocumentTrouble> TroublesOf(const DirectoryState& state) {
+  std::vector<files::DocumentTrouble> troubles;
   troubles.reserve(state.lacking.size());
-  for (const documents::PlacedDocument* placed : state.lacking)
+  for (const files::PlacedDocument* placed : state.lacking)
     troubles.push_back({placed->package, placed->document.path, Msg("it is not as in the log")});
   return troubles;
 }
 
-Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement& arrangement,
-                                       const std::string& dir, const documents::DiskKeeps& keeps) {
+Result<DirectoryState> InspectDirectory(const restore::FilesCopy& copy,
+                                        const OwnershipPlan& arrangement, const std::string& dir,
+                                        const restore::PreservedAttributes& keeps) {
   const Result<Tree> tree = Tree::Open(dir);
   if (tree.status().code() != Code::kNotFound) RETURN_IF_ERROR(tree.status());
   const auto skip = [](const std::string& path) {
-    return documents::IsOwnFile(path) || path == "lost+found";
+    return files::IsOwnFile(path) || path == "lost+found";
   };
-  documents::TreeScan scan = tree.ok() ? tree->Scan("", {.skip = skip}) : documents::TreeScan();
+  files::TreeScan scan = tree.ok() ? tree->Scan("", {.skip = skip}) : files::TreeScan();
   if (!scan.unreadable.empty()) {
     return Status(Code::kIo, Msg("{} cannot be read", {dir + "/" + scan.unreadable.front()}));
   }
@@ -243,12 +245,12 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
     while (needed.insert(path).second) path = ParentOf(path);
   };
   for (const auto& [path, place] : copy.places) need(place.directory ? path : ParentOf(path));
-  for (const documents::PlacedDocument& placed : copy.found.documents) {
+  for (const files::PlacedDocument& placed : copy.found.documents) {
     const Document& document = placed.document;
-    if (documents::IsOwnFile(document.path)) continue;
+    if (files::IsOwnFile(document.path)) continue;
     need(ParentOf(document.path));
     const auto there = scan.files.find(document.path);
-    if (there == scan.files.end() || !documents::LooksRestored(there->second, document, keeps)) {
+    if (there == scan.files.end() || !restore::LooksRestored(there->second, document, keeps)) {
       state.lacking.push_back(&placed);
       state.lacking_bytes += document.size;
       auto& [files, bytes] = state.mounts.at(MountOfPath(state, document.path));
@@ -271,7 +273,7 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   for (const auto& [path, facts] : scan.files) state.other.push_back(path);
   for (const auto& [path, facts] : scan.directories) {
     if (!needed.contains(path)) {
-      if (documents::FileName(path) == "lost+found") continue;
+      if (files::FileName(path) == "lost+found") continue;
       state.surplus.push_back(path);
     } else if (!IsArranged(arrangement, path, facts, true)) {
       state.wrong_owner = path.empty() ? "." : path;
@@ -281,27 +283,29 @@ Result<DirectoryState> LookAtDirectory(const FilesCopy& copy, const Arrangement&
   return state;
 }
 
-Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state,
-                                         const Arrangement& arrangement, const std::string& dir) {
-  const std::filesystem::path top = documents::NearestDirectory(dir);
+Result<std::vector<DiskFacts>> ProbeMounts(const DirectoryState& state,
+                                           const OwnershipPlan& arrangement,
+                                           const std::string& dir) {
+  const std::filesystem::path top = restore::NearestDirectory(dir);
   std::set<std::string> changed = {""};
   for (const std::string& path : state.other) changed.insert(MountOfPath(state, path));
   std::vector<DiskFacts> disks;
   for (const auto& [mount, lacking] : state.mounts) {
     if (lacking.first == 0 && !changed.contains(mount)) continue;
     const std::string path = mount.empty() ? top : top / mount;
-    ASSIGN_OR_RETURN(const documents::DiskKeeps keeps,
-                     documents::TryDisk(path, arrangement.others));
+    ASSIGN_OR_RETURN(const restore::PreservedAttributes keeps,
+                     restore::ProbeDisk(path, arrangement.others));
     struct stat facts {};
-    struct statvfs room {};
-    if (::stat(path.c_str(), &facts) != 0 || ::statvfs(path.c_str(), &room) != 0)
+    struct statvfs disk_space {};
+    if (::stat(path.c_str(), &facts) != 0 || ::statvfs(path.c_str(), &disk_space) != 0)
       return SystemError(Msg("read {}", {path}));
     auto disk = std::ranges::find(disks, facts.st_dev, &DiskFacts::device);
     if (disk == disks.end()) {
-      disk = disks.insert(disk, {.dir = mount.empty() ? dir : path,
-                                 .device = facts.st_dev,
-                                 .free_files = room.f_files == 0 ? UINT64_MAX : room.f_favail,
-                                 .free_bytes = room.f_bavail * room.f_frsize});
+      disk = disks.insert(disk,
+                          {.dir = mount.empty() ? dir : path,
+                           .device = facts.st_dev,
+                           .free_files = disk_space.f_files == 0 ? UINT64_MAX : disk_space.f_favail,
+                           .free_bytes = disk_space.f_bavail * disk_space.f_frsize});
     }
     disk->keeps.Add(keeps);
     disk->files += lacking.first;
@@ -333,7 +337,7 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
   // A directory that still holds something, such as a symbolic link, stays.
   for (const std::string& path : state.surplus) {
     const Result<Fd> parent = tree.OpenParent(path);
-    if (parent.ok()) ::unlinkat(parent->get(), documents::FileName(path).c_str(), AT_REMOVEDIR);
+    if (parent.ok()) ::unlinkat(parent->get(), files::FileName(path).c_str(), AT_REMOVEDIR);
   }
   std::vector<std::string> asides;
   if (beside.exists()) asides.push_back(beside.path());
@@ -344,57 +348,59 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
   return asides;
 }
 
-Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
-                                                      const FilesCopy& copy,
-                                                      const Arrangement& arrangement,
-                                                      const std::string& dir, bool sync,
-                                                      const documents::OnBytes& progress,
-                                                      const documents::TrustsFile& trusts) {
-  const documents::RestoreRules rules{.overwrite = true,
-                                      .sync = sync,
-                                      .owner_takes_all = true,
-                                      .whole = true,
-                                      .arrangement = &arrangement,
-                                      .scratch = !sync,
-                                      .trusts = trusts};
-  ASSIGN_OR_RETURN(
-      documents::RestoreReport report,
-      documents::RestoreDocuments(fetcher, copy.found.documents, dir, rules, progress));
-  std::vector<documents::Trouble> troubles = std::move(report.missing);
+Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
+                                                          const restore::FilesCopy& copy,
+                                                          const OwnershipPlan& arrangement,
+                                                          const std::string& dir, bool sync,
+                                                          const restore::OnBytes& progress,
+                                                          const restore::TrustsFile& trusts) {
+  const restore::RestoreRules rules{.overwrite = true,
+                                    .sync = sync,
+                                    .owner_takes_all = true,
+                                    .whole = true,
+                                    .arrangement = &arrangement,
+                                    .scratch = !sync,
+                                    .trusts = trusts};
+  ASSIGN_OR_RETURN(restore::RestoreReport report,
+                   restore::RestoreDocuments(fetcher, copy.found.documents, dir, rules, progress));
+  std::vector<files::DocumentTrouble> troubles = std::move(report.missing);
   troubles.insert(troubles.end(), report.refused.begin(), report.refused.end());
   troubles.insert(troubles.end(), copy.found.unreadable.begin(), copy.found.unreadable.end());
   return troubles;
 }
 
-Result<std::vector<documents::Trouble>> FillDirectory(
-    documents::Fetcher* fetcher, const FilesCopy& copy, const Arrangement& arrangement,
-    const std::string& dir, bool sync, Audience* audience, const documents::TrustsFile& trusts) {
+Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
+                                                          const restore::FilesCopy& copy,
+                                                          const OwnershipPlan& arrangement,
+                                                          const std::string& dir, bool sync,
+                                                          client::Audience* audience,
+                                                          const restore::TrustsFile& trusts) {
   return FillDirectory(fetcher, copy, arrangement, dir, sync, ShowFilling(audience), trusts);
 }
 
-documents::OnBytes ShowFilling(Audience* audience) {
+restore::OnBytes ShowFilling(client::Audience* audience) {
   return [show = audience->Progress(Msg("Files, in MB"))](uint64_t done, uint64_t total) {
     show(done / 1'000'000, total / 1'000'000 + 1);
   };
 }
 
-Status TryFilesAsApplication(const FilesCopy& copy, const Arrangement& arrangement,
+Status TryFilesAsApplication(const restore::FilesCopy& copy, const OwnershipPlan& arrangement,
                              const std::string& dir) {
   ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  const std::vector<documents::PlacedDocument>& all = copy.found.documents;
-  const auto trial = std::ranges::find_if(all, [&](const documents::PlacedDocument& placed) {
+  const std::vector<files::PlacedDocument>& all = copy.found.documents;
+  const auto trial = std::ranges::find_if(all, [&](const files::PlacedDocument& placed) {
     return IsFitForTrial(placed.document, arrangement) && tree.Stat(placed.document.path).ok();
   });
   if (trial == all.end()) return {};
   const std::string& path = trial->document.path;
-  return AsFileOwner(arrangement.others.value_or(documents::Owner()), [&]() -> Status {
+  return AsFileOwner(arrangement.others.value_or(files::Owner()), [&]() -> Status {
     ASSIGN_OR_RETURN(const Fd file, tree.OpenFile(path));
     if (char byte = 0; ::read(file.get(), &byte, 1) < 0) return SystemError(Msg("read"));
     return WriteTrialFile(tree, ParentOf(path));
   });
 }
 
-bool CanReach(const documents::Owner& user, const std::string& dir) {
+bool CanReach(const files::Owner& user, const std::string& dir) {
   return AsFileOwner(user,
                      [&dir] {
                        struct stat facts {};
@@ -404,4 +410,4 @@ bool CanReach(const documents::Owner& user, const std::string& dir) {
       .ok();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

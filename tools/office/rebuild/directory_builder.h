@@ -17,19 +17,19 @@
 #include "tools/restore/files/restore.h"
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Decides who gets the files. `given` gets all of them. Otherwise the log decides, and what it
 // gives to root or to an unknown user goes to the usual owner, or else to `fallback`.
-documents::Arrangement ArrangementOf(const FilesCopy& copy,
-                                     const std::optional<documents::Owner>& given,
-                                     const std::optional<documents::Owner>& fallback);
+files::OwnershipPlan ArrangementOf(const restore::FilesCopy& copy,
+                                   const std::optional<files::Owner>& given,
+                                   const std::optional<files::Owner>& fallback);
 
 // How a directory compares with the log. No content is read.
 struct DirectoryState {
   uint64_t equal = 0;              // files with the size, mode and time that the log has
   std::vector<std::string> other;  // all other files there
-  std::vector<const documents::PlacedDocument*> lacking;
+  std::vector<const files::PlacedDocument*> lacking;
   uint64_t lacking_bytes = 0;
   std::vector<std::string> surplus;  // directories that the log does not have, the deepest first
   std::string wrong_owner;           // a path that has another owner or mode; empty: none
@@ -38,18 +38,18 @@ struct DirectoryState {
   std::string in_the_way;  // as in DirectoryFacts
 };
 // The files that it lacks.
-std::vector<documents::Trouble> TroublesOf(const DirectoryState& state);
+std::vector<files::DocumentTrouble> TroublesOf(const DirectoryState& state);
 // A directory that does not exist counts as empty.
-Result<DirectoryState> LookAtDirectory(const FilesCopy& copy,
-                                       const documents::Arrangement& arrangement,
-                                       const std::string& dir,
-                                       const documents::DiskKeeps& keeps = {});
+Result<DirectoryState> InspectDirectory(const restore::FilesCopy& copy,
+                                        const files::OwnershipPlan& arrangement,
+                                        const std::string& dir,
+                                        const restore::PreservedAttributes& keeps = {});
 
 // Tries each mount that a takeover would change, and says what each
 // disk must take. If `dir` does not exist, the nearest directory above it is tried.
-Result<std::vector<DiskFacts>> TryMounts(const DirectoryState& state,
-                                         const documents::Arrangement& arrangement,
-                                         const std::string& dir);
+Result<std::vector<DiskFacts>> ProbeMounts(const DirectoryState& state,
+                                           const files::OwnershipPlan& arrangement,
+                                           const std::string& dir);
 
 // Moves the files that the log does not have into a directory whose name ends with `suffix`. It is
 // beside `dir`. A file of another mount is copied there. If space is short, it moves into a
@@ -59,25 +59,25 @@ Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, cons
 
 // Writes the files, and reads and checks those that are there already, unless `trusts` knows them.
 // Returns what is missing. Without `sync`, any file may be damaged after a power cut.
-Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
-                                                      const FilesCopy& copy,
-                                                      const documents::Arrangement& arrangement,
-                                                      const std::string& dir, bool sync,
-                                                      const documents::OnBytes& progress,
-                                                      const documents::TrustsFile& trusts);
+Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
+                                                          const restore::FilesCopy& copy,
+                                                          const files::OwnershipPlan& arrangement,
+                                                          const std::string& dir, bool sync,
+                                                          const restore::OnBytes& progress,
+                                                          const restore::TrustsFile& trusts);
 // The same, while the audience sees the progress.
-Result<std::vector<documents::Trouble>> FillDirectory(documents::Fetcher* fetcher,
-                                                      const FilesCopy& copy,
-                                                      const documents::Arrangement& arrangement,
-                                                      const std::string& dir, bool sync,
-                                                      Audience* audience,
-                                                      const documents::TrustsFile& trusts = {});
-documents::OnBytes ShowFilling(Audience* audience);
+Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
+                                                          const restore::FilesCopy& copy,
+                                                          const files::OwnershipPlan& arrangement,
+                                                          const std::string& dir, bool sync,
+                                                          client::Audience* audience,
+                                                          const restore::TrustsFile& trusts = {});
+restore::OnBytes ShowFilling(client::Audience* audience);
 
 // Reads a file and writes one beside it, as the application's user.
-Status TryFilesAsApplication(const FilesCopy& copy, const documents::Arrangement& arrangement,
-                             const std::string& dir);
+Status TryFilesAsApplication(const restore::FilesCopy& copy,
+                             const files::OwnershipPlan& arrangement, const std::string& dir);
 // Whether that user may enter all directories above `dir`.
-bool CanReach(const documents::Owner& user, const std::string& dir);
+bool CanReach(const files::Owner& user, const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

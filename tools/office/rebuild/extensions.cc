@@ -7,9 +7,9 @@
 #include <optional>
 #include <string_view>
 
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::QuoteIdent;
@@ -27,7 +27,7 @@ struct NeededExtension {
 
 // In the order of the dump, in which each comes after those that it needs. Every database has
 // plpgsql.
-std::vector<NeededExtension> ExtensionsOf(const restore::Captured& captured) {
+std::vector<NeededExtension> ExtensionsOf(const history::CapturedDatabase& captured) {
   constexpr std::string_view kIn = " WITH SCHEMA ";
   std::vector<NeededExtension> needed;
   for (const restore::SchemaObject& object : restore::SplitSchema(captured.pre_data).objects) {
@@ -54,13 +54,14 @@ Result<std::optional<restore::RefusedPart>> TryAsRole(postgres::Connection* conn
                                                       const std::string& role,
                                                       const std::string& sql) {
   const std::string as = role.empty() ? "" : "SET LOCAL ROLE " + QuoteIdent(role) + "; ";
-  return restore::Try(connection, [&] { return connection->Execute(as + sql + "; RESET ROLE"); });
+  return restore::TryInSavepoint(connection,
+                                 [&] { return connection->Execute(as + sql + "; RESET ROLE"); });
 }
 
 constexpr char kTrialRole[] = "kembar_takeover";
 
 Status TryExtension(postgres::Connection* admin, const std::string& name, bool agreed,
-                    ExtensionFacts* facts) {
+                    restore::ExtensionFacts* facts) {
   // Older servers have no column "trusted".
   ASSIGN_OR_RETURN(
       const postgres::Rows known,
@@ -93,9 +94,11 @@ Status TryExtension(postgres::Connection* admin, const std::string& name, bool a
 
 }  // namespace
 
-Result<ExtensionFacts> TryExtensions(postgres::Connection* admin, const restore::Captured& captured,
-                                     const std::vector<std::string>& agreed, bool trust_schema) {
-  ExtensionFacts facts;
+Result<restore::ExtensionFacts> TryExtensions(postgres::Connection* admin,
+                                              const history::CapturedDatabase& captured,
+                                              const std::vector<std::string>& agreed,
+                                              bool trust_schema) {
+  restore::ExtensionFacts facts;
   const std::vector<NeededExtension> needed = ExtensionsOf(captured);
   if (needed.empty()) return facts;
   const auto try_all = [&]() -> Status {
@@ -120,7 +123,8 @@ Result<ExtensionFacts> TryExtensions(postgres::Connection* admin, const restore:
   return facts;
 }
 
-Result<bool> HasExtensions(postgres::Connection* inside, const restore::Captured& captured) {
+Result<bool> HasExtensions(postgres::Connection* inside,
+                           const history::CapturedDatabase& captured) {
   for (const NeededExtension& one : ExtensionsOf(captured)) {
     ASSIGN_OR_RETURN(
         const postgres::Value there,
@@ -130,7 +134,7 @@ Result<bool> HasExtensions(postgres::Connection* inside, const restore::Captured
   return true;
 }
 
-Status MakeAgreedExtensions(postgres::Connection* inside, const restore::Captured& captured,
+Status MakeAgreedExtensions(postgres::Connection* inside, const history::CapturedDatabase& captured,
                             const std::vector<std::string>& agreed, const std::string& owner) {
   std::vector<NeededExtension> needed = ExtensionsOf(captured);
   const int version = inside->server_version();
@@ -146,4 +150,4 @@ Status MakeAgreedExtensions(postgres::Connection* inside, const restore::Capture
   return inside->Execute("COMMIT");
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

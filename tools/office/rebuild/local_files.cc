@@ -18,15 +18,15 @@
 #include "tools/office/site/certificates.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr char kAgentCertificate[] = "agent-spse.pem";
 
 void TakeAgentFile(const std::filesystem::path& path, const std::string& log, LocalAgent* local) {
-  const Result<AgentFile> file = ReadAgentFile(path);
+  const Result<common::AgentFile> file = common::ReadAgentFile(path);
   if (!file.ok()) return;  // it is another file, or no agent runs with it
-  const agent::AgentConfig& config = file->config;
+  const common::AgentConfig& config = file->config;
   const bool other_log = !config.log.empty() && config.log != log;
   if (path.filename() == "agent.toml") {
     local->name = config.name;
@@ -76,7 +76,8 @@ Result<bool> AgentAccepts(const std::string& config_dir, const std::string& text
 
 LocalAgent ReadLocalAgent(const std::string& config_dir, const std::string& log) {
   LocalAgent local;
-  if (const Result<AgentFile> former = ReadAgentFile(config_dir + "/" + kRetiredAgentFile);
+  if (const Result<common::AgentFile> former =
+          common::ReadAgentFile(config_dir + "/" + kRetiredAgentFile);
       former.ok() && (former->config.log.empty() || former->config.log == log)) {
     local = {.name = former->config.name,
              .http = former->config.http,
@@ -95,12 +96,12 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
                                       const TlsFiles& own, bool make) {
   if (OwnIdentity() == nullptr) return TlsFiles();
   std::error_code error;
-  const std::string authorities = std::filesystem::absolute(own.authorities, error);
+  const std::string ca_file = std::filesystem::absolute(own.authorities, error);
 
-  const TlsFiles usual{config_dir + "/" + kAgentCertificate, "", authorities};
+  const TlsFiles usual{config_dir + "/" + kAgentCertificate, "", ca_file};
 
-  const TlsFiles with_authorities{BesideFile(kAgentCertificate, authorities), "", authorities};
-  for (const TlsFiles& files : {local.tls, usual, with_authorities}) {
+  const TlsFiles with_ca_file{BesideFile(kAgentCertificate, ca_file), "", ca_file};
+  for (const TlsFiles& files : {local.tls, usual, with_ca_file}) {
     const Result<std::string> text = ReadConfigFile(files.certificate);
     if (text.ok() && SecondsValid(*text).ok()) return files;
   }
@@ -115,33 +116,34 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
   return usual;
 }
 
-Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, NewAgent agent) {
+Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, common::NewAgent agent) {
   std::vector<Msg> remarks;
   bool secret = false;
-  for (AgentSource& source : agent.sources) {
+  for (common::AgentSource& source : agent.sources) {
     secret =
         secret || (source.is_database() && postgres::KeywordsOf(source.place).contains("password"));
     if (source.mapping.empty()) continue;
     const std::string file = source.MappingFile();
-    if (capture::Mapping::Parse(source.mapping, file).ok()) {
+    if (mapping::Mapping::Parse(source.mapping, file).ok()) {
       RETURN_IF_ERROR(WriteAndKeep((config_dir + "/").append(file), source.mapping, false));
     } else {
       source.mapping.clear();
       remarks.push_back(Msg("The mapping in the log cannot be read, so the agent has none."));
     }
   }
-  ASSIGN_OR_RETURN(const bool accepted, AgentAccepts(config_dir, AgentFileText("takeover", agent)));
+  ASSIGN_OR_RETURN(const bool accepted,
+                   AgentAccepts(config_dir, common::AgentFileText("takeover", agent)));
   if (!accepted) {
-    for (AgentSource& source : agent.sources) {
+    for (common::AgentSource& source : agent.sources) {
       source.keys.clear();
       if (source.is_database()) source.keys["set_replica_identity"] = "true";
     }
     remarks.push_back(Msg("The agent refuses the settings in the log, so it has the usual ones."));
   }
   const std::string path = config_dir + "/agent.toml";
-  RETURN_IF_ERROR(WriteAndKeep(path, AgentFileText("takeover", agent), secret));
+  RETURN_IF_ERROR(WriteAndKeep(path, common::AgentFileText("takeover", agent), secret));
 
   return remarks;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

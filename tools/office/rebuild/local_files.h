@@ -16,7 +16,7 @@
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/takeover_file.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // `source leave` gives agent.toml this name.
 inline constexpr char kRetiredAgentFile[] = "agent.toml.retired";
@@ -34,7 +34,7 @@ struct LocalAgent {
   bool other_log = false;             // it is about another log
   std::string warm_dir;               // of any file
   std::vector<std::string> standbys;  // their names in the log
-  agent::AgentConfig config = {};     // of agent.toml, if that is about this log
+  common::AgentConfig config = {};    // of agent.toml, if that is about this log
   int process = 0;                    // that runs with it; 0: none
 
   bool KeepsWarmDatabase() const {
@@ -50,6 +50,6 @@ Result<TlsFiles> FindAgentCertificate(const std::string& config_dir, const Local
 
 // Writes agent.toml and the mappings, and keeps the earlier ones beside them. Returns a remark for
 // each part that the agent would refuse, and that was left out.
-Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, NewAgent agent);
+Result<std::vector<Msg>> WriteAgentFiles(const std::string& config_dir, common::NewAgent agent);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

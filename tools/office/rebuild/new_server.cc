@@ -11,10 +11,10 @@
 #include "tools/office/site/running_site.h"
 #include "tools/office/switching/lost_agents.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-constexpr client::Millis kFillingLookEvery{1'000};
+constexpr client::Millis kCatchUpPollInterval{1'000};
 // As a multiple of --timeout. A slow link needs a while for one chunk.
 constexpr int kFillingTimeouts = 10;
 
@@ -29,8 +29,8 @@ struct StillToCome {
 };
 
 // Unset: one of the two does not answer.
-std::optional<StillToCome> LookAtFilling(const client::LogHandle& handle, const std::string& site,
-                                         uint64_t until) {
+std::optional<StillToCome> PollCatchUp(const client::LogHandle& handle, const std::string& site,
+                                       uint64_t until) {
   const client::NodeView* const primary = handle.cluster()->Primary(handle.log());
   const client::NodeView* const node = handle.cluster()->Find(site);
   if (primary == nullptr || node == nullptr || !node->reachable) return std::nullopt;
@@ -57,7 +57,7 @@ Status AwaitHolderOfLog(const client::LogHandle& handle) {
   for (const client::Deadline deadline = handle.deadline(); cluster->Logs().empty();) {
     const auto silent = std::ranges::find(cluster->nodes(), false, &client::NodeView::reachable);
     if (silent == cluster->nodes().end()) break;
-    if (!client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(deadline))
+    if (!client::Backoff(kCatchUpPollInterval, kCatchUpPollInterval).Wait(deadline))
       return silent->error.Prepend(Msg::Plain(silent->label()));
     RETURN_IF_ERROR(cluster->Refresh());
   }
@@ -75,7 +75,7 @@ Status RefuseWithoutPrimary(const client::LogHandle& handle, const std::string& 
 
 }  // namespace
 
-Result<std::map<std::string, Succession::Needed>> Succession::FindNeeded() const {
+Result<std::map<std::string, ServerReplacement::Needed>> ServerReplacement::FindNeeded() const {
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own_));
   std::map<std::string, Needed> all;
   for (const std::string& log : LogsOfSilentPrimary(here, plan_)) {
@@ -99,12 +99,12 @@ Result<std::map<std::string, Succession::Needed>> Succession::FindNeeded() const
   return all;
 }
 
-Status Succession::AgreeTo(const Needed& needed) {
+Status ServerReplacement::AgreeTo(const Needed& needed) {
   const std::string& here = needed.request.to;
-  const Result<Foreseen> foreseen = PreviewFailover(needed.handle, needed.request);
+  const Result<FailoverPreview> foreseen = PreviewFailover(needed.handle, needed.request);
   RETURN_IF_ERROR(foreseen.status().Prepend(
       Msg("{} must be the primary site before it can fill a new server", {SiteName(here)})));
-  Audience* const audience = own_.audience();
+  client::Audience* const audience = own_.audience();
   audience->Note(Msg("{} of log {} to {}: what is known", {"failover", needed.handle.log(), here}));
   for (const Msg& line : foreseen->lines) audience->Note("  " + line);
   audience->Note(
@@ -116,10 +116,10 @@ Status Succession::AgreeTo(const Needed& needed) {
   return {};
 }
 
-Status Succession::Agree() {
+Status ServerReplacement::Agree() {
   ASSIGN_OR_RETURN(const auto all, FindNeeded());
   for (const auto& [log, needed] : all) {
-    // A site that answers with its log may join again. MakeWay refuses a new server in its place.
+    // A site that answers with its log may join again. A new server is refused in its place.
     const bool only_itself = !plan_.replaces || needed.handle.Site(plan_.name).ok();
     if (!needed.request.without.empty() && only_itself) continue;
     if (!IsUnattended()) {
@@ -134,7 +134,8 @@ Status Succession::Agree() {
   return {};
 }
 
-Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candidacy) {
+Status ServerReplacement::FailOverForNewServer(const v1::Site& newcomer,
+                                               const v1::Candidacy& candidacy) {
   ASSIGN_OR_RETURN(auto all, FindNeeded());
   // A server that is set up may have the log, unless it was seen to be empty.
   if (candidacy.set_up())
@@ -170,8 +171,8 @@ Status Succession::MakeWay(const v1::Site& newcomer, const v1::Candidacy& candid
   return {};
 }
 
-Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& site, Filled enough,
-                          bool accept_loss) {
+Result<bool> AwaitSiteCatchUp(const client::LogHandle& handle, const std::string& site,
+                              CatchUpGoal enough, bool accept_loss) {
   RETURN_IF_ERROR(AwaitHolderOfLog(handle));
   RETURN_IF_ERROR(handle.BestNode().status());  // it knows the agents only when it has its index
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(site));
@@ -180,7 +181,7 @@ Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& si
     return RefuseWithoutPrimary(handle, site);
   if (primary == nullptr || primary == node) return false;
   const uint64_t until = primary->Log(handle.log())->commit_index();
-  StillToCome left = LookAtFilling(handle, site, until).value_or(StillToCome());
+  StillToCome left = PollCatchUp(handle, site, until).value_or(StillToCome());
   if (left.IsNothing()) return false;
   // If a member has only got a new disk, the log shows the loss when that disk counts.
   const auto& members = primary->Log(handle.log())->control().config().members();
@@ -191,19 +192,20 @@ Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& si
   if (!new_disk && !only_empty && FindLostAgents(handle, site).empty()) return false;
   const auto is_enough = [&] {
     return left.IsNothing() ||
-           (enough == Filled::kRecords && left.has_records && (left.counts || !new_disk));
+           (enough == CatchUpGoal::kRecords && left.has_records && (left.counts || !new_disk));
   };
   if (is_enough()) return true;
-  Audience* const audience = handle.audience();
+  client::Audience* const audience = handle.audience();
   audience->Note(
       Msg("{} is still fetching the data from {}. The takeover waits for that. You may press "
           "Ctrl-C, and type the command again later.",
           {SiteName(site), SiteName(primary->name)}));
   const client::Millis patience = kFillingTimeouts * handle.timeout();
   client::Deadline give_up = client::Deadline::After(patience);
-  while (!is_enough() && client::Backoff(kFillingLookEvery, kFillingLookEvery).Wait(give_up)) {
+  while (!is_enough() &&
+         client::Backoff(kCatchUpPollInterval, kCatchUpPollInterval).Wait(give_up)) {
     RETURN_IF_ERROR(handle.cluster()->Refresh());
-    const StillToCome now = LookAtFilling(handle, site, until).value_or(left);
+    const StillToCome now = PollCatchUp(handle, site, until).value_or(left);
     if (std::exchange(left, now) != now) give_up = client::Deadline::After(patience);
     audience->Update(Msg("Still to come: {} {record|records}, {} {document|documents}",
                          {CountMsg(left.records), CountMsg(left.documents)}));
@@ -216,4 +218,4 @@ Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& si
                 Msg("see kembarctl status, and then type the same command again")};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,14 +13,14 @@
 #include "tools/office/site/invitation.h"
 #include "tools/office/switching/failover.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The failovers of `invite`. `own` asks the node of the inviting site.
-class Succession {
+class ServerReplacement {
  public:
   // `yes`: all is agreed in advance. Without that and without a terminal, it only says which
   // failover is needed. Such a script may type that itself, so nothing is refused or read.
-  Succession(client::LogHandle own, Invitation plan, bool yes)
+  ServerReplacement(client::LogHandle own, Invitation plan, bool yes)
       : own_(std::move(own)), plan_(std::move(plan)), yes_(yes) {}
 
   // If the invited site is a silent primary, shows the account of a failover, and asks. It changes
@@ -28,10 +28,10 @@ class Succession {
   Status Agree();
   // Fails over as agreed, with all guards again. Call it when a server has come with the code.
   // Nothing happens if it is the old one.
-  Status MakeWay(const v1::Site& newcomer, const v1::Candidacy& candidacy);
-  // Whether MakeWay has made this site the primary one.
+  Status FailOverForNewServer(const v1::Site& newcomer, const v1::Candidacy& candidacy);
+  // Whether FailOverForNewServer has made this site the primary one.
   bool failed_over() const { return failed_over_; }
-  // What somebody must type, because MakeWay could ask nobody. Empty: nothing.
+  // What somebody must type, because FailOverForNewServer could ask nobody. Empty: nothing.
   const Msg& left_to_do() const { return left_to_do_; }
 
  private:
@@ -47,15 +47,15 @@ class Succession {
   const Invitation plan_;
   const bool yes_;
   Msg left_to_do_;
-  std::map<std::string, Foreseen> agreed_;  // by log
+  std::map<std::string, FailoverPreview> agreed_;  // by log
   bool failed_over_ = false;
 };
 
-enum class Filled : uint8_t { kRecords, kAll };
+enum class CatchUpGoal : uint8_t { kRecords, kAll };
 // For a takeover by `site` after the loss of the office: waits while the primary fills that site.
 // In any other takeover it returns at once. True: files are still to come. kTimeout: nothing
 // arrives any more, and no loss is accepted.
-Result<bool> AwaitFilling(const client::LogHandle& handle, const std::string& site, Filled enough,
-                          bool accept_loss);
+Result<bool> AwaitSiteCatchUp(const client::LogHandle& handle, const std::string& site,
+                              CatchUpGoal enough, bool accept_loss);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

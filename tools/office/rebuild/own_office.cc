@@ -10,20 +10,22 @@
 #include "tools/office/rebuild/uploads_path.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Preflight& preflight,
-                                        bool in_journal, OfficePlaces places) {
+Result<OfficePlaces> InspectOfficePlaces(const TakeoverSetting& setting, const Preflight& preflight,
+                                         bool in_journal, OfficePlaces places) {
   const client::LogHandle& handle = setting.handle;
-  const auto about = [&](const std::string& source, std::optional<TargetOffice> target_office) {
-    return TargetStateQuery{setting.options.to,
-                            source,
-                            setting.local.config,
-                            setting.local.process,
-                            [&handle, source] { return WriterAnswers(handle, source); },
-                            target_office,
-                            in_journal};
+  const auto about = [&](const std::string& source,
+                         std::optional<common::TargetOffice> target_office) {
+    return common::TargetStateQuery{
+        setting.options.to,
+        source,
+        setting.local.config,
+        setting.local.process,
+        [&handle, source] { return common::WriterAnswers(handle, source); },
+        target_office,
+        in_journal};
   };
   if (const auto& target = preflight.facts.database; target && !places.rows) {
     const std::string& name = places.database;
@@ -31,7 +33,7 @@ Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Pr
     if (preflight.server && target->version != 0) {
       ASSIGN_OR_RETURN(
           places.rows,
-          ReadDatabaseTargetState(
+          common::ReadDatabaseTargetState(
               handle,
               about(preflight.plan.database->source(),
                     name == target->name ? target->target_office : std::nullopt),
@@ -40,7 +42,7 @@ Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Pr
   }
   if (const auto& target = preflight.facts.directory; target && !places.files) {
     ASSIGN_OR_RETURN(places.files,
-                     ReadFolderTargetState(
+                     common::ReadFolderTargetState(
                          handle,
                          about(preflight.plan.files.sources.front(),
                                places.dir == target->dir ? target->target_office : std::nullopt),
@@ -49,16 +51,16 @@ Result<OfficePlaces> LookAtOfficePlaces(const TakeoverSetting& setting, const Pr
   return places;
 }
 
-Result<OfficePlaces> LookAtTargets(const TakeoverSetting& setting, bool in_journal,
-                                   Preflight* preflight) {
+Result<OfficePlaces> InspectTargets(const TakeoverSetting& setting, bool in_journal,
+                                    Preflight* preflight) {
   TakeoverFacts& facts = preflight->facts;
   OfficePlaces targets{facts.database ? facts.database->name : "",
                        facts.directory ? facts.directory->dir : ""};
   // Up to version 0.6.0, a takeover without a folder restored into the usual one.
   if (facts.directory && targets.dir.empty()) targets.dir = kUsualUploads;
-  ASSIGN_OR_RETURN(targets, LookAtOfficePlaces(setting, *preflight, in_journal, targets));
-  if (facts.database && targets.rows) facts.database->look = *targets.rows;
-  if (facts.directory && targets.files) facts.directory->look = *targets.files;
+  ASSIGN_OR_RETURN(targets, InspectOfficePlaces(setting, *preflight, in_journal, targets));
+  if (facts.database && targets.rows) facts.database->state_report = *targets.rows;
+  if (facts.directory && targets.files) facts.directory->state_report = *targets.files;
   return targets;
 }
 
@@ -92,37 +94,39 @@ Msg HowToMoveUploads(const std::string& now, const std::filesystem::path& wanted
 
 }  // namespace
 
-bool RunsHere(const std::optional<TargetStateReport>& rows,
-              const std::optional<TargetStateReport>& files) {
-  if (!rows) return files && IsLive(files->standing);
-  if (!files || IsLive(files->standing)) return IsLive(rows->standing);
-  return rows->standing == TargetState::kContinues && !files->has_agent &&
-         files->move == MoveSign::kNone;
+bool RunsHere(const std::optional<common::TargetStateReport>& rows,
+              const std::optional<common::TargetStateReport>& files) {
+  if (!rows) return files && common::IsLive(files->state);
+  if (!files || common::IsLive(files->state)) return common::IsLive(rows->state);
+  return rows->state == common::TargetState::kContinues && !files->has_agent &&
+         files->move == common::MoveSign::kNone;
 }
 
-Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Preflight* preflight) {
-  ASSIGN_OR_RETURN(OfficePlaces places, LookAtTargets(setting, in_journal, preflight));
+Status DetectOwnOffice(const TakeoverSetting& setting, bool in_journal, Preflight* preflight) {
+  ASSIGN_OR_RETURN(OfficePlaces places, InspectTargets(setting, in_journal, preflight));
   // SPSE is where this server's agent reads, even if a takeover would restore into another place.
   const LocalAgent& local = setting.local;
   const std::string database =
       local.config.postgres ? postgres::KeywordsOf(local.dsn)["dbname"] : "";
-  if (places.rows && !IsLive(places.rows->standing) && setting.options.database.empty() &&
+  if (places.rows && !common::IsLive(places.rows->state) && setting.options.database.empty() &&
       !database.empty() && database != places.database) {
     places.database = database;
     places.rows.reset();
   }
-  if (places.files && !places.files->has_agent && !IsLive(places.files->standing) &&
+  if (places.files && !places.files->has_agent && !common::IsLive(places.files->state) &&
       !local.dir.empty()) {
     places.dir = local.dir;
     places.files.reset();
   }
-  ASSIGN_OR_RETURN(places, LookAtOfficePlaces(setting, *preflight, in_journal, places));
+  ASSIGN_OR_RETURN(places, InspectOfficePlaces(setting, *preflight, in_journal, places));
   TakeIfLive(std::move(places), preflight);
   return {};
 }
 
 bool AwaitsItsAgent(const Preflight& preflight) {
-  const auto awaits = [](const auto& look) { return look && look->move == MoveSign::kOffered; };
+  const auto awaits = [](const auto& state_report) {
+    return state_report && state_report->move == common::MoveSign::kOffered;
+  };
   return preflight.runs_here &&
          (awaits(preflight.runs_here->rows) || awaits(preflight.runs_here->files));
 }
@@ -130,9 +134,9 @@ bool AwaitsItsAgent(const Preflight& preflight) {
 Status RefuseOtherPlace(const TakeoverSetting& setting, const Preflight& preflight) {
   if (!preflight.runs_here) return {};
   const OfficePlaces& places = *preflight.runs_here;
-  const TakeoverOptions& typed = setting.typed;
+  const common::TakeoverOptions& typed = setting.typed;
   const std::string& dir = setting.local.dir.empty() ? places.dir : setting.local.dir;
-  if (!typed.dir.empty() && places.files && IsLive(places.files->standing) &&
+  if (!typed.dir.empty() && places.files && common::IsLive(places.files->state) &&
       !IsSameFolder(typed.dir, dir)) {
     return {Code::kPrecondition,
             Msg("Kembar has SPSE's uploads in {} on this server, and a takeover does not move them "
@@ -157,12 +161,12 @@ Msg RunsHereMsg(const Preflight& preflight) {
              : Msg("SPSE is recorded on this server already.");
 }
 
-Status LookAtResult(const TakeoverSetting& setting, Preflight* preflight) {
+Status InspectTakeoverResult(const TakeoverSetting& setting, Preflight* preflight) {
   if (preflight->facts.database) preflight->facts.database->target_office.reset();
   if (preflight->facts.directory) preflight->facts.directory->target_office.reset();
-  ASSIGN_OR_RETURN(OfficePlaces targets, LookAtTargets(setting, /*in_journal=*/true, preflight));
+  ASSIGN_OR_RETURN(OfficePlaces targets, InspectTargets(setting, /*in_journal=*/true, preflight));
   TakeIfLive(std::move(targets), preflight);
   return {};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,17 +9,17 @@
 
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // An unset report means that the log has no such source. An agent on another machine may record the
 // files of a database that is recorded here.
-bool RunsHere(const std::optional<TargetStateReport>& rows,
-              const std::optional<TargetStateReport>& files);
+bool RunsHere(const std::optional<common::TargetStateReport>& rows,
+              const std::optional<common::TargetStateReport>& files);
 
 // Sets `runs_here`, and the targets' state reports. `in_journal`: as in TargetStateQuery.
-Status LookForOwnOffice(const TakeoverSetting& setting, bool in_journal, Preflight* preflight);
+Status DetectOwnOffice(const TakeoverSetting& setting, bool in_journal, Preflight* preflight);
 // The same when the takeover has marked its result. Only the targets count then.
-Status LookAtResult(const TakeoverSetting& setting, Preflight* preflight);
+Status InspectTakeoverResult(const TakeoverSetting& setting, Preflight* preflight);
 
 // Whether this server has the result of a takeover, and no agent has taken it yet.
 bool AwaitsItsAgent(const Preflight& preflight);
@@ -29,4 +29,4 @@ Status RefuseOtherPlace(const TakeoverSetting& setting, const Preflight& preflig
 // Says why nothing has to be restored.
 Msg RunsHereMsg(const Preflight& preflight);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -23,10 +23,10 @@
 #include "tools/office/rebuild/uploads_path.h"
 #include "tools/office/site/site_files.h"
 #include "tools/restore/plan/incidents.h"
-#include "tools/restore/plan/probes.h"
-#include "tools/restore/rows/stopping_settings.h"
+#include "tools/restore/plan/target_probes.h"
+#include "tools/restore/rows/blocking_settings.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr char kUsualApplicationUser[] = "appserv";
@@ -45,38 +45,40 @@ bool IsOfPostgres(const std::string& database) {
   return database == "postgres" || database.starts_with("template");
 }
 
-Status FindDatabaseOccupant(restore::LogReader* log, const TakeoverSetting& setting,
+Status FindDatabaseOccupant(history::LogReader* log, const TakeoverSetting& setting,
                             Preflight* preflight) {
   const TargetServer& server = *preflight->server;
   DatabaseFacts* const facts = &*preflight->facts.database;
   ASSIGN_OR_RETURN(const bool exists, server.Has(facts->name));
   if (!exists) return {};
-  ASSIGN_OR_RETURN(const TargetInspection look, server.LookAt(log, facts->name));
-  facts->target_office = look.target_office;
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection, server.Inspect(log, facts->name));
+  facts->target_office = inspection.target_office;
   // After a failover with a loss, this site's own warm standby has a state that the log lacks.
-  if (look.occupant == Occupant::kInUse && look.target_office == TargetOffice::kAnotherOffice &&
-      !(look.warm && setting.local.KeepsWarmDatabase())) {
-    facts->occupant = Occupant::kInUse;
-    facts->refusal = DatabaseRefusal(look);
+  if (inspection.occupant == common::Occupant::kInUse &&
+      inspection.target_office == common::TargetOffice::kAnotherOffice &&
+      !(inspection.warm && setting.local.KeepsWarmDatabase())) {
+    facts->occupant = common::Occupant::kInUse;
+    facts->refusal = common::DatabaseRefusal(inspection);
     return {};
   }
   // Only the agent of this server can be made to leave, and the rename needs that.
-  if (look.streams && setting.local.sources.empty()) {
-    facts->occupant = Occupant::kInUse;
+  if (inspection.streams && setting.local.sources.empty()) {
+    facts->occupant = common::Occupant::kInUse;
     facts->refusal = {
         Code::kPrecondition,
         Msg("the database {} is in use by the agent of another server", {facts->name})};
     return {};
   }
   const bool may_go = facts->name == setting.options.set_aside ||
-                      look.target_office == TargetOffice::kThisOffice ||
-                      look.occupant == Occupant::kNone;
-  facts->occupant = may_go && !IsOfPostgres(facts->name) ? Occupant::kEarlier : Occupant::kForeign;
+                      inspection.target_office == common::TargetOffice::kThisOffice ||
+                      inspection.occupant == common::Occupant::kNone;
+  facts->occupant = may_go && !IsOfPostgres(facts->name) ? common::Occupant::kEarlier
+                                                         : common::Occupant::kForeign;
   return {};
 }
 
 // Returns the system identifier.
-Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* facts) {
+Result<std::string> InspectSettings(const TargetServer& server, DatabaseFacts* facts) {
   postgres::Connection* const admin = server.admin();
   ASSIGN_OR_RETURN(const postgres::Rows who,
                    admin->Query("SELECT current_setting('is_superuser'), pg_is_in_recovery()"));
@@ -93,7 +95,7 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
           " FROM pg_replication_slots WHERE slot_name !~ '^kembar') >= 2 AND"
           " current_setting('max_wal_senders')::int >= 2, current_setting('data_directory')"));
   const std::vector<postgres::Value>& row = rows.at(0);
-  ASSIGN_OR_RETURN(facts->stopping_settings, restore::FindStoppingSettings(admin));
+  ASSIGN_OR_RETURN(facts->blocking_settings, restore::FindBlockingSettings(admin));
   facts->version = admin->server_version();
   facts->can_be_recorded = row[1] == "t";
   // The server may be on another machine.
@@ -111,15 +113,15 @@ Result<std::string> LookAtSettings(const TargetServer& server, DatabaseFacts* fa
   return postgres::Text(row[0]);
 }
 
-Status LookAtContents(const TakeoverOptions& options, Preflight* preflight) {
+Status InspectContents(const common::TakeoverOptions& options, Preflight* preflight) {
   const TargetServer& server = *preflight->server;
-  const DatabaseCopy& copy = *preflight->plan.database;
+  const restore::DatabaseCopy& copy = *preflight->plan.database;
   DatabaseFacts* const facts = &*preflight->facts.database;
-  TargetFacts& target = preflight->target;
+  restore::TargetFacts& target = preflight->target;
   target.version = facts->version;
   if (!options.trust_schema)
     target.to_trust_schema =
-        TakeoverCommand(options.rehearse ? preflight->facts.again : preflight->facts.real) +
+        common::TakeoverCommand(options.rehearse ? preflight->facts.again : preflight->facts.real) +
         " --trust-schema";
   ASSIGN_OR_RETURN(target.extensions, TryExtensions(server.admin(), copy.captured,
                                                     options.extensions, options.trust_schema));
@@ -137,7 +139,8 @@ Status LookAtContents(const TakeoverOptions& options, Preflight* preflight) {
   ASSIGN_OR_RETURN(const RolePlan roles, PlanRoles(copy.captured, copy.office, local));
   facts->shared_roles.assign(roles.shared.begin(), roles.shared.end());
   facts->powerful_roles.assign(roles.powerful.begin(), roles.powerful.end());
-  ASSIGN_OR_RETURN(target.own_settings, ProbeRoleSettings(server.admin(), copy, roles.shared));
+  ASSIGN_OR_RETURN(target.own_settings,
+                   restore::ProbeRoleSettings(server.admin(), copy, roles.shared));
   return {};
 }
 
@@ -147,13 +150,13 @@ bool HasRecordOnDisk(const TakeoverSetting& setting, uint64_t index) {
   return held != nullptr && held->durable_index() >= index;
 }
 
-Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
-                    Preflight* preflight) {
-  const DatabaseCopy& copy = *preflight->plan.database;
+Status InspectServer(history::LogReader* log, const TakeoverSetting& setting, bool resumed,
+                     Preflight* preflight) {
+  const restore::DatabaseCopy& copy = *preflight->plan.database;
   DatabaseFacts& facts = *preflight->facts.database;
   ASSIGN_OR_RETURN(preflight->server, TargetServer::Open(setting.options.dsn, setting.config.port));
   const TargetServer& server = *preflight->server;
-  ASSIGN_OR_RETURN(const std::string system, LookAtSettings(server, &facts));
+  ASSIGN_OR_RETURN(const std::string system, InspectSettings(server, &facts));
   if (Status dump = postgres::FindPgDump(facts.version).status(); !dump.ok()) {
     preflight->facts.agent_lacks.push_back(std::move(dump));
   }
@@ -162,10 +165,10 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
     if (has_its_name) facts.name = preflight->place.second;
   }
   RETURN_IF_ERROR(server.CheckAgentRole());
-  RETURN_IF_ERROR(LookAtContents(setting.options, preflight));
+  RETURN_IF_ERROR(InspectContents(setting.options, preflight));
   RETURN_IF_ERROR(ProbeValues(log, preflight));
-  // A warm copy reads at the primary, so it may be ahead of the plan. The newest moment is chosen
-  // again after the switch, and only then must the warm copy be exactly there.
+  // A warm standby reads at the primary, so it may be ahead of the plan. The newest recovery point
+  // is chosen again after the switch, and only then must the standby be exactly there.
   const bool newest = setting.restore_target.IsNewest();
   const auto comes = [&](uint64_t index) { return newest && HasRecordOnDisk(setting, index); };
   ASSIGN_OR_RETURN(const auto standby, server.FindStandby(log, copy.source(), comes));
@@ -185,12 +188,12 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   }
   if (resumed) facts.shared_roles.clear();
   if (standby && standby->database == facts.name) {
-    if (!is_usable && !resumed) facts.occupant = Occupant::kEarlier;
+    if (!is_usable && !resumed) facts.occupant = common::Occupant::kEarlier;
     return {};
   }
   RETURN_IF_ERROR(FindDatabaseOccupant(log, setting, preflight));
-  if (resumed && facts.occupant != Occupant::kInUse) {
-    facts.occupant = Occupant::kNone;
+  if (resumed && facts.occupant != common::Occupant::kInUse) {
+    facts.occupant = common::Occupant::kNone;
     return {};
   }
   facts.can_set_aside = !IsOfPostgres(facts.name);
@@ -208,23 +211,23 @@ Status LookAtServer(restore::LogReader* log, const TakeoverSetting& setting, boo
   return {};
 }
 
-Status PreflightDatabase(restore::LogReader* log, const TakeoverSetting& setting, bool resumed,
+Status PreflightDatabase(history::LogReader* log, const TakeoverSetting& setting, bool resumed,
                          Preflight* preflight) {
-  const DatabaseCopy& copy = *preflight->plan.database;
-  ASSIGN_OR_RETURN(const auto places, ReadDatabasePlaces(log, copy.source()));
+  const restore::DatabaseCopy& copy = *preflight->plan.database;
+  ASSIGN_OR_RETURN(const auto places, common::ReadDatabasePlaces(log, copy.source()));
   if (!places.empty()) preflight->place = places.front();
   std::string name = setting.options.database.empty() ? copy.office.name : setting.options.database;
   if (name.empty()) name = preflight->place.second;  // an older agent has named it only there
-  preflight->facts.database = {.name = capture::IsPlainSqlName(name) ? name : "spse",
+  preflight->facts.database = {.name = mapping::IsPlainSqlName(name) ? name : "spse",
                                .office_version = copy.office.version,
                                .bytes = copy.office.bytes};
-  Status looked = LookAtServer(log, setting, resumed, preflight);
-  preflight->facts.database->trouble = std::move(looked);
+  Status inspected = InspectServer(log, setting, resumed, preflight);
+  preflight->facts.database->trouble = std::move(inspected);
   return {};
 }
 
-void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
-                 const documents::Arrangement& arrangement, DirectoryFacts* facts) {
+void InspectUsers(const TakeoverSetting& setting, const restore::FilesCopy& files,
+                  const files::OwnershipPlan& arrangement, DirectoryFacts* facts) {
   if (arrangement.others) facts->owner = arrangement.others->Text();
   if (::geteuid() != 0 || setting.owner) return;
   std::set<std::string> missing;
@@ -232,7 +235,7 @@ void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
     if (!arrangement.accounts.contains(place.owner)) missing.insert(UserOf(place.owner));
   }
   // A name that stands for root here is not missing, but it gets nothing.
-  std::erase_if(missing, [](const auto& user) { return documents::ParseOwner(user).ok(); });
+  std::erase_if(missing, [](const auto& user) { return files::ParseOwner(user).ok(); });
   if (const std::string user = UserOf(files.usual_owner); missing.erase(user) != 0) {
     facts->missing_user = facts->owner = user;
     facts->can_add_user = setting.starts_agent && IsPlainAccount(user);
@@ -240,40 +243,41 @@ void LookAtUsers(const TakeoverSetting& setting, const FilesCopy& files,
   facts->other_missing_users.assign(missing.begin(), missing.end());
 }
 
-Result<DirectoryFacts> PreflightDirectory(restore::LogReader* log, const TakeoverSetting& setting,
-                                          const FilesCopy& files, bool resumed,
-                                          documents::DiskKeeps* keeps) {
+Result<DirectoryFacts> PreflightDirectory(history::LogReader* log, const TakeoverSetting& setting,
+                                          const restore::FilesCopy& files, bool resumed,
+                                          restore::PreservedAttributes* keeps) {
   const LocalAgent& local = setting.local;
   DirectoryFacts facts = ChooseDirectory(setting, files);
   if (facts.dir.empty()) {
-    LookAtUsers(setting, files, ArrangementHere(setting, files, facts.dir), &facts);
+    InspectUsers(setting, files, ArrangementHere(setting, files, facts.dir), &facts);
     facts.files = files.found.documents.size();
     return facts;
   }
-  ASSIGN_OR_RETURN(const TargetInspection look,
-                   LookThroughFolder(log, facts.dir, files.found.documents));
-  if (!look.nested) facts.target_office = look.target_office;
-  facts.warm = look.warm && !look.nested;
-  facts.refusal = FolderRefusal(look, facts.dir);
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                   common::InspectFolderTree(log, facts.dir, files.found.documents));
+  if (!inspection.nested) facts.target_office = inspection.target_office;
+  facts.warm = inspection.warm && !inspection.nested;
+  facts.refusal = common::FolderRefusal(inspection, facts.dir);
   // A takeover stops the agents of its own office, so it may use their very folder.
-  const bool in_use = look.occupant == Occupant::kInUse;
-  if (in_use && (look.nested || look.target_office != TargetOffice::kThisOffice)) {
-    facts.occupant = Occupant::kInUse;
+  const bool in_use = inspection.occupant == common::Occupant::kInUse;
+  if (in_use &&
+      (inspection.nested || inspection.target_office != common::TargetOffice::kThisOffice)) {
+    facts.occupant = common::Occupant::kInUse;
     return facts;
   }
-  facts.shared = in_use && !look.warm;
+  facts.shared = in_use && !inspection.warm;
   facts.other_sources.assign(files.sources.begin() + 1, files.sources.end());
-  const documents::Arrangement arrangement = ArrangementHere(setting, files, facts.dir);
-  LookAtUsers(setting, files, arrangement, &facts);
-  Result<DirectoryState> state = LookAtDirectory(files, arrangement, facts.dir);
+  const files::OwnershipPlan arrangement = ArrangementHere(setting, files, facts.dir);
+  InspectUsers(setting, files, arrangement, &facts);
+  Result<DirectoryState> state = InspectDirectory(files, arrangement, facts.dir);
   facts.trouble = state.status();
   if (!state.ok()) return facts;
-  Result<std::vector<DiskFacts>> disks = TryMounts(*state, arrangement, facts.dir);
+  Result<std::vector<DiskFacts>> disks = ProbeMounts(*state, arrangement, facts.dir);
   facts.trouble = disks.status();
   if (disks.ok()) facts.disks = *std::move(disks);
   for (const DiskFacts& disk : facts.disks) keeps->Add(disk.keeps);
-  if (*keeps != documents::DiskKeeps()) {
-    ASSIGN_OR_RETURN(*state, LookAtDirectory(files, arrangement, facts.dir, *keeps));
+  if (*keeps != restore::PreservedAttributes()) {
+    ASSIGN_OR_RETURN(*state, InspectDirectory(files, arrangement, facts.dir, *keeps));
   }
   facts.in_the_way = state->in_the_way;
   facts.files = state->equal + state->lacking.size();
@@ -286,9 +290,10 @@ Result<DirectoryFacts> PreflightDirectory(restore::LogReader* log, const Takeove
   // So are the hidden files that SPSE's installer has put at the office's path.
   const bool fresh = IsSameFolder(facts.dir, facts.office_dir) && AreAllHidden(state->other);
   if (!state->other.empty())
-    facts.occupant = chosen || fresh || look.target_office == TargetOffice::kThisOffice
-                         ? Occupant::kEarlier
-                         : Occupant::kForeign;
+    facts.occupant =
+        chosen || fresh || inspection.target_office == common::TargetOffice::kThisOffice
+            ? common::Occupant::kEarlier
+            : common::Occupant::kForeign;
   return facts;
 }
 
@@ -314,22 +319,23 @@ void SurveyAgent(const TakeoverSetting& setting, const std::map<std::string, Wri
 
 // What is typed with a hint must reach the same server, log and files. A password is not shown.
 void SurveyCommands(const TakeoverSetting& setting, TakeoverFacts* facts) {
-  const TakeoverOptions& options = setting.options;
-  TakeoverOptions& again = facts->again = setting.typed;
+  const common::TakeoverOptions& options = setting.options;
+  common::TakeoverOptions& again = facts->again = setting.typed;
   again.to = options.to;
   if (setting.handle.options().log != setting.config.options.log) again.log = setting.handle.log();
-  again.config_dir = options.config_dir == kConfigDir ? "" : options.config_dir;
+  again.config_dir = options.config_dir == common::kConfigDir ? "" : options.config_dir;
   if (postgres::KeywordsOf(options.dsn).contains("password")) again.dsn = "DSN";
   again.due = false;
-  TakeoverOptions& real = facts->real = again;
+  common::TakeoverOptions& real = facts->real = again;
   real.dry_run = real.rehearse = real.remember = false;
   if ((options.dry_run || options.rehearse) && client::IsSame(options.here, options.to))
     again.to.clear();
   again.remember |= options.dry_run;
 }
 
-void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFacts* facts) {
-  const TakeoverOptions& options = setting.options;
+void SurveySites(const TakeoverSetting& setting, const common::LogView& view,
+                 TakeoverFacts* facts) {
+  const common::TakeoverOptions& options = setting.options;
   facts->site = options.to;
   facts->lost = options.without;
   const auto is_member = [&view](const std::string& site) {
@@ -343,25 +349,25 @@ void SurveySites(const TakeoverSetting& setting, const LogView& view, TakeoverFa
   facts->no_start = options.no_start;
   facts->accept_loss = options.accept_loss;
   std::error_code error;
-  facts->lacks_notifier = options.config_dir == kConfigDir &&
+  facts->lacks_notifier = options.config_dir == common::kConfigDir &&
                           !std::filesystem::exists(options.config_dir + "/notify.toml", error);
 }
 
-Losses LossesOfSwitch(const Foreseen& foreseen, const std::string& site) {
+restore::Losses LossesOfSwitch(const FailoverPreview& foreseen, const std::string& site) {
   const std::string name = SiteName(site);
-  const Cost any{kUncounted, kUncounted};
-  Losses losses = {{LossKind::kUnprovenSwitch,
-                    Msg("it is not proven that {} has the whole log", {name}),
-                    {site},
-                    any}};
+  const restore::LossCost any{restore::kUncounted, restore::kUncounted};
+  restore::Losses losses = {{restore::LossKind::kUnprovenSwitch,
+                             Msg("it is not proven that {} has the whole log", {name}),
+                             {site},
+                             any}};
   if (foreseen.lacks_records)
     losses.push_back(
-        {LossKind::kDamagedRecords, Msg("{} has damaged records", {name}), {site}, any});
+        {restore::LossKind::kDamagedRecords, Msg("{} has damaged records", {name}), {site}, any});
   if (foreseen.lacks_documents) {
-    losses.push_back({LossKind::kAbsentContents,
+    losses.push_back({restore::LossKind::kAbsentContents,
                       Msg("{} lacks the contents of some documents", {name}),
                       {site},
-                      {.files = kUncounted}});
+                      {.files = restore::kUncounted}});
   }
   return losses;
 }
@@ -369,7 +375,7 @@ Losses LossesOfSwitch(const Foreseen& foreseen, const std::string& site) {
 Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
   const std::string& typed = setting->options.owner;
   if (typed.empty()) return {};
-  const Result<documents::Owner> owner = documents::ParseOwner(typed);
+  const Result<files::Owner> owner = files::ParseOwner(typed);
   if (!owner.ok()) return WrongUsage(Msg("--owner: {}", {owner.status().what()}), Msg("useradd"));
   if (::geteuid() != 0 && owner->user != ::geteuid()) {
     return WrongUsage(Msg("only root can give files to another user"),
@@ -381,25 +387,26 @@ Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
 
 }  // namespace
 
-Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, TakeoverOptions options) {
+Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given,
+                                        common::TakeoverOptions options) {
   std::error_code error;
   const auto absolute = [&error](const std::string& path) -> std::string {
     return (std::filesystem::absolute(path, error) / "").lexically_normal().parent_path();
   };
   if (!options.dir.empty()) options.dir = absolute(options.dir);
-  const TakeoverOptions typed = options;
+  const common::TakeoverOptions typed = options;
   options.config_dir = absolute(options.config_dir);
-  const bool installed = options.config_dir == kConfigDir;
+  const bool installed = options.config_dir == common::kConfigDir;
   TakeoverSetting setting{.options = std::move(options),
                           .typed = typed,
-                          .restore_target = ParseRestoreTarget(typed.as_of, WallUs())};
-  TakeoverOptions& o = setting.options;
-  ASSIGN_OR_RETURN(setting.config, ReadTakeoverConfig(o.config_dir));
+                          .restore_target = restore::ParseRestoreTarget(typed.as_of, WallUs())};
+  common::TakeoverOptions& o = setting.options;
+  ASSIGN_OR_RETURN(setting.config, common::ReadTakeoverConfig(o.config_dir));
   const client::LogHandle handle =
       given.options().log.empty() ? given.OfLog(setting.config.options.log) : given;
-  AddRemembered(setting.config.options, &o);
+  common::AddRemembered(setting.config.options, &o);
   if (!o.dir.empty()) o.dir = absolute(o.dir);
-  if (!o.database.empty() && !capture::IsPlainSqlName(o.database)) {
+  if (!o.database.empty() && !mapping::IsPlainSqlName(o.database)) {
     return WrongUsage(Msg("--database is not the name of a database"), Msg());
   }
   const std::string& here = o.here;
@@ -409,7 +416,7 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
   RETURN_IF_ERROR(ChooseOwnerOfFiles(&setting));
   if (!is_trial && o.without.empty()) {
     ASSIGN_OR_RETURN(setting.lacks_files,
-                     AwaitFilling(handle, o.to, Filled::kRecords, o.accept_loss));
+                     AwaitSiteCatchUp(handle, o.to, CatchUpGoal::kRecords, o.accept_loss));
   }
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
   o.to = node->name;
@@ -431,48 +438,49 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given, Takeover
 }
 
 Result<std::map<std::string, WriterItems>> ReadWriters(const client::LogHandle& handle) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   std::map<std::string, WriterItems> writers;
   for (const v1::SourceStatus& source :
-       MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
+       common::MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
     if (source.retired()) continue;
-    ASSIGN_OR_RETURN(writers[source.source()], ReadWriterItems(log.get(), source.source()));
+    ASSIGN_OR_RETURN(writers[source.source()], common::ReadWriterItems(log.get(), source.source()));
   }
   return writers;
 }
 
-Result<PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
-                                      const std::vector<Incident>& open) {
-  return RequestOf(setting.handle, setting.restore_target, open, {.to_run = true});
+Result<restore::PlanRequest> RequestOfTakeover(const TakeoverSetting& setting,
+                                               const std::vector<Incident>& open) {
+  return restore::RequestOf(setting.handle, setting.restore_target, open, {.to_run = true});
 }
 
-Status ProbeValues(restore::LogReader* log, Preflight* preflight) {
+Status ProbeValues(history::LogReader* log, Preflight* preflight) {
   preflight->target.values = {};
-  const std::optional<DatabaseCopy>& copy = preflight->plan.database;
+  const std::optional<restore::DatabaseCopy>& copy = preflight->plan.database;
   if (!copy || !preflight->server || copy->unknowns.values.empty()) return {};
   ASSIGN_OR_RETURN(preflight->target.values,
-                   restore::TryOldValues(preflight->server->admin(), log, copy->migration));
+                   restore::ProbeOldValues(preflight->server->admin(), log, copy->migration));
   return {};
 }
 
-std::string RepairCommand(const TakeoverSetting& setting, const std::string& words) {
-  const bool installed = setting.options.config_dir == kConfigDir;
-  std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + words;
+std::string RepairCommand(const TakeoverSetting& setting, const std::string& arguments) {
+  const bool installed = setting.options.config_dir == common::kConfigDir;
+  std::string command = (installed ? "sudo kembarctl " : "kembarctl ") + arguments;
   if (setting.owner) command += " --owner " + ShellWord(setting.options.owner);
   if (!setting.handle.options().log.empty()) command += " --log " + ShellWord(setting.handle.log());
   return command;
 }
 
-Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan, bool resumed) {
+Result<Preflight> RunPreflight(const TakeoverSetting& setting, restore::RestorePlan plan,
+                               bool resumed) {
   const client::LogHandle& handle = setting.handle;
   Preflight preflight{std::move(plan)};
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
   TakeoverFacts& facts = preflight.facts;
-  SurveySites(setting, MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
+  SurveySites(setting, common::MakeLogView(handle.cluster()->nodes(), handle.log()), &facts);
   SurveyCommands(setting, &facts);
   SurveyAgent(setting, writers, &facts);
-  const FilesCopy& files = preflight.plan.files;
+  const restore::FilesCopy& files = preflight.plan.files;
   if (!files.sources.empty()) {
     ASSIGN_OR_RETURN(facts.directory, PreflightDirectory(log.get(), setting, files, resumed,
                                                          &preflight.target.keeps));
@@ -482,7 +490,7 @@ Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan,
           RepairCommand(setting, "restore documents --to " + ShellWord(preflight.target.dir));
     }
     if (preflight.plan.database && !preflight.target.dir.empty())
-      preflight.target.bases = ProbeBases(*preflight.plan.database, preflight.target.dir);
+      preflight.target.bases = restore::ProbeBases(*preflight.plan.database, preflight.target.dir);
   }
   if (preflight.plan.database)
     RETURN_IF_ERROR(PreflightDatabase(log.get(), setting, resumed, &preflight));
@@ -490,16 +498,16 @@ Result<Preflight> RunPreflight(const TakeoverSetting& setting, RestorePlan plan,
   const std::string& aside = setting.typed.set_aside;
   facts.may_replace =
       resumed || (facts.database && aside == facts.database->name) ||
-      (facts.directory && NameOnePlace(aside, facts.directory->dir, /*is_database=*/false));
-  RETURN_IF_ERROR(LookForOwnOffice(setting, resumed, &preflight));
+      (facts.directory && common::NameOnePlace(aside, facts.directory->dir, /*is_database=*/false));
+  RETURN_IF_ERROR(DetectOwnOffice(setting, resumed, &preflight));
   return preflight;
 }
 
-const TargetStateReport* Preflight::LookOf(const std::string& source) const {
+const common::TargetStateReport* Preflight::StateReportOf(const std::string& source) const {
   if (facts.database && plan.database && source == plan.database->source())
-    return &facts.database->look;
+    return &facts.database->state_report;
   return facts.directory && !plan.files.sources.empty() && source == plan.files.sources.front()
-             ? &facts.directory->look
+             ? &facts.directory->state_report
              : nullptr;
 }
 
@@ -514,11 +522,11 @@ failover::Request TakeoverSetting::SwitchoverTo(const std::string& site) const {
 // A loss is accepted only if the failover needs that, because a colleague must approve of it.
 Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverFacts& facts) {
   if (!facts.switches) return PlannedSwitch();
-  const TakeoverOptions& options = setting.options;
+  const common::TakeoverOptions& options = setting.options;
   failover::Request request = setting.SwitchoverTo(options.to);
   request.without = {options.without.begin(), options.without.end()};
   request.switchover = !facts.leaving.empty();
-  Result<Foreseen> foreseen = PreviewFailover(setting.handle, request);
+  Result<FailoverPreview> foreseen = PreviewFailover(setting.handle, request);
   if (!foreseen.ok() && options.accept_loss) {
     request.switchover = false;
     request.accept_loss = true;
@@ -526,19 +534,20 @@ Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverF
     foreseen = PreviewFailover(setting.handle, request);
   }
   RETURN_IF_ERROR(foreseen.status());
-  Losses losses = request.accept_loss ? LossesOfSwitch(*foreseen, options.to) : Losses();
+  restore::Losses losses =
+      request.accept_loss ? LossesOfSwitch(*foreseen, options.to) : restore::Losses();
   return PlannedSwitch{std::move(request), *std::move(foreseen), std::move(losses)};
 }
 
-documents::Arrangement ArrangementHere(const TakeoverSetting& setting, const FilesCopy& files,
-                                       const std::string& dir) {
+files::OwnershipPlan ArrangementHere(const TakeoverSetting& setting,
+                                     const restore::FilesCopy& files, const std::string& dir) {
   // The owner of a warm directory is the agent, and not the application.
-  std::optional<documents::Owner> fallback = documents::OwnerOf(dir);
+  std::optional<files::Owner> fallback = files::OwnerOf(dir);
   if (fallback && (fallback->user == 0 || UserOf(fallback->Text()) == kServiceUserName)) {
     fallback.reset();
   }
-  if (!fallback && files.places.empty()) fallback = documents::LocalOwner(kUsualApplicationUser);
+  if (!fallback && files.places.empty()) fallback = files::LocalOwner(kUsualApplicationUser);
   return ArrangementOf(files, setting.owner, fallback);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -4,52 +4,55 @@
 #include <algorithm>
 #include <iterator>
 
-#include "tools/restore/plan/outcome.h"
+#include "tools/restore/plan/result_losses.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-Status ExamineRestoredRows(const DatabaseCopy& copy, const Losses& shown,
-                           const RestoredOffice& office, Audience* audience, Examined* found) {
-  Losses& losses = found->losses;
+Status ExamineRestoredRows(const restore::DatabaseCopy& copy, const restore::Losses& shown,
+                           const RestoredOffice& office, client::Audience* audience,
+                           RestoredOfficeReport* found) {
+  restore::Losses& losses = found->losses;
   const Result<restore::CompareReport> report =
       office.builder->Compare(office.database, audience->Progress(Msg("Comparison, in rows")));
   if (report.status().code() == Code::kInvalid) {
-    losses.push_back({LossKind::kRowsDiffer,
+    losses.push_back({restore::LossKind::kRowsDiffer,
                       report.status().what(),
                       {},
-                      {.rows = kUncounted},
+                      {.rows = restore::kUncounted},
                       Msg("remove the cause, and type the command again")});
     return {};
   }
   RETURN_IF_ERROR(report.status());
   for (const restore::TableFinding& table : report->tables) found->rows += table.rows;
-  std::ranges::move(UnplannedRows(*report, copy, shown), std::back_inserter(losses));
+  std::ranges::move(restore::UnplannedRows(*report, copy, shown), std::back_inserter(losses));
   for (const restore::LowSequence& sequence : report->sequences_behind) {
     const std::string name = sequence.name.Display();
-    losses.push_back(
-        {LossKind::kLowSequence, Msg("sequence {} would give out numbers again", {name}), {name}});
+    losses.push_back({restore::LossKind::kLowSequence,
+                      Msg("sequence {} would give out numbers again", {name}),
+                      {name}});
   }
   Status tried = office.builder->TryAsApplication(office.database);
   if (tried.ok() || tried.code() == Code::kUnavailable || tried.code() == Code::kFull) return tried;
   const std::string& role = office.builder->roles().application;
-  losses.push_back({LossKind::kUnusable,
+  losses.push_back({restore::LossKind::kUnusable,
                     Msg("the role {} cannot use the database: {}", {role, tried.what()}),
                     {role}});
   return {};
 }
 
 // These two return the files that differ.
-Result<std::vector<documents::Trouble>> ReadRestoredFiles(const FilesCopy& copy,
-                                                          const RestoredOffice& office,
-                                                          Audience* audience, Examined* found) {
+Result<std::vector<files::DocumentTrouble>> ReadRestoredFiles(const restore::FilesCopy& copy,
+                                                              const RestoredOffice& office,
+                                                              client::Audience* audience,
+                                                              RestoredOfficeReport* found) {
   ASSIGN_OR_RETURN(const auto findings,
-                   documents::CompareDocuments(
-                       copy.found.documents, office.dir, /*with_extra=*/true,
-                       audience->Progress(Msg("compare documents")), office.stop, office.keeps));
-  std::vector<documents::Trouble> differing;
-  for (const documents::FileFinding& file : findings) {
-    if (file.state == documents::FileState::kIdentical) {
+                   restore::CompareDocuments(copy.found.documents, office.dir, /*with_extra=*/true,
+                                             audience->Progress(Msg("compare documents")),
+                                             office.stop, office.keeps));
+  std::vector<files::DocumentTrouble> differing;
+  for (const restore::FileFinding& file : findings) {
+    if (file.state == restore::FileState::kIdentical) {
       ++found->files;
     } else {
       differing.push_back(
@@ -59,33 +62,33 @@ Result<std::vector<documents::Trouble>> ReadRestoredFiles(const FilesCopy& copy,
   return differing;
 }
 
-Result<std::vector<documents::Trouble>> ListRestoredFiles(const FilesCopy& copy,
-                                                          const RestoredOffice& office,
-                                                          Examined* found) {
+Result<std::vector<files::DocumentTrouble>> ListRestoredFiles(const restore::FilesCopy& copy,
+                                                              const RestoredOffice& office,
+                                                              RestoredOfficeReport* found) {
   ASSIGN_OR_RETURN(const DirectoryState state,
-                   LookAtDirectory(copy, office.arrangement, office.dir, office.keeps));
+                   InspectDirectory(copy, office.arrangement, office.dir, office.keeps));
   found->files = state.equal;
   const auto add = [&](const Msg& what) {
-    found->losses.push_back({LossKind::kUnusable, what, {office.dir}});
+    found->losses.push_back({restore::LossKind::kUnusable, what, {office.dir}});
   };
   if (!state.wrong_owner.empty())
-    add(Msg("the owner or the mode of {} could not be set", {JsonPath(state.wrong_owner)}));
+    add(Msg("the owner or the mode of {} could not be set", {common::JsonPath(state.wrong_owner)}));
   if (const auto& user = office.arrangement.others; user && !CanReach(*user, office.dir))
     add(Msg("{} may not enter a directory above {}", {user->Text(), office.dir}));
   return TroublesOf(state);
 }
 
-Status ExamineRestoredFiles(const FilesCopy& copy, const RestoredOffice& office, Audience* audience,
-                            Examined* found) {
-  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> differing,
+Status ExamineRestoredFiles(const restore::FilesCopy& copy, const RestoredOffice& office,
+                            client::Audience* audience, RestoredOfficeReport* found) {
+  ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> differing,
                    office.is_scratch ? ReadRestoredFiles(copy, office, audience, found)
                                      : ListRestoredFiles(copy, office, found));
-  std::vector<documents::Trouble> troubles = office.unwritten;  // these know the cause
+  std::vector<files::DocumentTrouble> troubles = office.unwritten;  // these know the cause
   troubles.insert(troubles.end(), differing.begin(), differing.end());
-  std::ranges::move(UnplannedFiles(troubles, copy), std::back_inserter(found->losses));
+  std::ranges::move(restore::UnplannedFiles(troubles, copy), std::back_inserter(found->losses));
   if (const Status tried = TryFilesAsApplication(copy, office.arrangement, office.dir);
       !tried.ok()) {
-    found->losses.push_back({LossKind::kUnusable,
+    found->losses.push_back({restore::LossKind::kUnusable,
                              Msg("SPSE's user cannot use the files: {}", {tried.what()}),
                              {office.dir}});
   }
@@ -94,9 +97,11 @@ Status ExamineRestoredFiles(const FilesCopy& copy, const RestoredOffice& office,
 
 }  // namespace
 
-Result<Examined> ExamineRestored(const RestorePlan& plan, const Losses& shown,
-                                 const RestoredOffice& office, Audience* audience) {
-  Examined found{LossesOfRefused(office.refused)};
+Result<RestoredOfficeReport> ExamineRestored(const restore::RestorePlan& plan,
+                                             const restore::Losses& shown,
+                                             const RestoredOffice& office,
+                                             client::Audience* audience) {
+  RestoredOfficeReport found{restore::LossesOfRefused(office.refused)};
   if (office.builder != nullptr)
     RETURN_IF_ERROR(ExamineRestoredRows(*plan.database, shown, office, audience, &found));
   if (!office.dir.empty())
@@ -104,4 +109,4 @@ Result<Examined> ExamineRestored(const RestorePlan& plan, const Losses& shown,
   return found;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,7 +12,7 @@
 #include "tools/office/rebuild/database_builder.h"
 #include "tools/office/rebuild/directory_builder.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct RestoredOffice {
   DatabaseBuilder* builder = nullptr;  // null: no database is examined
@@ -20,21 +20,23 @@ struct RestoredOffice {
   std::vector<restore::RefusedPart> refused = {};
 
   std::string dir = {};  // empty: no folder is examined
-  documents::Arrangement arrangement = {};
-  documents::DiskKeeps keeps = {};
-  std::vector<documents::Trouble> unwritten = {};  // the files that the restore has named
+  files::OwnershipPlan arrangement = {};
+  restore::PreservedAttributes keeps = {};
+  std::vector<files::DocumentTrouble> unwritten = {};  // the files that the restore has named
   // That of a drill. Each file is read again, and SPSE need not reach it. Elsewhere, the restore
   // has checked the hash of each file that it has not trusted.
   bool is_scratch = false;
   std::stop_token stop = {};
 };
 
-struct Examined {
-  Losses losses = {};  // beyond those that were shown
+struct RestoredOfficeReport {
+  restore::Losses losses = {};  // beyond those that were shown
   uint64_t rows = 0, files = 0;
 };
 // Compares it with the plan, and tries it as the application's role and user.
-Result<Examined> ExamineRestored(const RestorePlan& plan, const Losses& shown,
-                                 const RestoredOffice& office, Audience* audience);
+Result<RestoredOfficeReport> ExamineRestored(const restore::RestorePlan& plan,
+                                             const restore::Losses& shown,
+                                             const RestoredOffice& office,
+                                             client::Audience* audience);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -6,7 +6,7 @@
 #include "node/service/language.h"
 #include "tools/restore/rows/owners.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::QuoteIdent;
@@ -15,16 +15,16 @@ constexpr size_t kLogRolesMax = 1'000;
 
 // Kembar makes its own roles, and PostgreSQL has reserved the other names.
 bool IsReservedRole(const std::string& name) {
-  return !capture::IsPlainSqlName(name) || name.starts_with("pg_") || name == "kembar" ||
+  return !mapping::IsPlainSqlName(name) || name.starts_with("pg_") || name == "kembar" ||
          name.starts_with("kembar_takeover") || name.starts_with("kembar_standby") ||
          name == "postgres" || name == "public" || name == "none";
 }
 
 // If `sql` begins with `prefix`, this role's name and `then`, returns what follows.
-std::optional<std::string> AfterRole(const std::string& sql, const std::string& words,
+std::optional<std::string> AfterRole(const std::string& sql, const std::string& prefix,
                                      const std::string& role, const std::string& then) {
   for (const std::string& spelled : {role, QuoteIdent(role)}) {
-    const std::string start = (words + spelled).append(then);
+    const std::string start = (prefix + spelled).append(then);
     if (sql.starts_with(start)) return sql.substr(start.size());
   }
   return std::nullopt;
@@ -84,8 +84,8 @@ std::string MembershipSql(const std::string& group, const std::string& member) {
   return "GRANT " + QuoteIdent(group) + " TO " + QuoteIdent(member) + ";\n";
 }
 
-Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
-                           const LocalRoles& local) {
+Result<RolePlan> PlanRoles(const history::CapturedDatabase& captured,
+                           const mapping::DatabaseOffice& office, const LocalRoles& local) {
   const restore::SchemaText schema = restore::SplitSchema(captured.pre_data);
   RolePlan plan;
   for (const restore::SchemaObject& role : schema.roles) {
@@ -115,4 +115,4 @@ Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::Dat
   return plan;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,11 +13,11 @@
 #include <string>
 #include <vector>
 
+#include "tools/common/history/captured.h"
 #include "tools/common/mapping/office.h"
-#include "tools/common/past/captured.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The roles of this server. True: the role has special rights, or is a member of such a role.
 using LocalRoles = std::map<std::string, bool>;
@@ -39,7 +39,7 @@ struct RolePlan {
 std::string MembershipSql(const std::string& group, const std::string& member);
 
 // kPrecondition: there is no plain role that could own the database.
-Result<RolePlan> PlanRoles(const restore::Captured& captured, const capture::DatabaseOffice& office,
-                           const LocalRoles& local);
+Result<RolePlan> PlanRoles(const history::CapturedDatabase& captured,
+                           const mapping::DatabaseOffice& office, const LocalRoles& local);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

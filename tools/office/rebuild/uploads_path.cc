@@ -9,7 +9,7 @@
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The log may name any folder, such as /usr. So this stops at the first file, and follows no link.
@@ -28,34 +28,34 @@ bool HasVisibleFile(const std::filesystem::path& dir) {
   return false;
 }
 
-OfficePath LookAtOfficePath(const TakeoverSetting& setting, const FilesCopy& files,
-                            const std::filesystem::path& dir) {
+OfficePath InspectOfficePath(const TakeoverSetting& setting, const restore::FilesCopy& files,
+                             const std::filesystem::path& dir) {
   if (!dir.is_absolute() || !IsPlainPath(dir.string().substr(1))) return OfficePath::kUnusable;
   std::error_code error;
   if (std::filesystem::symlink_status(dir, error).type() == std::filesystem::file_type::not_found)
     return OfficePath::kMissing;
   if (!std::filesystem::is_directory(dir, error)) return OfficePath::kUnusable;
   if (HasVisibleFile(dir)) return OfficePath::kHasFiles;
-  const Result<DirectoryState> state = LookAtDirectory({}, {}, dir);
+  const Result<DirectoryState> state = InspectDirectory({}, {}, dir);
   if (!state.ok()) return OfficePath::kUnusable;
   if (!state->other.empty()) return OfficePath::kHasHiddenFiles;
-  const std::optional<documents::Owner> has = documents::OwnerOf(dir);
-  const std::optional<documents::Owner> wanted =
-      setting.owner ? setting.owner : documents::LocalOwner(files.usual_owner);
+  const std::optional<files::Owner> has = files::OwnerOf(dir);
+  const std::optional<files::Owner> wanted =
+      setting.owner ? setting.owner : files::LocalOwner(files.usual_owner);
   return has && wanted && has->user != 0 && has->user == wanted->user ? OfficePath::kReady
                                                                       : OfficePath::kOtherOwner;
 }
 
 }  // namespace
 
-DirectoryFacts ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& files) {
+DirectoryFacts ChooseDirectory(const TakeoverSetting& setting, const restore::FilesCopy& files) {
   const LocalAgent& local = setting.local;
   DirectoryFacts facts{.dir = setting.options.dir.empty() ? local.warm_dir : setting.options.dir,
                        .office_dir = files.office.dir};
   std::string& office = facts.office_dir;
   while (office.size() > 1 && office.ends_with('/')) office.pop_back();
   if (!facts.dir.empty()) return facts;
-  facts.office_path = LookAtOfficePath(setting, files, office);
+  facts.office_path = InspectOfficePath(setting, files, office);
   if (facts.office_path == OfficePath::kReady) {
     facts.dir = office;
   } else if (!local.dir.empty() || !local.former_dir.empty()) {
@@ -68,13 +68,13 @@ DirectoryFacts ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& 
 
 bool AreAllHidden(const std::vector<std::string>& paths) {
   return std::ranges::all_of(
-      paths, [](const std::string& path) { return documents::FileName(path).starts_with('.'); });
+      paths, [](const std::string& path) { return files::FileName(path).starts_with('.'); });
 }
 
 bool IsSameFolder(const std::string& one, const std::string& other) {
   std::error_code error;
-  return NameOnePlace(one, other, /*is_database=*/false) ||
+  return common::NameOnePlace(one, other, /*is_database=*/false) ||
          std::filesystem::equivalent(one, other, error);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

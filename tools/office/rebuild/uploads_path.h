@@ -12,14 +12,14 @@
 
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Sets `dir`, `office_dir` and `office_path`. It only reads.
-DirectoryFacts ChooseDirectory(const TakeoverSetting& setting, const FilesCopy& files);
+DirectoryFacts ChooseDirectory(const TakeoverSetting& setting, const restore::FilesCopy& files);
 
 // Whether all these files are hidden, such as the .gitkeep or .htaccess of a new install.
 bool AreAllHidden(const std::vector<std::string>& paths);
 // Whether two paths name one folder, also through a link or a mount.
 bool IsSameFolder(const std::string& one, const std::string& other);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -19,10 +19,10 @@
 #include "tools/common/settings/saved_sites.h"
 #include "tools/office/site/running_site.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-constexpr Words kSeeAddressChanges("see docs/more/move.md, \"An address changes\"");
+constexpr MsgPattern kSeeAddressChanges("see docs/more/move.md, \"An address changes\"");
 
 Result<v1::StatusResponse> StatusAtAddress(const std::string& address) {
   client::ChannelPool channels;
@@ -66,13 +66,13 @@ Status OldAddressAt(const std::string& site, const std::string& of, const std::s
           kSeeAddressChanges};
 }
 
-Check AddressFault(Status fault) {
+CheckResult AddressFault(Status fault) {
   return {.what = "address", .result = std::move(fault), .program = "kembarctl"};
 }
 
 // Another name of a node is no fault, so an unknown address is dialled first.
 void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
-                           const v1::StatusResponse& here, std::vector<Check>* checks) {
+                           const v1::StatusResponse& here, std::vector<CheckResult>* checks) {
   std::map<std::string, bool> good = {{node.address, true}, {LocalAddressOf(node.listen), true}};
   for (const PeerConfig& peer : node.peers) good[peer.address] = true;
   for (const auto& [name, address] : LinkedSites(here)) good[address] = true;
@@ -95,14 +95,14 @@ void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
                                       kSeeAddressChanges}));
       // Any other file may be a copy that no program reads.
       const std::string name = std::filesystem::path(file).filename();
-      if (name != kSavedSitesFile && name != "agent.toml" && name != "notify.toml")
+      if (name != common::kSavedSitesFile && name != "agent.toml" && name != "notify.toml")
         std::swap(checks->back().result, checks->back().warning);
     }
   }
 }
 
 // Asks a peer to dial this node. One of an older version cannot do that.
-Check CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
+CheckResult CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
   v1::DialBackRequest request;
   request.set_node(node.name);
   client::ChannelPool channels;
@@ -115,7 +115,7 @@ Check CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
                             ? CannotDialBack(peer.name, node.name, node.address)
                             : OldAddressAt(peer.name, node.name, back->address(), node.address));
   }
-  Check unknown = AddressFault({});
+  CheckResult unknown = AddressFault({});
   unknown.warning = {Code::kUnavailable,
                      Msg("it is not known whether {} can dial this server", {SiteName(peer.name)}),
                      Msg("type there: kembarctl doctor")};
@@ -123,13 +123,13 @@ Check CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
 }
 
 void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
-                         std::vector<Check>* checks) {
+                         std::vector<CheckResult>* checks) {
   const std::map<std::string, std::string> linked = LinkedSites(here);
   for (const PeerConfig& peer : node.peers) {
     const auto link = linked.find(peer.name);
     if (link == linked.end()) continue;
     const std::string& announced = link->second;
-    const auto own = std::ranges::find(*checks, "node " + peer.name, &Check::what);
+    const auto own = std::ranges::find(*checks, "node " + peer.name, &CheckResult::what);
     if (own == checks->end()) {
       // The configuration has no address of this peer, so people have chosen one direction.
       if (!CanDial(peer.name, announced))
@@ -147,7 +147,7 @@ void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
 }
 
 Status UseSavedCertificate(const std::string& dir) {
-  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
+  ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(dir));
   if (OwnIdentity() != nullptr || saved.certificate.empty()) return {};
   return UseTls({saved.certificate, "", saved.authorities});
 }
@@ -179,7 +179,7 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   }
 }
 
-void AddAddressChecks(const std::string& dir, std::vector<Check>* checks) {
+void AddAddressChecks(const std::string& dir, std::vector<CheckResult>* checks) {
   // If the file is wrong, or the node does not run, the node's own checks say so.
   const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
   if (!node.ok()) return;
@@ -202,4 +202,4 @@ void AddAddressChecks(const std::string& dir, std::vector<Check>* checks) {
   CheckBothDirections(*node, here, checks);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "kembar/v1/join.pb.h"
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The addresses of nodes in the text of kembarctl.toml, notify.toml or an agent's file. Pure.
 std::vector<std::string> NodeAddressesIn(const std::string& text);
@@ -22,6 +22,6 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other);
 
 // Adds the faults of the server that is set up in `dir` to the `checks` of its daemons. Where the
 // node has only found that a peer does not answer, the real cause takes the place of that fault.
-void AddAddressChecks(const std::string& dir, std::vector<Check>* checks);
+void AddAddressChecks(const std::string& dir, std::vector<CheckResult>* checks);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

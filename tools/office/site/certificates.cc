@@ -12,7 +12,7 @@
 #include "proto/wire/identity.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // A person's certificate is valid as long as those of machines, so all are renewed on the same day.
@@ -49,18 +49,18 @@ Status Certificates::SetAside(const std::string& name) const {
 // The program writes into the current directory.
 Result<std::string> Certificates::RunMaker(std::vector<std::string> words) const {
   words.insert(words.begin(), InstalledProgram("kembar-certificates"));
-  return OutputOf({.words = std::move(words), .directory = dir_});
+  return OutputOf({.argv = std::move(words), .directory = dir_});
 }
 
-bool Certificates::HasAuthority() const {
-  const std::string authority = ContentOrNothing(dir_ + "/authority.pem");
-  const Result<std::string> its = InstitutionOf(authority);
+bool Certificates::HasCa() const {
+  const std::string ca_pem = ContentOrNothing(dir_ + "/authority.pem");
+  const Result<std::string> its = InstitutionOf(ca_pem);
   return its.ok() && *its == institution_ &&
-         IsKeyOf(ContentOrNothing(dir_ + "/authority.key"), authority);
+         IsKeyOf(ContentOrNothing(dir_ + "/authority.key"), ca_pem);
 }
 
-Status Certificates::MakeAuthority() {
-  if (HasAuthority()) return {};
+Status Certificates::MakeCa() {
+  if (HasCa()) return {};
   RETURN_IF_ERROR(SetAside("authority.key"));
   RETURN_IF_ERROR(SetAside("authority.pem"));
   return RunMaker({"authority", institution_}).status();
@@ -106,10 +106,10 @@ Status Certificates::MakeForPerson(const std::string& name) {
 
 Result<std::string> Certificates::MakeForPage(const std::string& host) {
   RETURN_IF_ERROR(SetAside("page.pem"));
-  ASSIGN_OR_RETURN(const std::string said, RunMaker({"page", host}));
+  ASSIGN_OR_RETURN(const std::string output, RunMaker({"page", host}));
   RETURN_IF_ERROR(GiveToService(dir_ + "/page.pem"));
-  const std::string fingerprint = said.substr(said.rfind('=') + 1);
+  const std::string fingerprint = output.substr(output.rfind('=') + 1);
   return fingerprint.substr(0, fingerprint.find('\n'));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,7 +13,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 class Certificates {
  public:
@@ -22,8 +22,8 @@ class Certificates {
       : dir_(std::move(dir)), institution_(std::move(institution)) {}
 
   // Whether the folder has a CA of this institution, with its key.
-  bool HasAuthority() const;
-  Status MakeAuthority();
+  bool HasCa() const;
+  Status MakeCa();
   // `kind` is "node" or "agent". Only the services, and root, may read the file KIND-NAME.pem.
   Status MakeForService(const std::string& kind, const std::string& name);
   // The user of the drills may read this one, too.
@@ -47,4 +47,4 @@ Result<std::string> SetFileAside(const std::string& path);
 // Gives a file or a folder to the user of the services, if this process is root.
 Status GiveToService(const std::string& path);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

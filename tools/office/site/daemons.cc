@@ -8,15 +8,15 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/protect.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Reads one element of what `--check --json` prints. Its hint has the command already.
-Check CheckOfDaemon(const std::string& program, const Json& json) {
-  const auto said = [&json](const char* key) {
+CheckResult CheckOfDaemon(const std::string& program, const common::Json& json) {
+  const auto text_of = [&json](const char* key) {
     const std::string command = json.value("command", "");
     std::string hint = json.value("hint", "");
     if (!command.empty() && hint.ends_with(command))
@@ -26,14 +26,14 @@ Check CheckOfDaemon(const std::string& program, const Json& json) {
                              .Because(CauseNamed(json.value("cause", "")));
     return command.empty() ? found : found.Fix(command);
   };
-  return {json.value("what", ""), json.value("ok", false) ? Status() : said("fault"),
-          json.contains("warning") ? said("warning") : Status(), program};
+  return {json.value("what", ""), json.value("ok", false) ? Status() : text_of("fault"),
+          json.contains("warning") ? text_of("warning") : Status(), program};
 }
 
 // Empty if systemd does not run, or does not know the unit.
 std::string UnitProperty(const std::string& unit, const std::string& name) {
   if (!HasSystemd()) return "";
-  const Result<std::string> shown = OutputOf({.words = {"systemctl", "show", "-p", name, unit}});
+  const Result<std::string> shown = OutputOf({.argv = {"systemctl", "show", "-p", name, unit}});
   if (!shown.ok() || !shown->starts_with(name + "=")) return "";
   return shown->substr(name.size() + 1, shown->find('\n') - name.size() - 1);
 }
@@ -45,7 +45,7 @@ Status WhyNotRunning(const std::string& program) {
       Status(Code::kPrecondition, agent ? Msg("the agent does not run, so it records nothing")
                                         : Msg("the node does not run"))
           .Because(Cause::kServiceDown);
-  const Json failure = ParseJson<Json>(UnitProperty(program, "StatusText"));
+  const common::Json failure = ParseJson<common::Json>(UnitProperty(program, "StatusText"));
   if (failure.is_object() && UnitProperty(program, "SubState") == "auto-restart") {
     const Status why = CheckOfDaemon(program, failure).result.Prepend(down.what());
     if (!why.ok()) return why.cause() == Cause::kNone ? why.Because(down.cause()) : why;
@@ -59,18 +59,18 @@ Status WhyNotRunning(const std::string& program) {
 }
 
 // A daemon that passes all its own checks still protects nothing while it does not run.
-Check CheckRunning(const std::string& program, const std::string& file) {
+CheckResult CheckRunning(const std::string& program, const std::string& file) {
   const auto blocks = [&program](Status fault) {
-    return Check{"running", std::move(fault), {}, program};
+    return CheckResult{"running", std::move(fault), {}, program};
   };
-  const auto tells = [&program](const Msg& what, const Msg& hint) {
-    return Check{"running", {Code::kPrecondition, what, hint}, {}, program, /*blocks=*/false};
+  const auto reports = [&program](const Msg& what, const Msg& hint) {
+    return CheckResult{"running", {Code::kPrecondition, what, hint}, {}, program, /*blocks=*/false};
   };
   if (!DaemonRuns(program, file)) return blocks(WhyNotRunning(program));
   if (program != "kembar-agent") return blocks({});
-  const Result<AgentFile> config = ReadAgentFile(file);
+  const Result<common::AgentFile> config = common::ReadAgentFile(file);
   if (!config.ok() || config->http.empty()) return blocks(config.status());
-  const Result<CopyState> state = AskAgent(config->http);
+  const Result<InitialSyncStatus> state = FetchInitialSyncStatus(config->http);
   if (!state.ok()) {
     return blocks(state.status()
                       .Prepend(Msg("the agent"))
@@ -79,22 +79,22 @@ Check CheckRunning(const std::string& program, const std::string& file) {
   }
   if (!state->alarm.empty()) {
     const bool leads_back = state->command == "kembarctl doctor";
-    return tells(Msg::Finished(state->alarm),
-                 leads_back ? Msg("this tells more: journalctl -u kembar-agent")
-                            : Msg::Finished(state->advice));
+    return reports(Msg::Finished(state->alarm),
+                   leads_back ? Msg("this tells more: journalctl -u kembar-agent")
+                              : Msg::Finished(state->advice));
   }
   if (state->finished()) return blocks({});
-  if (!state->is_first)
-    return tells(Msg("the agent has not caught up since its start"),
-                 Msg::Plain("kembarctl status"));
-  return tells(Msg("the initial sync is not finished"),
-               Msg("sudo kembarctl protect    (it shows the time that is left)"));
+  if (!state->is_initial_sync)
+    return reports(Msg("the agent has not caught up since its start"),
+                   Msg::Plain("kembarctl status"));
+  return reports(Msg("the initial sync is not finished"),
+                 Msg("sudo kembarctl protect    (it shows the time that is left)"));
 }
 
 }  // namespace
 
-Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_agent) {
-  std::vector<Check> checks;
+Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir, bool without_agent) {
+  std::vector<CheckResult> checks;
   for (const auto& [program, config] : kDaemons) {
     const std::string file = dir + "/" + config;
     std::error_code error;
@@ -103,12 +103,12 @@ Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_age
     ASSIGN_OR_RETURN(
         const ProgramEnd ended,
         RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
-    const Json found = ParseJson<Json>(ended.output);
+    const common::Json found = ParseJson<common::Json>(ended.output);
     if (!found.is_array()) {
       return Status(Code::kInternal,
                     Msg("{} --check: {}{}", {program, ended.output, ended.errors}));
     }
-    for (const Json& check : found) checks.push_back(CheckOfDaemon(program, check));
+    for (const common::Json& check : found) checks.push_back(CheckOfDaemon(program, check));
     checks.push_back(CheckRunning(program, file));
   }
   if (!checks.empty() || without_agent) return checks;
@@ -117,4 +117,4 @@ Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_age
                 Msg("sudo kembarctl init"));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The daemons of a server, each with the name of its configuration file.
 inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},
@@ -18,6 +18,6 @@ inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "
 
 // Lets the daemons that are configured in `dir` test themselves, and looks whether they run.
 // kNotFound: none is configured. With `without_agent`, only the node is looked at.
-Result<std::vector<Check>> CheckDaemons(const std::string& dir, bool without_agent = false);
+Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir, bool without_agent = false);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

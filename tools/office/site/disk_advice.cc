@@ -8,7 +8,7 @@
 #include "replicator/base/time.h"
 #include "replicator/text/texts.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr uint64_t kAssumedLineBytesPerS = 625'000;
@@ -48,8 +48,8 @@ std::optional<Msg> DiskAdviceForSize(uint64_t bytes, const std::vector<LinkLimit
   if (bytes <= in_a_day) return std::nullopt;
   const Msg time = LineDaysMsg(static_cast<double>(bytes) / static_cast<double>(in_a_day));
   return WithTheDiskWay(
-      Msg(limited ? Words("With link_limit, on a link of 5 Mbit/s, {} of files need about {}.")
-                  : Words("On a link of 5 Mbit/s, {} of files need about {}."),
+      Msg(limited ? MsgPattern("With link_limit, on a link of 5 Mbit/s, {} of files need about {}.")
+                  : MsgPattern("On a link of 5 Mbit/s, {} of files need about {}."),
           {BytesMsg(bytes), time}),
       command);
 }
@@ -63,7 +63,7 @@ std::optional<Msg> DiskAdviceForPace(double share_done, double share_left, int64
                         kImportAtAnySite);
 }
 
-std::optional<Msg> DiskAdviceForFirstCopy(uint64_t bytes, const std::string& config_dir) {
+std::optional<Msg> DiskAdviceForInitialSync(uint64_t bytes, const std::string& config_dir) {
   return DiskAdviceForSize(bytes, LinkLimitsIn(config_dir), kImportAtAnySite);
 }
 
@@ -74,4 +74,4 @@ std::optional<Msg> DiskAdviceForInvite(const v1::LogStatus& log, const std::stri
       "kembarctl import contents DIR --at " + ShellWord(site) + " --log " + ShellWord(log.log()));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,7 +13,7 @@
 #include "node/service/rate_limit.h"
 #include "replicator/base/msg.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Before a copy, nobody knows the speed of the link. So this assumes 5 Mbit/s, or what the limits
 // of the sending site allow if that is less. Nothing: the link needs at most a day.
@@ -22,9 +22,9 @@ std::optional<Msg> DiskAdviceForSize(uint64_t bytes, const std::vector<LinkLimit
 // For an initial sync that has done `share_done` in `elapsed_ms`, and has `share_left` to do.
 std::optional<Msg> DiskAdviceForPace(double share_done, double share_left, int64_t elapsed_ms);
 
-std::optional<Msg> DiskAdviceForFirstCopy(uint64_t bytes, const std::string& config_dir);
+std::optional<Msg> DiskAdviceForInitialSync(uint64_t bytes, const std::string& config_dir);
 // `log` is the status at the site that invites `site`.
 std::optional<Msg> DiskAdviceForInvite(const v1::LogStatus& log, const std::string& config_dir,
                                        const std::string& site);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -17,7 +17,7 @@
 #include "replicator/base/decimal.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::vector<std::string> FirewallWords(const std::string& text) {
@@ -70,8 +70,8 @@ std::map<std::string, FirewallZone> ReadFirewallZones(const std::string& text) {
 std::string AskFirewalld(std::vector<std::string> words, bool permanent = false) {
   if (permanent) words.insert(words.begin(), "--permanent");
   words.insert(words.begin(), "firewall-cmd");
-  const Result<std::string> said = OutputOf({.words = std::move(words)});
-  return said.ok() ? std::string(absl::StripAsciiWhitespace(*said)) : "";
+  const Result<std::string> output = OutputOf({.argv = std::move(words)});
+  return output.ok() ? std::string(absl::StripAsciiWhitespace(*output)) : "";
 }
 
 // The zone of the interface that has this address, or else the default one.
@@ -146,4 +146,4 @@ Status CheckFirewall(const std::string& listen) {
       .Fix("sudo firewall-cmd --permanent " + add);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Whether any machine can reach the TCP port through `zone`, or through a zone that is chosen by
 // the sender's address. `zones` is what `firewall-cmd --list-all-zones` prints. `ports_of` returns
@@ -23,4 +23,4 @@ bool ZonesLetIn(const std::string& zones, const std::string& zone, uint16_t port
 // passes if firewalld does not run, if this process is not root and cannot ask, and for loopback.
 Status CheckFirewall(const std::string& listen);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

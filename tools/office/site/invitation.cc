@@ -5,7 +5,7 @@
 
 #include "tools/office/site/running_site.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 const v1::LogStatus* HeldLog(const v1::StatusResponse& here, const std::string& log) {
@@ -15,7 +15,7 @@ const v1::LogStatus* HeldLog(const v1::StatusResponse& here, const std::string& 
 
 }  // namespace
 
-Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited) {
+Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const InviteRequest& invited) {
   if (client::IsSame(invited.name, here.node())) {
     return Status(Code::kInvalid, Msg("{} is this site", {invited.name}),
                   Msg("name the site that is to join"));
@@ -110,14 +110,14 @@ std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std:
   return sites;
 }
 
-bool MayBeUntoldHub(const v1::Welcome& welcome) {
+bool MayBeUndeclaredHub(const v1::Welcome& welcome) {
   const bool known = welcome.kind() == v1::Welcome::KIND_REPLACEMENT ||
                      welcome.kind() == v1::Welcome::KIND_KNOWN_SITE;
   return known && !welcome.hub() && !welcome.no_hub();
 }
 
 Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,
-                    const Joined& joined) {
+                    const JoinResult& joined) {
   const v1::LogStatus* const held = HeldLog(here, joined.log);
   const bool office = joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   const bool fits =
@@ -129,4 +129,4 @@ Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered
           Msg("nothing was changed here; call that site")};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

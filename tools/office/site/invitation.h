@@ -12,10 +12,10 @@
 #include "replicator/base/status.h"
 #include "tools/office/site/join.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // What a person has typed.
-struct Invited {
+struct InviteRequest {
   std::string name;
   std::string log = {};  // it is to hold this log; empty: not said
   bool office = false;   // it is to bring a log of its own
@@ -34,7 +34,7 @@ struct Invitation {
 // is replaced; with `office`, only that site itself may come again. Any other becomes a mirror of
 // the log that this site leads. A site that leads none hands out no log unless it is told to, so
 // the other one is an office.
-Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const Invited& invited);
+Result<Invitation> PlanInvitation(const v1::StatusResponse& here, const InviteRequest& invited);
 // What follows when that site has come. It never grants more than the plan.
 Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation plan,
                                     const std::string& name, const v1::Candidacy& candidacy);
@@ -49,10 +49,10 @@ std::vector<std::string> LogsOfSite(const v1::StatusResponse& here, const std::s
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer);
 // An older hub with one office says that it is a hub only to a new office.
-bool MayBeUntoldHub(const v1::Welcome& welcome);
+bool MayBeUndeclaredHub(const v1::Welcome& welcome);
 // For a site that joins: the inviting site must not get rights on a log that it has nothing to do
 // with.
 Status CheckWelcome(const v1::StatusResponse& here, const v1::Candidacy& offered,
-                    const Joined& joined);
+                    const JoinResult& joined);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -19,7 +19,7 @@
 #include "replicator/base/time.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Without 0, 1, I and O, which people confuse.
@@ -152,8 +152,8 @@ Result<v1::JoinResponse> ExchangeAt(const std::string& address, const v1::JoinRe
                       Msg::Plain(address));
 }
 
-Result<Joined> AskHost(const std::string& address, const std::string& key, const JoinGuest& guest,
-                       bool binding) {
+Result<JoinResult> AskHost(const std::string& address, const std::string& key,
+                           const JoinGuest& guest, bool binding) {
   v1::JoinRequest request;
   *request.mutable_site() = guest.self;
   request.mutable_site()->set_wall_us(WallUs());
@@ -177,7 +177,7 @@ Result<Joined> AskHost(const std::string& address, const std::string& key, const
     }
   }
   RETURN_IF_ERROR(response.status());
-  Joined joined{response->site(), response->log(), {}};
+  JoinResult joined{response->site(), response->log(), {}};
   const bool invited = !response->welcome().empty();
   const std::string proof =
       Proof(key, invited ? "invites" : "waits", request.nonce(), joined.site, joined.log);
@@ -233,14 +233,14 @@ Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, cl
                 Msg("type the same command again"));
 }
 
-Result<Joined> JoinSite(const std::string& address, JoinGuest* guest) {
+Result<JoinResult> JoinSite(const std::string& address, JoinGuest* guest) {
   const std::string key = KeyOf(guest->code);
-  const Result<Joined> offered = AskHost(address, key, *guest, /*binding=*/false);
+  const Result<JoinResult> offered = AskHost(address, key, *guest, /*binding=*/false);
   if (offered.status().code() != Code::kDenied) {
     RETURN_IF_ERROR(offered.status());
     RETURN_IF_ERROR(guest->agree(*offered));
   }
-  Result<Joined> joined = AskHost(address, key, *guest, /*binding=*/true);
+  Result<JoinResult> joined = AskHost(address, key, *guest, /*binding=*/true);
   const Code code = joined.status().code();
   guest->may_be_trusted =
       code != Code::kDenied && code != Code::kPrecondition && code != Code::kExists;
@@ -248,4 +248,4 @@ Result<Joined> JoinSite(const std::string& address, JoinGuest* guest) {
   return joined;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

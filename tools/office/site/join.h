@@ -18,7 +18,7 @@
 #include "replicator/base/status.h"
 #include "tools/common/client/deadline.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Returns a random code such as "7KQP-2MXD-9RTE".
 std::string NewJoinCode();
@@ -40,7 +40,7 @@ struct JoinHost {
 // Listens on HOST:PORT until a site has joined. kTimeout: none did.
 Result<v1::Site> WaitForSite(const std::string& listen, const JoinHost& host, client::Millis wait);
 
-struct Joined {
+struct JoinResult {
   v1::Site site;  // the site that has waited
   std::string log;
   v1::Welcome welcome;  // empty if that site has waited in `init`
@@ -51,11 +51,11 @@ struct JoinGuest {
   std::string code;
   v1::Candidacy candidacy = {};
   // Is called for each answer. An error ends the joining. An older host gives only the binding one.
-  std::function<Status(const Joined&)> agree = [](const Joined&) { return Status(); };
+  std::function<Status(const JoinResult&)> agree = [](const JoinResult&) { return Status(); };
   bool may_be_trusted = false;  // JoinSite sets it if the host may have taken this site in
 };
 // Joins the site that waits at `address`. If nobody waits there, it also tries the next port,
 // because an invitation waits beside the node's own port.
-Result<Joined> JoinSite(const std::string& address, JoinGuest* guest);
+Result<JoinResult> JoinSite(const std::string& address, JoinGuest* guest);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -13,7 +13,7 @@
 #include "replicator/base/cause.h"
 #include "tools/office/site/site_access.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // OK: a member uses it.
@@ -53,7 +53,7 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
           Msg("the CA's key {} is on this server, so an intruder could issue certificates", {file}),
           Msg("move it to an offline disk"));
     }
-    const Result<Identity> who = kembar::Identify(text, site.authorities);
+    const Result<Identity> who = kembar::Identify(text, site.ca_bundle);
     if (!who.ok() || who->kind != Identity::Kind::kPerson || !IsKeyOf(text, text) ||
         !SecondsValid(text).ok())
       continue;
@@ -89,9 +89,9 @@ Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
 
 // Whether the node's own checks have reached each address. Nobody waits twice for a silent one.
 std::map<std::string, bool> ReachedByNode(const Result<SiteAccess>& site,
-                                          const std::vector<Check>& done) {
+                                          const std::vector<CheckResult>& done) {
   std::map<std::string, bool> reached;
-  for (const Check& check : done) {
+  for (const CheckResult& check : done) {
     if (!site.ok() || check.program != "kembard") continue;
     if (check.what == "port" && !check.result.ok())
       reached[LocalAddressOf(site->node.listen)] = false;
@@ -132,14 +132,14 @@ Msg AdviceToReviewAccess() {
 
 }  // namespace
 
-std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
-                                const std::vector<Check>& done) {
+std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
+                                      const std::vector<CheckResult>& done) {
   Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
   const std::map<std::string, bool> reached = ReachedByNode(site, done);
   const auto is_silent = [&reached](const std::string& address) {
     return reached.contains(address) && !reached.at(address);
   };
-  std::vector<Check> checks;
+  std::vector<CheckResult> checks;
   const std::vector<std::string> addresses = absl::StrSplit(nodes, ',', absl::SkipEmpty());
   for (const std::string& address : addresses) {
     if (OwnIdentity() == nullptr || is_silent(address)) continue;
@@ -166,7 +166,7 @@ std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes
 }
 
 std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
-                                        const std::string& authorities,
+                                        const std::string& ca_bundle,
                                         const std::string& former_institution) {
   const Result<SiteAccess> site = ReadSiteAccess(dir);
   if (!site.ok()) return {AdviceToReviewAccess()};
@@ -174,7 +174,7 @@ std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::strin
   auto joined = std::ranges::find(members, name, &MemberSite::name);
   if (joined == members.end()) joined = members.insert(joined, {name, "", ""});
   if (joined->key_ids.empty()) {  // its node may not have started yet
-    for (const TrustedCa& ca : ListCas(authorities)) {
+    for (const TrustedCa& ca : ListCas(ca_bundle)) {
       joined->institution = ca.institution;
       joined->key_ids.insert(ca.key_id);
     }
@@ -209,4 +209,4 @@ std::vector<Msg> AdviceAfterRemoval(const std::string& dir, const std::string& l
   return lines;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

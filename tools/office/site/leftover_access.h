@@ -8,23 +8,23 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "replicator/base/msg.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // For `doctor`: unused CAs, keys that belong elsewhere, and sites that refuse kembarctl's own
 // certificate. `nodes` are the addresses that kembarctl asks. `done` has the checks of the daemons.
-std::vector<Check> AccessChecks(const std::string& dir, const std::string& nodes,
-                                const std::vector<Check>& done);
+std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
+                                      const std::vector<CheckResult>& done);
 
 // Lines to print after a server with the CAs `ca_bundle` has joined in the place of the site
 // `name`, which belonged to `former_institution`.
 std::vector<Msg> AdviceAfterReplacement(const std::string& dir, const std::string& name,
-                                        const std::string& authorities,
+                                        const std::string& ca_bundle,
                                         const std::string& former_institution);
 // Lines to print after the sites `names` have stopped sharing `log` with the node in `dir`.
 std::vector<Msg> AdviceAfterRemoval(const std::string& dir, const std::string& log,
                                     const std::vector<std::string>& names);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

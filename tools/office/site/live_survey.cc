@@ -8,13 +8,13 @@
 #include "replicator/base/msg.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/files/weak_hashes.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/sql/sql.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using propose::SurveyedTable, propose::ValueKind;
@@ -64,9 +64,9 @@ std::string SampleValue(const propose::SurveyedColumn& column) {
 
 class LiveSurvey final : public propose::Survey {
  public:
-  Status Open(const Application& application, const std::vector<TableName>& named) {
+  Status Open(const common::Application& application, const std::vector<TableName>& named) {
     if (!application.dir.empty()) {
-      ASSIGN_OR_RETURN(tree_, documents::Tree::Open(application.dir));
+      ASSIGN_OR_RETURN(tree_, files::Tree::Open(application.dir));
     }
     ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(application.dsn));
     RETURN_IF_ERROR(connection_->Execute(kSurveySettings));
@@ -91,7 +91,7 @@ class LiveSurvey final : public propose::Survey {
       each(row);
       return Status::Ok();
     };
-    const std::string select = "SELECT " + restore::QuoteColumns(columns) + From(table);
+    const std::string select = "SELECT " + sql::QuoteColumns(columns) + From(table);
     return connection_->CopyOut("COPY (" + select + ") TO STDOUT", take)
         .Prepend(Msg("read {}", {table.Display()}));
   }
@@ -99,7 +99,7 @@ class LiveSurvey final : public propose::Survey {
   Result<std::vector<std::string>> ListFiles() override {
     std::vector<std::string> paths;
     if (!tree_) return paths;
-    documents::TreeScan scan = tree_->Scan("", {.skip = documents::IsOwnFile});
+    files::TreeScan scan = tree_->Scan("", {.skip = files::IsOwnFile});
     std::erase(scan.unreadable, "lost+found");
     if (!scan.unreadable.empty()) {
       return Status(Code::kDenied, Msg("{} in the uploads cannot be read", {scan.unreadable[0]}),
@@ -112,24 +112,24 @@ class LiveSurvey final : public propose::Survey {
 
   std::optional<uint64_t> SizeOf(const std::string& path) override {
     if (!tree_) return std::nullopt;
-    const Result<documents::FileFacts> facts = tree_->Stat(path);
+    const Result<files::FileFacts> facts = tree_->Stat(path);
     return facts.ok() ? std::optional(facts->size) : std::nullopt;
   }
 
   std::optional<int64_t> SecondOf(const std::string& path) override {
     if (!tree_) return std::nullopt;
-    const Result<documents::FileFacts> facts = tree_->Stat(path);
+    const Result<files::FileFacts> facts = tree_->Stat(path);
     return facts.ok() ? std::optional(facts->mtime_ns / 1'000'000'000) : std::nullopt;
   }
 
   std::optional<std::string> HexHashOf(const std::string& path, HashKind kind) override {
-    documents::WeakHashes weak(kind == HashKind::kMd5, kind == HashKind::kSha1);
+    files::WeakHashes weak(kind == HashKind::kMd5, kind == HashKind::kSha1);
     const auto update = [&weak](const Digest&, const std::string& chunk) {
       weak.Update(chunk);
       return Status::Ok();
     };
     Document file;
-    if (!tree_ || !documents::ReadContent(*tree_, path, update, &file).ok()) return std::nullopt;
+    if (!tree_ || !files::ReadContent(*tree_, path, update, &file).ok()) return std::nullopt;
     if (!weak.Finish(&file).ok()) return std::nullopt;
     return kind == HashKind::kSha256 ? ToHex(file.sha256) : file.md5 + file.sha1;
   }
@@ -141,7 +141,7 @@ class LiveSurvey final : public propose::Survey {
     std::map<TableName, size_t> by_name;
     for (const postgres::TableInfo& info : listed) {
       const capture::TableShape& shape = info.shape;
-      if (restore::IsOwn(shape.name)) continue;
+      if (history::IsOwn(shape.name)) continue;
       if (info.has_rows) parts_[shape.root].push_back(info.oid);
       if (shape.root != shape.name) continue;
       for (const TableName& above : shape.inherits) parts_[above].push_back(info.oid);
@@ -187,7 +187,7 @@ class LiveSurvey final : public propose::Survey {
   Status ReadSample(SurveyedTable* table) {
     if (table->columns.empty()) return {};
     const std::string oids =
-        restore::CommaList(parts_[table->name], [](uint32_t oid) { return std::to_string(oid); });
+        sql::CommaList(parts_[table->name], [](uint32_t oid) { return std::to_string(oid); });
     ASSIGN_OR_RETURN(const postgres::Value size,
                      connection_->QueryValue("SELECT sum(pg_relation_size(one)) FROM"
                                              " pg_catalog.unnest($1::oid[]) one",
@@ -222,18 +222,18 @@ class LiveSurvey final : public propose::Survey {
   }
 
   std::unique_ptr<postgres::Connection> connection_;
-  std::optional<documents::Tree> tree_;
+  std::optional<files::Tree> tree_;
   std::vector<SurveyedTable> tables_;
   std::map<TableName, std::vector<uint32_t>> parts_;  // the tables that hold the rows
 };
 
 }  // namespace
 
-Result<std::unique_ptr<propose::Survey>> OpenSurvey(const Application& application,
+Result<std::unique_ptr<propose::Survey>> OpenSurvey(const common::Application& application,
                                                     const std::vector<TableName>& named) {
   auto survey = std::make_unique<LiveSurvey>();
   RETURN_IF_ERROR(survey->Open(application, named));
   return std::unique_ptr<propose::Survey>(std::move(survey));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

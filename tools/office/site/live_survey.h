@@ -14,11 +14,11 @@
 #include "tools/common/settings/application.h"
 #include "tools/office/propose/survey.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Without a directory there are no files. `named` are the tables of a mapping: they are listed also
 // if they only hold a part of the rows of a table from which they inherit.
-Result<std::unique_ptr<propose::Survey>> OpenSurvey(const Application& application,
+Result<std::unique_ptr<propose::Survey>> OpenSurvey(const common::Application& application,
                                                     const std::vector<TableName>& named = {});
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -26,7 +26,7 @@
 #include "tools/common/postgres/dsn.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using postgres::IsRoleForAgent, postgres::kOfficeRelations;
@@ -57,7 +57,7 @@ std::string ServiceOfServer(const std::string& data_dir) {
   const std::string service = ServiceInCgroups(ContentOrNothing("/proc/" + pid + "/cgroup"));
   if (service.empty()) return {};
   const Result<std::string> main =
-      OutputOf({.words = {"systemctl", "show", "-p", "MainPID", service}});
+      OutputOf({.argv = {"systemctl", "show", "-p", "MainPID", service}});
   return main.ok() && *main == "MainPID=" + pid + "\n" ? service : "";
 }
 
@@ -192,19 +192,19 @@ Result<std::string> NoteOfPlan(postgres::Connection* connection, const PostgresF
 }
 
 Status RestartPostgres(const FoundDatabase& database, const std::string& service,
-                       Audience* audience) {
+                       client::Audience* audience) {
   if (service.empty()) {
     return {Code::kPrecondition, Msg("the new settings of PostgreSQL count only after a restart"),
             Msg("restart it as you usually do, then type kembarctl protect")};
   }
   audience->Note(Msg("Restarting PostgreSQL."));
-  const Msg look = Msg("SPSE may be down; see systemctl status {}", {service});
-  RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(look));
+  const Msg status_hint = Msg("SPSE may be down; see systemctl status {}", {service});
+  RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(status_hint));
   const auto deadline = client::Deadline::After(std::chrono::minutes(5));
   client::Backoff backoff;
   Result<PostgresFacts> facts = ReadPostgresFacts(database);
   while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
-  RETURN_IF_ERROR(facts.status().WithHint(look));
+  RETURN_IF_ERROR(facts.status().WithHint(status_hint));
   audience->Note(Msg("PostgreSQL runs again."));
   ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
   if (!rest.restart) return {};
@@ -369,8 +369,8 @@ Result<PostgresFacts> ReadPostgresFactsAt(postgres::Connection* connection) {
   return facts;
 }
 
-Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
-                  const PostgresPlan& plan, Audience* audience) {
+Status ApplyPostgresPlan(const FoundDatabase& database, const PostgresFacts& facts,
+                         const PostgresPlan& plan, client::Audience* audience) {
   ASSIGN_OR_RETURN(const AdminConnection connection, ConnectToLocal(database));
   ASSIGN_OR_RETURN(const std::string note, NoteOfPlan(connection.get(), facts, plan));
   // The statements of one text are one transaction. So the note is there before any change.
@@ -385,4 +385,4 @@ Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
   return RestartPostgres(database, facts.service, audience);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

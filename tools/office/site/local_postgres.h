@@ -18,7 +18,7 @@
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/protect_note.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The ports of the servers that have a socket in the usual folder or in /tmp. A pooler is none.
 std::vector<std::string> LocalPostgresPorts();
@@ -46,7 +46,7 @@ Result<ProtectNote> ReadProtectNote(postgres::Connection* connection);
 Result<std::map<std::string, std::string>> ReadAlteredSettings(postgres::Connection* connection);
 // Notes and makes the changes, and returns when the server runs with them. If it is interrupted, a
 // new plan has the rest.
-Status FollowPlan(const FoundDatabase& database, const PostgresFacts& facts,
-                  const PostgresPlan& plan, Audience* audience);
+Status ApplyPostgresPlan(const FoundDatabase& database, const PostgresFacts& facts,
+                         const PostgresPlan& plan, client::Audience* audience);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

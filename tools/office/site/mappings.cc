@@ -8,30 +8,30 @@
 #include "replicator/base/escape.h"
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 bool IsSampleMapping(const std::string& file) {
   if (std::error_code error; !std::filesystem::exists(file, error)) return true;
   const Result<std::string> text = ReadConfigFile(file);
-  const Result<std::string> sample = ReadConfigFile(InstalledFile(kMappingFile));
+  const Result<std::string> sample = ReadConfigFile(InstalledFile(common::kMappingFile));
   return text.ok() && sample.ok() && *text == *sample;
 }
 
-Status ReplaceSample(const std::string& agent_file, Audience* audience) {
-  ASSIGN_OR_RETURN(const AgentFile agent, ReadAgentFile(agent_file));
+Status ReplaceSample(const std::string& agent_file, client::Audience* audience) {
+  ASSIGN_OR_RETURN(const common::AgentFile agent, common::ReadAgentFile(agent_file));
   const std::string& file = agent.mapping;
   if (file.empty() || !IsSampleMapping(file)) return {};
-  ASSIGN_OR_RETURN(capture::Mapping given, ReadMappingFile(file));
-  const Application application = {agent.dsn, agent.documents};
+  ASSIGN_OR_RETURN(mapping::Mapping given, ReadMappingFile(file));
+  const common::Application application = {agent.dsn, agent.documents};
   ASSIGN_OR_RETURN(const auto survey, OpenSurvey(application));
   ASSIGN_OR_RETURN(const auto findings, propose::CheckMapping(survey.get(), given, false));
-  if (!findings.empty() || !CheckColumnNames(*survey, given).ok()) given = capture::Mapping();
+  if (!findings.empty() || !CheckColumnNames(*survey, given).ok()) given = mapping::Mapping();
   ASSIGN_OR_RETURN(const propose::Proposal proposal, propose::ProposeMapping(survey.get(), given));
   if (!proposal.has_packages) {
     return {Code::kNotFound, Msg("no table looks like a table of packages")};
@@ -47,13 +47,13 @@ Status ReplaceSample(const std::string& agent_file, Audience* audience) {
 
 }  // namespace
 
-Result<capture::Mapping> ReadMappingFile(const std::string& file) {
-  if (file.empty()) return capture::Mapping();
+Result<mapping::Mapping> ReadMappingFile(const std::string& file) {
+  if (file.empty()) return mapping::Mapping();
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(file));
-  return capture::Mapping::Parse(text, file);
+  return mapping::Mapping::Parse(text, file);
 }
 
-Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping) {
+Status CheckColumnNames(const propose::Survey& survey, const mapping::Mapping& mapping) {
   std::vector<capture::TableShape> shapes;
   for (const propose::SurveyedTable& table : survey.tables()) {
     capture::TableShape& shape = shapes.emplace_back();
@@ -92,16 +92,16 @@ Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
 Msg HowToReplaceMapping(const std::string& file) {
   return Msg(
       "write new rules with `{} > new.toml`, and read them. To use them: {}",
-      {ApplicationCommand("mapping propose"),
+      {common::ApplicationCommand("mapping propose"),
        "sudo cp --backup new.toml " + ShellWord(file) + " && sudo systemctl reload kembar-agent"});
 }
 
-std::vector<Check> MappingChecks(const std::string& agent_file) {
-  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
+  const Result<common::AgentFile> agent = common::ReadAgentFile(agent_file);
   if (!agent.ok() || agent->dsn.empty() || agent->mapping.empty()) return {};
   const std::string& file = agent->mapping;
-  const Result<capture::Mapping> mapping = ReadMappingFile(file);
-  const Application application = {agent->dsn, agent->documents};
+  const Result<mapping::Mapping> mapping = ReadMappingFile(file);
+  const common::Application application = {agent->dsn, agent->documents};
   if (!mapping.ok() || !postgres::OpenForOperator(application.dsn).ok()) return {};
   const auto survey = OpenSurvey(application, propose::TablesOfMapping(*mapping));
   // The documents may have a mapping of their own. Then this one says nothing about them.
@@ -109,7 +109,7 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
       agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;
   const bool with_files =
       !application.dir.empty() && (own_files || mapping->attachments().LeadToFiles());
-  Result<std::vector<Check>> findings =
+  Result<std::vector<CheckResult>> findings =
       survey.ok() ? propose::CheckMapping(survey->get(), *mapping, with_files) : survey.status();
   if (findings.ok() && findings->empty()) {
     const Result<std::vector<Msg>> doubts = propose::DoubtMapping(survey->get(), *mapping);
@@ -117,31 +117,32 @@ std::vector<Check> MappingChecks(const std::string& agent_file) {
     for (const Msg& doubt : doubts.ok() ? *doubts : std::vector<Msg>())
       findings->push_back({"mapping", {}, {Code::kInvalid, doubt}});
   }
-  const Check passed{.what = "mapping", .result = {}, .program = "kembarctl"};
-  std::vector<Check> checks;
+  const CheckResult passed{.what = "mapping", .result = {}, .program = "kembarctl"};
+  std::vector<CheckResult> checks;
   if (!findings.ok())
     checks.emplace_back(passed).warning = postgres::BriefLoginError(findings.status())
                                               .Prepend(Msg("the mapping could not be tested"));
-  const auto told = [&file](const Status& found) {
+  const auto with_advice = [&file](const Status& found) {
     return found.Prepend(Msg("the mapping {} does not fit", {file}))
         .WithHint(HowToReplaceMapping(file));
   };
-  for (const Check& one : findings.ok() ? *findings : std::vector<Check>())
-    checks.push_back({passed.what, told(one.result), told(one.warning), passed.program});
+  for (const CheckResult& one : findings.ok() ? *findings : std::vector<CheckResult>())
+    checks.push_back(
+        {passed.what, with_advice(one.result), with_advice(one.warning), passed.program});
   if (checks.empty() && own_files) {
     const Result<propose::MappingGap> gap = propose::FindMappingGap(survey->get(), *mapping);
     Status& warning = checks.emplace_back(passed).warning;
     warning = gap.status().Prepend(Msg("the mapping could not be tested"));
     if (gap.ok() && !gap->files.empty())
-      warning = {Code::kInvalid, gap->Told(), Msg::Plain("sudo kembarctl mapping check " + file)};
+      warning = {Code::kInvalid, gap->ToMsg(), Msg::Plain("sudo kembarctl mapping check " + file)};
   }
   return checks.empty() ? std::vector{passed} : checks;
 }
 
-bool OfferProposal(const std::string& agent_file, Audience* audience) {
-  const Result<AgentFile> agent = ReadAgentFile(agent_file);
+bool OfferProposal(const std::string& agent_file, client::Audience* audience) {
+  const Result<common::AgentFile> agent = common::ReadAgentFile(agent_file);
   const bool named = agent.ok() && !agent->dsn.empty();  // otherwise `protect` will write the file
-  const std::string file = named ? agent->mapping : BesideFile(kMappingFile, agent_file);
+  const std::string file = named ? agent->mapping : BesideFile(common::kMappingFile, agent_file);
   if (file.empty() || !IsSampleMapping(file) || DaemonRuns("kembar-agent", agent_file))
     return false;
   audience->Note(Msg(
@@ -149,11 +150,11 @@ bool OfferProposal(const std::string& agent_file, Audience* audience) {
   return true;
 }
 
-void ProposeForAgent(const std::string& agent_file, Audience* audience) {
+void ProposeForAgent(const std::string& agent_file, client::Audience* audience) {
   const Status proposed = ReplaceSample(agent_file, audience);
   if (proposed.ok()) return;
   audience->Note(Msg("Warning: the sample mapping stays: {}. Later, type:", {proposed.what()}));
-  audience->Note(Msg("  {}", {ApplicationCommand("mapping propose")}));
+  audience->Note(Msg("  {}", {common::ApplicationCommand("mapping propose")}));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

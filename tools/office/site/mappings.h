@@ -7,16 +7,16 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "tools/common/client/audience.h"
 #include "tools/office/propose/propose.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // An empty name gives an empty mapping.
-Result<capture::Mapping> ReadMappingFile(const std::string& file);
+Result<mapping::Mapping> ReadMappingFile(const std::string& file);
 // Whether the tables have the columns that the rules name.
-Status CheckColumnNames(const propose::Survey& survey, const capture::Mapping& mapping);
+Status CheckColumnNames(const propose::Survey& survey, const mapping::Mapping& mapping);
 // Before the install, it is `init` that asks about doubtful rules.
 Msg ProposalSummary(const propose::Proposal& proposal, bool installed = true);
 
@@ -25,14 +25,14 @@ Msg HowToReplaceMapping(const std::string& file);
 
 // Tests the mapping that this agent.toml names against its database and files.
 // It returns none where the agent's own checks fail already.
-std::vector<Check> MappingChecks(const std::string& agent_file);
+std::vector<CheckResult> MappingChecks(const std::string& agent_file);
 
 // If the agent does not run yet and its mapping is still the sample that came with Kembar, this
 // adds a line about the proposal to the plan of `protect`, and returns true.
-bool OfferProposal(const std::string& agent_file, Audience* audience);
+bool OfferProposal(const std::string& agent_file, client::Audience* audience);
 // Replaces that sample by a proposal, and tells the person what it has found. If the sample fits
 // the database, its rules stay. The agent can work without a proposal, so a failure is only a
 // warning.
-void ProposeForAgent(const std::string& agent_file, Audience* audience);
+void ProposeForAgent(const std::string& agent_file, client::Audience* audience);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

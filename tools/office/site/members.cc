@@ -4,7 +4,7 @@
 #include "proto/wire/convert.h"
 #include "replicator/base/config_text.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr client::Millis kMirrorWait{2'000};  // how long `log create` waits for each mirror
@@ -68,4 +68,4 @@ Result<v1::OrderResponse> CreateLog(const client::LogHandle& handle, const std::
                       Msg("create log {}", {log}));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 #include "replicator/log/control.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Reads "tebo=10.0.0.1:7301". kInvalid: the text has another form.
 Result<Member> ParseMember(std::string_view text);
@@ -26,4 +26,4 @@ Result<v1::OrderResponse> CreateLog(const client::LogHandle& handle, const std::
                                     const std::string& reason, Config* config,
                                     const std::string& primary_at = "");
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -21,7 +21,7 @@
 #include "tools/common/postgres/server_log.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 struct InstalledCluster {
@@ -60,7 +60,7 @@ bool IsKnownMissing(const std::filesystem::path& file) {
 std::vector<InstalledCluster> ClustersOfServices() {
   std::vector<InstalledCluster> clusters;
   const Result<std::string> shown = OutputOf(
-      {.words = {"systemctl", "show", "--all", "-p", "Id", "-p", "Environment", "postgres*"}});
+      {.argv = {"systemctl", "show", "--all", "-p", "Id", "-p", "Environment", "postgres*"}});
   if (!shown.ok()) return clusters;  // there is no systemd
   const std::vector<std::string> units = absl::StrSplit(*shown, "\n\n");
   for (const std::string& unit : units) {
@@ -153,7 +153,7 @@ std::filesystem::path NewestServerLog(const InstalledCluster& cluster) {
 
 // The journal comes first, because a start may fail before any log file is opened.
 Msg WhatServerLogSays(const InstalledCluster& cluster) {
-  constexpr Words kLastError("the last error in PostgreSQL's log ({}) is: {}");
+  constexpr MsgPattern kLastError("the last error in PostgreSQL's log ({}) is: {}");
   const std::string file = NewestServerLog(cluster);
   const Result<std::string> tail = TailOfServerLog(file);
   const std::string in_file = tail.ok() ? postgres::LastServerError(*tail) : "";
@@ -161,7 +161,7 @@ Msg WhatServerLogSays(const InstalledCluster& cluster) {
   if (!cluster.service.empty()) {
     const std::string command = "journalctl -u " + ShellWord(cluster.service);
     const Result<std::string> journal =
-        OutputOf({.words = {"journalctl", "-b", "-n", "200", "-o", "cat", "-u", cluster.service}});
+        OutputOf({.argv = {"journalctl", "-b", "-n", "200", "-o", "cat", "-u", cluster.service}});
     const std::string in_journal = journal.ok() ? postgres::LastServerError(*journal) : "";
     if (!in_journal.empty() && in_journal != in_file) return Msg(kLastError, {command, in_journal});
     if (where.empty()) where = command;
@@ -304,4 +304,4 @@ LocalFault ExplainServerFailing(const std::string& place) {
   return FindFullDatabaseDisk(cluster->data_dir).value_or(RunningClusterFails(*cluster));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 
 #include "replicator/health/local_faults.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // `place` is as in postgres_command.h. If the cluster is remote or cannot be found, the fault says
 // where its log usually is.
@@ -24,4 +24,4 @@ NextStep CorrectAddressStep(const Msg& when);
 // Unset: the disks of this data directory and of its WAL have free space.
 std::optional<LocalFault> FindFullDatabaseDisk(const std::string& data_dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

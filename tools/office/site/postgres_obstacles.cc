@@ -6,10 +6,10 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/condition_table.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 #include "tools/office/site/postgres_cluster.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // `s` describes each session for a person. It has no statement, because that may hold a bid.
@@ -71,8 +71,8 @@ class ObstacleSearch {
   }
 
  private:
-  static constexpr Words kOtherwise = Words("none of this is so");
-  static constexpr Words kAdministratorAgrees = Words("SPSE's administrator agrees");
+  static constexpr MsgPattern kOtherwise = MsgPattern("none of this is so");
+  static constexpr MsgPattern kAdministratorAgrees = MsgPattern("SPSE's administrator agrees");
 
   // NULL becomes an empty text.
   template <size_t kColumns, class Row = std::array<std::string, kColumns>>
@@ -274,7 +274,7 @@ class ObstacleSearch {
   }
 
   Status FindBlockers() {
-    const agent::PostgresConfig& config = agent_.config;
+    const common::PostgresConfig& config = agent_.config;
     const std::string wal_bytes = std::to_string(config.retained_wal_warn_bytes);
     ASSIGN_OR_RETURN(const auto rows,
                      Ask<6>(kListBlockers, {config.application_name, config.slot,
@@ -334,4 +334,4 @@ std::vector<LocalFault> FindObstacles(postgres::Connection* connection,
   return ObstacleSearch(connection, agent).Run();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

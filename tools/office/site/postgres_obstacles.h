@@ -13,10 +13,10 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct ObstructedAgent {
-  const agent::PostgresConfig& config;
+  const common::PostgresConfig& config;
   std::string role, database;
   Status login;             // the result of its own check of the database
   bool by_protect = false;  // `protect` can change this server
@@ -27,4 +27,4 @@ struct ObstructedAgent {
 std::vector<LocalFault> FindObstacles(postgres::Connection* connection,
                                       const ObstructedAgent& agent);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,10 +9,10 @@
 
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/connection.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string HeirOfClosed(const PostgresFacts& facts) {
@@ -46,7 +46,7 @@ Msg PlanRemarks(const PostgresFacts& facts) {
               {facts.database}) +
           "\n";
   constexpr size_t kStatementsShown = 20;
-  const std::vector<std::string> statements = OpeningStatements(facts);
+  const std::vector<std::string> statements = StatementsToGrantAccess(facts);
   for (size_t i = 0; i < std::min(statements.size(), kStatementsShown); ++i)
     text += "  " + Msg::Plain(statements[i]) + ";\n";
   if (statements.size() > kStatementsShown)
@@ -131,18 +131,19 @@ ServerNeeds NeedsOfServer(const PostgresFacts& facts) {
 }
 
 std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts) {
-  constexpr std::pair<const char*, Words> kClosedKinds[] = {
-      {"TABLE", Words("The agent cannot record these tables without another owner or right: {}.")},
-      {"SEQUENCE", Words("The agent may not read these sequences: {}.")},
-      {"SCHEMA", Words("The agent may not use these schemas: {}.")},
-      {"LARGE OBJECT", Words("The agent may not read these large objects: {}.")}};
+  constexpr std::pair<const char*, MsgPattern> kClosedKinds[] = {
+      {"TABLE",
+       MsgPattern("The agent cannot record these tables without another owner or right: {}.")},
+      {"SEQUENCE", MsgPattern("The agent may not read these sequences: {}.")},
+      {"SCHEMA", MsgPattern("The agent may not use these schemas: {}.")},
+      {"LARGE OBJECT", MsgPattern("The agent may not read these large objects: {}.")}};
   std::vector<Msg> sentences;
-  for (const auto& [kind, words] : kClosedKinds) {
+  for (const auto& [kind, pattern] : kClosedKinds) {
     std::vector<std::string> names;
     for (const ClosedObject& object : facts.closed) {
       if (object.kind == kind) names.push_back(object.name);
     }
-    if (!names.empty()) sentences.push_back(Msg(words, {FirstObjectNames(names)}));
+    if (!names.empty()) sentences.push_back(Msg(pattern, {FirstObjectNames(names)}));
   }
   if (!sentences.empty()) {
     sentences.push_back(
@@ -152,7 +153,7 @@ std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts) {
   return sentences;
 }
 
-std::vector<std::string> OpeningStatements(const PostgresFacts& facts) {
+std::vector<std::string> StatementsToGrantAccess(const PostgresFacts& facts) {
   if (facts.closed.empty()) return {};
   const std::string owner = postgres::QuoteIdent(HeirOfClosed(facts));
   // The application would wait behind a statement that waits for its lock.
@@ -207,4 +208,4 @@ Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
   return Status(Code::kInvalid, Msg("more than one PostgreSQL has a database {}", {name}), choices);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,7 +11,7 @@
 #include "replicator/base/status.h"
 #include "tools/common/postgres/access_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 using postgres::ClosedObject, postgres::kAdvisedOwner, postgres::PostgresFacts,
     postgres::PostgresPlan;
@@ -34,7 +34,7 @@ ServerNeeds NeedsOfServer(const PostgresFacts& facts);
 // One sentence for each kind of closed objects, with their first names, and one about the remedy.
 std::vector<Msg> ClosedObjectsText(const PostgresFacts& facts);
 // The statements that let the agent read them all. A person must run them.
-std::vector<std::string> OpeningStatements(const PostgresFacts& facts);
+std::vector<std::string> StatementsToGrantAccess(const PostgresFacts& facts);
 
 // Returns the service that the text of /proc/PID/cgroup names; empty: none.
 std::string ServiceInCgroups(const std::string& text);
@@ -50,4 +50,4 @@ std::string ProposedDatabase(const std::vector<FoundDatabase>& found);
 Result<FoundDatabase> ChooseDatabase(const std::vector<FoundDatabase>& found,
                                      const std::string& name);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,16 +15,17 @@
 #include "tools/office/site/postgres_obstacles.h"
 #include "tools/office/site/protect.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-Result<Check> ProbeDatabase(const agent::PostgresConfig& config, const FoundDatabase& database,
-                            const std::string& role, bool is_installed) {
+Result<CheckResult> ProbeDatabase(const common::PostgresConfig& config,
+                                  const FoundDatabase& database, const std::string& role,
+                                  bool is_installed) {
   ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(database));
-  ASSIGN_OR_RETURN(
-      PostgresFacts facts,
-      postgres::ReadAccessOfAgent(connection.get(), role, config.publication, config.slot,
-                                  [&](const TableName& table) { return Captures(config, table); }));
+  ASSIGN_OR_RETURN(PostgresFacts facts,
+                   postgres::ReadAccessOfAgent(
+                       connection.get(), role, config.publication, config.slot,
+                       [&](const TableName& table) { return common::Captures(config, table); }));
   if (!facts.has_tables) return DatabaseIsGone(database.name, database.port);
   if (facts.standby) return PlanPostgres(facts).status();
   postgres::AccessRepair repair = postgres::RepairOf(postgres::PlaceOfDsn(config.dsn), role);
@@ -36,12 +37,12 @@ Result<Check> ProbeDatabase(const agent::PostgresConfig& config, const FoundData
     const Cause cause = LogInAsService(config.dsn).status().cause();
     facts.hba_refuses = cause == Cause::kLoginRefused || cause == Cause::kPasswordWanted;
   }
-  Check check = postgres::JudgeAccess(facts, repair);
+  CheckResult check = postgres::JudgeAccess(facts, repair);
   if (!repair.by_protect) {
     check.warning = {};  // the agent's own check has it
   } else if (const Status refusal = PlanPostgres(facts).status(); !refusal.ok()) {
-    check.result = check.result.WithHint(refusal.Told());
-    check.warning = check.warning.WithHint(refusal.Told());
+    check.result = check.result.WithHint(refusal.ToMsg());
+    check.warning = check.warning.WithHint(refusal.ToMsg());
   }
   if (!facts.broken_file.empty()) {
     check.warning = {
@@ -53,14 +54,14 @@ Result<Check> ProbeDatabase(const agent::PostgresConfig& config, const FoundData
 }
 
 struct ProbedAgent {
-  agent::PostgresConfig config;
+  common::PostgresConfig config;
   std::string role, database;
   bool is_installed = false;
 };
 
 // Unset: it has no database, or its own checks report what is wrong with the file.
 std::optional<ProbedAgent> ReadProbedAgent(const std::string& agent_toml) {
-  const Result<AgentFile> file = ReadAgentFile(agent_toml);
+  const Result<common::AgentFile> file = common::ReadAgentFile(agent_toml);
   if (!file.ok() || !file->config.postgres) return std::nullopt;
   std::map<std::string, std::string> dsn = postgres::KeywordsOf(file->config.postgres->dsn);
   if (dsn.empty()) return std::nullopt;
@@ -68,11 +69,11 @@ std::optional<ProbedAgent> ReadProbedAgent(const std::string& agent_toml) {
   dsn.emplace("dbname", dsn["user"]);
   std::error_code error;
   return ProbedAgent{*file->config.postgres, dsn["user"], dsn["dbname"],
-                     std::filesystem::equivalent(agent_toml, AgentFilePath(), error)};
+                     std::filesystem::equivalent(agent_toml, common::AgentFilePath(), error)};
 }
 
-Status ResultOfAgentCheck(const std::vector<Check>& checks, std::string_view what) {
-  for (const Check& check : checks) {
+Status ResultOfAgentCheck(const std::vector<CheckResult>& checks, std::string_view what) {
+  for (const CheckResult& check : checks) {
     if (check.program == "kembar-agent" && check.what == what) return check.result;
   }
   return {};
@@ -114,8 +115,8 @@ LocalFault DatabaseDoesNotOpen(const std::string& database) {
                         "mounted, and that it belongs to postgres")}}};
 }
 
-bool HasUnexplainedFault(const std::vector<Check>& checks) {
-  return std::ranges::any_of(checks, [](const Check& check) {
+bool HasUnexplainedFault(const std::vector<CheckResult>& checks) {
+  return std::ranges::any_of(checks, [](const CheckResult& check) {
     const Status& found = check.result;
     return check.program == "kembar-agent" && check.blocks && !found.ok() &&
            found.cause() == Cause::kNone && found.command().empty();
@@ -133,7 +134,7 @@ LocalFault SuperuserNeedsPassword() {
 }  // namespace
 
 std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
-                                         const std::vector<Check>& checks) {
+                                         const std::vector<CheckResult>& checks) {
   const std::optional<ProbedAgent> agent = ReadProbedAgent(agent_toml);
   if (!agent) return {};
   const std::string place = postgres::PlaceOfDsn(agent->config.dsn);
@@ -173,22 +174,22 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
   return {};
 }
 
-std::vector<Check> ProbePostgres(const std::string& agent_toml) {
+std::vector<CheckResult> ProbePostgres(const std::string& agent_toml) {
   // The agent's own checks tell of each failure that ends this probe.
   const std::optional<ProbedAgent> agent = ReadProbedAgent(agent_toml);
   const std::optional<std::string> port = agent ? LocalPortOf(agent->config.dsn) : std::nullopt;
   if (!port) return {};
-  Result<Check> check =
+  Result<CheckResult> check =
       ProbeDatabase(agent->config, {agent->database, *port}, agent->role, agent->is_installed);
   if (check.status().cause() == Cause::kNoDatabase)
-    check = Check{"access", DatabaseIsGone(agent->database, *port)};
+    check = CheckResult{"access", DatabaseIsGone(agent->database, *port)};
   if (!check.ok()) return {};
   check->program = "kembar-agent";
   return {*check};
 }
 
 Status DatabaseIsGone(const std::string& database, const std::string& port) {
-  const Result<SavedSites> saved = ReadSavedSites(kConfigDir);
+  const Result<common::SavedSites> saved = common::ReadSavedSites(common::kConfigDir);
   const std::string site = saved.ok() && !saved->here.empty() ? ShellWord(saved->here) : "SITE";
   return Status(
              Code::kPrecondition,
@@ -200,4 +201,4 @@ Status DatabaseIsGone(const std::string& database, const std::string& port) {
       .Because(Cause::kNoDatabase);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

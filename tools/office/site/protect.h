@@ -14,14 +14,14 @@
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The answer for "no database" or "no folder".
-inline constexpr char kNothingOfIt[] = "-";
+inline constexpr char kNoSourceAnswer[] = "-";
 
 // What `protect` will do. A person has agreed to it.
-struct Protection {
-  Recorded recorded;
+struct ProtectionPlan {
+  RecordedSources recorded;
   bool writes_agent_file = false;
   bool proposes_mapping = false;
   std::optional<PostgresFacts> postgres;  // unset: no database of this server is prepared
@@ -35,21 +35,21 @@ Status CanProtect();
 Result<bool> LogHasSources(const client::LogHandle& handle);
 // kPrecondition: the database is missing or empty, and the log has one. That needs a takeover.
 Result<PostgresFacts> ReadFactsForProtection(const client::LogHandle& handle,
-                                             const Recorded& recorded);
+                                             const RecordedSources& recorded);
 // Takes what agent.toml says. A database counts only if it is reached as `init` sets it up.
-Result<Recorded> KeepAgentFile(const AgentFile& file, const Recorded& given);
+Result<RecordedSources> KeepAgentFile(const common::AgentFile& file, const RecordedSources& given);
 
 // kFull: the initial sync does not fit at a site. Otherwise it subtracts its size from the free
 // space in `protection->postgres`. It changes nothing else.
-Status CheckRoomForProtection(const client::LogHandle& handle, Protection* protection);
+Status CheckSpaceForProtection(const client::LogHandle& handle, ProtectionPlan* protection);
 
 // Follows the plan, and proposes the mapping.
-Status PrepareProtection(const Protection& protection, Audience* audience);
+Status PrepareProtection(const ProtectionPlan& protection, client::Audience* audience);
 // Unmasks, enables and starts the service. One that runs is left alone.
 Status StartInstalledAgent();
 // Starts the agent, and returns when the initial sync is finished. It calls `started`, if there is
 // one, as soon as the agent works.
-Status StartProtection(const Protection& protection, Audience* audience,
+Status StartProtection(const ProtectionPlan& protection, client::Audience* audience,
                        const std::function<void()>& started);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

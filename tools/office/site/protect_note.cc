@@ -6,14 +6,14 @@
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr std::string_view kProtectLine = "Changed by kembarctl protect: ";
 constexpr int kProtectNoteFormat = 1;
 
 // Throws if a member is missing, or has another type.
-std::optional<ProtectNote> ProtectNoteOf(const Json& json) {
+std::optional<ProtectNote> ProtectNoteOf(const common::Json& json) {
   if (json.at("format") != kProtectNoteFormat) return std::nullopt;
   ProtectNote note;
   if (json.at("role") == "made") note.role = ProtectNote::Role::kMade;
@@ -24,7 +24,7 @@ std::optional<ProtectNote> ProtectNoteOf(const Json& json) {
   for (const auto& entry : json.at("settings").items()) {
     ProtectNote::Setting& setting = note.settings[entry.key()];
     entry.value().at("value").get_to(setting.value);
-    const Json& before = entry.value().at("before");
+    const common::Json& before = entry.value().at("before");
     if (!before.is_null()) setting.before = before.get<std::string>();
   }
   return note;
@@ -38,8 +38,8 @@ Result<ProtectNote> ParseProtectNote(const std::string& comment) {
   std::optional<ProtectNote> note;
   try {
     note = ProtectNoteOf(
-        ParseJson<Json>(comment.substr(kProtectLine.size(), end - kProtectLine.size())));
-  } catch (const Json::exception&) {
+        ParseJson<common::Json>(comment.substr(kProtectLine.size(), end - kProtectLine.size())));
+  } catch (const common::Json::exception&) {
     note.reset();
   }
   if (!note) {
@@ -53,18 +53,18 @@ Result<ProtectNote> ParseProtectNote(const std::string& comment) {
 }
 
 std::string ProtectNoteText(const ProtectNote& note) {
-  Json settings = Json::object();
+  common::Json settings = common::Json::object();
   for (const auto& [name, setting] : note.settings) {
-    settings[name] = {{"value", setting.value}, {"before", OrNull(setting.before)}};
+    settings[name] = {{"value", setting.value}, {"before", common::OrNull(setting.before)}};
   }
   const char* const role = note.role == ProtectNote::Role::kMade    ? "made"
                            : note.role == ProtectNote::Role::kFound ? "found"
                                                                     : "unknown";
-  const Json json = {{"format", kProtectNoteFormat},  {"role", role},
-                     {"attributes", note.attributes}, {"memberships", note.memberships},
-                     {"privileges", note.privileges}, {"settings", settings}};
-  return std::string(kProtectLine) + Dump(json) +
+  const common::Json json = {{"format", kProtectNoteFormat},  {"role", role},
+                             {"attributes", note.attributes}, {"memberships", note.memberships},
+                             {"privileges", note.privileges}, {"settings", settings}};
+  return std::string(kProtectLine) + common::Dump(json) +
          (note.own_comment.empty() ? "" : "\n" + note.own_comment);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,7 +14,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct ProtectNote {
   // kUnknown: Kembar worked here before it kept this note.
@@ -40,4 +40,4 @@ struct ProtectNote {
 Result<ProtectNote> ParseProtectNote(const std::string& comment);
 std::string ProtectNoteText(const ProtectNote& note);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,7 +11,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/join.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::vector<std::string> SingleReceivers(const MailReceivers& mail) {
@@ -90,4 +90,4 @@ Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceiv
          (has_server ? "" : server);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct MailReceivers {
   std::vector<std::string> to = {};  // each has one address, or several with commas between them
@@ -31,4 +31,4 @@ std::string MailVerifyKey(const MailReceivers& mail);
 Result<std::string> WithReceiversOfLog(const std::string& text, const MailReceivers& mail,
                                        const std::string& log, const std::string& institution);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -25,10 +25,10 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/shared_trust.h"
-#include "tools/office/site/site_look.h"
+#include "tools/office/site/site_identity.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr char kNodeFile[] = "kembard.toml";
@@ -46,7 +46,7 @@ std::string WithSeed(std::string text, const std::string& address) {
   constexpr std::string_view kKey = "\nnode = \"";
   const size_t key = text.find(kKey);
   const size_t end = key == text.npos ? key : text.find('"', key + kKey.size());
-  if (end == text.npos || WithAddress(text, address, "") != text) return text;
+  if (end == text.npos || common::WithAddress(text, address, "") != text) return text;
   return text.insert(end, "," + address);
 }
 
@@ -83,7 +83,7 @@ HubSigns ReadHubSigns(const std::string& node_file, const v1::StatusResponse& he
 Result<bool> KnowsAsHub(const SiteFiles& site, const std::string& name) {
   if (!site.peers.contains(name)) return false;
   ASSIGN_OR_RETURN(const std::string access, ReadConfigFile(site.access_file));
-  return HasEntryOfHub(access, site.peers.at(name).institution);
+  return common::HasEntryOfHub(access, site.peers.at(name).institution);
 }
 
 }  // namespace
@@ -96,9 +96,8 @@ v1::Site SiteFiles::Describe(const std::string& site) const {
   v1::Site described;
   described.set_name(site);
   described.set_address(known.address);
-  const std::string cas = absl::StrJoin(AuthoritiesOf(authorities, known.institution), "");
-  if (!cas.empty())
-    described.set_authority(cas + RevocationLinesOf(authorities, known.institution));
+  const std::string cas = absl::StrJoin(common::CaCertificatesOf(ca_bundle, known.institution), "");
+  if (!cas.empty()) described.set_authority(cas + RevocationLinesOf(ca_bundle, known.institution));
   return described;
 }
 
@@ -115,11 +114,11 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   site.hub = IsHubFor(node, kEveryLog);
   site.listen = node.listen;
   site.address = node.address;
-  site.authorities_file = node.tls.authorities;
+  site.ca_file = node.tls.authorities;
   site.access_file = node.access;
-  ASSIGN_OR_RETURN(site.authorities, ReadConfigFile(site.authorities_file));
+  ASSIGN_OR_RETURN(site.ca_bundle, ReadConfigFile(site.ca_file));
   ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(node.tls.certificate));
-  ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.authorities));
+  ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.ca_bundle));
   site.institution = self.institution;
   for (const PeerConfig& peer : node.peers)
     site.peers[peer.name] = {peer.address, peer.institution};
@@ -130,7 +129,7 @@ Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other) {
   const std::string file = dir + "/" + kNodeFile;
   ASSIGN_OR_RETURN(const NodeConfig node, LoadConfig(file));
-  const Result<SavedSites> saved = ReadSavedSites(dir);
+  const Result<common::SavedSites> saved = common::ReadSavedSites(dir);
   HubSigns signs = ReadHubSigns(file, here);
   // A kembarctl.toml that cannot be read is an error only if the answer may depend on it.
   signs.asks_other_sites = !saved.ok() || saved->nodes.find(',') != std::string::npos;
@@ -173,7 +172,8 @@ Status SiteChanges::Write(const std::function<Status()>& then) const {
   return done;
 }
 
-Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const Sharing& sharing) {
+Status SiteChanges::Trust(const std::string& dir, const v1::Site& other,
+                          const LogSharing& sharing) {
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(other.authority()));
   if (!IsPlainName(sharing.log, kLogIdBytesMax)) {
@@ -181,32 +181,33 @@ Status SiteChanges::Trust(const std::string& dir, const v1::Site& other, const S
   }
   const std::string old_address = site.Describe(other.name()).address();
   const auto moved = [&](std::string text) {
-    return WithAddress(std::move(text), old_address, other.address());
+    return common::WithAddress(std::move(text), old_address, other.address());
   };
   // The rights come before the CA, because a node that has no entry may copy every log.
   RETURN_IF_ERROR(Edit(site.access_file, [&](const std::string& text) {
     if (institution == site.institution) return text;
-    if (sharing.may_be_hub) return WithAccessForNow(text, institution, sharing.log);
-    return WithAccess(text, institution, sharing.log, sharing.administer);
+    if (sharing.may_be_hub) return common::WithAccessForNow(text, institution, sharing.log);
+    return common::WithAccess(text, institution, sharing.log, sharing.administer);
   }));
-  RETURN_IF_ERROR(Edit(site.authorities_file, [&](std::string pem) {
-    // If none is left, a person has allowed them: see LookAtNewcomer.
+  RETURN_IF_ERROR(Edit(site.ca_file, [&](std::string pem) {
+    // If none is left, a person has allowed them: see InspectNewcomer.
     const std::string cas = WithoutDistrustedCas(other.authority(), institution, pem);
-    pem = WithAuthorities(std::move(pem), cas.empty() ? other.authority() : cas, institution);
+    pem = common::WithCaCertificates(std::move(pem), cas.empty() ? other.authority() : cas,
+                                     institution);
     return WithRevocations(std::move(pem), other.authority(), institution, dir);
   }));
-  RETURN_IF_ERROR(Edit(dir + "/" + kSavedSitesFile, [&](const std::string& text) {
+  RETURN_IF_ERROR(Edit(dir + "/" + common::kSavedSitesFile, [&](const std::string& text) {
     return sharing.ask_it ? WithSeed(moved(text), other.address()) : moved(text);
   }));
   RETURN_IF_ERROR(Edit(dir + "/agent.toml", moved));
   for (const char* file : {"notify.toml", "notify.draft.toml"}) {
     RETURN_IF_ERROR(Edit(dir + "/" + file, [&](const std::string& text) {
-      return WithWatchedLog(moved(text), sharing.log);
+      return common::WithWatchedLog(moved(text), sharing.log);
     }));
   }
   RETURN_IF_ERROR(Edit(dir + "/" + kNodeFile, [&](const std::string& text) {
-    return WithListValue(WithPeer(text, other.name(), other.address(), institution), "accept_logs",
-                         sharing.log);
+    return common::WithListValue(common::WithPeer(text, other.name(), other.address(), institution),
+                                 "accept_logs", sharing.log);
   }));
   return {};
 }
@@ -217,8 +218,9 @@ Status SiteChanges::BecomeHub(const std::string& dir, const v1::StatusResponse& 
   const std::string file = dir + "/" + kNodeFile;
   ASSIGN_OR_RETURN(const NodeConfig node, LoadConfig(file));
   const bool only_hub = IsOnlyHub(node, ReadHubSigns(file, here));
-  return Edit(
-      file, [&](const std::string& text) { return WithHubFor(text, only_hub ? kEveryLog : log); });
+  return Edit(file, [&](const std::string& text) {
+    return common::WithHubFor(text, only_hub ? kEveryLog : log);
+  });
 }
 
 Status SiteChanges::AddReceivers(const std::string& dir, const MailReceivers& mail,
@@ -255,8 +257,9 @@ Result<client::LogHandle> OpenSite(const client::LogHandle& handle, const std::s
                   Msg("type the command with sudo"));
   }
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
-  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
-  if (dir != kConfigDir) RETURN_IF_ERROR(UseTls({saved.certificate, "", saved.authorities}));
+  ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(dir));
+  if (dir != common::kConfigDir)
+    RETURN_IF_ERROR(UseTls({saved.certificate, "", saved.authorities}));
   return handle.OfNodes(LocalAddressOf(site.listen));
 }
 
@@ -292,7 +295,7 @@ Status PutMember(const client::LogHandle& handle, const std::string& log, const 
 
 void NameHandedPackages(const client::LogHandle& own, const v1::StatusResponse& here,
                         const std::string& name) {
-  Audience* const audience = own.audience();
+  client::Audience* const audience = own.audience();
   audience->Note(
       Msg("This site knows {} already. A new server of that name takes its place and its "
           "rights. Another office needs another name.",
@@ -332,7 +335,7 @@ Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::stri
   ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
   ASSIGN_OR_RETURN(const SiteFiles site, ReadSiteFiles(dir));
   ASSIGN_OR_RETURN(const Invitation settled, SettleInvitation(here, plan, other.name(), candidacy));
-  RETURN_IF_ERROR(LookAtNewcomer(site, here, other, candidacy, {plan.replaces, allowed}).status());
+  RETURN_IF_ERROR(InspectNewcomer(site, here, other, candidacy, {plan.replaces, allowed}).status());
   RETURN_IF_ERROR(CheckWouldTrust(other, candidacy, site.Describe(site.name)));
   for (const std::string& name : OtherSitesOf(here, settled.logs.front(), other.name())) {
     const v1::Site third = site.Describe(name);
@@ -358,4 +361,4 @@ Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::stri
   return admission;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,7 +15,7 @@
 #include "tools/office/site/invitation.h"
 #include "tools/office/site/receivers.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // What kembard.toml and the files that it names say.
 struct SiteFiles {
@@ -24,8 +24,8 @@ struct SiteFiles {
   };
   std::string name, institution;
   std::string listen, address;
-  std::string authorities_file, access_file;
-  std::string authorities;  // as PEM
+  std::string ca_file, access_file;
+  std::string ca_bundle;  // as PEM
   std::map<std::string, Peer> peers;
   bool hub = false;  // it is nothing but a hub
 
@@ -38,7 +38,7 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir);
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other);
 
-struct Sharing {
+struct LogSharing {
   std::string log;
   bool administer = true;   // the other site's people may change the log's primary and sites here
   bool ask_it = true;       // kembarctl asks that site, too. A hub does not ask all its offices.
@@ -48,7 +48,7 @@ struct Sharing {
 class SiteChanges {
  public:
   // Prepares that the site in `dir` trusts `other`, and shares a log with it.
-  Status Trust(const std::string& dir, const v1::Site& other, const Sharing& sharing);
+  Status Trust(const std::string& dir, const v1::Site& other, const LogSharing& sharing);
   // Prepares that the site says of itself that it is the hub of this log. `here` is its node.
   Status BecomeHub(const std::string& dir, const v1::StatusResponse& here, const std::string& log);
   // Prepares that these people hear of this log. kNotFound: the site has no notify.toml.
@@ -91,4 +91,4 @@ Result<Admission> PrepareAdmission(const client::LogHandle& own, const std::stri
                                    const v1::Site& other, const v1::Candidacy& candidacy,
                                    v1::Welcome* welcome);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,7 +14,7 @@
 #include "replicator/base/join.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr char kOwnUnits[] = "/etc/systemd/system";
@@ -115,7 +115,7 @@ Result<std::vector<std::string>> LinesToReach(std::string_view shown, const std:
 
 Status CheckServiceReaches(const std::string& unit, const std::string& folder) {
   if (!HasSystemd()) return {};
-  ASSIGN_OR_RETURN(const std::string shown, OutputOf({.words = {"systemctl", "show", unit}}));
+  ASSIGN_OR_RETURN(const std::string shown, OutputOf({.argv = {"systemctl", "show", unit}}));
   ASSIGN_OR_RETURN(const std::vector<std::string> lines, LinesForPath(shown, folder));
   if (lines.empty()) return {};
   return {Code::kPrecondition, Msg("the service {} may not write to {}", {unit, folder}),
@@ -148,4 +148,4 @@ Status OpenDataFolder(const std::string& data) {
   return HasSystemd() ? RunToEnd({"systemctl", "daemon-reload"}) : Status();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

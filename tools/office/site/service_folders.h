@@ -11,7 +11,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The lines of a section [Service] that a unit lacks to write to `folder`, which is absolute and
 // has no links. `shown` is what `systemctl show` prints of it. An error: no line can help. Pure.
@@ -25,4 +25,4 @@ Status CheckDataFolder(const std::string& data);
 // Writes the drop-in by which the node's service reaches `data`, if it needs one.
 Status OpenDataFolder(const std::string& data);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

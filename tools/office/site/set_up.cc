@@ -16,14 +16,14 @@
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/service_folders.h"
 #include "tools/office/site/site_draft.h"
-#include "tools/office/site/site_look.h"
+#include "tools/office/site/site_identity.h"
 #include "tools/office/site/system_checks.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // SPSE is recognised by its usual paths.
-void FindUsualSources(Recorded* recorded) {
+void FindUsualSources(RecordedSources* recorded) {
   std::error_code error;
   if (recorded->database.empty() && std::filesystem::exists(kSocketDir, error)) {
     recorded->database = kUsualDatabase;
@@ -37,12 +37,12 @@ void FindUsualSources(Recorded* recorded) {
 struct Meeting {
   v1::Site self;
   std::string page_fingerprint;
-  Joined joined;
+  JoinResult joined;
   bool may_be_trusted = false;  // the other site may have the new CA, also after an error
 };
 
 // It looks at this server again, because an hour may have passed.
-Status AgreeToSites(const SetUp& site, const v1::Site& self, const Joined& joined) {
+Status AgreeToSites(const SiteSetup& site, const v1::Site& self, const JoinResult& joined) {
   std::vector<v1::Site> others(joined.welcome.others().begin(), joined.welcome.others().end());
   if (!site.hub && !site.alone) others.push_back(joined.site);
   std::string trusted = self.authority();
@@ -51,24 +51,24 @@ Status AgreeToSites(const SetUp& site, const v1::Site& self, const Joined& joine
     trusted += other.authority();
   }
   ASSIGN_OR_RETURN(const LocalSite found, ReadLocalSite(site));
-  return LookAtThisServer(found, site, trusted,
-                          {.replace = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT});
+  return CheckThisServer(found, site, trusted,
+                         {.replace = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT});
 }
 
-Result<Joined> JoinOtherSite(const SetUp& site, Meeting* meeting) {
+Result<JoinResult> JoinOtherSite(const SiteSetup& site, Meeting* meeting) {
   JoinGuest guest{.self = meeting->self, .code = site.code};
   guest.candidacy.set_new_log(site.log);
   guest.candidacy.set_only_own_authority(site.allowed != site.institution);
-  guest.agree = [&](const Joined& offer) -> Status {
+  guest.agree = [&](const JoinResult& offer) -> Status {
     RETURN_IF_ERROR(AgreeToSites(site, meeting->self, offer));
     return PrepareData(site);
   };
-  Result<Joined> joined = JoinSite(site.join, &guest);
+  Result<JoinResult> joined = JoinSite(site.join, &guest);
   meeting->may_be_trusted = guest.may_be_trusted;
   return joined;
 }
 
-Status AdmitSecondSite(const SetUp& site, const v1::Site& self, const v1::Site& other,
+Status AdmitSecondSite(const SiteSetup& site, const v1::Site& self, const v1::Site& other,
                        const v1::Candidacy& candidacy) {
   if (candidacy.set_up()) {
     return {Code::kPrecondition, Msg("a server that is set up cannot join a new one"),
@@ -78,14 +78,15 @@ Status AdmitSecondSite(const SetUp& site, const v1::Site& self, const v1::Site& 
   return CheckWouldTrust(other, candidacy, self);
 }
 
-Result<Joined> MeetOtherSite(const SetUp& site, Meeting* meeting, Audience* audience) {
+Result<JoinResult> MeetOtherSite(const SiteSetup& site, Meeting* meeting,
+                                 client::Audience* audience) {
   if (!site.join.empty()) return JoinOtherSite(site, meeting);
   const v1::Site& self = meeting->self;
   const std::string log = site.log.empty() ? site.site : site.log;
   if (site.hub || site.alone) {
     RETURN_IF_ERROR(AgreeToSites(site, self, {}));
     RETURN_IF_ERROR(PrepareData(site));
-    return Joined{{}, site.hub ? "" : log, {}};
+    return JoinResult{{}, site.hub ? "" : log, {}};
   }
   JoinHost host{.self = self, .code = site.code};
   host.on_listening = [&site, audience] {
@@ -103,16 +104,17 @@ Result<Joined> MeetOtherSite(const SetUp& site, Meeting* meeting, Audience* audi
     return admitted;
   };
   ASSIGN_OR_RETURN(const v1::Site other, WaitForSite(site.listen, host, std::chrono::hours(1)));
-  return Joined{other, log, {}};
+  return JoinResult{other, log, {}};
 }
 
-Status DraftAndMeet(const SetUp& site, SiteDraft* draft, Meeting* meeting, Audience* audience) {
+Status DraftAndMeet(const SiteSetup& site, SiteDraft* draft, Meeting* meeting,
+                    client::Audience* audience) {
   RETURN_IF_ERROR(draft->Open(site));
   ASSIGN_OR_RETURN(meeting->page_fingerprint, MakeCertificates(site, draft->path()));
-  ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile(draft->path() + "/authority.pem"));
+  ASSIGN_OR_RETURN(const std::string ca_pem, ReadConfigFile(draft->path() + "/authority.pem"));
   meeting->self.set_name(site.site);
   meeting->self.set_address(site.address);
-  meeting->self.set_authority(authority);
+  meeting->self.set_authority(ca_pem);
   ASSIGN_OR_RETURN(meeting->joined, MeetOtherSite(site, meeting, audience));
   return {};
 }
@@ -127,8 +129,8 @@ Status LinkInstallersFile(const std::string& dir) {
   return errno == EEXIST ? Status() : SystemError(Msg("cannot use {}", {link}));
 }
 
-Status InstallSite(const SetUp& site, const SiteDraft& draft, const Meeting& meeting,
-                   Audience* audience) {
+Status InstallSite(const SiteSetup& site, const SiteDraft& draft, const Meeting& meeting,
+                   client::Audience* audience) {
   RETURN_IF_ERROR(WriteConfiguration(site, meeting.self, meeting.joined.site, draft.path()));
   audience->Note(Msg("{}\n  {}", {Msg("The SHA-256 fingerprint of the page's certificate:"),
                                   meeting.page_fingerprint}));
@@ -147,8 +149,9 @@ Status InstallSite(const SetUp& site, const SiteDraft& draft, const Meeting& mee
 }
 
 // Tries again until the node has started.
-Status CreateFirstLog(const client::LogHandle& handle, const SetUp& site, const v1::Site& other) {
-  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(site.dir));
+Status CreateFirstLog(const client::LogHandle& handle, const SiteSetup& site,
+                      const v1::Site& other) {
+  ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(site.dir));
   RETURN_IF_ERROR(UseTls({saved.certificate, "", saved.authorities}));
   const client::Deadline deadline = client::Deadline::After(std::chrono::minutes(2));
   for (client::Backoff backoff(client::Millis(500), client::Millis(2'000));;) {
@@ -167,17 +170,18 @@ Status CreateFirstLog(const client::LogHandle& handle, const SetUp& site, const 
 
 }  // namespace
 
-Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* other) {
+Result<bool> SetUpSite(const client::LogHandle& handle, SiteSetup* site, v1::Site* other) {
   ASSIGN_OR_RETURN(SiteDraft draft, SiteDraft::Lock(site->dir));
   // This refuses at once what no answer of another site could make right.
   ASSIGN_OR_RETURN(const LocalSite found, ReadLocalSite(*site));
-  RETURN_IF_ERROR(LookAtThisServer(found, *site, found.trusted, {.replace = !site->join.empty()}));
-  if (site->dir == kConfigDir)
+  RETURN_IF_ERROR(CheckThisServer(found, *site, found.trusted, {.replace = !site->join.empty()}));
+  if (site->dir == common::kConfigDir)
     RETURN_IF_ERROR(CheckDataFolder(BesideFile(site->data, site->dir + "/kembard.toml")));
   // This comes first, because the other site cannot join through a closed port.
-  for (const Check& check : GuardChecks(site->listen, PageListenOf(site->listen))) {
+  for (const CheckResult& check :
+       FirewallAndSelinuxChecks(site->listen, PageListenOf(site->listen))) {
     handle.audience()->Note(
-        Msg("Note: {}", {(check.result.ok() ? check.warning : check.result).Told()}));
+        Msg("Note: {}", {(check.result.ok() ? check.warning : check.result).ToMsg()}));
   }
   Meeting meeting;
   if (const Status met = DraftAndMeet(*site, &draft, &meeting, handle.audience()); !met.ok()) {
@@ -185,13 +189,13 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
     if (!discarded.ok()) handle.audience()->Warn(discarded);
     return met;
   }
-  const Joined& joined = meeting.joined;
+  const JoinResult& joined = meeting.joined;
   *other = joined.site;
   site->log = joined.log;
   site->replaces = joined.welcome.kind() == v1::Welcome::KIND_REPLACEMENT;
   site->hub = site->hub || joined.welcome.guest_is_hub();
   site->joins_hub =
-      MayBeUntoldHub(joined.welcome) ? site->is_hub(other->name()) : joined.welcome.hub();
+      MayBeUndeclaredHub(joined.welcome) ? site->is_hub(other->name()) : joined.welcome.hub();
   const bool leads = site->join.empty() ? !site->hub && !site->alone
                                         : joined.welcome.kind() == v1::Welcome::KIND_OFFICE;
   if (leads) FindUsualSources(&site->recorded);
@@ -205,4 +209,4 @@ Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* o
   return leads;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,9 +10,9 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-struct SetUp : NewSite {
+struct SiteSetup : NewSite {
   std::string join;  // where the other site waits; empty: this one waits
   std::string code;
   std::string allowed;    // another site may bring a second CA of this institution
@@ -26,6 +26,6 @@ struct SetUp : NewSite {
 // starts the node. It completes `site` by what the other has said. Returns whether this site leads
 // the log, and so has SPSE. Then the log is created, and this program has the new certificate of
 // its person.
-Result<bool> SetUpSite(const client::LogHandle& handle, SetUp* site, v1::Site* other);
+Result<bool> SetUpSite(const client::LogHandle& handle, SiteSetup* site, v1::Site* other);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,7 +14,7 @@
 #include "replicator/base/time.h"
 #include "tools/common/settings/site_edits.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string LineOfRevocation(const Revocation& one) {
@@ -37,14 +37,14 @@ std::vector<std::string> LinesOfRevocations(const std::string& pem,
 
 // Those in `dir` that are valid by `ca_bundle`.
 Result<std::vector<std::string>> ValidCertificatesIn(const std::string& dir,
-                                                     const std::string& authorities) {
+                                                     const std::string& ca_bundle) {
   std::vector<std::string> found;
   std::error_code error;
   for (std::filesystem::directory_iterator at(dir, error), end; !error && at != end;
        at.increment(error)) {
     if (at->path().extension() != ".pem" && at->path().extension() != ".crt") continue;
     std::string text = ContentOrNothing(at->path());
-    if (kembar::Identify(text, authorities).ok()) found.push_back(std::move(text));
+    if (kembar::Identify(text, ca_bundle).ok()) found.push_back(std::move(text));
   }
   if (error) return FileError(Msg("cannot use {}", {dir}), error);
   return found;
@@ -61,7 +61,7 @@ Result<std::string> WithRevocations(std::string pem, const std::string& more,
   const std::vector<std::string> brought = LinesOfRevocations(more, institution);
   if (brought.empty()) return pem;
   const std::vector<std::string> known = LinesOfRevocations(pem, institution);
-  const std::string cas = absl::StrJoin(AuthoritiesOf(pem, institution), "");
+  const std::string cas = absl::StrJoin(common::CaCertificatesOf(pem, institution), "");
   ASSIGN_OR_RETURN(const std::vector<std::string> own,
                    ValidCertificatesIn(dir, cas + absl::StrJoin(known, "")));
   if (!pem.ends_with('\n')) pem += '\n';
@@ -82,10 +82,10 @@ std::string WithoutDistrustedCas(const std::string& brought, const std::string& 
            std::ranges::count(trusted, ca.key_id, &TrustedCa::key_id) == 0;
   };
   std::string kept;
-  for (const std::string& one : AuthoritiesOf(brought, institution)) {
+  for (const std::string& one : common::CaCertificatesOf(brought, institution)) {
     if (std::ranges::none_of(ListCas(one), is_distrusted)) kept += one;
   }
   return kept;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 
 #include "replicator/base/status.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The revocations of this institution in `pem`, as lines of authorities.pem.
 std::string RevocationLinesOf(const std::string& pem, const std::string& institution);
@@ -24,4 +24,4 @@ Result<std::string> WithRevocations(std::string pem, const std::string& more,
 std::string WithoutDistrustedCas(const std::string& brought, const std::string& institution,
                                  const std::string& pem);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

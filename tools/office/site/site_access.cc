@@ -13,9 +13,9 @@
 #include "node/service/own_address.h"
 #include "proto/wire/rpc_status.h"
 #include "tools/office/site/running_site.h"
-#include "tools/office/site/site_look.h"
+#include "tools/office/site/site_identity.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr client::Millis kMemberProbeWait{8'000};
@@ -45,7 +45,8 @@ Result<v1::StatusResponse> StatusOfAllLogs(const SiteAccess& site) {
   RETURN_IF_ERROR(site.rules.status());
   const Identity* const self = OwnIdentity();
   const auto sees = [&](const std::string& log) {
-    const Verdict verdict = site.rules->Judge(*self, {.log = log}, site.institution, WallUs());
+    const AccessDecision verdict =
+        site.rules->Judge(*self, {.log = log}, site.institution, WallUs());
     return verdict.allowed && !verdict.if_shared;
   };
   if (self == nullptr || !sees("*") ||
@@ -59,11 +60,11 @@ void AskForCertificate(const SiteAccess& site, MemberSite* member) {
   std::string shown;
   const bool answered = ProbeMember(member->address, &shown).ok();
   if (!answered && shown.empty()) return;
-  const Result<Identity> who = kembar::Identify(shown, site.authorities);
+  const Result<Identity> who = kembar::Identify(shown, site.ca_bundle);
   if (!who.ok() || who->name != member->name) return;
   if (!member->institution.empty() && member->institution != who->institution) return;
   member->institution = who->institution;
-  member->key_ids = {IssuerKeyId(shown, site.authorities)};
+  member->key_ids = {IssuerKeyId(shown, site.ca_bundle)};
   member->certificate = std::move(shown);
 }
 
@@ -72,7 +73,7 @@ MemberSite ThisMemberSite(const SiteAccess& site) {
   self.certificate = ContentOrNothing(site.node.tls.certificate);
   for (const std::string& file :
        {site.node.tls.certificate, site.saved.certificate, site.saved.drill_certificate}) {
-    const std::string key_id = IssuerKeyId(ContentOrNothing(file), site.authorities);
+    const std::string key_id = IssuerKeyId(ContentOrNothing(file), site.ca_bundle);
     if (!key_id.empty()) self.key_ids.insert(key_id);
   }
   return self;
@@ -93,13 +94,13 @@ Result<SiteAccess> ReadSiteAccess(const std::string& dir) {
                   Msg("this node has no TLS, so every user of this server has all rights"),
                   Msg("see {}", {"docs/auditor/security.md"}));
   }
-  ASSIGN_OR_RETURN(site.saved, ReadSavedSites(dir));
-  ASSIGN_OR_RETURN(site.authorities, ReadFile(site.node.tls.authorities));
+  ASSIGN_OR_RETURN(site.saved, common::ReadSavedSites(dir));
+  ASSIGN_OR_RETURN(site.ca_bundle, ReadFile(site.node.tls.authorities));
   ASSIGN_OR_RETURN(const std::string certificate, ReadFile(site.node.tls.certificate));
   ASSIGN_OR_RETURN(const Identity self,
                    ClaimedIdentity(certificate).Prepend(Msg::Plain(site.node.tls.certificate)));
   site.institution = self.institution;
-  site.cas = ListCas(site.authorities);
+  site.cas = ListCas(site.ca_bundle);
   if (!site.node.access.empty()) site.rules = AccessRules::Load(site.node.access);
   return site;
 }
@@ -163,4 +164,4 @@ std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
   return uses;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

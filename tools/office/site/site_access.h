@@ -15,15 +15,15 @@
 #include "proto/wire/identity.h"
 #include "tools/common/settings/saved_sites.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // The files of a site. They can be read even if the node's own certificate is revoked.
 struct SiteAccess {
   std::string dir;
   NodeConfig node;
-  SavedSites saved;
+  common::SavedSites saved;
   std::string institution;
-  std::string authorities;  // as PEM
+  std::string ca_bundle;  // as PEM
   std::vector<TrustedCa> cas;
   Result<AccessRules> rules = AccessRules();
 };
@@ -59,4 +59,4 @@ struct CaUse {
 std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,
                              const std::vector<MemberSite>& members);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,7 +12,7 @@
 #include "node/service/files.h"
 #include "tools/office/site/certificates.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 namespace fs = std::filesystem;
@@ -20,7 +20,7 @@ namespace fs = std::filesystem;
 std::vector<std::string> FilesToTakeOver(const NewSite& site) {
   std::vector<std::string> names = {
       "authority.key",   "authority.pem",  "node-" + site.site + ".pem",
-      "agent-drill.pem", "agent-spse.pem", kMappingFile};
+      "agent-drill.pem", "agent-spse.pem", common::kMappingFile};
   for (const std::string& person : FirstPeople()) {
     names.push_back("person-" + person + ".pem");
     names.push_back("person-" + person + ".crt");
@@ -52,10 +52,10 @@ Status SiteDraft::Open(const NewSite& site) {
   RETURN_IF_ERROR(DeleteDurably(path() + "/agent.toml"));
   RETURN_IF_ERROR(DeleteDurably(path() + "/notify.toml"));
   // A CA that a person has put there comes before that of an earlier attempt.
-  const bool has_authority = Certificates(dir_, site.institution).HasAuthority();
+  const bool has_ca = Certificates(dir_, site.institution).HasCa();
   for (const std::string& name : FilesToTakeOver(site)) {
     const std::string drafted = path() + "/" + name;
-    if (IsDrafted(drafted) && !(has_authority && name.starts_with("authority."))) continue;
+    if (IsDrafted(drafted) && !(has_ca && name.starts_with("authority."))) continue;
     std::error_code error;
     fs::remove(drafted, error);
     if (!error && fs::exists(dir_ + "/" + name, error))
@@ -65,10 +65,11 @@ Status SiteDraft::Open(const NewSite& site) {
   return {};
 }
 
-Status SiteDraft::Install(const NewSite& site, Audience* audience) const {
+Status SiteDraft::Install(const NewSite& site, client::Audience* audience) const {
   std::vector<std::string> names = FilesToTakeOver(site);
-  names.insert(names.end(), {"page.pem", "access.toml", "authorities.pem", "agent.toml",
-                             "notify.draft.toml", "notify.toml", kSavedSitesFile, "kembard.toml"});
+  names.insert(names.end(),
+               {"page.pem", "access.toml", "authorities.pem", "agent.toml", "notify.draft.toml",
+                "notify.toml", common::kSavedSitesFile, "kembard.toml"});
   for (const std::string& name : names) {
     const std::string from = path() + "/" + name, to = dir_ + "/" + name;
     if (!IsDrafted(from)) continue;
@@ -85,4 +86,4 @@ Status SiteDraft::Install(const NewSite& site, Audience* audience) const {
 
 Status SiteDraft::Discard() const { return is_new_ ? DeleteDurably(path()) : Status(); }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

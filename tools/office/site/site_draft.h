@@ -12,7 +12,7 @@
 #include "replicator/base/status.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 inline constexpr char kDraftFolder[] = "/unfinished-init";  // in the folder of the configuration
 
@@ -24,7 +24,7 @@ class SiteDraft {
   // Makes the folder. A link in it stands for each file of `dir` that the new site may take over.
   Status Open(const NewSite& site);
   // Moves the files into `dir`, and kembard.toml last. Another file of the same name is set aside.
-  Status Install(const NewSite& site, Audience* audience) const;
+  Status Install(const NewSite& site, client::Audience* audience) const;
   // For keys that no other site trusts. The draft of an earlier `init` stays.
   Status Discard() const;
 
@@ -38,4 +38,4 @@ class SiteDraft {
   bool is_new_ = false;
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -25,7 +25,7 @@
 #include "tools/office/site/service_folders.h"
 #include "tools/office/site/shared_trust.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 namespace fs = std::filesystem;
@@ -35,7 +35,7 @@ constexpr uint16_t kPagePortAfterNode = 42, kHttpPortAfterNode = 80;
 // It lies below the node's port if the one above does not exist, or is the agent's.
 uint16_t PortBesideNode(uint16_t node, uint16_t distance) {
   const int above = node + distance;
-  const bool usable = above <= UINT16_MAX && above != ParseHostPort(kUsualAgentHttp)->port;
+  const bool usable = above <= UINT16_MAX && above != ParseHostPort(common::kUsualAgentHttp)->port;
   return static_cast<uint16_t>(usable ? above : node - distance);
 }
 
@@ -53,16 +53,16 @@ Status WriteAccess(const NewSite& site, const std::string& institution, const st
       "# To see what is in effect: sudo kembarctl access\n"
       "# When somebody leaves: sudo kembar-certificates revoke {}/person/NAME\n",
       {site.institution});
-  text += OwnDrillEntry(site.institution);
+  text += common::OwnDrillEntry(site.institution);
   if (institution != site.institution)
-    text += AccessEntries(institution, site.log, !site.joins_hub);
+    text += common::AccessEntries(institution, site.log, !site.joins_hub);
   return WriteSiteFile(draft, "access.toml", text);
 }
 
 Status WriteNode(const NewSite& site, const v1::Site& other, const std::string& institution,
                  const std::string& draft) {
   const std::string peer =
-      other.name().empty() ? "" : WithPeer("", other.name(), other.address(), institution);
+      other.name().empty() ? "" : common::WithPeer("", other.name(), other.address(), institution);
   const std::string logs = site.log.empty() ? "" : Quoted(site.log);
   const std::string role = site.hub ? "hub_for = [\"*\"]\n" : "";
   const std::string announced =
@@ -136,18 +136,21 @@ std::string SourceNameOf(std::string name) {
 
 std::string AgentSections(const std::string& here, const std::string& there,
                           const std::string& log) {
-  return AgentFileText(
-      "init",
-      {"spse", log, kUsualAgentHttp, {here, there}, {"agent-spse.pem", "", "authorities.pem"}, {}});
+  return common::AgentFileText("init", {"spse",
+                                        log,
+                                        common::kUsualAgentHttp,
+                                        {here, there},
+                                        {"agent-spse.pem", "", "authorities.pem"},
+                                        {}});
 }
 
 Status WriteAgent(const std::string& dir, const std::string& first_sections,
-                  const Recorded& recorded) {
+                  const RecordedSources& recorded) {
   std::error_code error;
-  const std::string mapping = dir + "/" + kMappingFile;
-  const std::string sample = ContentOrNothing(InstalledFile(kMappingFile));
+  const std::string mapping = dir + "/" + common::kMappingFile;
+  const std::string sample = ContentOrNothing(InstalledFile(common::kMappingFile));
   if (!recorded.database.empty() && !sample.empty() && !fs::exists(mapping, error))
-    RETURN_IF_ERROR(WriteSiteFile(dir, kMappingFile, sample));
+    RETURN_IF_ERROR(WriteSiteFile(dir, common::kMappingFile, sample));
   return WriteSiteFile(dir, "agent.toml",
                        first_sections + SourceSections(recorded, fs::exists(mapping, error)));
 }
@@ -172,7 +175,7 @@ std::vector<std::string> FirstPeople() { return {"operator", "colleague"}; }
 
 Result<std::string> MakeCertificates(const NewSite& site, const std::string& draft) {
   Certificates certificates(draft, site.institution);
-  RETURN_IF_ERROR(certificates.MakeAuthority());
+  RETURN_IF_ERROR(certificates.MakeCa());
   RETURN_IF_ERROR(certificates.MakeForService("node", site.site));
   for (const std::string& person : FirstPeople())
     RETURN_IF_ERROR(certificates.MakeForPerson(person));
@@ -186,14 +189,15 @@ Result<std::string> MakeCertificates(const NewSite& site, const std::string& dra
 Status PrepareData(const NewSite& site) {
   const std::string data = BesideFile(site.data, site.dir + "/kembard.toml");
   RETURN_IF_ERROR(PrepareDataFolder(data));
-  return site.dir == kConfigDir ? OpenDataFolder(data) : Status();
+  return site.dir == common::kConfigDir ? OpenDataFolder(data) : Status();
 }
 
 Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::Site& other,
                           const std::string& draft) {
   ASSIGN_OR_RETURN(const std::string institution,
                    InstitutionOf((other.name().empty() ? self : other).authority()));
-  std::string trusted = WithAuthorities(self.authority(), other.authority(), institution);
+  std::string trusted =
+      common::WithCaCertificates(self.authority(), other.authority(), institution);
   for (const std::string& whose : {institution, site.institution}) {
     ASSIGN_OR_RETURN(trusted, WithRevocations(trusted, other.authority(), whose, draft));
   }
@@ -205,7 +209,7 @@ Status WriteConfiguration(const NewSite& site, const v1::Site& self, const v1::S
   }
   RETURN_IF_ERROR(WriteNotifyFiles(site, other, draft));
   RETURN_IF_ERROR(WriteAccess(site, institution, draft));
-  RETURN_IF_ERROR(WriteSavedSites(
+  RETURN_IF_ERROR(common::WriteSavedSites(
       draft, {AddressesOf(site, other), site.site, site.dir + "/person-operator.pem",
               site.dir + "/agent-drill.pem", site.dir + "/authorities.pem"}));
   return WriteNode(site, other, institution, draft);
@@ -225,7 +229,7 @@ std::string SocketKeywords(const std::string& socket_dir) {
   return "host=" + socket_dir + (socket_dir == kTmpSocketDir ? " requirepeer=postgres" : "");
 }
 
-std::string AgentDsnOf(const Recorded& recorded) {
+std::string AgentDsnOf(const RecordedSources& recorded) {
   std::string dsn = SocketKeywords(recorded.socket_dir);
   if (recorded.port != kUsualPostgresPort) dsn += " port=" + recorded.port;
   if (SourceNameOf(recorded.database) == recorded.database)
@@ -234,12 +238,12 @@ std::string AgentDsnOf(const Recorded& recorded) {
   return dsn;
 }
 
-std::string SourceSections(const Recorded& recorded, bool with_mapping) {
-  std::vector<AgentSource> sources;
+std::string SourceSections(const RecordedSources& recorded, bool with_mapping) {
+  std::vector<common::AgentSource> sources;
   if (!recorded.database.empty()) {
     sources.push_back({std::string(kDatabaseSources) + SourceNameOf(recorded.database),
                        AgentDsnOf(recorded),
-                       with_mapping ? kMappingFile : "",
+                       with_mapping ? common::kMappingFile : "",
                        {{"set_replica_identity", "true"}}});
   }
   if (!recorded.documents.empty()) {
@@ -249,30 +253,30 @@ std::string SourceSections(const Recorded& recorded, bool with_mapping) {
                        "",
                        {}});
   }
-  return SourceSections(sources);
+  return common::SourceSections(sources);
 }
 
-std::optional<Recorded> RecordedIfUnedited(const AgentFile& file) {
+std::optional<RecordedSources> RecordedIfUnedited(const common::AgentFile& file) {
   std::map<std::string, std::string> dsn = postgres::KeywordsOf(file.dsn);
   dsn.emplace("port", kUsualPostgresPort);
-  const Recorded recorded{dsn["dbname"], file.documents, dsn["port"],
-                          dsn["host"] == kTmpSocketDir ? kTmpSocketDir : kSocketDir};
+  const RecordedSources recorded{dsn["dbname"], file.documents, dsn["port"],
+                                 dsn["host"] == kTmpSocketDir ? kTmpSocketDir : kSocketDir};
   const std::string sections = file.text.substr(WhereSourcesBegin(file.text));
   const bool unedited =
       sections == SourceSections(recorded, true) || sections == SourceSections(recorded, false);
   return unedited && !recorded.empty() ? std::optional(recorded) : std::nullopt;
 }
 
-Status ChangeRecorded(const std::string& dir, const Recorded& recorded) {
+Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded) {
   std::error_code error;
   if (fs::exists(dir + "/agent.toml", error)) {
-    ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(dir + "/agent.toml"));
+    ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(dir + "/agent.toml"));
     return WriteAgent(dir, file.text.substr(0, WhereSourcesBegin(file.text)), recorded);
   }
-  ASSIGN_OR_RETURN(const SavedSites saved, ReadSavedSites(dir));
+  ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(dir));
   if (!fs::exists(dir + "/agent-spse.pem", error)) {
-    ASSIGN_OR_RETURN(const std::string authority, ReadConfigFile(dir + "/authority.pem"));
-    ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(authority));
+    ASSIGN_OR_RETURN(const std::string ca_pem, ReadConfigFile(dir + "/authority.pem"));
+    ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(ca_pem));
     RETURN_IF_ERROR(Certificates(dir, institution)
                         .MakeForService("agent", "spse")
                         .WithHint(Msg("put authority.key back into /etc/kembar, and try again")));
@@ -292,4 +296,4 @@ std::string PageAddressIn(const std::string& dir) {
          "/";
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,7 +14,7 @@
 #include "tools/office/site/receivers.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 inline constexpr char kSocketDir[] = "/var/run/postgresql";
 inline constexpr char kTmpSocketDir[] = "/tmp";  // that of a server that was built from source
@@ -23,22 +23,22 @@ inline constexpr char kUsualDatabase[] = "epns_prod";
 inline constexpr char kUsualUploads[] = "/home/file/file_prod";
 
 // What the agent of this server records. An empty value: nothing of that kind.
-struct Recorded {
+struct RecordedSources {
   std::string database;
   std::string documents;
   std::string port = kUsualPostgresPort;
   std::string socket_dir = kSocketDir;
 
   bool empty() const { return database.empty() && documents.empty(); }
-  bool operator==(const Recorded&) const = default;
+  bool operator==(const RecordedSources&) const = default;
 };
 
 struct NewSite {
   std::string site, institution, address, log;
   std::string listen;  // it differs from `address` behind a router
-  Recorded recorded;
+  RecordedSources recorded;
   std::string data = "/var/lib/kembar/data";
-  std::string dir = kConfigDir;
+  std::string dir = common::kConfigDir;
   bool joins_hub = false;  // the other site only keeps copies
   MailReceivers mail = {};
   bool hub = false;  // this site only keeps copies
@@ -67,16 +67,16 @@ Status WriteReceivers(const NewSite& site, const v1::Site& other, const std::str
 // The part of a DSN that names this folder of sockets. Pure.
 std::string SocketKeywords(const std::string& socket_dir);
 // The DSN with which the agent reaches a database of this server. Pure.
-std::string AgentDsnOf(const Recorded& recorded);
+std::string AgentDsnOf(const RecordedSources& recorded);
 // The sections of agent.toml that say what is recorded. Pure.
-std::string SourceSections(const Recorded& recorded, bool with_mapping);
+std::string SourceSections(const RecordedSources& recorded, bool with_mapping);
 // What this file records, if its sections are as SourceSections has written them. Pure.
-std::optional<Recorded> RecordedIfUnedited(const AgentFile& file);
+std::optional<RecordedSources> RecordedIfUnedited(const common::AgentFile& file);
 // Writes agent.toml on a server that is set up, and the agent's certificate if it has none. The
 // sections before those of the sources stay as they are.
-Status ChangeRecorded(const std::string& dir, const Recorded& recorded);
+Status ChangeRecorded(const std::string& dir, const RecordedSources& recorded);
 
 // The address of the page that the kembard.toml in `dir` sets up. Empty: none, or not known.
 std::string PageAddressIn(const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

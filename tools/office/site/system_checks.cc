@@ -14,11 +14,11 @@
 #include "tools/office/site/service_folders.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 bool SelinuxEnforces() {
-  const Result<std::string> mode = OutputOf({.words = {"getenforce"}});
+  const Result<std::string> mode = OutputOf({.argv = {"getenforce"}});
   // It is in /usr/sbin, which a user's PATH may lack.
   return mode.ok() ? mode->starts_with("Enforcing") : FirstLineOf("/sys/fs/selinux/enforce") == "1";
 }
@@ -33,8 +33,8 @@ std::string SelinuxLabelOf(const std::string& file) {
 
 // Kembar has no policy of its own. The usual one lets systemd start a program of these two types,
 // and does not confine it. A file that was moved from a home folder keeps another type.
-Check JudgeSelinux(const std::string& program, const std::string& label) {
-  Check check{.what = "SELinux", .program = "kembarctl"};
+CheckResult JudgeSelinux(const std::string& program, const std::string& label) {
+  CheckResult check{.what = "SELinux", .program = "kembarctl"};
   if (label.empty() || label.find(":bin_t:") != label.npos || label.find(":usr_t:") != label.npos) {
     check.warning = {
         Code::kPrecondition,
@@ -50,8 +50,9 @@ Check JudgeSelinux(const std::string& program, const std::string& label) {
   return check;
 }
 
-std::vector<Check> GuardChecks(const std::string& listen, const std::string& page) {
-  std::vector<Check> checks;
+std::vector<CheckResult> FirewallAndSelinuxChecks(const std::string& listen,
+                                                  const std::string& page) {
+  std::vector<CheckResult> checks;
   if (const Status closed = listen.empty() ? Status() : CheckFirewall(listen); !closed.ok())
     checks.push_back({.what = "firewalld", .result = closed, .program = "kembard"});
   // An office may choose to show the page to nobody.
@@ -67,14 +68,15 @@ std::vector<Check> GuardChecks(const std::string& listen, const std::string& pag
   return checks;
 }
 
-std::vector<Check> SystemChecks(const std::string& dir) {
+std::vector<CheckResult> SystemChecks(const std::string& dir) {
   // If the file is wrong, the node's own checks say so.
   const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
-  if (!node.ok()) return GuardChecks("", "");
-  std::vector<Check> checks = GuardChecks(node->listen, node->page.listen);
-  const Status hidden = dir == kConfigDir ? CheckServiceReaches("kembard", node->data) : Status();
+  if (!node.ok()) return FirewallAndSelinuxChecks("", "");
+  std::vector<CheckResult> checks = FirewallAndSelinuxChecks(node->listen, node->page.listen);
+  const Status hidden =
+      dir == common::kConfigDir ? CheckServiceReaches("kembard", node->data) : Status();
   if (!hidden.ok()) checks.push_back({.what = "service", .result = hidden, .program = "kembard"});
   return checks;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

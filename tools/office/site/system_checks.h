@@ -8,18 +8,19 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Judges a server whose SELinux enforces its policy. `label` is that of the installed `program`,
 // such as "system_u:object_r:bin_t:s0"; empty: it is not known. Pure.
-Check JudgeSelinux(const std::string& program, const std::string& label);
+CheckResult JudgeSelinux(const std::string& program, const std::string& label);
 
 // The checks for a node and its page at these addresses. `page` may be empty. Only what was found
 // is returned, so the list is empty on most servers.
-std::vector<Check> GuardChecks(const std::string& listen, const std::string& page);
+std::vector<CheckResult> FirewallAndSelinuxChecks(const std::string& listen,
+                                                  const std::string& page);
 // All checks for the server that is set up in `dir`.
-std::vector<Check> SystemChecks(const std::string& dir);
+std::vector<CheckResult> SystemChecks(const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

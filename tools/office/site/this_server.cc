@@ -14,7 +14,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/decimal.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 Result<std::string> OutputOf(const Program& program) {
   ASSIGN_OR_RETURN(const ProgramEnd ended, RunProgram(program));
@@ -22,7 +22,7 @@ Result<std::string> OutputOf(const Program& program) {
   std::string text = ended.failure + "\n" + ended.output + ended.errors;
   absl::StripTrailingAsciiWhitespace(&text);
   return Status(Code::kIo,
-                Msg("{}: {}", {program.words.front(), text.substr(text.rfind('\n') + 1)}));
+                Msg("{}: {}", {program.argv.front(), text.substr(text.rfind('\n') + 1)}));
 }
 
 bool HasSystemd() {
@@ -31,7 +31,7 @@ bool HasSystemd() {
 }
 
 int DaemonProcess(const std::string& program, const std::string& config) {
-  for (const RunningDaemon& one : RunningDaemons(program)) {
+  for (const common::RunningDaemon& one : common::RunningDaemons(program)) {
     if (std::error_code error; std::filesystem::equivalent(one.config, config, error))
       return one.process;
   }
@@ -39,18 +39,19 @@ int DaemonProcess(const std::string& program, const std::string& config) {
 }
 
 bool DaemonRunsIn(const std::string& program, const std::string& dir) {
-  return std::ranges::any_of(RunningDaemons(program), [&dir](const RunningDaemon& one) {
-    std::error_code error;
-    return std::filesystem::equivalent(std::filesystem::path(one.Sees(one.config)).parent_path(),
-                                       dir, error);
-  });
+  return std::ranges::any_of(
+      common::RunningDaemons(program), [&dir](const common::RunningDaemon& one) {
+        std::error_code error;
+        return std::filesystem::equivalent(
+            std::filesystem::path(one.Sees(one.config)).parent_path(), dir, error);
+      });
 }
 
 Result<std::string> FetchPage(const std::string& address, const std::string& path) {
   constexpr long kPatienceS = 10;
   ASSIGN_OR_RETURN(const HostPort where, ParseHostPort(address));
   // A daemon that listens on all addresses is asked on loopback.
-  Transfer transfer(
+  CurlTransfer transfer(
       "http://" + JoinHostPort(IsWildcard(where.host) ? "localhost" : where.host, where.port) +
           path,
       "http");
@@ -62,4 +63,4 @@ Result<std::string> FetchPage(const std::string& address, const std::string& pat
   return Status(Code::kUnavailable, Msg("{} is not responding", {address}));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -18,13 +18,13 @@
 #include "tools/common/settings/running_daemons.h"
 #include "tools/common/settings/saved_sites.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Runs a program to its end, and returns its output. If it fails, the last line that it wrote is
 // the error.
 Result<std::string> OutputOf(const Program& program);
 inline Status RunToEnd(const std::vector<std::string>& arguments) {
-  return OutputOf({.words = arguments}).status();
+  return OutputOf({.argv = arguments}).status();
 }
 bool HasSystemd();
 
@@ -39,4 +39,4 @@ bool DaemonRunsIn(const std::string& program, const std::string& dir);
 // Asks a daemon of this server for a page such as "/metrics". kUnavailable: it does not answer.
 Result<std::string> FetchPage(const std::string& address, const std::string& path);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

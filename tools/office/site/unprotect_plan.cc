@@ -6,10 +6,10 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/office/site/postgres_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
-constexpr Words kNoProof("nothing proves that Kembar has made this change");
+constexpr MsgPattern kNoProof("nothing proves that Kembar has made this change");
 
 class UnprotectPlanner {
  public:
@@ -212,4 +212,4 @@ std::vector<Msg> ChangesOf(const UnprotectPlan& plan) {
   return changes;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

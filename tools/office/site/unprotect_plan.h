@@ -14,7 +14,7 @@
 #include "replicator/base/status.h"
 #include "tools/office/site/protect_note.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // What Kembar may have left in a server, and who else is there.
 struct KembarTraces {
@@ -84,4 +84,4 @@ UnprotectPlan PlanUnprotect(const KembarTraces& traces);
 // One line for each change, for the person who must agree.
 std::vector<Msg> ChangesOf(const UnprotectPlan& plan);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -14,9 +14,9 @@
 #include "replicator/base/msg.h"
 #include "replicator/failover/proposer.h"
 #include "tools/common/status/verdict_facts.h"
-#include "tools/office/switching/failover_words.h"
+#include "tools/office/switching/failover_summary.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using failover::NodeFact;
@@ -25,7 +25,7 @@ constexpr client::Millis kCallTimeout{5'000};
 // How long we wait until the note about the repair is committed. The repair itself is done before.
 constexpr client::Millis kRepairNoteWait{10'000};
 constexpr size_t kPackagesNamedMax = 20;
-constexpr uint64_t kRecordsLookedAt = 200;
+constexpr uint64_t kRecordsExamined = 200;
 
 // Copies a node's answer into `fact`. An answer that cannot be read counts as an alarm.
 void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
@@ -82,9 +82,9 @@ class FailoverRun {
         proposer_(request_, handle.timeout().count()) {}
 
   // If it is set, it gets the account and gives the answer, and the operator is not asked.
-  std::function<bool(const Foreseen& foreseen)> decide;
+  std::function<bool(const FailoverPreview& foreseen)> decide;
 
-  Result<FailedOver> Run() {
+  Result<FailoverOutcome> Run() {
     // Check the approval first. A later refusal would leave the log without a primary.
     if (request_.accept_loss && !request_.emergency) {
       RETURN_IF_ERROR(Approve(handle_, request_.to, /*ask=*/true, /*remove=*/false));
@@ -102,15 +102,16 @@ class FailoverRun {
     const failover::ProposerResult& result = proposer_.result();
     for (const Msg& note : result.notes) handle_.audience()->Note(Msg("note: {}", {note}));
     RETURN_IF_ERROR(result.status);
-    return FailedOver{result.epoch,     result.from_index, result.lossless && result.acknowledging,
-                      result.assurance, safe_until_us_,    seconds,
-                      not_waited_for_};
+    return FailoverOutcome{
+        result.epoch,     result.from_index, result.lossless && result.acknowledging,
+        result.assurance, safe_until_us_,    seconds,
+        not_waited_for_};
   }
 
   // What the nodes report now. It changes nothing.
-  std::vector<NodeFact> LookAtAll() {
+  std::vector<NodeFact> FactsOfNodes() {
     std::vector<NodeFact> facts;
-    for (const client::NodeView& view : cluster_->nodes()) facts.push_back(Look(view));
+    for (const client::NodeView& view : cluster_->nodes()) facts.push_back(FactOfNode(view));
     return facts;
   }
 
@@ -130,18 +131,18 @@ class FailoverRun {
   failover::Answer CarryOut(const failover::AskStatus& action) {
     facts_.clear();
     if (!action.node.empty()) {
-      facts_.push_back(Look(cluster_->Ask(action.node)));
+      facts_.push_back(FactOfNode(cluster_->Ask(action.node)));
       return failover::Seen{facts_};
     }
     // If no node answers, the facts show that.
     cluster_->Refresh().IgnoreError();
-    facts_ = LookAtAll();
+    facts_ = FactsOfNodes();
     return failover::Seen{facts_};
   }
 
   // Asks for the same facts that the node reports with a promise. So the summary before the
   // question and the decision after it are based on the same facts.
-  NodeFact Look(const client::NodeView& view) {
+  NodeFact FactOfNode(const client::NodeView& view) {
     NodeFact fact{.name = view.label(), .address = view.address, .reachable = view.reachable};
     const v1::LogStatus* status = view.Log(log_);
     if (status == nullptr) return fact;
@@ -165,7 +166,7 @@ class FailoverRun {
               .refusal = asked.message(),
               .is_primary = fact.is_primary};
     }
-    handle_.audience()->Note(Msg("note: {}", {asked.Told()}));
+    handle_.audience()->Note(Msg("note: {}", {asked.ToMsg()}));
     return {.name = fact.name, .address = fact.address};
   }
 
@@ -203,7 +204,7 @@ class FailoverRun {
            Msg("packages that would lose records which {} holds:", {better->name}));
     }
     const uint64_t last = candidate.commit_index;
-    list(request_.to, last > kRecordsLookedAt ? last - kRecordsLookedAt + 1 : 1, last,
+    list(request_.to, last > kRecordsExamined ? last - kRecordsExamined + 1 : 1, last,
          Msg("packages of the last records that {} holds, which are most likely to lack records:",
              {request_.to}));
   }
@@ -212,7 +213,7 @@ class FailoverRun {
   void AddSources(Known* known) {
     const client::NodeView* view = cluster_->Find(request_.to);
     if (view == nullptr || view->Log(log_) == nullptr) return;
-    const VerdictFacts facts = ProofOfNodes({view}, log_);
+    const VerdictFacts facts = common::ProofOfNodes({view}, log_);
     for (const PartProof& capture : facts.proof.captures) {
       known->Add(capture.time_us == 0 ? Msg("{} has never been captured completely", {capture.name})
                                       : Msg("{} had been captured up to {}; what it accepted after "
@@ -227,7 +228,7 @@ class FailoverRun {
   }
 
   failover::Answer CarryOut(const failover::Confirm& action) {
-    Known known{action.account, FailoverWords(facts_, request_, proposer_.plan())};
+    Known known{action.account, FailoverSummary(facts_, request_, proposer_.plan())};
     AddPackagesInDoubt(&known);
     AddSources(&known);
     failover::Confirmed answer{.account = std::move(known.account)};
@@ -243,7 +244,7 @@ class FailoverRun {
       if (answer.yes) RenewPatience();
       return answer;
     }
-    Audience* const audience = handle_.audience();
+    client::Audience* const audience = handle_.audience();
     audience->Note(Msg("{} of log {} to {}: what is known",
                        {request_.switchover ? "switchover" : "failover", log_, request_.to}));
     for (const Msg& line : known.lines) audience->Note("  " + line);
@@ -262,9 +263,9 @@ class FailoverRun {
 
   // The agents follow the new primary, so the switchover goes on even if one has not caught up.
   void AwaitAgents() {
-    const Result<std::vector<AwaitedSource>> awaited = AwaitSources(handle_);
-    const std::vector<AwaitedSource> unknown = {{"SPSE", "", awaited.status().what()}};
-    for (const AwaitedSource& one : awaited.ok() ? *awaited : unknown) {
+    const Result<std::vector<common::AwaitedSource>> awaited = common::AwaitSources(handle_);
+    const std::vector<common::AwaitedSource> unknown = {{"SPSE", "", awaited.status().what()}};
+    for (const common::AwaitedSource& one : awaited.ok() ? *awaited : unknown) {
       if (one.why_not.empty()) continue;
       not_waited_for_.push_back(one);
     }
@@ -329,7 +330,7 @@ class FailoverRun {
   std::vector<NodeFact> facts_;  // the answers to the last AskStatus
   int64_t confirmed_ns_ = 0;
   int64_t safe_until_us_ = 0;  // of the site that becomes primary, when the operator was asked
-  std::vector<AwaitedSource> not_waited_for_;
+  std::vector<common::AwaitedSource> not_waited_for_;
 };
 
 }  // namespace
@@ -351,7 +352,7 @@ std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uin
   std::vector<Msg> lines;
   lines.reserve(names.size() + 1);
   for (const std::string& name : names) lines.push_back(Described(node, log, name));
-  if (!read.ok()) lines.push_back(Msg("not all are known: {}", {read.Told()}));
+  if (!read.ok()) lines.push_back(Msg("not all are known: {}", {read.ToMsg()}));
   return lines;
 }
 
@@ -392,26 +393,27 @@ Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std:
     const Msg why =
         noted.status().code() == Code::kDenied ? Msg("refused") : Msg("not committed yet");
     handle.audience()->Note(Msg("note: the repair is done, but its note in the log is {}: {}",
-                                {why, noted.status().Told()}));
+                                {why, noted.status().ToMsg()}));
   }
   return done;
 }
 
-Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request) {
+Result<FailoverOutcome> FailOver(const client::LogHandle& handle, failover::Request request) {
   return FailoverRun(handle, std::move(request)).Run();
 }
 
 SituationFacts::Failover AskFailoverPlanner(const client::LogHandle& handle) {
-  const auto planned = failover::PlanWithoutPrimary(FailoverRun(handle, {}).LookAtAll());
+  const auto planned = failover::PlanWithoutPrimary(FailoverRun(handle, {}).FactsOfNodes());
   if (!planned.ok()) return {};
   const failover::Completeness& outlook = planned->second.outlook;
   return {planned->first, outlook.proven() || (outlook.records_proven && outlook.checking)};
 }
 
-Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request) {
-  std::optional<Foreseen> known;
+Result<FailoverPreview> PreviewFailover(const client::LogHandle& handle,
+                                        failover::Request request) {
+  std::optional<FailoverPreview> known;
   FailoverRun run(handle, std::move(request));
-  run.decide = [&known](const Foreseen& foreseen) {
+  run.decide = [&known](const FailoverPreview& foreseen) {
     known = foreseen;
     return false;
   };
@@ -421,9 +423,9 @@ Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Requ
 }
 
 Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
-                        const Foreseen& shown) {
+                        const FailoverPreview& shown) {
   FailoverRun run(handle, request);
-  run.decide = [&](const Foreseen& now) {
+  run.decide = [&](const FailoverPreview& now) {
     const auto was_shown = [&shown](const Msg& doubt) {
       return std::ranges::count(shown.doubts, doubt) != 0;
     };
@@ -435,4 +437,4 @@ Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request
   return run.Run().status();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

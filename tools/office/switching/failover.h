@@ -13,34 +13,34 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/target/handover.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-struct FailedOver {
+struct FailoverOutcome {
   uint64_t epoch = 0, from_index = 0;
   bool lossless = false;
   std::string assurance;      // what the operator has vouched for; empty: nothing
   int64_t safe_until_us = 0;  // of the new primary site, when the operator was asked
   double seconds = 0;         // since he has confirmed
-  std::vector<AwaitedSource> not_waited_for;
+  std::vector<common::AwaitedSource> not_waited_for;
 };
 // Tells what is known, asks, and changes the primary. The handle is open.
-Result<FailedOver> FailOver(const client::LogHandle& handle, failover::Request request);
+Result<FailoverOutcome> FailOver(const client::LogHandle& handle, failover::Request request);
 
 // For the steps of a log whose primary site has lost data. It changes nothing. The handle is open.
 SituationFacts::Failover AskFailoverPlanner(const client::LogHandle& handle);
 
 // What a failover shows before its question.
-struct Foreseen {
+struct FailoverPreview {
   std::vector<Msg> lines = {};
   std::vector<Msg> doubts = {};                         // why data may be lost
   bool lacks_records = false, lacks_documents = false;  // the new primary cannot give some back
 };
 // These two are for work that asks the operator itself.
 // Changes nothing. Returns what is known, or the error with which the failover would be refused.
-Result<Foreseen> PreviewFailover(const client::LogHandle& handle, failover::Request request);
+Result<FailoverPreview> PreviewFailover(const client::LogHandle& handle, failover::Request request);
 // Waits for no agent, and asks only if another loss than the one that was shown would be accepted.
 Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
-                        const Foreseen& shown);
+                        const FailoverPreview& shown);
 
 // Approves that a colleague destroys data of the log at `node`. With `ask`, it only checks whether
 // somebody has approved. With `remove`, the act is to remove the log; otherwise to accept a loss.
@@ -56,4 +56,4 @@ Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std:
 std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
                             uint64_t to);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -8,9 +8,9 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Reads what one node holds about the agents.
@@ -36,7 +36,7 @@ class AgentTraces {
  private:
   Result<uint64_t> IndexOf(const std::string& item) {
     ASSIGN_OR_RETURN(const auto version,
-                     restore::LogReader(node_, handle_.log()).Get(kNoPackage, item, {}));
+                     history::LogReader(node_, handle_.log()).Get(kNoPackage, item, {}));
     return version ? version->index : 0;
   }
 
@@ -92,15 +92,16 @@ class AgentTraces {
 
 bool WasLostWithItsSite(const std::vector<ControlState>& epochs) {
   if (epochs.empty()) return false;
-  const std::string& home = epochs.front().primary;
+  const std::string& former_primary = epochs.front().primary;
   const auto deposed = std::ranges::find_if(
-      epochs, [&home](const ControlState& one) { return one.primary != home; });
+      epochs, [&former_primary](const ControlState& one) { return one.primary != former_primary; });
   if (deposed == epochs.end()) return false;
-  const bool stayed = deposed->config.HasMember(home);
-  if (stayed && !failover::AccountMisses(deposed->known, home)) return false;  // it has handed over
-  const Member* const then = epochs.front().config.Find(home);
+  const bool stayed = deposed->config.HasMember(former_primary);
+  if (stayed && !failover::AccountMisses(deposed->known, former_primary))
+    return false;  // it has handed over
+  const Member* const then = epochs.front().config.Find(former_primary);
   const auto counts_with_that_disk = [&](const ControlState& one) {
-    const Member* const member = FindNode(one.config.members, home);
+    const Member* const member = FindNode(one.config.members, former_primary);
     return member != nullptr && then != nullptr && member->directory == then->directory;
   };
   return std::none_of(stayed ? epochs.end() - 1 : deposed, epochs.end(), counts_with_that_disk);
@@ -132,4 +133,4 @@ std::set<std::string> FindLostAgents(const client::LogHandle& handle, const std:
   return agents;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

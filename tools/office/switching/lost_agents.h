@@ -12,7 +12,7 @@
 #include "replicator/log/control.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // `epochs` are the one in which an agent has last reported, and all later ones.
 // Whether the primary site of that report was lost, and its disk has not come back.
@@ -24,4 +24,4 @@ bool WasSiteLeftOutSince(const std::vector<ControlState>& epochs);
 // lost. The handle is open.
 std::set<std::string> FindLostAgents(const client::LogHandle& handle, const std::string& site);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

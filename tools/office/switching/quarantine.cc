@@ -11,11 +11,11 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/client/ignored.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 Status ReadNode(const client::LogHandle& handle, client::NodeStubs* stubs, const std::string& name,
-                const QuarantineOptions& options, std::vector<SetAside>* asides) {
+                const QuarantineOptions& options, std::vector<QuarantinedRecords>* quarantines) {
   const std::string& log = handle.log();
   ASSIGN_OR_RETURN(const v1::ListQuarantineResponse entries,
                    client::Call(stubs->admin.get(), &v1::Admin::Stub::ListQuarantine,
@@ -23,13 +23,14 @@ Status ReadNode(const client::LogHandle& handle, client::NodeStubs* stubs, const
                                 handle.timeout(), Msg("quarantine of {}", {name})));
   for (const v1::QuarantineEntry& entry : entries.entries()) {
     if (options.id != 0 && options.id != entry.id()) continue;
-    SetAside& aside = asides->emplace_back(SetAside{.node = name, .entry = entry});
+    QuarantinedRecords& quarantine =
+        quarantines->emplace_back(QuarantinedRecords{.node = name, .entry = entry});
     auto request = client::RequestFor<v1::ReadQuarantineRequest>(log);
     request.set_id(entry.id());
     const auto take = [&](const auto& part) {
       for (const v1::Record& record : part.records()) {
         const bool chosen = options.package.empty() || record.package() == options.package;
-        if (chosen) AddRecord(record, &aside);
+        if (chosen) AddRecord(record, &quarantine);
       }
       return true;
     };
@@ -61,8 +62,8 @@ Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::Node
   return found;
 }
 
-Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, const Newest& newest,
-                           uint64_t moved) {
+Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log,
+                           const NewestInQuarantine& newest, uint64_t moved) {
   const v1::Record& record = *newest.record;
   v1::ListItemsRequest request = client::ItemsRequest(log, {}, record.package(), record.item());
   request.set_versions_max(UINT32_MAX);
@@ -79,21 +80,21 @@ Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log, cons
 
 }  // namespace
 
-void AddRecord(const v1::Record& record, SetAside* aside) {
+void AddRecord(const v1::Record& record, QuarantinedRecords* quarantine) {
   if (record.kind() == v1::RECORD_KIND_PUT || record.kind() == v1::RECORD_KIND_DELETE) {
-    aside->records.push_back(record);
+    quarantine->records.push_back(record);
   } else {
-    ++aside->control_records;
+    ++quarantine->control_records;
   }
 }
 
-Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
-                                         const QuarantineOptions& options) {
+Result<std::vector<QuarantinedRecords>> ReadQuarantines(const client::LogHandle& handle,
+                                                        const QuarantineOptions& options) {
   RETURN_IF_ERROR(handle.Open());
   client::Cluster* const cluster = handle.cluster();
   if (!options.node.empty()) RETURN_IF_ERROR(handle.Site(options.node).status());
   const std::string only = cluster->NameOf(options.node);
-  std::vector<SetAside> asides;
+  std::vector<QuarantinedRecords> quarantines;
   for (const client::NodeView& view : cluster->nodes()) {
     if (!only.empty() && view.name != only) continue;
     if (!view.reachable) {
@@ -102,60 +103,63 @@ Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
     }
     if (view.Log(handle.log()) == nullptr) continue;
     const Status read =
-        ReadNode(handle, cluster->Stubs(view.address).get(), view.name, options, &asides);
+        ReadNode(handle, cluster->Stubs(view.address).get(), view.name, options, &quarantines);
     if (read.ok()) continue;
     if (read.code() != Code::kDenied || !options.node.empty()) return read;
     handle.audience()->Note(Msg("note: not allowed there, and not shown: {}", {read.what()}));
   }
-  return asides;
+  return quarantines;
 }
 
-std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides) {
-  std::map<ItemKey, Newest> items;
-  for (const SetAside& aside : asides) {
-    for (const v1::Record& record : aside.records) {
-      Newest& newest = items[{record.package(), record.item()}];
+std::map<ItemKey, NewestInQuarantine> NewestOfItems(
+    const std::vector<QuarantinedRecords>& quarantines) {
+  std::map<ItemKey, NewestInQuarantine> items;
+  for (const QuarantinedRecords& quarantine : quarantines) {
+    for (const v1::Record& record : quarantine.records) {
+      NewestInQuarantine& newest = items[{record.package(), record.item()}];
       // The record with the higher epoch is newer, even if its index is lower.
       const auto written = [](const v1::Record& r) {
         return std::tuple(client::IsCountedItem(r), r.epoch(), r.index());
       };
       if (newest.record == nullptr || written(*newest.record) < written(record)) {
-        newest = {&record, aside.entry.first_index()};
+        newest = {&record, quarantine.entry.first_index()};
       }
     }
   }
   return items;
 }
 
-Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const SourceInLog& log) {
+QuarantineStanding StandingOf(const NewestInQuarantine& newest, const v1::ItemVersion* latest,
+                              const SourceInLog& log) {
   const v1::Record& record = *newest.record;
   const bool same = latest != nullptr && latest->kind() == record.kind() &&
                     latest->payload_sha256() == AsBytes(Sha256({record.payload()}));
   const bool written = latest != nullptr && latest->index() >= newest.diverged_at;
-  if (written && same) return Standing::kPresent;
+  if (written && same) return QuarantineStanding::kPresent;
   // After a move, the newer version comes from an application that never saw the record.
-  if (written && (log.moved == 0 || log.had_content)) return Standing::kSuperseded;
+  if (written && (log.moved == 0 || log.had_content)) return QuarantineStanding::kSuperseded;
   const std::string& source = record.source();
   // What an agent has said of its own state was true only then.
   const auto is = [&record](const char* prefix) { return record.item().starts_with(prefix); };
   if (AuthorOf(source) == kByAgent &&
       (is(kTroublePrefix) || is(kProgressPrefix) || is(kStandbyPrefix) || is(kWriterPrefix)))
-    return Standing::kSuperseded;
+    return QuarantineStanding::kSuperseded;
   const bool capture =
       source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources);
-  if (!written && (!capture || log.last < newest.diverged_at)) return Standing::kAbsent;
+  if (!written && (!capture || log.last < newest.diverged_at)) return QuarantineStanding::kAbsent;
   const ItemName name = ParseItem(record.item());
   const bool of_office = name.kind == ItemKind::kRow
                              ? name.table.schema != "kembar"
                              : record.item().starts_with(kDocumentPrefix) &&
                                    !record.item().starts_with("document/.kembar-");
   const bool missing = of_office && !same && record.kind() == v1::RECORD_KIND_PUT;
-  return missing ? Standing::kMissing : Standing::kSuperseded;
+  return missing ? QuarantineStanding::kMissing : QuarantineStanding::kSuperseded;
 }
 
 Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
-                                    const std::vector<SetAside>& asides, client::NodeStubs* node) {
-  NewestItems items = NewestOfItems(asides);
+                                    const std::vector<QuarantinedRecords>& quarantines,
+                                    client::NodeStubs* node) {
+  NewestItems items = NewestOfItems(quarantines);
   std::map<std::pair<std::string, uint64_t>, SourceInLog> sources;
   for (auto& [name, newest] : items) {
     auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
@@ -181,18 +185,18 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
   return items;
 }
 
-Standing StandingOfRecord(const v1::Record& record, const NewestItems& items) {
-  const Newest& newest = items.at({record.package(), record.item()});
+QuarantineStanding StandingOfRecord(const v1::Record& record, const NewestItems& items) {
+  const NewestInQuarantine& newest = items.at({record.package(), record.item()});
   const bool equal =
       record.kind() == newest.record->kind() && record.payload() == newest.record->payload();
-  return equal ? newest.standing : Standing::kSuperseded;
+  return equal ? newest.standing : QuarantineStanding::kSuperseded;
 }
 
-Json RecordsInQuarantine(const std::vector<SetAside>& asides) {
-  Json list = Json::array();
-  for (const auto& [node, entry, records, control_records] : asides) {
+common::Json RecordsInQuarantine(const std::vector<QuarantinedRecords>& quarantines) {
+  common::Json list = common::Json::array();
+  for (const auto& [node, entry, records, control_records] : quarantines) {
     for (const v1::Record& record : records) {
-      list.emplace_back(RecordJson(record))
+      list.emplace_back(common::RecordJson(record))
           .update({{"node", node},
                    {"quarantine", entry.id()},
                    {"origin", entry.origin()},
@@ -202,28 +206,30 @@ Json RecordsInQuarantine(const std::vector<SetAside>& asides) {
   return list;
 }
 
-std::string QuarantineLines(const std::vector<SetAside>& asides) {
+std::string QuarantineLines(const std::vector<QuarantinedRecords>& quarantines) {
   std::string lines;
-  for (const Json& record : RecordsInQuarantine(asides)) lines += Dump(record) + "\n";
+  for (const common::Json& record : RecordsInQuarantine(quarantines))
+    lines += common::Dump(record) + "\n";
   return lines;
 }
 
-Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options) {
-  ASSIGN_OR_RETURN(const std::vector<SetAside> asides, ReadAsides(handle, options));
+Result<ResubmitResult> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<QuarantinedRecords> quarantines,
+                   ReadQuarantines(handle, options));
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> primary, handle.Primary());
-  ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(handle, asides, primary.get()));
+  ASSIGN_OR_RETURN(const NewestItems items, JudgeQuarantine(handle, quarantines, primary.get()));
   uint64_t control = 0, present = 0, superseded = 0;
   std::vector<const v1::Record*> absent;
   std::vector<v1::Record> missing;
-  for (const SetAside& aside : asides) {
-    control += aside.control_records;
-    for (const v1::Record& record : aside.records) {
-      const Standing standing = StandingOfRecord(record, items);
-      if (standing == Standing::kSuperseded) {
+  for (const QuarantinedRecords& quarantine : quarantines) {
+    control += quarantine.control_records;
+    for (const v1::Record& record : quarantine.records) {
+      const QuarantineStanding standing = StandingOfRecord(record, items);
+      if (standing == QuarantineStanding::kSuperseded) {
         ++superseded;
-      } else if (standing == Standing::kMissing) {
+      } else if (standing == QuarantineStanding::kMissing) {
         missing.push_back(record);
-      } else if (standing == Standing::kAbsent &&
+      } else if (standing == QuarantineStanding::kAbsent &&
                  items.at({record.package(), record.item()}).record == &record) {
         absent.push_back(&record);
       } else {
@@ -234,10 +240,10 @@ Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOp
   std::ranges::sort(absent, {}, [](const v1::Record* record) {
     return std::pair(record->epoch(), record->index());
   });
-  Resubmitted done{.present = present,
-                   .superseded = superseded,
-                   .control = control,
-                   .missing = std::move(missing)};
+  ResubmitResult done{.present = present,
+                      .superseded = superseded,
+                      .control = control,
+                      .missing = std::move(missing)};
   const std::string self = client::OwnSource();
   for (const v1::Record* record : absent) {
     if (!MayRepeat(record->source(), self, record->package(), record->item())) {
@@ -253,4 +259,4 @@ Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOp
   return done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -22,7 +22,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Chooses records in quarantine.
 struct QuarantineOptions {
@@ -33,31 +33,32 @@ struct QuarantineOptions {
 };
 
 // The records that one node moved to quarantine at one time.
-struct SetAside {
+struct QuarantinedRecords {
   std::string node;
   v1::QuarantineEntry entry;
   std::vector<v1::Record> records;  // puts and deletions
   uint64_t control_records = 0;     // other records, which concern only the log itself
 };
-void AddRecord(const v1::Record& record, SetAside* aside);
+void AddRecord(const v1::Record& record, QuarantinedRecords* quarantine);
 // Reads the quarantines of all nodes that answer and allow it.
-Result<std::vector<SetAside>> ReadAsides(const client::LogHandle& handle,
-                                         const QuarantineOptions& options);
+Result<std::vector<QuarantinedRecords>> ReadQuarantines(const client::LogHandle& handle,
+                                                        const QuarantineOptions& options);
 // Returns the output of `quarantine export`.
-std::string QuarantineLines(const std::vector<SetAside>& asides);
+std::string QuarantineLines(const std::vector<QuarantinedRecords>& quarantines);
 
 using ItemKey = std::pair<std::string, std::string>;  // package and item
 // Whether the log lacks a record that is in quarantine, has it, or has newer data. kMissing: it
 // lacks a row or a file, and so does the application that is captured now.
-enum class Standing : uint8_t { kAbsent, kPresent, kSuperseded, kMissing };
-struct Newest {
+enum class QuarantineStanding : uint8_t { kAbsent, kPresent, kSuperseded, kMissing };
+struct NewestInQuarantine {
   const v1::Record* record = nullptr;
   uint64_t diverged_at = 0;  // the first index at which the histories differ
-  Standing standing = Standing::kAbsent;
+  QuarantineStanding standing = QuarantineStanding::kAbsent;
 };
 // Finds the newest record of each item, but not yet its standing. A record that does not count
 // hides none that does. `quarantines` must outlive the result.
-std::map<ItemKey, Newest> NewestOfItems(const std::vector<SetAside>& asides);
+std::map<ItemKey, NewestInQuarantine> NewestOfItems(
+    const std::vector<QuarantinedRecords>& quarantines);
 
 // What the log says about the source and the content of a record in quarantine.
 struct SourceInLog {
@@ -69,23 +70,25 @@ struct SourceInLog {
 };
 // Judges an item's newest record in quarantine. `latest` is the item's latest version in the log
 // (null: none).
-Standing StandingOf(const Newest& newest, const v1::ItemVersion* latest, const SourceInLog& log);
+QuarantineStanding StandingOf(const NewestInQuarantine& newest, const v1::ItemVersion* latest,
+                              const SourceInLog& log);
 
-using NewestItems = std::map<ItemKey, Newest>;
+using NewestItems = std::map<ItemKey, NewestInQuarantine>;
 // The newest record of each item in quarantine, with its standing in the log as `node` holds it.
 Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
-                                    const std::vector<SetAside>& asides, client::NodeStubs* node);
+                                    const std::vector<QuarantinedRecords>& quarantines,
+                                    client::NodeStubs* node);
 // A record that equals its item's newest record has the same standing. Any other is superseded.
-Standing StandingOfRecord(const v1::Record& record, const NewestItems& items);
-Json RecordsInQuarantine(const std::vector<SetAside>& asides);
+QuarantineStanding StandingOfRecord(const v1::Record& record, const NewestItems& items);
+common::Json RecordsInQuarantine(const std::vector<QuarantinedRecords>& quarantines);
 
 // How many records were appended, were in the log already, stay, and concern only the log itself.
-struct Resubmitted {
+struct ResubmitResult {
   uint64_t appended = 0, present = 0, superseded = 0, control = 0;
   // Those that did not count, or would count for more than they did (replicator/schema/authors.h).
   std::vector<v1::Record> left_out = {};
   std::vector<v1::Record> missing = {};  // see QuarantineStanding
 };
-Result<Resubmitted> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
+Result<ResubmitResult> Resubmit(const client::LogHandle& handle, const QuarantineOptions& options);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,12 +12,12 @@
 #include "tools/office/rebuild/own_office.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/lost_agents.h"
-#include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/final_report.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The actions with which a numbered step can begin.
@@ -36,8 +36,9 @@ constexpr std::pair<TakeoverAction, const char*> kStepOfAct[] = {
 TakeoverObservation TakeoverAttempt::Seen() const {
   const TakeoverFacts& facts = preflight_.facts;
   const auto is_of_other = [this](const auto& one) {
-    const TargetStateReport* const look = preflight_.LookOf(one.first);
-    return IsTaken(journal_, one.first, one.second) && (look == nullptr || !look->is_writer);
+    const common::TargetStateReport* const state_report = preflight_.StateReportOf(one.first);
+    return IsTaken(journal_, one.first, one.second) &&
+           (state_report == nullptr || !state_report->is_writer);
   };
   return {.runs_here = preflight_.runs_here.has_value(),
           .goes_back = GoesBack(),
@@ -86,11 +87,11 @@ Status TakeoverAttempt::Do(TakeoverAction action, TakeoverOutcome* outcome) {
     case kEmptyJournal:
     case kOpenGate: return {};  // the loop saves the journal
     case kStopSources: return StopOldSources();
-    case kFixMoment: return FixMoment(outcome);
+    case kPinRecoveryPoint: return PinRecoveryPoint(outcome);
     case kAskSources: return AskSources(outcome);
     case kCloseGate: LeaveBehind(std::exchange(of_sources_, {}), &journal_); return {};
     case kResumeSources: return ResumeOldSources();
-    case kLookAgain: return LookAtResult(setting_, &preflight_);
+    case kInspectResult: return InspectTakeoverResult(setting_, &preflight_);
     case kConclude: return RecordReadiness(handle_, options().to, {});
     default: return DoStep(action, outcome);
   }
@@ -98,7 +99,7 @@ Status TakeoverAttempt::Do(TakeoverAction action, TakeoverOutcome* outcome) {
 
 Status TakeoverAttempt::OpenSteps() {
   if (!steps_) {
-    ASSIGN_OR_RETURN(auto log, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(auto log, history::OpenLog(handle_));
     steps_.emplace(setting_, &preflight_, &journal_, &open_, std::move(log));
   }
   return {};
@@ -116,7 +117,7 @@ Status TakeoverAttempt::DoStep(TakeoverAction action, TakeoverOutcome* outcome) 
     case kBuildDatabase: return steps_->BuildDatabase();
     case kFillFiles: return steps_->FillFiles();
     case kCompare: return steps_->Compare(outcome);
-    case kChooseAside: return steps_->ChooseAside();
+    case kChooseSetAsideName: return steps_->ChooseSetAsideName();
     case kConfigure: return steps_->Configure(outcome);
     case kMoveSources: return steps_->MoveSources();
     case kStartAgent: return steps_->StartAgent();
@@ -128,7 +129,7 @@ Status TakeoverAttempt::DoStep(TakeoverAction action, TakeoverOutcome* outcome) 
 
 Status TakeoverAttempt::AwaitFiles() {
   RETURN_IF_ERROR(
-      AwaitFilling(handle_, options().to, Filled::kAll, options().accept_loss).status());
+      AwaitSiteCatchUp(handle_, options().to, CatchUpGoal::kAll, options().accept_loss).status());
   command_->setting.lacks_files = false;
   command_->agreed = journal_;
   return {};
@@ -155,10 +156,11 @@ Result<std::set<std::string>> TakeoverAttempt::SkippedSources() const {
   }
   for (const auto& [source, items] : writers_) {  // this server's own agent is not lost
     if (journal_.newest && IsReadByOwnAgent(setting_, preflight_, source, items) &&
-        IsLive(preflight_.LookOf(source)->standing))
+        common::IsLive(preflight_.StateReportOf(source)->state))
       skipped.erase(source);
   }
-  for (const Loss& loss : given_up_) skipped.insert(loss.subjects.begin(), loss.subjects.end());
+  for (const restore::Loss& loss : given_up_)
+    skipped.insert(loss.subjects.begin(), loss.subjects.end());
   return skipped;
 }
 
@@ -170,8 +172,9 @@ Status TakeoverAttempt::StopOldSources() {
   for (const auto& [source, items] : writers_) {
     if (!items.IsStopped()) stopped_.insert(source);
   }
-  ASSIGN_OR_RETURN(const std::vector<AwaitedSource> sources, StopSources(handle_, skipped));
-  for (const AwaitedSource& one : sources) {
+  ASSIGN_OR_RETURN(const std::vector<common::AwaitedSource> sources,
+                   common::StopSources(handle_, skipped));
+  for (const common::AwaitedSource& one : sources) {
     const auto writer = writers_.find(one.source);
     if (writer == writers_.end()) continue;
     if (one.why_not.empty() && !EndsHere(setting_, preflight_, one.source, writer->second))
@@ -188,7 +191,7 @@ Status TakeoverAttempt::StopOldSources() {
 Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   const TakeoverFacts& facts = preflight_.facts;
   const int64_t proven_us = request_.safe_until_us;
-  ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, request_));
+  ASSIGN_OR_RETURN(request_, restore::RequestAtSite(handle_, request_));
   if (facts.waits)
     journal_.safe_until_us = std::max(journal_.safe_until_us, request_.safe_until_us);
   if (!request_.doubted.empty())
@@ -198,27 +201,31 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
   const uint64_t boundary =
       preflight_.plan.database ? preflight_.plan.database->captured.boundary.index : 0;
   ASSIGN_OR_RETURN(preflight_.plan,
-                   MakePlan(handle_, request_, std::exchange(preflight_.plan, {})));
-  const RestorePlan& plan = preflight_.plan;
+                   restore::MakePlan(handle_, request_, std::exchange(preflight_.plan, {})));
+  const restore::RestorePlan& plan = preflight_.plan;
   if (plan.database && plan.database->captured.boundary.index != boundary) {
-    ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
     RETURN_IF_ERROR(ProbeValues(log.get(), &preflight_));
   }
-  Losses unseen = preflight_.AllLosses();
-  std::erase_if(unseen, [this](const Loss& one) { return IsCovered(one, journal_.losses); });
+  restore::Losses unseen = preflight_.AllLosses();
+  std::erase_if(unseen, [this](const restore::Loss& one) {
+    return restore::IsCovered(one, journal_.losses);
+  });
   const auto is_unplanned = [this](const Incident& one) {
-    return !IsOfFiles(one) || one.last_good_index < journal_.good_files;
+    return !restore::IsOfFiles(one) || one.last_good_index < journal_.good_files;
   };
-  outcome->outdated = !Obstacles(unseen, Restoring::kTakeover, /*accept_loss=*/false).empty() ||
-                      FindLoss(unseen, LossKind::kAwaitsCopy) != nullptr ||
-                      plan.database.has_value() != facts.database.has_value() ||
-                      plan.files.sources.empty() == facts.directory.has_value() ||
-                      (!setting_.restore_target.IsGiven() && !open_.empty()) ||
-                      (journal_.good_files != 0 && std::ranges::any_of(open_, is_unplanned));
+  outcome->outdated =
+      !restore::BlockingLosses(unseen, restore::RestoreKind::kTakeover, /*accept_loss=*/false)
+           .empty() ||
+      restore::FindLoss(unseen, restore::LossKind::kAwaitsCopy) != nullptr ||
+      plan.database.has_value() != facts.database.has_value() ||
+      plan.files.sources.empty() == facts.directory.has_value() ||
+      (!setting_.restore_target.IsGiven() && !open_.empty()) ||
+      (journal_.good_files != 0 && std::ranges::any_of(open_, is_unplanned));
   if (outcome->outdated) return {};
   if (!journal_.newest) journal_.safe_until_us = plan.safe_until_us;
   journal_.losses = switch_.losses;
-  const Repairs before = std::exchange(journal_.repairs, {});
+  const RepairCommands before = std::exchange(journal_.repairs, {});
   TakeLosses();
   TakeAccount();
   journal_.repairs.shown = before.shown && before.commands == journal_.repairs.commands;
@@ -226,9 +233,9 @@ Status TakeoverAttempt::PlanAgain(TakeoverOutcome* outcome) {
 }
 
 // No agent adds anything to the log any more.
-Status TakeoverAttempt::FixMoment(TakeoverOutcome* outcome) {
+Status TakeoverAttempt::PinRecoveryPoint(TakeoverOutcome* outcome) {
   RETURN_IF_ERROR(handle_.cluster()->Refresh());
-  ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+  ASSIGN_OR_RETURN(open_, restore::OpenIncidents(handle_));
   RETURN_IF_ERROR(PlanAgain(outcome));
   if (outcome->outdated) return {};
   LeaveBehind(given_up_, &journal_);
@@ -237,10 +244,10 @@ Status TakeoverAttempt::FixMoment(TakeoverOutcome* outcome) {
   const TakeoverFacts& facts = preflight_.facts;
   ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
   for (const auto& [source, items] : writers_) {
-    const WriterInstance instance = items.claim.value_or(Claim()).instance;
-    const TargetStateReport* const look = preflight_.LookOf(source);
-    if (items.claim && instance.system != InstanceOfThisProcess().system &&
-        (look == nullptr || !look->is_writer))
+    const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
+    const common::TargetStateReport* const state_report = preflight_.StateReportOf(source);
+    if (items.claim && instance.system != common::InstanceOfThisProcess().system &&
+        (state_report == nullptr || !state_report->is_writer))
       journal_.former_host = instance.host;
     journal_.writers[source] = {items.id(), instance.run};
   }
@@ -248,7 +255,7 @@ Status TakeoverAttempt::FixMoment(TakeoverOutcome* outcome) {
   journal_.database = facts.database ? facts.database->name : "";
   journal_.dir = facts.directory ? facts.directory->dir : "";
   journal_.warm_dir = facts.directory && facts.directory->warm;
-  ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
+  ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle_, {}));
   journal_.stopped_index = now.last;
   journal_.standbys = setting_.local.standbys;
   return {};
@@ -256,14 +263,14 @@ Status TakeoverAttempt::FixMoment(TakeoverOutcome* outcome) {
 
 Status TakeoverAttempt::AskSources(TakeoverOutcome* outcome) {
   ASSIGN_OR_RETURN(of_sources_, AskOldSources(setting_, *facts_, journal_));
-  outcome->silent = FindLoss(of_sources_, LossKind::kSilentAgent) != nullptr;
-  outcome->has_work = FindLoss(of_sources_, LossKind::kStillWorks) != nullptr;
+  outcome->silent = restore::FindLoss(of_sources_, restore::LossKind::kSilentAgent) != nullptr;
+  outcome->has_work = restore::FindLoss(of_sources_, restore::LossKind::kStillWorks) != nullptr;
   return {};
 }
 
 Status TakeoverAttempt::ResumeOldSources() const {
-  for (const std::string& source : phase() == Phase::kUnbegun ? stopped_ : journal_.awaited)
-    RETURN_IF_ERROR(ResumeSource(handle_, source));
+  for (const std::string& source : phase() == TakeoverPhase::kUnbegun ? stopped_ : journal_.awaited)
+    RETURN_IF_ERROR(common::ResumeSource(handle_, source));
   return {};
 }
 
@@ -271,7 +278,7 @@ Status TakeoverAttempt::ResumeOldSources() const {
 
 void TakeoverAttempt::PassOnChoices() {
   if (facts_->did.contains(TakeoverAction::kAwaitFiles)) return;
-  if (phase() == Phase::kUnbegun) {
+  if (phase() == TakeoverPhase::kUnbegun) {
     return handle_.audience()->Note(
         Msg("The last records of the other site change the plan. Nothing is restored yet."));
   }
@@ -285,20 +292,20 @@ void TakeoverAttempt::PassOnChoices() {
 Status TakeoverAttempt::Refusal() const {
   if (!facts_->did.contains(TakeoverAction::kAgree))
     RETURN_IF_ERROR(RefuseOtherPlace(setting_, preflight_));
-  if (phase() == Phase::kUnbegun)
+  if (phase() == TakeoverPhase::kUnbegun)
     return {Code::kUnavailable, Msg("the log has changed since the plan was made")};
-  if (phase() < Phase::kMoved) return RefusalOfSources(of_sources_);
+  if (phase() < TakeoverPhase::kMoved) return RefusalOfSources(of_sources_);
   return {Code::kPrecondition,
           Msg("the restored data is gone, or another agent has taken its place"),
           Msg("see kembarctl status, and then type the same command again")};
 }
 
-TakenOver TakeoverAttempt::End() const {
-  const TakeoverBook late = LateAtSite(handle_, journal_.site);
+TakeoverResult TakeoverAttempt::End() const {
+  const TakeoverHistory late = LateAtSite(handle_, journal_.site);
   const auto last_lines = [&](bool reads_files) {
     // The reading of files pushes the plan off the screen.
-    return LastLines(journal_, late, preflight_.facts.real, command_->start_ns,
-                     /*below_plan=*/options().one_screen && !reads_files);
+    return TakeoverFinalReport(journal_, late, preflight_.facts.real, command_->start_ns,
+                               /*below_plan=*/options().one_screen && !reads_files);
   };
   if (!journal_.warm_dir) return last_lines(/*reads_files=*/false);
   return ReadTrustedFiles(handle_, preflight_.plan.files, journal_.dir, last_lines);
@@ -310,12 +317,13 @@ Status TakeoverAttempt::ResumeOwnSources() const {
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle_));
   bool resumed = false;
   for (const auto& [source, items] : writers) {
-    const TargetStateReport* const look = preflight_.LookOf(source);
+    const common::TargetStateReport* const state_report = preflight_.StateReportOf(source);
     const bool is_replaced =
-        look != nullptr ? look->move == MoveSign::kOffered
-                        : journal_.writers.contains(source) && !IsTaken(journal_, source, items);
+        state_report != nullptr
+            ? state_report->move == common::MoveSign::kOffered
+            : journal_.writers.contains(source) && !IsTaken(journal_, source, items);
     if (is_replaced || !items.IsStopped()) continue;
-    RETURN_IF_ERROR(ResumeSource(handle_, source));
+    RETURN_IF_ERROR(common::ResumeSource(handle_, source));
     resumed = true;
   }
   if (!setting_.starts_agent) return {};
@@ -327,14 +335,14 @@ void TakeoverAttempt::NameLivePlaces() {
   const OfficePlaces places = preflight_.runs_here.value_or(OfficePlaces());
   journal_.database = places.database;
   journal_.dir = places.dir;
-  if (!places.files || IsLive(places.files->standing)) return;
+  if (!places.files || common::IsLive(places.files->state)) return;
   journal_.dir.clear();
   journal_.warm_dir = false;
   handle_.audience()->Note(Msg("Another agent records the uploads, so they were not looked at."));
 }
 
 // SPSE may be at work by now, so nothing is touched that it may have changed.
-Result<TakenOver> TakeoverAttempt::EndAgain() {
+Result<TakeoverResult> TakeoverAttempt::EndAgain() {
   handle_.audience()->Note(Msg("This takeover was finished before. Nothing is restored again."));
   NameLivePlaces();
   RETURN_IF_ERROR(ResumeOwnSources());
@@ -346,15 +354,15 @@ Status TakeoverAttempt::GiveResultAnAgent() {
   const LocalAgent& local = setting_.local;
   if (!AwaitsItsAgent(preflight_) || !local.sources.empty() || local.other_log) return {};
   RETURN_IF_ERROR(OpenSteps());
-  const size_t told = journal_.remarks.size();
+  const size_t remarks_before = journal_.remarks.size();
   RETURN_IF_ERROR(steps_->WriteAgent());
   if (setting_.starts_agent) RETURN_IF_ERROR(steps_->StartAgent());
-  for (size_t i = told; i < journal_.remarks.size(); ++i)
+  for (size_t i = remarks_before; i < journal_.remarks.size(); ++i)
     handle_.audience()->Note(journal_.remarks[i]);
   return {};
 }
 
-Result<TakenOver> TakeoverAttempt::KeepRunning() {
+Result<TakeoverResult> TakeoverAttempt::KeepRunning() {
   const TakeoverFacts& facts = preflight_.facts;
   handle_.audience()->Note(RunsHereMsg(preflight_));
   NameLivePlaces();
@@ -370,9 +378,9 @@ Result<TakenOver> TakeoverAttempt::KeepRunning() {
   }
   RETURN_IF_ERROR(GiveResultAnAgent());
   RETURN_IF_ERROR(ResumeOwnSources());
-  return TakenOver{
+  return TakeoverResult{
       TakeoverJson(journal_, results, command_->start_ns),
       Msg("{} is the primary site. Nothing had to be restored.", {SiteName(options().to)}) + "\n"};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

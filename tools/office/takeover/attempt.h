@@ -15,7 +15,7 @@
 #include "tools/office/takeover/steps.h"
 #include "tools/office/takeover/takeover.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // What the attempts of one command share.
 struct TakeoverCommandState {
@@ -42,14 +42,16 @@ class TakeoverAttempt {
   // These end it.
   void PassOnChoices();
   Status Refusal() const;  // if the course fails although no action has
-  Result<TakenOver> KeepRunning();
-  Result<TakenOver> EndAgain();
-  TakenOver End() const;
+  Result<TakeoverResult> KeepRunning();
+  Result<TakeoverResult> EndAgain();
+  TakeoverResult End() const;
 
  private:
-  const TakeoverOptions& options() const { return setting_.options; }
-  LogView View() const { return MakeLogView(handle_.cluster()->nodes(), handle_.log()); }
-  Phase phase() const { return journal_.progress.phase; }
+  const common::TakeoverOptions& options() const { return setting_.options; }
+  common::LogView View() const {
+    return common::MakeLogView(handle_.cluster()->nodes(), handle_.log());
+  }
+  TakeoverPhase phase() const { return journal_.progress.phase; }
   bool LeavesSiteOut() const { return !options().without.empty() && preflight_.facts.switches; }
   bool IsAbout(const TakeoverJournal& found) const;
   bool GoesBack() const;
@@ -59,10 +61,10 @@ class TakeoverAttempt {
   bool KeepsPlaces() const;
   void DropJournal();
   Status MakePlanAndPreflight();
-  Status RecallMoment();
-  Status ChooseMoment();
+  Status RecallRecoveryPoint();
+  Status ChooseRecoveryPoint();
   Status Agree();
-  Status RefuseStaleMoment() const;
+  Status RefuseStaleRecoveryPoint() const;
   Status OfferToSetAside();
   Status ChooseBlockedSources();
   Status DraftJournal();
@@ -82,7 +84,7 @@ class TakeoverAttempt {
   Result<std::set<std::string>> SkippedSources() const;
   Status StopOldSources();
   Status PlanAgain(TakeoverOutcome* outcome);
-  Status FixMoment(TakeoverOutcome* outcome);
+  Status PinRecoveryPoint(TakeoverOutcome* outcome);
   Status AskSources(TakeoverOutcome* outcome);
   Status ResumeOldSources() const;
   Status ResumeOwnSources() const;
@@ -95,18 +97,18 @@ class TakeoverAttempt {
   TakeoverJournal found_, journal_;  // the one in the file, and that of this attempt
   std::map<std::string, WriterItems> writers_;
   std::vector<Incident> open_;
-  PlanRequest request_;
+  restore::PlanRequest request_;
   Preflight preflight_;
-  Agenda agenda_;
+  TakeoverAgenda agenda_;
   std::string announced_;  // the step
   Msg choices_;            // what the choices of an open incident leave out
   PlannedSwitch switch_;
   std::set<std::string> lost_;  // the sources that an earlier failover has left behind
   std::vector<BlockedSource> blocked_;
-  Losses given_up_;                     // those of them that are not waited for
+  restore::Losses given_up_;            // those of them that are not waited for
   std::set<std::string> stopped_;       // the sources whose agents this attempt has told to stop
-  Losses of_sources_;                   // what the last question to the old agents has found
+  restore::Losses of_sources_;          // what the last question to the old agents has found
   std::optional<TakeoverSteps> steps_;  // it uses the members above
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

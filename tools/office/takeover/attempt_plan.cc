@@ -8,11 +8,11 @@
 #include "tools/office/takeover/attempt.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/preview_text.h"
-#include "tools/office/takeover/repairs.h"
-#include "tools/restore/plan/asked_account.h"
+#include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/remote_account.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 bool TakeoverAttempt::IsAbout(const TakeoverJournal& found) const {
   return found.log == handle_.log() && found.site == options().to &&
@@ -36,13 +36,13 @@ bool TakeoverAttempt::KeepsPlaces() const {
 // A finished takeover counts until a new incident is a reason to restore.
 Status TakeoverAttempt::TakeJournal() {
   ASSIGN_OR_RETURN(found_, ReadJournal(options().config_dir));
-  ASSIGN_OR_RETURN(open_, OpenIncidents(handle_));
+  ASSIGN_OR_RETURN(open_, restore::OpenIncidents(handle_));
   ASSIGN_OR_RETURN(writers_, ReadWriters(handle_));
-  const bool finished = found_.progress.phase == Phase::kFinished;
+  const bool finished = found_.progress.phase == TakeoverPhase::kFinished;
   const bool continues = View().primary == found_.site && IsCurrent(found_, writers_);
   if (!IsAbout(found_) || !(finished ? open_.empty() : continues)) return {};
   // After the move SPSE may work on the result, so another place is no reason to begin again.
-  if (found_.progress.phase < Phase::kMoved && !KeepsPlaces()) return {};
+  if (found_.progress.phase < TakeoverPhase::kMoved && !KeepsPlaces()) return {};
   journal_ = found_;
   setting_.options.dir = journal_.dir;
   // SPSE may have got another database since the end.
@@ -56,11 +56,11 @@ void TakeoverAttempt::DropJournal() {
 }
 
 Status TakeoverAttempt::MakePlanAndPreflight() {
-  const bool resumed = phase() != Phase::kUnbegun;
-  RETURN_IF_ERROR(resumed ? RecallMoment() : ChooseMoment());
+  const bool resumed = phase() != TakeoverPhase::kUnbegun;
+  RETURN_IF_ERROR(resumed ? RecallRecoveryPoint() : ChooseRecoveryPoint());
   if (setting_.lacks_files) request_.lacks_contents = request_.seeks_repairs = false;
   preflight_ = {};  // two lists of files would need twice the memory
-  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle_, request_));
+  ASSIGN_OR_RETURN(restore::RestorePlan plan, restore::MakePlan(handle_, request_));
   ASSIGN_OR_RETURN(preflight_, RunPreflight(setting_, std::move(plan), resumed));
   for (const auto& [source, items] : writers_) {  // an older journal names all sources
     if (EndsHere(setting_, preflight_, source, items)) journal_.awaited.erase(source);
@@ -68,9 +68,9 @@ Status TakeoverAttempt::MakePlanAndPreflight() {
   return {};
 }
 
-Status TakeoverAttempt::RecallMoment() {
-  ASSIGN_OR_RETURN(request_, RequestAtSite(handle_, {.scope = {.to_run = true}}));
-  if (phase() == Phase::kFinished) return {};
+Status TakeoverAttempt::RecallRecoveryPoint() {
+  ASSIGN_OR_RETURN(request_, restore::RequestAtSite(handle_, {.scope = {.to_run = true}}));
+  if (phase() == TakeoverPhase::kFinished) return {};
   request_.later_is_suspect = journal_.later_is_suspect || journal_.progress.at_gate;
   request_.good_files = journal_.good_files;
   request_.seeks_repairs = journal_.repairs.shortfall.is_null();
@@ -78,22 +78,22 @@ Status TakeoverAttempt::RecallMoment() {
   if (journal_.newest && !journal_.progress.at_gate) {
     request_.last = journal_.index;
   } else {
-    request_.as_of = restore::AtIndex(journal_.index);
+    request_.as_of = history::AtIndex(journal_.index);
   }
   return {};
 }
 
-Status TakeoverAttempt::ChooseMoment() {
-  RETURN_IF_ERROR(RequireChoice(handle_, setting_.restore_target, open_));
+Status TakeoverAttempt::ChooseRecoveryPoint() {
+  RETURN_IF_ERROR(restore::RequireChoice(handle_, setting_.restore_target, open_));
   // The plan of the files names its own cost.
   if (!open_.empty() && !setting_.restore_target.IsLastGoodFiles()) {
-    ASSIGN_OR_RETURN(choices_, DescribeChoices(handle_, open_));
+    ASSIGN_OR_RETURN(choices_, restore::DescribeChoices(handle_, open_));
   }
   ASSIGN_OR_RETURN(request_, RequestOfTakeover(setting_, open_));
   journal_.newest = !request_.as_of.has_index();
   journal_.later_is_suspect = request_.later_is_suspect;
   journal_.good_files = request_.good_files;
-  const LogView view = View();
+  const common::LogView view = View();
   journal_.log = handle_.log();
   journal_.site = options().to;
   journal_.as_of = setting_.restore_target.text;
@@ -117,41 +117,43 @@ Status TakeoverAttempt::ChooseMoment() {
 // The same command may be typed again after its journal was lost.
 bool TakeoverAttempt::GoesBack() const {
   if (journal_.good_files != 0) {
-    const GoodFiles& good = preflight_.plan.files.found.good;
+    const restore::GoodFiles& good = preflight_.plan.files.found.good;
     const std::optional<DirectoryFacts>& folder = preflight_.facts.directory;
-    return !open_.empty() || (folder && folder->look.standing != TargetState::kOwnResult &&
-                              !(good.set_back.empty() && good.left_out.empty()));
+    return !open_.empty() ||
+           (folder && folder->state_report.state != common::TargetState::kOwnResult &&
+            !(good.set_back.empty() && good.left_out.empty()));
   }
-  const auto has_moment = [this](const auto& place) {
-    return place && place->look.standing == TargetState::kOwnResult &&
-           place->look.restored == preflight_.plan.index;
+  const auto has_recovery_point = [this](const auto& place) {
+    return place && place->state_report.state == common::TargetState::kOwnResult &&
+           place->state_report.restored == preflight_.plan.index;
   };
-  return !journal_.newest && !(open_.empty() && (has_moment(preflight_.facts.database) ||
-                                                 has_moment(preflight_.facts.directory)));
+  return !journal_.newest && !(open_.empty() && (has_recovery_point(preflight_.facts.database) ||
+                                                 has_recovery_point(preflight_.facts.directory)));
 }
 
 // The command of a finished takeover is typed again, and only a part of this server is amiss. Its
 // old recovery point would leave out all that SPSE has done since.
-Status TakeoverAttempt::RefuseStaleMoment() const {
+Status TakeoverAttempt::RefuseStaleRecoveryPoint() const {
   const auto may_go_on = [](const auto& place) {
-    return place && (place->look.standing == TargetState::kContinues ||
-                     place->look.standing == TargetState::kUntold);
+    return place && (place->state_report.state == common::TargetState::kContinues ||
+                     place->state_report.state == common::TargetState::kUndetermined);
   };
-  if (journal_.IsAsLogged() || found_.progress.phase < Phase::kMoved || !IsAbout(found_) ||
+  if (journal_.IsAsLogged() || found_.progress.phase < TakeoverPhase::kMoved || !IsAbout(found_) ||
       !open_.empty() ||
       !(may_go_on(preflight_.facts.database) || may_go_on(preflight_.facts.directory)))
     return {};
   return {
       Code::kPrecondition,
       Msg("SPSE has worked here since that takeover, but this server lacks a part of its data now"),
-      Msg("to bring the newest data: {}", {TakeoverCommand(preflight_.facts.real, "--as-of")})};
+      Msg("to bring the newest data: {}",
+          {common::TakeoverCommand(preflight_.facts.real, "--as-of")})};
 }
 
 // Only a person can know that nobody needs a database, so --yes does not agree to this.
 Status TakeoverAttempt::OfferToSetAside() {
   const std::optional<DatabaseFacts>& database = preflight_.facts.database;
-  Audience* const audience = handle_.audience();
-  if (!database || database->occupant != Occupant::kForeign || !database->can_set_aside ||
+  client::Audience* const audience = handle_.audience();
+  if (!database || database->occupant != common::Occupant::kForeign || !database->can_set_aside ||
       !audience->CanAsk())
     return {};
   audience->Note(
@@ -171,12 +173,13 @@ Status TakeoverAttempt::OfferToSetAside() {
 Status TakeoverAttempt::ChooseBlockedSources() {
   if (!journal_.newest || LeavesSiteOut()) return {};
   ASSIGN_OR_RETURN(blocked_, FindBlockedSources(setting_, preflight_, open_));
-  Audience* const audience = handle_.audience();
+  client::Audience* const audience = handle_.audience();
   for (const BlockedSource& one : blocked_) {
     if (lost_.contains(one.source)) continue;
     if (!one.is_proven) {
-      ASSIGN_OR_RETURN(const bool lives, audience->CanAsk() ? WriterAnswers(handle_, one.source)
-                                                            : Result<bool>(false));
+      ASSIGN_OR_RETURN(const bool lives, audience->CanAsk()
+                                             ? common::WriterAnswers(handle_, one.source)
+                                             : Result<bool>(false));
       if (!lives) continue;
       audience->Note(one.why);
       if (!audience->Agrees(
@@ -195,7 +198,7 @@ Status TakeoverAttempt::DraftJournal() {
   const TakeoverFacts& facts = preflight_.facts;
   journal_.remarks = command_->of_rehearsal;
   if (facts.database) {
-    for (const Msg& setting : facts.database->stopping_settings)
+    for (const Msg& setting : facts.database->blocking_settings)
       journal_.remarks.push_back(setting);
   } else if (!facts.directory) {
     journal_.remarks.push_back(Msg("The log holds no database and no directory."));
@@ -207,10 +210,12 @@ Status TakeoverAttempt::DraftJournal() {
   journal_.safe_until_us = preflight_.plan.safe_until_us;
   journal_.from = facts.lost.empty() ? facts.leaving : facts.lost.front();
   // An unfinished takeover may have made the switch on which this one builds.
-  if (IsAbout(found_) && found_.progress.phase < Phase::kMoved && !IsTaken(found_, writers_)) {
+  if (IsAbout(found_) && found_.progress.phase < TakeoverPhase::kMoved &&
+      !IsTaken(found_, writers_)) {
     if (!facts.switches) journal_.from = found_.from;
-    for (const Loss& loss : found_.losses) {
-      if (OriginOf(loss.kind) == LossOrigin::kSwitch && !IsCovered(loss, switch_.losses))
+    for (const restore::Loss& loss : found_.losses) {
+      if (restore::OriginOf(loss.kind) == restore::LossOrigin::kSwitch &&
+          !restore::IsCovered(loss, switch_.losses))
         switch_.losses.push_back(loss);
     }
   }
@@ -223,13 +228,14 @@ Status TakeoverAttempt::DraftJournal() {
 void TakeoverAttempt::TakeLosses() {
   journal_.index = preflight_.plan.index;
   if (journal_.repairs.shortfall.is_null()) journal_.repairs = RepairsOf(setting_, preflight_);
-  if (journal_.progress.at_gate || phase() >= Phase::kMoved) return;
+  if (journal_.progress.at_gate || phase() >= TakeoverPhase::kMoved) return;
   const bool built = journal_.progress.has_rows;
-  std::erase_if(journal_.losses,
-                [built](const Loss& one) { return IsOfTarget(one.kind) && !built; });
-  const Losses kept = journal_.losses;
-  for (Loss& loss : preflight_.AllLosses()) {
-    if (FindLoss(kept, loss.kind) == nullptr && !(built && IsOfTarget(loss.kind)))
+  std::erase_if(journal_.losses, [built](const restore::Loss& one) {
+    return restore::IsOfTarget(one.kind) && !built;
+  });
+  const restore::Losses kept = journal_.losses;
+  for (restore::Loss& loss : preflight_.AllLosses()) {
+    if (restore::FindLoss(kept, loss.kind) == nullptr && !(built && restore::IsOfTarget(loss.kind)))
       journal_.losses.push_back(std::move(loss));
   }
 }
@@ -238,7 +244,7 @@ void TakeoverAttempt::TakeLosses() {
 void TakeoverAttempt::TakeAccount() {
   const bool may_lack = request_.seeks_repairs || journal_.MayLackWork();
   journal_.recovery = may_lack && !setting_.lacks_files
-                          ? AccountOfPlan(handle_, request_, preflight_.plan)
+                          ? restore::AccountOfPlan(handle_, request_, preflight_.plan)
                           : RecoveryAccount();
 }
 
@@ -279,16 +285,17 @@ Msg TakeoverAttempt::CautionsText() const {
 bool TakeoverAttempt::WasAgreed() {
   const std::optional<TakeoverJournal> agreed = std::exchange(command_->agreed, std::nullopt);
   if (!agreed || agreed->site_lost != journal_.site_lost) return false;
-  return std::ranges::all_of(journal_.losses, [&agreed](const Loss& one) {
-    return PolicyOf(one.kind, Restoring::kTakeover) == Policy::kNote ||
-           IsCovered(one, agreed->losses);
+  return std::ranges::all_of(journal_.losses, [&agreed](const restore::Loss& one) {
+    return restore::PolicyOf(one.kind, restore::RestoreKind::kTakeover) ==
+               restore::LossPolicy::kNote ||
+           restore::IsCovered(one, agreed->losses);
   });
 }
 
 Status TakeoverAttempt::Agree() {
-  const bool resumed = phase() != Phase::kUnbegun;
+  const bool resumed = phase() != TakeoverPhase::kUnbegun;
   if (!resumed) {
-    RETURN_IF_ERROR(RefuseStaleMoment());
+    RETURN_IF_ERROR(RefuseStaleRecoveryPoint());
     RETURN_IF_ERROR(OfferToSetAside());
     RETURN_IF_ERROR(ChooseBlockedSources());
     RETURN_IF_ERROR(DraftJournal());
@@ -298,8 +305,8 @@ Status TakeoverAttempt::Agree() {
   agenda_ = MakeAgenda(preflight_.facts, preflight_.AllLosses());
   TakeLosses();
   const std::string site = SiteName(options().to);
-  if (std::ranges::any_of(agenda_.lacks, &Check::blocks)) {
-    const Status first = std::ranges::find_if(agenda_.lacks, &Check::blocks)->result;
+  if (std::ranges::any_of(agenda_.lacks, &CheckResult::blocks)) {
+    const Status first = std::ranges::find_if(agenda_.lacks, &CheckResult::blocks)->result;
     if (agenda_.lacks.size() > 1) handle_.audience()->Note(LacksText(agenda_.lacks));
     return first.Prepend(Msg("{} cannot take over", {site}));
   }
@@ -317,7 +324,7 @@ Status TakeoverAttempt::Agree() {
   Msg cautions;
   if (!resumed) {
     cautions = CautionsText();
-  } else if (!journal_.awaited.empty() && phase() < Phase::kMoved) {
+  } else if (!journal_.awaited.empty() && phase() < TakeoverPhase::kMoved) {
     cautions = Msg("Stop SPSE at the other site before you go on.");
   }
   handle_.audience()->Note(QuestionText(
@@ -332,4 +339,4 @@ Status TakeoverAttempt::Agree() {
                                      refusal);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The first action that is needed, and that this attempt has not done.
@@ -30,7 +30,7 @@ std::optional<TakeoverAction> SetbackOf(const CourseFacts& facts, bool TakeoverO
 TakeoverAction AfterSetback(const CourseProgress& progress, const CourseFacts& facts,
                             TakeoverAction end) {
   const bool has_stopped =
-      progress.phase == Phase::kUnbegun && facts.did.contains(TakeoverAction::kStopSources);
+      progress.phase == TakeoverPhase::kUnbegun && facts.did.contains(TakeoverAction::kStopSources);
   return FirstUndone(facts, {{TakeoverAction::kResumeSources, has_stopped}}).value_or(end);
 }
 
@@ -46,14 +46,14 @@ TakeoverAction WhileUnbegun(const CourseFacts& facts) {
                              {kEmptyJournal, true},
                              {kStopSources, true},
                              {kSwitch, seen.switches}})
-      .value_or(kFixMoment);
+      .value_or(kPinRecoveryPoint);
 }
 
 // That an earlier attempt has restored something does not prove that it is still there.
 std::optional<TakeoverAction> WhileRestoring(const CourseProgress& progress,
                                              const CourseFacts& facts) {
   using enum TakeoverAction;
-  const bool resumed = !facts.did.contains(kFixMoment);
+  const bool resumed = !facts.did.contains(kPinRecoveryPoint);
   const bool lacks_rows = facts.seen.rows && !progress.has_rows;
   return FirstUndone(
       facts, {{kExamineOld, true},
@@ -63,7 +63,7 @@ std::optional<TakeoverAction> WhileRestoring(const CourseProgress& progress,
               {kChooseDatabase, lacks_rows},
               {kBuildDatabase, lacks_rows},
               {kFillFiles, facts.seen.files && !progress.has_files},
-              {kCompare, progress.phase == Phase::kRestoring}});
+              {kCompare, progress.phase == TakeoverPhase::kRestoring}});
 }
 
 // Each attempt asks the old agents once more. Nothing: the gate is passed.
@@ -89,8 +89,8 @@ TakeoverAction BeforeTheMove(const CourseProgress& progress, const CourseFacts& 
   if (seen.taken) return kMoveSources;
   if (const auto action = WhileRestoring(progress, facts)) return *action;
   if (const auto action = AtTheGate(facts)) return *action;
-  if (progress.phase == Phase::kConfigured) return kMoveSources;
-  return FirstUndone(facts, {{kChooseAside, seen.rows}}).value_or(kConfigure);
+  if (progress.phase == TakeoverPhase::kConfigured) return kMoveSources;
+  return FirstUndone(facts, {{kChooseSetAsideName, seen.rows}}).value_or(kConfigure);
 }
 
 // No success is claimed without inspecting this server.
@@ -98,10 +98,11 @@ TakeoverAction AfterTheMove(const CourseProgress& progress, const CourseFacts& f
   using enum TakeoverAction;
   const TakeoverObservation& seen = facts.seen;
   if (facts.did.contains(kConclude)) return kEnd;
-  if (facts.did.contains(kMoveSources) && !facts.did.contains(kLookAgain)) return kLookAgain;
-  if (!seen.runs_here) return facts.did.contains(kLookAgain) ? kFail : kDropJournal;
+  if (facts.did.contains(kMoveSources) && !facts.did.contains(kInspectResult))
+    return kInspectResult;
+  if (!seen.runs_here) return facts.did.contains(kInspectResult) ? kFail : kDropJournal;
   if (seen.other_place && !facts.did.contains(kAgree)) return kFail;
-  if (progress.phase == Phase::kFinished)
+  if (progress.phase == TakeoverPhase::kFinished)
     return FirstUndone(facts, {{kTrustSchema, seen.trusts_more}})
         .value_or(seen.switches ? kKeepRunning : kEndAgain);
   return FirstUndone(facts, {{kAgree, true}, {kStartAgent, seen.starts_agent}}).value_or(kConclude);
@@ -110,10 +111,10 @@ TakeoverAction AfterTheMove(const CourseProgress& progress, const CourseFacts& f
 void GoForward(TakeoverAction action, const CourseFacts& facts, CourseProgress* progress) {
   using enum TakeoverAction;
   switch (action) {
-    case kFixMoment: progress->phase = Phase::kRestoring; break;
+    case kPinRecoveryPoint: progress->phase = TakeoverPhase::kRestoring; break;
     case kBuildDatabase: progress->has_rows = true; break;
     case kFillFiles: progress->has_files = true; break;
-    case kCompare: progress->phase = Phase::kCompared; break;
+    case kCompare: progress->phase = TakeoverPhase::kCompared; break;
     case kOpenGate: progress->at_gate = true; break;
     case kCloseGate: progress->at_gate = false; break;
     case kResumeSources:
@@ -121,10 +122,10 @@ void GoForward(TakeoverAction action, const CourseFacts& facts, CourseProgress* 
       // more.
       if (facts.Of(kAskSources).has_work && !facts.TargetHasWork()) progress->at_gate = false;
       break;
-    case kConfigure: progress->phase = Phase::kConfigured; break;
-    case kMoveSources: progress->phase = Phase::kMoved; break;
+    case kConfigure: progress->phase = TakeoverPhase::kConfigured; break;
+    case kMoveSources: progress->phase = TakeoverPhase::kMoved; break;
     case kStartAgent: progress->agent_started = true; break;
-    case kConclude: progress->phase = Phase::kFinished; break;
+    case kConclude: progress->phase = TakeoverPhase::kFinished; break;
     default: break;
   }
 }
@@ -138,9 +139,9 @@ TakeoverAction NextTakeoverAction(const CourseProgress& progress, const CourseFa
     return AfterSetback(progress, facts, facts.repeated.contains(*outdated) ? kFail : kBeginAgain);
   if (const auto action = FirstUndone(facts, {{kReadJournal, true}, {kPreflight, true}}))
     return *action;
-  if (progress.phase == Phase::kUnbegun) return WhileUnbegun(facts);
-  return progress.phase < Phase::kMoved ? BeforeTheMove(progress, facts)
-                                        : AfterTheMove(progress, facts);
+  if (progress.phase == TakeoverPhase::kUnbegun) return WhileUnbegun(facts);
+  return progress.phase < TakeoverPhase::kMoved ? BeforeTheMove(progress, facts)
+                                                : AfterTheMove(progress, facts);
 }
 
 bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgress* progress,
@@ -157,7 +158,7 @@ bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgre
     facts->did.erase(kPreflight);
     *progress = {};
   } else if (outcome.unchecked || outcome.rows_gone || outcome.files_gone) {
-    progress->phase = Phase::kRestoring;
+    progress->phase = TakeoverPhase::kRestoring;
     progress->has_rows = progress->has_rows && !outcome.rows_gone;
     progress->has_files = progress->has_files && !outcome.files_gone;
     for (const TakeoverAction again : {kChooseDatabase, kBuildDatabase, kCompare}) {
@@ -167,7 +168,7 @@ bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgre
     GoForward(action, *facts, progress);
   }
   if (action == kEmptyJournal || action == kTrustSchema) return true;
-  return progress->phase != Phase::kUnbegun && facts->IsAgreed();
+  return progress->phase != TakeoverPhase::kUnbegun && facts->IsAgreed();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

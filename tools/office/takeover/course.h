@@ -12,9 +12,9 @@
 #include <map>
 #include <set>
 
-namespace kembar::admin {
+namespace kembar::office {
 
-enum class Phase : uint8_t {
+enum class TakeoverPhase : uint8_t {
   kUnbegun,     // no journal counts. All that happens here can be repeated
   kRestoring,   // the old agents are stopped, and the recovery point is chosen
   kCompared,    // the result is as planned
@@ -25,7 +25,7 @@ enum class Phase : uint8_t {
 
 // The part of the journal that says how far the takeover has come. Only Advance changes it.
 struct CourseProgress {
-  Phase phase = Phase::kUnbegun;
+  TakeoverPhase phase = TakeoverPhase::kUnbegun;
   bool has_rows = false, has_files = false;  // they were restored
   bool at_gate = false;                      // the awaited agents may record again
   bool agent_started = false;
@@ -41,7 +41,7 @@ enum class TakeoverAction : uint8_t {
   kSwitch,
   kEmptyJournal,
   kStopSources,
-  kFixMoment,  // plans again, now that no agent adds anything
+  kPinRecoveryPoint,  // plans again, now that no agent adds anything
   kExamineOld,
   kAddOwner,
   kRecheckRows,
@@ -54,10 +54,10 @@ enum class TakeoverAction : uint8_t {
   kAskSources,
   kCloseGate,
   kResumeSources,
-  kChooseAside,
+  kChooseSetAsideName,
   kConfigure,
   kMoveSources,
-  kLookAgain,
+  kInspectResult,
   kStartAgent,
   kConclude,
   kTrustSchema,  // a superuser creates what a finished takeover has left out
@@ -120,4 +120,4 @@ TakeoverAction NextTakeoverAction(const CourseProgress& progress, const CourseFa
 bool Advance(TakeoverAction action, const TakeoverOutcome& outcome, CourseProgress* progress,
              CourseFacts* facts);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,14 +11,14 @@
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct DivergenceEvidence {
   std::string machine, place;  // as in a WriterInstance
   bool is_database = false;
   bool is_writer = false;  // the source has not moved away from it
   uint64_t last = 0;       // of the log
-  DatabaseCanary canary = {};
+  common::DatabaseCanary canary = {};
 };
 
 struct Divergence {
@@ -29,7 +29,7 @@ struct Divergence {
 };
 // `instances` are those of one source, the newest first. There is always an answer: a place of
 // which nothing is known is compared with the whole log.
-Divergence FindDivergence(const std::vector<PastWriterInstance>& instances,
+Divergence FindDivergence(const std::vector<common::RecordedWriterInstance>& instances,
                           const DivergenceEvidence& signs);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,23 +10,23 @@
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 #include "tools/office/rebuild/agenda.h"
-#include "tools/restore/plan/asked_account.h"
-#include "tools/restore/plan/outcome.h"
+#include "tools/restore/plan/remote_account.h"
+#include "tools/restore/plan/result_losses.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string JournalPath(const std::string& config_dir) { return config_dir + "/takeover.state"; }
 
 // The phase that begins when a step and all before it have ended.
-constexpr std::pair<const char*, Phase> kPhaseAfterStep[] = {
-    {kFailoverStep, Phase::kRestoring},
-    {kDatabaseStep, Phase::kRestoring},
-    {kFilesStep, Phase::kRestoring},
-    {kCompareStep, Phase::kCompared},
-    {kConfigurationStep, Phase::kConfigured},
-    {kSourcesStep, Phase::kMoved},
-    {kAgentStep, Phase::kFinished}};
+constexpr std::pair<const char*, TakeoverPhase> kPhaseAfterStep[] = {
+    {kFailoverStep, TakeoverPhase::kRestoring},
+    {kDatabaseStep, TakeoverPhase::kRestoring},
+    {kFilesStep, TakeoverPhase::kRestoring},
+    {kCompareStep, TakeoverPhase::kCompared},
+    {kConfigurationStep, TakeoverPhase::kConfigured},
+    {kSourcesStep, TakeoverPhase::kMoved},
+    {kAgentStep, TakeoverPhase::kFinished}};
 
 // Calls `each` with the name and the variable of every field.
 template <class Journal, class Each>
@@ -74,19 +74,21 @@ void ForEachOptionalField(Journal* j, const Each& each) {
 }
 
 // A journal of version 0.4.0 has sentences, and two flags for the losses that were accepted.
-void TakeOlderLosses(const Json& json, TakeoverJournal* journal) {
-  for (const Json& loss : json.value("losses", Json::array()))
-    journal->remarks.push_back(MsgOf(loss));
+void TakeOlderLosses(const common::Json& json, TakeoverJournal* journal) {
+  for (const common::Json& loss : json.value("losses", common::Json::array()))
+    journal->remarks.push_back(common::MsgOf(loss));
   const Msg what = Msg("an earlier run has accepted a loss");
   if (json.value("may_lose_rows", false))
-    journal->losses.push_back({LossKind::kDamagedRecords, what, {}, {.rows = kUncounted}});
+    journal->losses.push_back(
+        {restore::LossKind::kDamagedRecords, what, {}, {.rows = restore::kUncounted}});
   if (json.value("may_lose_files", false))
-    journal->losses.push_back({LossKind::kAbsentContents, what, {}, {.files = kUncounted}});
+    journal->losses.push_back(
+        {restore::LossKind::kAbsentContents, what, {}, {.files = restore::kUncounted}});
 }
 
 // Up to version 0.5.0, a journal has only a sentence about the first part that was refused.
-void TakeRefusedParts(const Json& json, TakeoverJournal* journal) {
-  for (const Json& one : json.value("refused", Json::array())) {
+void TakeRefusedParts(const common::Json& json, TakeoverJournal* journal) {
+  for (const common::Json& one : json.value("refused", common::Json::array())) {
     const auto text = [&one](const char* key) { return one.at(key).get<std::string>(); };
     journal->refused.push_back({{text("type"), text("name"), text("sql")},
                                 text("reason"),
@@ -99,11 +101,11 @@ void TakeRefusedParts(const Json& json, TakeoverJournal* journal) {
   journal->refused = {{{first.substr(0, blank), first.substr(blank + 1, colon - blank - 1), ""},
                        first.substr(colon + 2),
                        ""}};
-  journal->losses.push_back(LossesOfRefused(journal->refused).front());
+  journal->losses.push_back(restore::LossesOfRefused(journal->refused).front());
 }
 
-void TakeStepResults(const Json& json, CourseProgress* progress) {
-  const Json& results = json.at("results");
+void TakeStepResults(const common::Json& json, CourseProgress* progress) {
+  const common::Json& results = json.at("results");
   const auto is_done = [&results](const char* step) {
     return results.value(step, "") == kStepDone;
   };
@@ -119,7 +121,7 @@ void TakeStepResults(const Json& json, CourseProgress* progress) {
 }  // namespace
 
 RecoveryAccount TakeoverJournal::Account() const {
-  RecoveryAccount account = AccountWithLosses(recovery, losses);
+  RecoveryAccount account = restore::AccountWithLosses(recovery, losses);
   if (account.rows_until_us == 0) account.safe_until_us = safe_until_us;
   return account;
 }
@@ -130,7 +132,7 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
   if (std::error_code error; !std::filesystem::exists(path, error)) return journal;
   ASSIGN_OR_RETURN(const std::string text, ReadConfigFile(path));
   try {
-    const Json json = ParseJson<Json>(text, kOwnJson);
+    const common::Json json = ParseJson<common::Json>(text, kOwnJson);
     ForEachJournalField(&journal,
                         [&json](const char* name, auto& field) { json.at(name).get_to(field); });
     for (const auto& [source, writer] : journal.writers) {
@@ -139,14 +141,14 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
     }
     ForEachOptionalField(
         &journal, [&json](const char* name, auto& field) { field = json.value(name, field); });
-    journal.losses = LossesFrom(json.value("counted_losses", Json::array()));
-    journal.stopped_at = LossesFrom(json.value("stopped_at", Json::array()));
+    journal.losses = restore::LossesFrom(json.value("counted_losses", common::Json::array()));
+    journal.stopped_at = restore::LossesFrom(json.value("stopped_at", common::Json::array()));
     if (json.contains("recovery"))
       journal.recovery = RecoveryFromJson(nlohmann::json(json.at("recovery")));
     TakeOlderLosses(json, &journal);
     TakeRefusedParts(json, &journal);
     TakeStepResults(json, &journal.progress);
-  } catch (const Json::exception&) {
+  } catch (const common::Json::exception&) {
     return Status(Code::kCorrupt, Msg("{} cannot be read", {path}),
                   Msg("delete it, and type the command again"));
   }
@@ -154,26 +156,28 @@ Result<TakeoverJournal> ReadJournal(const std::string& config_dir) {
 }
 
 Status WriteJournal(const std::string& config_dir, const TakeoverJournal& journal) {
-  if (journal.progress.phase == Phase::kUnbegun && !journal.log.empty())
+  if (journal.progress.phase == TakeoverPhase::kUnbegun && !journal.log.empty())
     return WriteJournal(config_dir, {});
-  Json json;
+  common::Json json;
   const auto add = [&json](const char* name, const auto& field) { json[name] = field; };
   ForEachJournalField(&journal, add);
   ForEachOptionalField(&journal, add);
   json["results"] = StepResults(journal);
-  json["counted_losses"] = LossesJson(journal.losses);
-  json["stopped_at"] = LossesJson(journal.stopped_at);
+  json["counted_losses"] = restore::LossesJson(journal.losses);
+  json["stopped_at"] = restore::LossesJson(journal.stopped_at);
   json["recovery"] = RecoveryJson(journal.recovery);
-  json["refused"] = ListOf(journal.refused, [](const restore::RefusedPart& part) -> Json {
-    return {{"type", part.object.type}, {"name", part.object.name},  {"sql", part.object.sql},
-            {"reason", part.reason},    {"sqlstate", part.sqlstate}, {"not_valid", part.not_valid}};
-  });
+  json["refused"] =
+      common::ListOf(journal.refused, [](const restore::RefusedPart& part) -> common::Json {
+        return {{"type", part.object.type},  {"name", part.object.name},
+                {"sql", part.object.sql},    {"reason", part.reason},
+                {"sqlstate", part.sqlstate}, {"not_valid", part.not_valid}};
+      });
   // Earlier releases need these two.
   const auto first = std::ranges::find(journal.refused, false, &restore::RefusedPart::not_valid);
   json["left_out"] = first == journal.refused.end() ? "" : first->What() + ": " + first->reason;
-  json["finished"] = journal.progress.phase == Phase::kFinished;
+  json["finished"] = journal.progress.phase == TakeoverPhase::kFinished;
   // The reason of a refusal may quote a row.
-  return WriteFile(JournalPath(config_dir), Dump(json) + "\n",
+  return WriteFile(JournalPath(config_dir), common::Dump(json) + "\n",
                    journal.refused.empty() ? NewFile() : kPrivateFile);
 }
 
@@ -203,7 +207,7 @@ bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, Write
     if (!IsTaken(journal, stopped.first, items))
       return items.IsStopped() ||
              (journal.progress.at_gate && journal.awaited.contains(stopped.first));
-    return journal.progress.phase >= Phase::kConfigured && items.claim &&
+    return journal.progress.phase >= TakeoverPhase::kConfigured && items.claim &&
            items.claim->former.run == stopped.second.second;
   });
 }
@@ -217,4 +221,4 @@ bool IsTaken(const TakeoverJournal& journal, const std::map<std::string, WriterI
       writers, [&journal](const auto& one) { return IsTaken(journal, one.first, one.second); });
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -21,15 +21,15 @@
 #include "tools/common/json/json.h"
 #include "tools/office/takeover/course.h"
 #include "tools/restore/plan/loss.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 inline constexpr char kStepDone[] = "done", kStepSkipped[] = "skipped";
 
 // See repair_commands.h.
-struct Repairs {
-  Json shortfall = nullptr;  // null: an earlier release has begun this takeover
+struct RepairCommands {
+  common::Json shortfall = nullptr;  // null: an earlier release has begun this takeover
   std::vector<std::pair<Msg, std::string>> commands = {};  // each after what is spoiled
   bool shown = false;  // this run has printed them with its plan; the file does not keep that
 };
@@ -64,17 +64,19 @@ struct TakeoverJournal {
   std::string aside_suffix;  // of the folder for the old files
 
   // ---- For people
-  Losses losses;      // those that were shown and agreed to, and those of the result
-  Losses shown;       // those that this run has printed with its plan; the file does not keep them
+  restore::Losses losses;  // those that were shown and agreed to, and those of the result
+  restore::Losses
+      shown;          // those that this run has printed with its plan; the file does not keep them
   Msg shown_account;  // the same for the text of the account
-  Losses stopped_at;  // those of the result that have stopped a run. The next one may accept them
+  restore::Losses
+      stopped_at;  // those of the result that have stopped a run. The next one may accept them
   std::vector<restore::RefusedPart> refused;  // without the SQL of rows
   std::vector<Msg> remarks;
   std::vector<std::string> logins;
   std::vector<std::string> logins_with_password;  // those of them that had one here already
   std::string place;      // of the server, for the commands of its superuser
   std::string owner_dsn;  // how the owner of the database enters it
-  Repairs repairs;
+  RepairCommands repairs;
   RecoveryAccount recovery;  // that of the plan; empty if the plan expected to lose no work
 
   // The account of the result, with the losses that are known by now.
@@ -83,11 +85,14 @@ struct TakeoverJournal {
   bool IsAsLogged() const { return newest && good_files == 0; }
   // Whether the result may lack what SPSE accepted after `safe_until_us`.
   bool MayLackWork() const {
-    return site_lost || !newest || FindLoss(losses, LossKind::kSourceInDoubt) != nullptr;
+    return site_lost || !newest ||
+           restore::FindLoss(losses, restore::LossKind::kSourceInDoubt) != nullptr;
   }
   // Whether the result is complete only up to `safe_until_us`, and not up to the very end.
   bool StatesRecoveryPoint() const {
-    return MayLackWork() || !Obstacles(losses, Restoring::kTakeover, /*accept_loss=*/false).empty();
+    return MayLackWork() ||
+           !restore::BlockingLosses(losses, restore::RestoreKind::kTakeover, /*accept_loss=*/false)
+                .empty();
   }
 };
 
@@ -107,4 +112,4 @@ bool IsCurrent(const TakeoverJournal& journal, const std::map<std::string, Write
 bool IsTaken(const TakeoverJournal& journal, const std::string& source, const WriterItems& items);
 bool IsTaken(const TakeoverJournal& journal, const std::map<std::string, WriterItems>& writers);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -27,14 +27,14 @@
 #include "tools/office/site/this_server.h"
 #include "tools/office/takeover/old_places.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // A DSN need not name all that the agent has found out.
 bool IsOwnInstance(const WriterInstance& instance, const OwnSourceFacts& own) {
   const std::string server = own.is_database ? postgres::KeywordsOf(own.place)["host"] : "";
   return instance.machine == own.machine &&
-         NameOnePlace(instance.place, own.place, own.is_database) &&
+         common::NameOnePlace(instance.place, own.place, own.is_database) &&
          (server.empty() || server == postgres::KeywordsOf(instance.place)["host"]);
 }
 
@@ -44,10 +44,10 @@ bool ReadsSameServer(const WriterInstance& other, const WriterInstance& self,
   if (other.system == self.system)
     return IsOwnInstance(other, {.machine = other.machine, .place = dsn, .is_database = true});
   // A server on the network has many names.
-  return !IsLocalDsn(dsn) || !IsLocalDsn(other.place);
+  return !common::IsLocalDsn(dsn) || !common::IsLocalDsn(other.place);
 }
 
-OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
+OldPlaces PlacesOfAgent(const common::AgentFile& file, const std::string& site) {
   OldPlaces places{.site = site,
                    .connects = {[dsn = file.dsn] { return postgres::OpenForOperator(dsn); }}};
   if (file.config.postgres) places.database = {file.config.postgres->Source(), file.dsn};
@@ -58,7 +58,7 @@ OldPlaces PlacesOfAgent(const AgentFile& file, const std::string& site) {
 
 }  // namespace
 
-client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file) {
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const common::AgentFile& file) {
   return file.config.log.empty() || file.config.log == handle.options().log
              ? handle
              : handle.OfLog(file.config.log);
@@ -70,16 +70,16 @@ Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::s
   return port ? ConnectToLocal({database, *port}) : postgres::OpenForOperator(dsn);
 }
 
-Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config) {
+Status CheckNoCommitWaits(postgres::Connection* connection, const common::PostgresConfig& config) {
   ASSIGN_OR_RETURN(const postgres::Value names,
                    connection->QueryValue("SHOW synchronous_standby_names"));
   if (!postgres::NamesStandby(postgres::Text(names), config.application_name)) return {};
   return {Code::kPrecondition, Msg("synchronous commits of this PostgreSQL wait for the agent"),
-          Msg("to end this: {}", {postgres::ReleaseCommitsHint(connection->where())})};
+          Msg("to end this: {}", {postgres::UnblockCommitsHint(connection->where())})};
 }
 
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline) {
-  if (config_dir == kConfigDir && HasSystemd())
+  if (config_dir == common::kConfigDir && HasSystemd())
     RETURN_IF_ERROR(RunToEnd({"systemctl", "disable", "--now", "kembar-agent"}));
   const std::string file = config_dir + "/agent.toml";
   const int process = DaemonProcess("kembar-agent", file);
@@ -91,7 +91,7 @@ Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadl
   return {};
 }
 
-Status RetireAgentFile(const std::string& config_dir, Audience* audience) {
+Status RetireAgentFile(const std::string& config_dir, client::Audience* audience) {
   const std::string path = config_dir + "/agent.toml";
   const std::string retired = config_dir + "/" + kRetiredAgentFile;
   if (std::rename(path.c_str(), retired.c_str()) != 0) return SystemError(Msg("rename {}", {path}));
@@ -109,7 +109,7 @@ bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, in
 Result<Departure> FindDeparture(const client::LogHandle& given, const std::string& config_dir) {
   const std::string path = config_dir + "/agent.toml";
   if (std::error_code error; !std::filesystem::exists(path, error)) return Departure();
-  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(path));
   const client::LogHandle handle = HandleOfAgent(given, file);
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
   std::map<std::string, std::string> places;
@@ -119,30 +119,31 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
   Departure departure{.still_here = file.config.sink             ? "[sink]"
                                     : file.config.documents_sink ? "[documents_sink]"
                                                                  : ""};
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  const WriterInstance self = InstanceOfThisProcess();
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
+  const WriterInstance self = common::InstanceOfThisProcess();
   const int own_agent = DaemonProcess("kembar-agent", path);
   for (const auto& [source, place] : places) {
     const auto status = std::ranges::find(view.sources, source, &v1::SourceStatus::source);
     const WriterItems items = writers.contains(source) ? writers.at(source) : WriterItems();
-    const WriterInstance instance = items.claim.value_or(Claim()).instance;
-    const bool gone = HasEnded(instance, self);
+    const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
+    const bool gone = common::HasEnded(instance, self);
     const bool near = instance.system == self.system && instance.pid > 0;
     OwnSourceFacts own{.machine = self.machine,
                        .place = place,
                        .is_database = source.starts_with(kDatabaseSources),
                        .writer_lives = status != view.sources.end() &&
-                                       status->silent_ms() < kWriterLivesMs && !gone,
-                       .writer_is_ours = IsInstanceOfProcess(instance, own_agent),
+                                       status->silent_ms() < common::kWriterLivesMs && !gone,
+                       .writer_is_ours = common::IsInstanceOfProcess(instance, own_agent),
                        .writer_is_hidden = !near && instance.machine == self.machine};
     // The source may have moved to a copy of this machine, or this is a copy whose own agent is
     // refused. An agent of an earlier boot cannot answer.
     if (own.writer_is_hidden && own.writer_lives && !own.writer_is_ours &&
-        (own_agent != 0 || IsOwnInstance(items.claim.value_or(Claim()).former, own))) {
-      ASSIGN_OR_RETURN(const bool answers, WriterAnswers(handle, source));
+        (own_agent != 0 || IsOwnInstance(items.claim.value_or(WriterClaim()).former, own))) {
+      ASSIGN_OR_RETURN(const bool answers, common::WriterAnswers(handle, source));
       ASSIGN_OR_RETURN(const auto now, ReadWriters(handle));
-      own.writer_is_hidden = !answers || !now.contains(source) ||
-                             now.at(source).claim.value_or(Claim()).instance.run != instance.run;
+      own.writer_is_hidden =
+          !answers || !now.contains(source) ||
+          now.at(source).claim.value_or(WriterClaim()).instance.run != instance.run;
     }
     if (IsRecordedElsewhere(items, own, WallUs())) {
       departure.elsewhere.push_back({source, instance.host});
@@ -157,30 +158,30 @@ Result<Departure> FindDeparture(const client::LogHandle& given, const std::strin
 Status CheckAgentFileKept(const client::LogHandle& handle) {
   std::error_code error;
   for (const std::string& file :
-       {AgentFilePath(), std::string(kConfigDir) + "/" + kRetiredAgentFile}) {
+       {common::AgentFilePath(), std::string(common::kConfigDir) + "/" + kRetiredAgentFile}) {
     if (std::filesystem::exists(file, error) || error) return {};
   }
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));
-  const std::string machine = InstanceOfThisProcess().machine;
+  const std::string machine = common::InstanceOfThisProcess().machine;
   for (const v1::SourceStatus& source :
-       MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
+       common::MakeLogView(handle.cluster()->nodes(), handle.log()).sources) {
     const auto items = writers.find(source.source());
-    if (source.retired() || source.silent_ms() < kWriterLivesMs || items == writers.end() ||
-        items->second.claim.value_or(Claim()).instance.machine != machine)
+    if (source.retired() || source.silent_ms() < common::kWriterLivesMs || items == writers.end() ||
+        items->second.claim.value_or(WriterClaim()).instance.machine != machine)
       continue;
     return Status(Code::kNotFound,
                   Msg("this server has recorded {}, but {} is gone",
-                      {source.source(), AgentFilePath()}),
+                      {source.source(), common::AgentFilePath()}),
                   Msg("put it back from a backup, or write a new one"))
         .Fix("sudo kembarctl protect");
   }
   return {};
 }
 
-Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
-                          const std::string& site) {
+Result<LeaveResult> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
+                                 const std::string& site) {
   const std::string path = config_dir + "/agent.toml";
-  if (std::error_code error; !std::filesystem::exists(path, error)) return Left();
+  if (std::error_code error; !std::filesystem::exists(path, error)) return LeaveResult();
   if (::access(config_dir.c_str(), W_OK) != 0) {
     return Status(Code::kDenied, Msg("no file can be written in {}", {config_dir}),
                   Msg("type the command with sudo"));
@@ -192,13 +193,13 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
         Msg("the agent of this server is still needed for {}", {departure.still_here}),
         Msg("type this only on the server that SPSE has left, when the takeover has ended"));
   }
-  ASSIGN_OR_RETURN(const AgentFile file, ReadAgentFile(path));
+  ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(path));
   std::unique_ptr<postgres::Connection> connection;
   if (file.config.postgres && !departure.shares_slot) {
     ASSIGN_OR_RETURN(connection, ConnectToAgentsServer(file.dsn, "postgres"));
     RETURN_IF_ERROR(CheckNoCommitWaits(connection.get(), *file.config.postgres));
   }
-  Audience* const audience = handle.audience();
+  client::Audience* const audience = handle.audience();
   for (const SourceElsewhere& one : departure.elsewhere)
     audience->Note(Msg("The agent on {} records {} now.", {one.host, one.source}));
   if (departure.shares_slot) {
@@ -213,7 +214,7 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
   }
   RETURN_IF_ERROR(audience->Confirm(Msg("Type {} to continue:", {"leave"}), "leave"));
   RETURN_IF_ERROR(StopOwnAgent(config_dir, handle.deadline()));
-  Left left{.sources = departure.elsewhere};
+  LeaveResult left{.sources = departure.elsewhere};
   const client::LogHandle of_agent = HandleOfAgent(handle, file);
   RETURN_IF_ERROR(of_agent.Open());
   OldPlaces places = PlacesOfAgent(file, site);
@@ -228,8 +229,9 @@ Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& co
     if (dropped) left.slot = slot;
   }
   RETURN_IF_ERROR(RetireAgentFile(config_dir, audience));
-  if (const Status told = ForgetRefusals(of_agent); !told.ok()) audience->Warn(told);
+  if (const Status forgotten = common::ForgetRefusals(of_agent); !forgotten.ok())
+    audience->Warn(forgotten);
   return left;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,7 +16,7 @@
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_file.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // One source of this server's agent.toml, and what is known of its writer.
 struct OwnSourceFacts {
@@ -49,28 +49,28 @@ Result<Departure> FindDeparture(const client::LogHandle& handle, const std::stri
 // although nobody has put it aside with `source leave` or `unprotect`.
 Status CheckAgentFileKept(const client::LogHandle& handle);
 
-struct Left {
+struct LeaveResult {
   std::vector<SourceElsewhere> sources;  // empty: there was no agent
   std::string slot = {};                 // that was dropped; empty: there was none
-  TakeoverBook late = {};                // what its database and folder hold beyond the log
+  TakeoverHistory late = {};             // what its database and folder hold beyond the log
 };
 // Asks, stops the agent, looks for late data, drops the replication slot, and puts agent.toml
 // aside. The database and the files stay. It may be repeated after an interruption. `site`: as in
 // OldPlaces.
-Result<Left> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
-                          const std::string& site);
+Result<LeaveResult> LeaveSources(const client::LogHandle& handle, const std::string& config_dir,
+                                 const std::string& site);
 
 // ---- The steps that `unprotect` and `protect --spse-is-here` take, too
 
 // The handle of the log that this file names, whatever --log says.
-client::LogHandle HandleOfAgent(const client::LogHandle& handle, const AgentFile& file);
+client::LogHandle HandleOfAgent(const client::LogHandle& handle, const common::AgentFile& file);
 // Enters `database` as the user postgres, if LocalPortOf allows it, or else as the DSN says.
 Result<std::unique_ptr<postgres::Connection>> ConnectToAgentsServer(const std::string& dsn,
                                                                     const std::string& database);
 // kPrecondition: SPSE would be blocked without the agent.
-Status CheckNoCommitWaits(postgres::Connection* connection, const agent::PostgresConfig& config);
+Status CheckNoCommitWaits(postgres::Connection* connection, const common::PostgresConfig& config);
 Status StopOwnAgent(const std::string& config_dir, const client::Deadline& deadline);
 // Renames agent.toml. The guard needs that file, so the slot must be gone.
-Status RetireAgentFile(const std::string& config_dir, Audience* audience);
+Status RetireAgentFile(const std::string& config_dir, client::Audience* audience);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,7 +11,7 @@
 #include "tools/office/rebuild/preflight.h"
 #include "tools/office/site/this_server.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 bool HbaWordNames(const std::string& word, const std::string& name, const LoginFacts& facts) {
@@ -140,7 +140,7 @@ Status ReadLoginRole(postgres::Connection* admin, const RolePlan& plan, LoginFac
   return {};
 }
 
-Result<std::vector<Msg>> CheckLogins(const TargetServer& server, const DatabaseCopy& copy,
+Result<std::vector<Msg>> CheckLogins(const TargetServer& server, const restore::DatabaseCopy& copy,
                                      const std::string& database) {
   ASSIGN_OR_RETURN(const LocalRoles local, server.Roles());
   ASSIGN_OR_RETURN(const RolePlan plan, PlanRoles(copy.captured, copy.office, local));
@@ -248,4 +248,4 @@ std::vector<Msg> PasswordTasks(const std::string& place, const std::vector<std::
   return tasks;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

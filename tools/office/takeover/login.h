@@ -12,7 +12,7 @@
 
 #include "tools/common/postgres/connection.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct Preflight;
 
@@ -53,4 +53,4 @@ Result<std::vector<std::string>> RolesWithPassword(postgres::Connection* admin,
 std::vector<Msg> PasswordTasks(const std::string& place, const std::vector<std::string>& logins,
                                const std::vector<std::string>& with_password);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,13 +15,13 @@
 #include "tools/common/files/weak_hashes.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
-#include "tools/office/switching/late_list.h"
+#include "tools/office/switching/late_data.h"
 #include "tools/office/takeover/divergence.h"
-#include "tools/restore/plan/ask.h"
-#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/remote_log_history.h"
+#include "tools/restore/plan/remote_plan.h"
 #include "tools/restore/rows/compare.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string OnThisHost(const std::string& place) { return client::HostName() + ":" + place; }
@@ -29,9 +29,9 @@ std::string OnThisHost(const std::string& place) { return client::HostName() + "
 // Follows the late rows of packages to the rows and files that they name.
 class LateOwners {
  public:
-  void Take(const capture::Mapping& mapping, const restore::OtherRow& one) {
+  void Take(const mapping::Mapping& mapping, const restore::OtherRow& one) {
     const TableName& root = mapping.RuleTable(*one.table);
-    const capture::RowAttachments found = mapping.attachments().Of(root, *one.row);
+    const mapping::RowAttachments found = mapping.attachments().Of(root, *one.row);
     LateRow row{one.item,
                 one.package,
                 found.holder,
@@ -47,16 +47,16 @@ class LateOwners {
   bool IsFull() const { return rows_.size() >= kRowsMax; }
 
   // A database that was set back has rows in old versions, which are not late.
-  Status ForgetLogged(restore::LogReader* log, const Divergence& divergence) {
+  Status ForgetLogged(history::LogReader* log, const Divergence& divergence) {
     if (rows_.empty() || divergence.reached >= divergence.last) return {};
     std::map<std::string, Digest> unknown;
     for (const LateRow& row : rows_) unknown[row.item] = row.sha256;
     std::pair<std::string, std::string> passed;  // the item whose remaining versions are too old
-    const restore::ListQuery query{.item_prefix = kRowPrefix,
-                                   .as_of = restore::AtIndex(divergence.last),
-                                   .versions_max = restore::kAllVersions,
+    const history::ListQuery query{.item_prefix = kRowPrefix,
+                                   .as_of = history::AtIndex(divergence.last),
+                                   .versions_max = history::kAllVersions,
                                    .deleted = true};
-    RETURN_IF_ERROR(log->List(query, [&](const restore::Version& one) {
+    RETURN_IF_ERROR(log->List(query, [&](const history::Version& one) {
       const auto row = unknown.find(one.item);
       if (row == unknown.end() || passed == std::pair(one.package, one.item)) return Status();
       if (one.index <= divergence.reached) passed = {one.package, one.item};
@@ -111,10 +111,11 @@ class LateOwners {
 
 class Examination {
  public:
-  Examination(const client::LogHandle& handle, AskedPast* past, const OldPlaces& places)
-      : handle_(handle), past_(past), places_(places) {}
+  Examination(const client::LogHandle& handle, restore::RemoteLogHistory* log_history,
+              const OldPlaces& places)
+      : handle_(handle), log_history_(log_history), places_(places) {}
 
-  Result<TakeoverBook> Run() {
+  Result<TakeoverHistory> Run() {
     RETURN_IF_ERROR(Examine(places_.database));
     RETURN_IF_ERROR(Examine(places_.folder));
     if (places_.has_node) RecordQuarantines(handle_, places_.site);
@@ -123,7 +124,7 @@ class Examination {
 
  private:
   // A place that stays can be examined again, and the person sees the list in any case.
-  Status Tell(Status recorded) const {
+  Status WarnUnlessRequired(Status recorded) const {
     if (recorded.ok() || places_.is_replaced) return recorded;
     handle_.audience()->Warn(recorded.Prepend(Msg("the list of late data is not in the log")));
     return {};
@@ -132,24 +133,25 @@ class Examination {
   Status Examine(const OldPlace& place) {
     if (place.source.empty()) return {};
     const bool is_database = &place == &places_.database;
-    ASSIGN_OR_RETURN(book_, ReadTakeoverBook(handle_));
-    ASSIGN_OR_RETURN(instances_, ReadWriterInstances(past_->items(), place.source));
+    ASSIGN_OR_RETURN(takeover_history_, ReadTakeoverHistory(handle_));
+    ASSIGN_OR_RETURN(instances_, common::ReadWriterInstances(log_history_->items(), place.source));
     RETURN_IF_ERROR(handle_.cluster()->Refresh());
-    ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle_, {}));
-    DivergenceEvidence signs{InstanceOfThisProcess().machine, place.name, is_database,
+    ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle_, {}));
+    DivergenceEvidence signs{common::InstanceOfThisProcess().machine, place.name, is_database,
                              place.is_writer, now.last};
     const std::string name = is_database ? postgres::KeywordsOf(place.name)["dbname"] : place.name;
     LateFind find{0, place.source, places_.site, OnThisHost(name)};
     const Status compared = is_database ? TryEachWayIn(&signs, &find)
                                         : CompareFiles(FindDivergence(instances_, signs), &find);
     const Divergence divergence = FindDivergence(instances_, signs);
-    for (const auto& [stopped_at, takeover] : book_.takeovers) {
+    for (const auto& [stopped_at, takeover] : takeover_history_.takeovers) {
       if (places_.site.empty() && stopped_at <= divergence.last) find.site = takeover.from;
     }
     // A database's canary tells whose copy it is. The folder beside it has the same origin.
     if (is_database || places_.database.source.empty()) {
       const bool origin_is_recorded =
-          divergence.last == now.last && (signs.canary.index != 0 || book_.takeovers.empty());
+          divergence.last == now.last &&
+          (signs.canary.index != 0 || takeover_history_.takeovers.empty());
       is_clone_ = origin_is_recorded && !place.is_writer && !places_.is_replaced;
     }
     find.of_clone = is_clone_ && divergence.last == now.last;
@@ -161,16 +163,17 @@ class Examination {
     if (!compared.ok() && earlier != nullptr) find.packages = earlier->packages;
     if (compared.ok() && find.packages.empty() && earlier == nullptr) return {};
     find.parted_at = earlier != nullptr ? earlier->parted_at : divergence.last;
-    if (earlier == nullptr && book_.finds.contains(find.Item())) find.parted_at = now.last;
+    if (earlier == nullptr && takeover_history_.finds.contains(find.Item()))
+      find.parted_at = now.last;
     found_.finds[find.Item()] = find;
-    return Tell(RecordLateFind(handle_, find, &book_));
+    return WarnUnlessRequired(RecordLateFind(handle_, find, &takeover_history_));
   }
 
   // The result of an earlier look at the same place, which now lies at `where`.
   const LateFind* EarlierFind(const LateFind& find, const Divergence& divergence,
                               const std::string& where, bool given_up) const {
     const LateFind* newest = nullptr;
-    for (const auto& [item, one] : book_.finds) {
+    for (const auto& [item, one] : takeover_history_.finds) {
       if (one.source == find.source && (one.site == find.site || one.site.empty()) &&
           one.given_up == given_up && one.parted_at >= divergence.first &&
           one.where.ends_with(":" + where) &&
@@ -182,7 +185,7 @@ class Examination {
 
   Status TryEachWayIn(DivergenceEvidence* signs, LateFind* find) {
     Status compared;
-    for (const ConnectInside& connect : places_.connects) {
+    for (const common::ConnectInside& connect : places_.connects) {
       find->packages.clear();
       owners_ = {};
       compared = CompareRows(connect, signs, find);
@@ -191,17 +194,18 @@ class Examination {
     return compared;
   }
 
-  Status CompareRows(const ConnectInside& connect, DivergenceEvidence* signs, LateFind* find) {
-    const std::unique_ptr<restore::LogReader> reader = past_->items()->Strict();
-    restore::LogReader* const log = reader.get();
+  Status CompareRows(const common::ConnectInside& connect, DivergenceEvidence* signs,
+                     LateFind* find) {
+    const std::unique_ptr<history::LogReader> reader = log_history_->items()->Strict();
+    history::LogReader* const log = reader.get();
     ASSIGN_OR_RETURN(const auto connection, connect());
-    ASSIGN_OR_RETURN(signs->canary, ReadDatabaseCanary(log, connection.get()));
+    ASSIGN_OR_RETURN(signs->canary, common::ReadDatabaseCanary(log, connection.get()));
     const Divergence divergence = FindDivergence(instances_, *signs);
     ASSIGN_OR_RETURN(
-        const restore::Captured captured,
-        restore::ReadCaptured(log, restore::AtIndex(divergence.nearest), find->source));
+        const history::CapturedDatabase captured,
+        history::ReadCaptured(log, history::AtIndex(divergence.nearest), find->source));
     ASSIGN_OR_RETURN(const restore::Migration migration, restore::ReadMigration(log, captured));
-    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(captured.mapping, find->source));
+    ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(captured.mapping, find->source));
     RETURN_IF_ERROR(connection->BeginReading());
     Status listed;
     const auto settle = [&] {
@@ -220,28 +224,28 @@ class Examination {
   }
 
   // The files whose content the log has never had under their path.
-  Result<std::set<std::string>> UnknownFiles(const capture::DocumentsOffice& office) {
+  Result<std::set<std::string>> UnknownFiles(const mapping::DocumentsOffice& office) {
     std::vector<std::string> patterns;
     if (office.keys.contains("exclude")) {
       for (const auto& one : ParseJson(office.keys.at("exclude"))) {
         if (one.is_string()) patterns.push_back(one.get<std::string>());
       }
     }
-    ASSIGN_OR_RETURN(const auto excluded, capture::Exclusion::Parse(patterns));
-    ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(places_.folder.name));
+    ASSIGN_OR_RETURN(const auto excluded, mapping::Exclusion::Parse(patterns));
+    ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(places_.folder.name));
     const auto skip = [&](const std::string& path) {
-      return documents::IsOwnFile(path) || path == "lost+found" || excluded.Covers(path) ||
+      return files::IsOwnFile(path) || path == "lost+found" || excluded.Covers(path) ||
              places_.staying.contains(path);
     };
-    documents::TreeScan scan = tree.Scan("", {.skip = skip});
+    files::TreeScan scan = tree.Scan("", {.skip = skip});
     if (!scan.unreadable.empty())
       return Status(Code::kIo, Msg("{} cannot be read", {scan.unreadable.front()}));
     std::map<std::string, std::set<Digest>> of_that_size;
-    RETURN_IF_ERROR(past_->FileVersions(kDocumentPrefix, [&](const PastVersion& one) {
+    RETURN_IF_ERROR(log_history_->FileVersions(kDocumentPrefix, [&](const LoggedVersion& one) {
       const Result<Document> document = DecodeDocument(one.payload);
       const auto there = document.ok() ? scan.files.find(document->path) : scan.files.end();
       if (there == scan.files.end() || there->second.size != document->size) return true;
-      if (documents::HasTime(there->second, document->mtime_ns)) {
+      if (files::HasTime(there->second, document->mtime_ns)) {
         scan.files.erase(there);
       } else {
         of_that_size[document->path].insert(document->sha256);
@@ -251,8 +255,7 @@ class Examination {
     std::set<std::string> unknown;
     for (const auto& [path, facts] : scan.files) {
       Document read;
-      if (!of_that_size.contains(path) ||
-          !documents::ReadContent(tree, path, nullptr, &read).ok() ||
+      if (!of_that_size.contains(path) || !files::ReadContent(tree, path, nullptr, &read).ok() ||
           !of_that_size.at(path).contains(read.sha256))
         unknown.insert(path);
     }
@@ -260,10 +263,10 @@ class Examination {
   }
 
   Status CompareFiles(const Divergence& divergence, LateFind* find) {
-    restore::LogReader* const log = past_->items();
-    const v1::AsOf then = restore::AtIndex(divergence.last);
+    history::LogReader* const log = log_history_->items();
+    const v1::AsOf then = history::AtIndex(divergence.last);
     ASSIGN_OR_RETURN(const auto stored, log->Get(kNoPackage, kOfficePrefix + find->source, then));
-    capture::DocumentsOffice office = capture::DecodeDocumentsOffice(stored ? stored->payload : "");
+    mapping::DocumentsOffice office = mapping::DecodeDocumentsOffice(stored ? stored->payload : "");
     ASSIGN_OR_RETURN(std::set<std::string> paths, UnknownFiles(office));
     // An interrupted run has named its files before it moved them.
     if (const LateFind* const begun =
@@ -274,45 +277,45 @@ class Examination {
       found_.finds[begun->Item()] = *begun;
     }
     if (paths.empty()) return {};
-    const PastQuery mappings{.package = kNoPackage,
-                             .prefix = kMappingPrefix + std::string(kDatabaseSources),
-                             .as_of = divergence.last,
-                             .with_payload = true};
-    RETURN_IF_ERROR(past_->Versions(mappings, [&office](const PastVersion& one) {
+    const HistoryQuery mappings{.package = kNoPackage,
+                                .prefix = kMappingPrefix + std::string(kDatabaseSources),
+                                .as_of = divergence.last,
+                                .with_payload = true};
+    RETURN_IF_ERROR(log_history_->Versions(mappings, [&office](const LoggedVersion& one) {
       if (office.mapping.empty()) office.mapping = one.payload;
       return true;
     }));
-    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(office.mapping, find->source));
+    ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(office.mapping, find->source));
     ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(then, {}));
     for (const std::string& path : paths) {
       const std::string item = DocumentItem(EncodePath(path));
       std::optional<std::string> package = owners_.OfFile(item);
       if (!package && needs.documents.contains(item)) package = needs.documents.at(item).package;
       if (!package) package = mapping.PackageOfDocument(path);
-      find->Add(package.value_or(kNoPackage), /*is_file=*/true, JsonPath(path));
+      find->Add(package.value_or(kNoPackage), /*is_file=*/true, common::JsonPath(path));
     }
     return {};
   }
 
   const client::LogHandle& handle_;
-  AskedPast* const past_;
+  restore::RemoteLogHistory* const log_history_;
   const OldPlaces& places_;
-  TakeoverBook book_, found_;
-  std::vector<PastWriterInstance> instances_;  // of the source that is examined
+  TakeoverHistory takeover_history_, found_;
+  std::vector<common::RecordedWriterInstance> instances_;  // of the source that is examined
   LateOwners owners_;
   bool is_clone_ = false;
 };
 
 }  // namespace
 
-Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
+Result<TakeoverHistory> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
-  AskedPast past(handle, std::move(node));
-  return Examination(handle, &past, places).Run();
+  restore::RemoteLogHistory log_history(handle, std::move(node));
+  return Examination(handle, &log_history, places).Run();
 }
 
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
-                    const std::string& where, TakeoverBook* found) {
+                    const std::string& where, TakeoverHistory* found) {
   for (const auto& [item, find] : found->finds) {
     if (find.source != source) continue;
     LateFind moved = find;
@@ -323,36 +326,36 @@ Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
   return {};
 }
 
-TakeoverBook LateAtSite(const client::LogHandle& handle, const std::string& site) {
-  Result<TakeoverBook> book = ReadTakeoverBook(handle);
-  if (!book.ok()) {
-    handle.audience()->Warn(book.status());
+TakeoverHistory LateAtSite(const client::LogHandle& handle, const std::string& site) {
+  Result<TakeoverHistory> history = ReadTakeoverHistory(handle);
+  if (!history.ok()) {
+    handle.audience()->Warn(history.status());
     return {};
   }
-  std::erase_if(book->finds, [&site](const auto& one) { return one.second.site != site; });
-  return *std::move(book);
+  std::erase_if(history->finds, [&site](const auto& one) { return one.second.site != site; });
+  return *std::move(history);
 }
 
-std::set<std::string> FindNeededFiles(const FilesCopy& files, const std::string& dir) {
+std::set<std::string> FindNeededFiles(const restore::FilesCopy& files, const std::string& dir) {
   std::set<std::string> needed;
-  const Result<documents::Tree> tree = documents::Tree::Open(dir);
+  const Result<files::Tree> tree = files::Tree::Open(dir);
   if (!tree.ok()) return needed;
   for (const auto& [path, stated] : files.found.referenced.stated_of_dangling) {
     const auto uses = [all = &stated](HashKind kind) {
       return std::ranges::count(*all, kind, &StatedFile::algorithm) > 0;
     };
     if (!uses(HashKind::kMd5) && !uses(HashKind::kSha1) && !uses(HashKind::kSha256)) continue;
-    documents::WeakHashes hashes(uses(HashKind::kMd5), uses(HashKind::kSha1));
+    files::WeakHashes hashes(uses(HashKind::kMd5), uses(HashKind::kSha1));
     const auto hash = [&hashes](const Digest&, const std::string& bytes) {
       hashes.Update(bytes);
       return Status::Ok();
     };
     Document read;
-    if (documents::ReadContent(*tree, path, hash, &read).ok() && hashes.Finish(&read).ok() &&
+    if (files::ReadContent(*tree, path, hash, &read).ok() && hashes.Finish(&read).ok() &&
         MismatchOf(read, stated) == Flaw::kNone)
       needed.insert(path);
   }
   return needed;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

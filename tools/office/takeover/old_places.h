@@ -16,7 +16,7 @@
 #include "tools/common/target/target_state_report.h"
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct OldPlace {
   std::string source = {};  // empty: there is no such place
@@ -31,21 +31,21 @@ struct OldPlaces {
   OldPlace database = {}, folder = {};
   // The ways in, in the order in which they are tried. A log may have built this database, so no
   // role is a superuser.
-  std::vector<ConnectInside> connects = {};
+  std::vector<common::ConnectInside> connects = {};
   std::set<std::string> staying = {};  // these files stay with SPSE
   bool has_node = true;                // false: another server has taken the name of its site
 };
 // Returns the finds of these places. One that cannot be read, or whose history is damaged, is
 // recorded as not examined.
-Result<TakeoverBook> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places);
+Result<TakeoverHistory> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places);
 // Says in the log where the data of a source in `found` lies from now on.
 Status NoteSetAside(const client::LogHandle& handle, const std::string& source,
-                    const std::string& where, TakeoverBook* found);
+                    const std::string& where, TakeoverHistory* found);
 // The finds that lie at this site. If the log cannot be read, it warns.
-TakeoverBook LateAtSite(const client::LogHandle& handle, const std::string& site);
+TakeoverHistory LateAtSite(const client::LogHandle& handle, const std::string& site);
 
 // The files in `dir` that restored rows name, that the log never had, and that have the hash which
 // these rows state. A path alone proves nothing, because SPSE may have used it again.
-std::set<std::string> FindNeededFiles(const FilesCopy& files, const std::string& dir);
+std::set<std::string> FindNeededFiles(const restore::FilesCopy& files, const std::string& dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

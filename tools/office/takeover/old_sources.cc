@@ -15,70 +15,70 @@
 #include "replicator/schema/items.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/settings/writer_instance.h"
-#include "tools/restore/plan/ask.h"
-#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/remote_log_history.h"
+#include "tools/restore/plan/remote_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-Losses LossesOfSilence(const std::vector<AwaitedSource>& sources,
-                       const std::vector<BlockedSource>& blocked) {
-  Losses losses;
-  for (const AwaitedSource& one : sources) {
+restore::Losses LossesOfSilence(const std::vector<common::AwaitedSource>& sources,
+                                const std::vector<BlockedSource>& blocked) {
+  restore::Losses losses;
+  for (const common::AwaitedSource& one : sources) {
     if (one.why_not.empty()) continue;
-    const auto said = std::ranges::find(blocked, one.source, &BlockedSource::source);
+    const auto reported = std::ranges::find(blocked, one.source, &BlockedSource::source);
     losses.push_back(
-        {LossKind::kSilentAgent,
+        {restore::LossKind::kSilentAgent,
          Msg("the newest data of {} may not be in the log: {}", {one.source, one.why_not}),
          {one.source},
-         UncountedOf(one.source),
-         said == blocked.end()
+         restore::UncountedOf(one.source),
+         reported == blocked.end()
              ? Msg("start the agent there")
-             : Msg("let the agent there record. It has last reported: {}", {said->why})});
+             : Msg("let the agent there record. It has last reported: {}", {reported->why})});
   }
   return losses;
 }
 
-Loss LossOfBlocked(const BlockedSource& blocked) {
-  return {LossKind::kBlockedSource,
+restore::Loss LossOfBlocked(const BlockedSource& blocked) {
+  return {restore::LossKind::kBlockedSource,
           Msg("the agent cannot record {} any more, so its newest data may not be in the log",
               {blocked.source}),
           {blocked.source},
-          UncountedOf(blocked.source)};
+          restore::UncountedOf(blocked.source)};
 }
 
 bool IsReadByOwnAgent(const TakeoverSetting& setting, const Preflight& preflight,
                       const std::string& source, const WriterItems& items) {
-  const TargetStateReport* const look = preflight.LookOf(source);
-  if (look == nullptr || !look->is_writer || !items.claim) return false;
-  const WriterInstance self = InstanceOfThisProcess(), &instance = items.claim->instance;
+  const common::TargetStateReport* const state_report = preflight.StateReportOf(source);
+  if (state_report == nullptr || !state_report->is_writer || !items.claim) return false;
+  const WriterInstance self = common::InstanceOfThisProcess(), &instance = items.claim->instance;
   if (source.starts_with(kDatabaseSources) &&
-      !(IsLocalDsn(instance.place) && IsLocalDsn(setting.options.dsn)) &&
+      !(common::IsLocalDsn(instance.place) && common::IsLocalDsn(setting.options.dsn)) &&
       postgres::KeywordsOf(instance.place)["host"] !=
           postgres::KeywordsOf(setting.options.dsn)["host"])
     return false;
-  if (look->read_here && !HasEnded(instance, self)) return true;
+  if (state_report->read_here && !common::HasEnded(instance, self)) return true;
   // An agent that has started since could not claim a source that it cannot read.
   return setting.local.process != 0 && instance.machine == self.machine;
 }
 
 bool EndsHere(const TakeoverSetting& setting, const Preflight& preflight, const std::string& source,
               const WriterItems& items) {
-  const WriterInstance instance = items.claim.value_or(Claim()).instance;
+  const WriterInstance instance = items.claim.value_or(WriterClaim()).instance;
   const auto& directory = preflight.facts.directory;
   return (directory && directory->shared && instance.place.starts_with('/')) ||
          IsReadByOwnAgent(setting, preflight, source, items) ||
-         (setting.starts_agent && IsInstanceOfProcess(instance, setting.local.process));
+         (setting.starts_agent && common::IsInstanceOfProcess(instance, setting.local.process));
 }
 
 Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& setting,
                                                       const Preflight& preflight,
                                                       const std::vector<Incident>& open) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(setting.handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(setting.handle));
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(setting.handle));
   // On an exact copy of the server, a refused agent reports under the writer's name.
   const bool writer_is_here = std::ranges::any_of(writers, [&preflight](const auto& one) {
-    const TargetStateReport* const look = preflight.LookOf(one.first);
-    return look != nullptr && look->read_here;
+    const common::TargetStateReport* const state_report = preflight.StateReportOf(one.first);
+    return state_report != nullptr && state_report->read_here;
   });
   std::vector<BlockedSource> blocked;
   for (const auto& [source, items] : writers) {
@@ -89,10 +89,10 @@ Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& set
         reports.push_back(AlarmMsg(IncidentAlarm(one)));
     }
     std::vector<std::string> names = {kTroublePrefix + source};
-    if (is_own && items.claim) names.push_back(RefusedItem(source, items.claim->instance));
+    if (is_own && items.claim) names.push_back(common::RefusedItem(source, items.claim->instance));
     for (const std::string& item : names) {
-      ASSIGN_OR_RETURN(const auto said, log->Get(kNoPackage, item, {}));
-      for (const Alarm& alarm : DecodeTrouble(said ? said->payload : "[]", source)) {
+      ASSIGN_OR_RETURN(const auto reported, log->Get(kNoPackage, item, {}));
+      for (const Alarm& alarm : DecodeTrouble(reported ? reported->payload : "[]", source)) {
         using enum Condition;
         if (alarm.condition == kCaptureFails || alarm.condition == kCaptureBlocked ||
             alarm.condition == kWriterRefused)
@@ -100,29 +100,31 @@ Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& set
       }
     }
     if (!reports.empty())
-      blocked.push_back({source, reports.front(),
-                         is_own && writer_is_here && !IsLive(preflight.LookOf(source)->standing)});
+      blocked.push_back(
+          {source, reports.front(),
+           is_own && writer_is_here && !common::IsLive(preflight.StateReportOf(source)->state)});
   }
   return blocked;
 }
 
-Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
-                               const std::set<std::string>& sources, uint64_t index) {
-  ASSIGN_OR_RETURN(const std::vector<AwaitedSource> asked, StopSourcesAgain(handle, sources));
-  Losses losses = LossesOfSilence(asked);
+Result<restore::Losses> AskSourcesAgain(const client::LogHandle& handle,
+                                        const std::set<std::string>& sources, uint64_t index) {
+  ASSIGN_OR_RETURN(const std::vector<common::AwaitedSource> asked,
+                   common::StopSourcesAgain(handle, sources));
+  restore::Losses losses = LossesOfSilence(asked);
   RETURN_IF_ERROR(handle.cluster()->Refresh());
-  ASSIGN_OR_RETURN(const PlanRequest now, RequestAtSite(handle, {}));
+  ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle, {}));
   ASSIGN_OR_RETURN(auto node, handle.Reader());
-  Loss work{LossKind::kStillWorks,
-            Msg("SPSE still works at the other site"),
-            {},
-            {},
-            Msg("stop SPSE and its scheduled jobs there, and type the command again")};
+  restore::Loss work{restore::LossKind::kStillWorks,
+                     Msg("SPSE still works at the other site"),
+                     {},
+                     {},
+                     Msg("stop SPSE and its scheduled jobs there, and type the command again")};
   std::set<NameId> counted;
-  const auto take = [&](const PastVersion& one) {
+  const auto take = [&](const LoggedVersion& one) {
     const ItemName name = ParseItem(one.item);
-    const bool is_file = name.kind == ItemKind::kDocument && !documents::IsOwnFile(name.key);
-    const bool is_row = (name.kind == ItemKind::kRow && !restore::IsOwn(name.table)) ||
+    const bool is_file = name.kind == ItemKind::kDocument && !files::IsOwnFile(name.key);
+    const bool is_row = (name.kind == ItemKind::kRow && !history::IsOwn(name.table)) ||
                         one.item.starts_with(kLargeObjectPrefix);
     const bool is_sql = one.item == kPreDataItem || one.item == kPostDataItem;
     if (!sources.contains(one.source) || !(is_file || is_row || is_sql)) return true;
@@ -132,7 +134,8 @@ Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
       ++*(is_file ? work.cost.files : work.cost.rows);
     return true;
   };
-  RETURN_IF_ERROR(AskedPast(handle, std::move(node)).Records(index, now.last, take));
+  RETURN_IF_ERROR(
+      restore::RemoteLogHistory(handle, std::move(node)).Records(index, now.last, take));
   if (!work.subjects.empty()) losses.push_back(std::move(work));
   return losses;
 }
@@ -143,12 +146,12 @@ namespace {
 // the old one does not know. So that site leads the log while a silent agent is asked there. It
 // goes on leading if the agent has more to record. After an interruption the takeover would begin
 // again, so this is not done with work on the target.
-Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& facts,
-                             const TakeoverJournal& journal) {
+Result<restore::Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& facts,
+                                      const TakeoverJournal& journal) {
   const client::LogHandle& handle = setting.handle;
-  ASSIGN_OR_RETURN(Losses losses, AskSourcesAgain(handle, journal.awaited, journal.index));
-  if (FindLoss(losses, LossKind::kSilentAgent) == nullptr || facts.TargetHasWork() ||
-      journal.from.empty())
+  ASSIGN_OR_RETURN(restore::Losses losses, AskSourcesAgain(handle, journal.awaited, journal.index));
+  if (restore::FindLoss(losses, restore::LossKind::kSilentAgent) == nullptr ||
+      facts.TargetHasWork() || journal.from.empty())
     return losses;
   const failover::Request back = setting.SwitchoverTo(journal.from);
   if (!PreviewFailover(handle, back).ok()) return losses;
@@ -156,7 +159,7 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& 
       Msg("The old agent is not responding here, so it is asked in {}.", {SiteName(journal.from)}));
   RETURN_IF_ERROR(SwitchAsAgreed(handle, back, {}));
   ASSIGN_OR_RETURN(losses, AskSourcesAgain(handle, journal.awaited, journal.index));
-  const bool records_on = FindLoss(losses, LossKind::kStillWorks) != nullptr &&
+  const bool records_on = restore::FindLoss(losses, restore::LossKind::kStillWorks) != nullptr &&
                           (facts.MayBringNewWork() || !setting.options.accept_loss);
   if (!records_on) RETURN_IF_ERROR(SwitchAsAgreed(handle, setting.SwitchoverTo(journal.site), {}));
   return losses;
@@ -165,24 +168,25 @@ Result<Losses> AskWhereHeard(const TakeoverSetting& setting, const CourseFacts& 
 }  // namespace
 
 Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
-                      const Foreseen& shown) {
+                      const FailoverPreview& shown) {
   RETURN_IF_ERROR(FailOverAsAgreed(handle, request, shown));
   ASSIGN_OR_RETURN(client::PrimaryFollower* const follower, handle.Follower());
   follower->Failed();
   return handle.cluster()->Refresh();
 }
 
-Status RefusalOfSources(const Losses& losses) {
-  const std::vector<Check> stops = Obstacles(losses, Restoring::kTakeover, /*accept_loss=*/false);
+Status RefusalOfSources(const restore::Losses& losses) {
+  const std::vector<CheckResult> stops =
+      restore::BlockingLosses(losses, restore::RestoreKind::kTakeover, /*accept_loss=*/false);
   if (stops.empty()) return {};
   return {Code::kUnavailable, stops.back().result.what(), stops.back().result.advice()};
 }
 
-void LeaveBehind(const Losses& losses, TakeoverJournal* journal) {
-  for (const Loss& loss : losses) {
-    if (!IsCovered(loss, journal->losses)) journal->losses.push_back(loss);
+void LeaveBehind(const restore::Losses& losses, TakeoverJournal* journal) {
+  for (const restore::Loss& loss : losses) {
+    if (!restore::IsCovered(loss, journal->losses)) journal->losses.push_back(loss);
   }
-  if (FindLoss(losses, LossKind::kStillWorks) != nullptr) {
+  if (restore::FindLoss(losses, restore::LossKind::kStillWorks) != nullptr) {
     journal->newest = false;
     journal->later_is_suspect = true;
   }
@@ -192,10 +196,11 @@ void LeaveBehind(const Losses& losses, TakeoverJournal* journal) {
     journal->remarks.push_back(again);
 }
 
-Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
-                             const TakeoverJournal& journal) {
-  ASSIGN_OR_RETURN(Losses losses, AskWhereHeard(setting, facts, journal));
-  if (FindLoss(losses, LossKind::kStillWorks) != nullptr && facts.TargetHasWork()) {
+Result<restore::Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
+                                      const TakeoverJournal& journal) {
+  ASSIGN_OR_RETURN(restore::Losses losses, AskWhereHeard(setting, facts, journal));
+  if (restore::FindLoss(losses, restore::LossKind::kStillWorks) != nullptr &&
+      facts.TargetHasWork()) {
     losses.back().hint =
         Msg("it has worked on this server too; to set this server's work aside, delete {}, and "
             "type the command again",
@@ -204,4 +209,4 @@ Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& 
   return losses;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -17,7 +17,7 @@
 #include "tools/office/takeover/journal.h"
 #include "tools/restore/plan/loss.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // A source whose agent has last reported that it cannot go on.
 struct BlockedSource {
@@ -30,11 +30,11 @@ struct BlockedSource {
 Result<std::vector<BlockedSource>> FindBlockedSources(const TakeoverSetting& setting,
                                                       const Preflight& preflight,
                                                       const std::vector<Incident>& open);
-Loss LossOfBlocked(const BlockedSource& blocked);
+restore::Loss LossOfBlocked(const BlockedSource& blocked);
 
 // One loss for each agent that was waited for in vain.
-Losses LossesOfSilence(const std::vector<AwaitedSource>& sources,
-                       const std::vector<BlockedSource>& blocked = {});
+restore::Losses LossesOfSilence(const std::vector<common::AwaitedSource>& sources,
+                                const std::vector<BlockedSource>& blocked = {});
 
 // Whether an agent runs on this server that reads the place which the takeover would replace.
 bool IsReadByOwnAgent(const TakeoverSetting& setting, const Preflight& preflight,
@@ -45,21 +45,21 @@ bool EndsHere(const TakeoverSetting& setting, const Preflight& preflight, const 
               const WriterItems& items);
 
 // The error that refuses these losses of the old sources; OK: there is none.
-Status RefusalOfSources(const Losses& losses);
+Status RefusalOfSources(const restore::Losses& losses);
 // Notes in the journal that they are accepted.
-void LeaveBehind(const Losses& losses, TakeoverJournal* journal);
+void LeaveBehind(const restore::Losses& losses, TakeoverJournal* journal);
 
 // FailOverAsAgreed, after which the handle knows the new primary site.
 Status SwitchAsAgreed(const client::LogHandle& handle, const failover::Request& request,
-                      const Foreseen& shown);
+                      const FailoverPreview& shown);
 
 // Stops the agents of `sources` when they have caught up. The losses name the agents that are
 // silent, and the work that has come after record `index`.
-Result<Losses> AskSourcesAgain(const client::LogHandle& handle,
-                               const std::set<std::string>& sources, uint64_t index);
+Result<restore::Losses> AskSourcesAgain(const client::LogHandle& handle,
+                                        const std::set<std::string>& sources, uint64_t index);
 // Lets the awaited agents record what their sources have accepted meanwhile, and stops them again.
 // Agents of every release can do that. Returns what the result lacks, or may lack.
-Result<Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
-                             const TakeoverJournal& journal);
+Result<restore::Losses> AskOldSources(const TakeoverSetting& setting, const CourseFacts& facts,
+                                      const TakeoverJournal& journal);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

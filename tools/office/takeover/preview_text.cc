@@ -8,14 +8,14 @@
 #include "node/service/reader_clock.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/text/paragraphs.h"
-#include "tools/office/takeover/repairs.h"
+#include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 Msg AccountText(const RecoveryAccount& account, const std::string& site) {
   const std::string name = SiteName(site);
-  const Msg all = MomentMsg(account.safe_until_us);
+  const Msg all = TimestampMsg(account.safe_until_us);
   std::vector<Msg> lines = RecoverySentences(account, {.now_us = ReaderNowUs(), .as_list = true});
   if (account.safe_until_us == 0) {
     lines.insert(lines.begin(), Msg("The recovery point of {} is not known.", {name}));
@@ -26,19 +26,19 @@ Msg AccountText(const RecoveryAccount& account, const std::string& site) {
   } else {
     lines.insert(lines.begin(), Msg("{} gets all data up to {}.", {name, all}));
     lines.push_back(Msg("What SPSE accepted after {} may be missing in {}.",
-                        {MomentMsg(account.CompleteUntilUs()), name}));
+                        {TimestampMsg(account.CompleteUntilUs()), name}));
   }
   return Msg::Join(lines, "\n") + "\n";
 }
 
-Losses BeyondAccount(Losses losses, const RecoveryAccount& account) {
+restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& account) {
   std::set<std::string> paths, packages;
   for (const auto& [package, files] : account.missing) {
     packages.insert(package);
     paths.insert(files.paths.begin(), files.paths.end());
   }
-  std::erase_if(losses, [&](const Loss& one) {
-    return one.kind == LossKind::kMissingFiles && !one.subjects.empty() &&
+  std::erase_if(losses, [&](const restore::Loss& one) {
+    return one.kind == restore::LossKind::kMissingFiles && !one.subjects.empty() &&
            std::ranges::includes(paths, one.subjects) &&
            std::ranges::includes(packages, one.cost.packages);
   });
@@ -49,9 +49,10 @@ Msg OutlookText(const TakeoverPreview& preview) {
   std::vector<Msg> notes = preview.agenda.warnings;
   notes.insert(notes.end(), preview.notes.begin(), preview.notes.end());
   const std::optional<RecoveryAccount>& account = preview.account;
-  const Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
-  return Paragraphs({PlanText(notes, {}), account ? AccountText(*account, preview.site) : Msg(),
-                     LossesText(losses, preview.more_may_come),
+  const restore::Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
+  return Paragraphs({restore::PlanText(notes, {}),
+                     account ? AccountText(*account, preview.site) : Msg(),
+                     restore::LossesText(losses, preview.more_may_come),
                      RepairsText(preview.repairs, /*config_dir=*/"")});
 }
 
@@ -68,7 +69,7 @@ Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
 
 Msg DryRunText(const TakeoverPreview& preview, const Msg& duration, const std::string& saved_in) {
   const std::string site = SiteName(preview.site);
-  const std::vector<Check>& lacks = preview.agenda.lacks;
+  const std::vector<CheckResult>& lacks = preview.agenda.lacks;
   Msg verdict, next;
   if (!lacks.empty()) {
     const Msg problems = Msg("{} {problem|problems}", {CountMsg(lacks.size())});
@@ -85,4 +86,4 @@ Msg DryRunText(const TakeoverPreview& preview, const Msg& duration, const std::s
       {verdict, steps.empty() ? duration : steps + duration, OutlookText(preview), next});
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,23 +12,23 @@
 #include "tools/office/rebuild/agenda.h"
 #include "tools/office/takeover/journal.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // What a takeover would bring, and what not.
 struct TakeoverPreview {
   std::string site;
-  Agenda agenda = {};
+  TakeoverAgenda agenda = {};
   std::vector<Msg> notes = {};                  // of the plan
   std::optional<RecoveryAccount> account = {};  // unset: it waits for the last row and file
-  Losses losses = {};
+  restore::Losses losses = {};
   bool more_may_come = false;  // as in LossesText
-  Repairs repairs = {};
+  RepairCommands repairs = {};
 };
 
 // What `site` gets, and what it may lack. The plan, the dry run and the end all say this.
 Msg AccountText(const RecoveryAccount& account, const std::string& site);
 // Without the loss of missing files, if the account names each of them.
-Losses BeyondAccount(Losses losses, const RecoveryAccount& account);
+restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& account);
 
 // The notes, the account, the losses and the repairs.
 Msg OutlookText(const TakeoverPreview& preview);
@@ -39,4 +39,4 @@ Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
 // `saved_in` is the file that has got the options; empty: none has.
 Msg DryRunText(const TakeoverPreview& preview, const Msg& duration, const std::string& saved_in);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

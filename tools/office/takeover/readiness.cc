@@ -11,7 +11,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "replicator/text/paragraphs.h"
-#include "tools/office/leftovers/past_drills.h"
+#include "tools/office/leftovers/drill_records.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/rebuild/own_office.h"
 #include "tools/office/site/local_postgres.h"
@@ -19,15 +19,15 @@
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/preview_text.h"
-#include "tools/office/takeover/repairs.h"
-#include "tools/restore/plan/asked_account.h"
+#include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/remote_account.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // A restart would disturb the users of a server that has databases.
-Status PrepareUnusedPostgres(Audience* audience) {
+Status PrepareUnusedPostgres(client::Audience* audience) {
   const std::vector<std::string> ports = LocalPostgresPorts();
   if (ports.size() != 1) return {};
   ASSIGN_OR_RETURN(const std::vector<FoundDatabase> databases, ListDatabases(ports));
@@ -37,8 +37,8 @@ Status PrepareUnusedPostgres(Audience* audience) {
 }
 
 // While the site that is left out still answers, its failover cannot be judged.
-void PreviewSwitch(const TakeoverSetting& setting, const Preflight& preflight, Agenda* agenda,
-                   Losses* losses) {
+void PreviewSwitch(const TakeoverSetting& setting, const Preflight& preflight,
+                   TakeoverAgenda* agenda, restore::Losses* losses) {
   const auto answers = [&setting](const std::string& site) {
     return setting.handle.Site(site).ok();
   };
@@ -52,79 +52,83 @@ void PreviewSwitch(const TakeoverSetting& setting, const Preflight& preflight, A
     return agenda->lacks.push_back({kFailoverStep, planned.status()});
   // This does not hinder a takeover after the loss of the other site.
   agenda->warnings.push_back(Msg("While the other site lives, the takeover would be refused: {}",
-                                 {planned.status().Told()}));
+                                 {planned.status().ToMsg()}));
 }
 
 // With --remember, the place is a choice for a later restore. Otherwise the takeover would refuse.
-void JudgeOtherPlace(const TakeoverSetting& setting, const Preflight& preflight, Agenda* agenda) {
+void JudgeOtherPlace(const TakeoverSetting& setting, const Preflight& preflight,
+                     TakeoverAgenda* agenda) {
   const Status refusal = RefuseOtherPlace(setting, preflight);
   if (refusal.ok() || !setting.restore_target.IsNewest()) return;  // going back restores
   if (!setting.options.remember) return agenda->lacks.push_back({"takeover", refusal});
-  setting.handle.audience()->Note(Msg("Note: {}", {refusal.Told()}));
+  setting.handle.audience()->Note(Msg("Note: {}", {refusal.ToMsg()}));
 }
 
 // Says how long the takeover will take, and warns of what SPSE would meet after it.
-TakeoverTime LookAhead(const client::LogHandle& handle, const Preflight& preflight,
-                       Agenda* agenda) {
+TakeoverTime ForecastTakeover(const client::LogHandle& handle, const Preflight& preflight,
+                              TakeoverAgenda* agenda) {
   if (preflight.runs_here) return {};
   for (const Msg& warning : LoginWarnings(preflight)) agenda->warnings.push_back(warning);
-  const Result<PastDrills> past = ReadPastDrills(handle);
-  if (!past.ok())
-    return {std::nullopt,
-            Msg("It is not known how long the takeover will take: {}", {past.status().what()})};
-  for (const Msg& failed : WarningsOfDrills(*past, preflight.facts.site))
+  const Result<DrillRecords> drill_records = ReadDrillRecords(handle);
+  if (!drill_records.ok())
+    return {std::nullopt, Msg("It is not known how long the takeover will take: {}",
+                              {drill_records.status().what()})};
+  for (const Msg& failed : WarningsOfDrills(*drill_records, preflight.facts.site))
     agenda->warnings.push_back(failed);
-  return ExpectTakeoverTime(*past, preflight.facts);
+  return ExpectTakeoverTime(*drill_records, preflight.facts);
 }
 
 // A choice that lacks something is remembered, because the operator fixes one problem after the
 // other. But a mistake is not.
-bool HasTargetOfOthers(const TakeoverFacts& facts, const TakeoverOptions& typed) {
+bool HasTargetOfOthers(const TakeoverFacts& facts, const common::TakeoverOptions& typed) {
   return !facts.foreign_agent.ok() ||
-         (!typed.dir.empty() && facts.directory && facts.directory->occupant == Occupant::kInUse) ||
+         (!typed.dir.empty() && facts.directory &&
+          facts.directory->occupant == common::Occupant::kInUse) ||
          (!(typed.database + typed.set_aside).empty() && facts.database &&
-          facts.database->occupant == Occupant::kInUse);
+          facts.database->occupant == common::Occupant::kInUse);
 }
 
-std::vector<std::string> LastingLacks(const Agenda& agenda) {
+std::vector<std::string> LastingLacks(const TakeoverAgenda& agenda) {
   std::vector<std::string> lacks;
   lacks.reserve(agenda.lacks.size());
-  for (const Check& lack : agenda.lacks) {
-    if (lack.what != kPassingLack) lacks.push_back(lack.result.message());
+  for (const CheckResult& lack : agenda.lacks) {
+    if (lack.what != restore::kTransientProblem) lacks.push_back(lack.result.message());
   }
   return lacks;
 }
 
-Json DryRunJson(const Preflight& preflight, const Agenda& agenda, const Losses& losses,
-                const Losses& noted) {
+common::Json DryRunJson(const Preflight& preflight, const TakeoverAgenda& agenda,
+                        const restore::Losses& losses, const restore::Losses& noted) {
   const TakeoverFacts& facts = preflight.facts;
   std::vector<Msg> warnings = agenda.warnings;
   warnings.insert(warnings.end(), preflight.plan.notes.begin(), preflight.plan.notes.end());
-  for (const Loss& loss : noted) warnings.push_back(LossText(loss));
-  const auto step_json = [](const PlannedStep& step) -> Json {
+  for (const restore::Loss& loss : noted) warnings.push_back(restore::LossText(loss));
+  const auto step_json = [](const PlannedStep& step) -> common::Json {
     return {{"name", step.name}, {"result", step.text.empty() ? "skipped" : "planned"}};
   };
-  const auto lack_json = [](const Check& lack) -> Json {
+  const auto lack_json = [](const CheckResult& lack) -> common::Json {
     return {{"what", lack.result.what()}, {"hint", lack.result.advice()}};
   };
-  Json json = {{"primary", facts.site},
-               {"database", facts.database ? Json(facts.database->name) : Json()},
-               {"dir", OrNull(!preflight.target.dir.empty(), preflight.target.dir)},
-               {"safe_until", TimeOrNull(preflight.plan.safe_until_us)},
-               {"steps", ListOf(agenda.steps, step_json)},
-               {"ready", agenda.lacks.empty()},
-               {"lacks", ListOf(agenda.lacks, lack_json)},
-               {"warnings", warnings},
-               {"losses", LossesJson(losses)}};
-  json.update(UnknownsJson(preflight.plan));
+  common::Json json = {
+      {"primary", facts.site},
+      {"database", facts.database ? common::Json(facts.database->name) : common::Json()},
+      {"dir", common::OrNull(!preflight.target.dir.empty(), preflight.target.dir)},
+      {"safe_until", common::TimeOrNull(preflight.plan.safe_until_us)},
+      {"steps", common::ListOf(agenda.steps, step_json)},
+      {"ready", agenda.lacks.empty()},
+      {"lacks", common::ListOf(agenda.lacks, lack_json)},
+      {"warnings", warnings},
+      {"losses", restore::LossesJson(losses)}};
+  json.update(restore::UnknownsJson(preflight.plan));
   return json;
 }
 
 // While the office lives, its last rows and files are still to come.
-Result<PlanRequest> RequestOfDryRun(const TakeoverSetting& setting, const LogView& view,
-                                    const std::vector<Incident>& open) {
-  const TakeoverOptions& options = setting.options;
-  ASSIGN_OR_RETURN(PlanRequest request, RequestOfTakeover(setting, open));
+Result<restore::PlanRequest> RequestOfDryRun(const TakeoverSetting& setting,
+                                             const common::LogView& view,
+                                             const std::vector<Incident>& open) {
+  const common::TakeoverOptions& options = setting.options;
+  ASSIGN_OR_RETURN(restore::PlanRequest request, RequestOfTakeover(setting, open));
   request.seeks_repairs = !options.due && (request.as_of.has_index() || !options.without.empty() ||
                                            !view.primary_reachable ||
                                            !FindLostAgents(setting.handle, options.to).empty());
@@ -133,79 +137,85 @@ Result<PlanRequest> RequestOfDryRun(const TakeoverSetting& setting, const LogVie
 
 // Nothing: the takeover would wait for the office's last rows and files.
 std::optional<RecoveryAccount> AccountOfDryRun(const TakeoverSetting& setting,
-                                               const PlanRequest& request, const RestorePlan& plan,
-                                               const Losses& losses) {
+                                               const restore::PlanRequest& request,
+                                               const restore::RestorePlan& plan,
+                                               const restore::Losses& losses) {
   if (!request.seeks_repairs && (setting.options.due || request.doubted.empty()))
     return std::nullopt;
-  return AccountWithLosses(AccountOfPlan(setting.handle, request, plan), losses);
+  return restore::AccountWithLosses(restore::AccountOfPlan(setting.handle, request, plan), losses);
 }
 
 }  // namespace
 
 Status RememberOptions(const TakeoverSetting& setting) {
-  TakeoverOptions all = setting.options;  // the others have come from that file
+  common::TakeoverOptions all = setting.options;  // the others have come from that file
   all.log = setting.handle.log();
-  return RememberInTakeoverConfig(all.config_dir, all);
+  return common::RememberInTakeoverConfig(all.config_dir, all);
 }
 
 Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
                        const std::vector<std::string>& lacks) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   const std::string item = kReadinessPrefix + site;
   ASSIGN_OR_RETURN(const auto recorded, log->Get(kNoPackage, item, {}));
   if (recorded ? DecodeReadiness(recorded->payload) == lacks : lacks.empty()) return {};
   return handle.Put(kNoPackage, item, EncodeReadiness(lacks)).status();
 }
 
-Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverOptions& options) {
+Result<Readiness> CheckReadiness(const client::LogHandle& given,
+                                 const common::TakeoverOptions& options) {
   const int64_t start_ns = MonoNs();
   std::error_code error;
-  if (options.due && !std::filesystem::exists(options.config_dir + "/" + kTakeoverFile, error)) {
+  if (options.due &&
+      !std::filesystem::exists(options.config_dir + "/" + common::kTakeoverFile, error)) {
     return Readiness{};
   }
   ASSIGN_OR_RETURN(const TakeoverSetting setting, CompleteOptions(given, options));
   const client::LogHandle& handle = setting.handle;
   const std::string& site = setting.options.to;
-  ASSIGN_OR_RETURN(const std::vector<Incident> open, OpenIncidents(handle));
-  const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
-  ASSIGN_OR_RETURN(const PlanRequest request, RequestOfDryRun(setting, view, open));
-  ASSIGN_OR_RETURN(RestorePlan plan, MakePlan(handle, request));
+  ASSIGN_OR_RETURN(const std::vector<Incident> open, restore::OpenIncidents(handle));
+  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
+  ASSIGN_OR_RETURN(const restore::PlanRequest request, RequestOfDryRun(setting, view, open));
+  ASSIGN_OR_RETURN(restore::RestorePlan plan, restore::MakePlan(handle, request));
   std::vector<Msg> of_rehearsal;
   ASSIGN_OR_RETURN(Preflight preflight,
                    PreflightBehindRehearsal(setting, std::move(plan), &of_rehearsal));
   preflight.facts.may_replace |= !setting.restore_target.IsNewest();
   const bool remembers = options.remember && !HasTargetOfOthers(preflight.facts, options);
   if (remembers) RETURN_IF_ERROR(RememberOptions(setting));
-  Losses losses = preflight.runs_here ? preflight.plan.losses : preflight.AllLosses();
-  Agenda agenda =
-      preflight.runs_here ? Agenda() : MakeAgenda(preflight.facts, losses, Restoring::kDryRun);
+  restore::Losses losses = preflight.runs_here ? preflight.plan.losses : preflight.AllLosses();
+  TakeoverAgenda agenda = preflight.runs_here
+                              ? TakeoverAgenda()
+                              : MakeAgenda(preflight.facts, losses, restore::RestoreKind::kDryRun);
   agenda.warnings.insert(agenda.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
-  const TakeoverTime time = LookAhead(handle, preflight, &agenda);
+  const TakeoverTime time = ForecastTakeover(handle, preflight, &agenda);
   if (!open.empty()) {
-    ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), DescribeChoices(handle, open));
+    ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), restore::DescribeChoices(handle, open));
   }
   // Another place, or another user, says nothing about the takeover that this site was set up for.
-  const bool as_set_up = remembers || !HasRememberedKind(options);
+  const bool as_set_up = remembers || !common::HasRememberedKind(options);
   const bool counts = as_set_up && (!options.dsn.empty() || ::geteuid() == 0);
   const bool is_set_up = setting.config.exists || remembers;
-  if (view.primary_reachable && (counts || setting.options.config_dir != kConfigDir)) {
-    const Status told = RecordReadiness(
+  if (view.primary_reachable && (counts || setting.options.config_dir != common::kConfigDir)) {
+    const Status reported = RecordReadiness(
         handle, site, is_set_up ? LastingLacks(agenda) : std::vector<std::string>());
-    if (!told.ok())
+    if (!reported.ok())
       handle.audience()->Note(
-          Msg("Note: {}", {Msg("the other site was not told: {}", {told.what()})}));
+          Msg("Note: {}", {Msg("the other site was not told: {}", {reported.what()})}));
   }
   JudgeOtherPlace(setting, preflight, &agenda);
   if (!options.without.empty() || (!options.due && view.primary_reachable))
     PreviewSwitch(setting, preflight, &agenda, &losses);
-  const Losses noted =
-      preflight.runs_here ? losses : Noted(losses, Restoring::kDryRun, options.accept_loss);
-  Json json = DryRunJson(preflight, agenda, losses, noted);
-  const Repairs repairs = RepairsOf(setting, preflight);
+  const restore::Losses noted =
+      preflight.runs_here
+          ? losses
+          : restore::NonBlockingLosses(losses, restore::RestoreKind::kDryRun, options.accept_loss);
+  common::Json json = DryRunJson(preflight, agenda, losses, noted);
+  const RepairCommands repairs = RepairsOf(setting, preflight);
   const auto account = AccountOfDryRun(setting, request, preflight.plan, losses);
-  json["recovery"] = account ? RecoveryJson(*account) : Json();
+  json["recovery"] = account ? RecoveryJson(*account) : common::Json();
   json["shortfall"] = repairs.shortfall;
-  json["expected_seconds"] = OrNull(time.seconds);
+  json["expected_seconds"] = common::OrNull(time.seconds);
   json["seconds"] = SecondsSince(start_ns);
   TakeoverPreview preview{site,
                           agenda,
@@ -215,7 +225,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
                           /*more_may_come=*/!setting.restore_target.IsGiven(),
                           repairs};
   Msg text = DryRunText(preview, time.text,
-                        remembers ? setting.options.config_dir + "/" + kTakeoverFile : "");
+                        remembers ? setting.options.config_dir + "/" + common::kTakeoverFile : "");
   if (preflight.runs_here && agenda.lacks.empty()) {
     preview.agenda = {};
     text = Paragraphs(
@@ -227,8 +237,8 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverO
 void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
                            const TlsFiles& tls) {
   if (::geteuid() != 0 || here.empty()) return;
-  TakeoverOptions options;
-  options.config_dir = kConfigDir;
+  common::TakeoverOptions options;
+  options.config_dir = common::kConfigDir;
   options.here = here;
   options.tls = tls;
   options.dry_run = options.due = true;
@@ -240,14 +250,15 @@ void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& h
       found->text);
 }
 
-void PrepareTakeover(const std::string& config_dir, const std::string& log, Audience* audience) {
-  if (config_dir != kConfigDir || ::geteuid() != 0 || !HasSystemd() ||
+void PrepareTakeover(const std::string& config_dir, const std::string& log,
+                     client::Audience* audience) {
+  if (config_dir != common::kConfigDir || ::geteuid() != 0 || !HasSystemd() ||
       !InstalledProgram("kembar-agent").starts_with('/')) {
     return;
   }
-  Status prepared = WriteTakeoverConfig(config_dir, log);
+  Status prepared = common::WriteTakeoverConfig(config_dir, log);
   if (prepared.ok()) prepared = PrepareUnusedPostgres(audience);
   if (!prepared.ok()) audience->Warn(prepared.WithHint(Msg("kembarctl takeover --dry-run")));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

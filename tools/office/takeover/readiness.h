@@ -10,15 +10,16 @@
 #include "tools/common/json/json.h"
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 struct Readiness {
-  Json json;  // null: the check was not due
+  common::Json json;  // null: the check was not due
   Msg text;
   bool ready = true;
 };
 // `takeover --dry-run`. At a site that was set up to take over, the log gets the result.
-Result<Readiness> CheckReadiness(const client::LogHandle& given, const TakeoverOptions& options);
+Result<Readiness> CheckReadiness(const client::LogHandle& given,
+                                 const common::TakeoverOptions& options);
 // The same after a drill by root, if this site was set up to take over. It tells only what is
 // wrong.
 void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
@@ -31,6 +32,7 @@ Status RecordReadiness(const client::LogHandle& handle, const std::string& site,
 
 // Sets this server up to take over the office of `log`, if it has an agent. It changes PostgreSQL
 // only if that has no databases yet. What it cannot do is left to the takeover.
-void PrepareTakeover(const std::string& config_dir, const std::string& log, Audience* audience);
+void PrepareTakeover(const std::string& config_dir, const std::string& log,
+                     client::Audience* audience);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

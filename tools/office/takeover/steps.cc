@@ -14,25 +14,25 @@
 #include "tools/common/target/uploads_mark.h"
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/office/rebuild/restored_office.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/this_server.h"
-#include "tools/office/takeover/last_lines.h"
+#include "tools/office/takeover/final_report.h"
 #include "tools/office/takeover/login.h"
 #include "tools/office/takeover/old_places.h"
-#include "tools/office/takeover/repairs.h"
+#include "tools/office/takeover/repair_commands.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"
-#include "tools/restore/plan/outcome.h"
+#include "tools/restore/plan/result_losses.h"
 #include "tools/restore/rows/left_out.h"
-#include "tools/restore/warm/directory_sink.h"
+#include "tools/restore/warm/directory_standby.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr size_t kRemarksMax = 50;
 
-bool IsAskedLoss(const Loss& loss) {
-  return PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+bool IsAskedLoss(const restore::Loss& loss) {
+  return restore::PolicyOf(loss.kind, restore::RestoreKind::kTakeover) == restore::LossPolicy::kAsk;
 }
 
 // A smaller office is compared in seconds, and then the last lines have the same tasks.
@@ -43,10 +43,11 @@ bool TakesLongToCompare(const TakeoverFacts& facts) {
 }
 
 void RenewLossesOfRefused(TakeoverJournal* journal) {
-  std::erase_if(journal->losses, [](const Loss& one) {
-    return one.kind == LossKind::kRefusedParts || one.kind == LossKind::kNotValid;
+  std::erase_if(journal->losses, [](const restore::Loss& one) {
+    return one.kind == restore::LossKind::kRefusedParts || one.kind == restore::LossKind::kNotValid;
   });
-  for (Loss& loss : LossesOfRefused(journal->refused)) journal->losses.push_back(std::move(loss));
+  for (restore::Loss& loss : restore::LossesOfRefused(journal->refused))
+    journal->losses.push_back(std::move(loss));
 }
 
 }  // namespace
@@ -60,28 +61,31 @@ void TakeoverSteps::Remark(Msg text) {
 
 // The new agent makes the log equal to what it finds. So a loss must be accepted before it starts.
 // The option accepts only a loss that the operator has seen: in the plan, or in an earlier run.
-Status TakeoverSteps::Accept(const Losses& found) {
-  const Loss* const refused = FindLoss(journal_->losses, LossKind::kRefusedParts);
-  Losses unseen, others;
-  for (const Loss& loss : found) {
-    const bool seen = IsCovered(loss, journal_->stopped_at) ||
-                      IsForeseen(loss, journal_->losses, refused != nullptr);
+Status TakeoverSteps::Accept(const restore::Losses& found) {
+  const restore::Loss* const refused =
+      restore::FindLoss(journal_->losses, restore::LossKind::kRefusedParts);
+  restore::Losses unseen, others;
+  for (const restore::Loss& loss : found) {
+    const bool seen = restore::IsCovered(loss, journal_->stopped_at) ||
+                      restore::IsForeseen(loss, journal_->losses, refused != nullptr);
     (seen ? others : unseen).push_back(loss);
   }
   const bool accepts = setting_.options.accept_loss;
-  Losses asked = accepts ? unseen : found;
-  for (Loss& loss : asked) loss = ForPeople(loss);
-  const std::vector<Check> stops = Obstacles(asked, Restoring::kTakeover, false);
+  restore::Losses asked = accepts ? unseen : found;
+  for (restore::Loss& loss : asked) loss = restore::WithDisplayNames(loss);
+  const std::vector<CheckResult> stops =
+      restore::BlockingLosses(asked, restore::RestoreKind::kTakeover, false);
   if (stops.empty()) {
-    for (const Loss& loss : others) {
-      if (!IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);
+    for (const restore::Loss& loss : others) {
+      if (!restore::IsCovered(loss, journal_->losses)) journal_->losses.push_back(loss);
     }
     return {};
   }
   journal_->stopped_at.insert(journal_->stopped_at.end(), unseen.begin(), unseen.end());
-  if (found.size() > 1) handle_.audience()->Note(LossesText(found));
+  if (found.size() > 1) handle_.audience()->Note(restore::LossesText(found));
   Msg what = stops[0].result.what();
-  if (found[0].kind == LossKind::kRowsDiffer && refused != nullptr) what += "; " + refused->what;
+  if (found[0].kind == restore::LossKind::kRowsDiffer && refused != nullptr)
+    what += "; " + refused->what;
   return {Code::kDiverged, what,
           accepts
               ? Msg("the plan has not shown this loss; to accept it too, type the command again")
@@ -94,11 +98,13 @@ Status TakeoverSteps::NoteBuilt() {
   ASSIGN_OR_RETURN(preflight_->target.locale,
                    postgres::ReadLocale(preflight_->server->admin(), journal_->built));
   preflight_->target.to_trust_schema.clear();
-  const auto is_shown = [](const Loss& one) { return OriginOf(one.kind) == LossOrigin::kBuilt; };
-  Losses shown = preflight_->AllLosses();
-  std::erase_if(shown, [&](const Loss& one) {
-    return !is_shown(one) ||
-           (one.kind == LossKind::kRefusedRows && !IsCovered(one, journal_->losses));
+  const auto is_shown = [](const restore::Loss& one) {
+    return restore::OriginOf(one.kind) == restore::LossOrigin::kBuilt;
+  };
+  restore::Losses shown = preflight_->AllLosses();
+  std::erase_if(shown, [&](const restore::Loss& one) {
+    return !is_shown(one) || (one.kind == restore::LossKind::kRefusedRows &&
+                              !restore::IsCovered(one, journal_->losses));
   });
   std::erase_if(journal_->losses, is_shown);
   journal_->losses.insert(journal_->losses.end(), shown.begin(), shown.end());
@@ -107,7 +113,7 @@ Status TakeoverSteps::NoteBuilt() {
 
 Status TakeoverSteps::EndIncidents() {
   for (const Incident& one : std::exchange(*open_, {}))
-    RETURN_IF_ERROR(EndIncident(handle_, one, setting_.Reason()));
+    RETURN_IF_ERROR(restore::EndIncident(handle_, one, setting_.Reason()));
   return {};
 }
 
@@ -143,13 +149,13 @@ Status TakeoverSteps::KeepRefused() {
 // False: there is no standby at the right recovery point, so the database must be restored.
 Result<bool> TakeoverSteps::AwaitStandby() {
   const TargetServer& server = *preflight_->server;
-  const DatabaseCopy& copy = *preflight_->plan.database;
+  const restore::DatabaseCopy& copy = *preflight_->plan.database;
   const uint64_t wanted = copy.captured.boundary.index;
   ASSIGN_OR_RETURN(auto standby, server.FindStandby(log_.get(), copy.source()));
   // An earlier run has promoted it, and was killed before it could note that.
   if (!standby) return journal_->warm_database ? server.Has(journal_->built) : Result<bool>(false);
   if (preflight_->facts.database->standby.empty()) return false;
-  ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
+  client::ProgressFn progress = handle_.audience()->Progress(Msg("The warm standby catches up"));
   client::Deadline patience = handle_.deadline();
   client::Backoff backoff(client::Millis(200), client::Millis(1'000));
   while (standby && standby->index < wanted && backoff.Wait(patience)) {
@@ -203,7 +209,7 @@ Status TakeoverSteps::BuildDatabase() {
   if (!journal_->warm_database) {
     // Not earlier, because this stops the agent that updates the warm standbys.
     if (!journal_->dir.empty() && !journal_->progress.has_files) RETURN_IF_ERROR(BeginFiles());
-    ASSIGN_OR_RETURN(restore::Restored restored,
+    ASSIGN_OR_RETURN(restore::RestoredDatabase restored,
                      builder->Create(setting_.options.extensions,
                                      handle_.audience()->Progress(Msg("Database, in records"))));
     preflight_->target.values = std::move(restored.values);
@@ -220,7 +226,7 @@ Status TakeoverSteps::TakeWarmDirectory() {
   client::Backoff backoff;
   Status taken;
   do {
-    taken = documents::TakeOver(journal_->dir, 0, client::Millis(0), true).status();
+    taken = files::TakeOver(journal_->dir, 0, client::Millis(0), true).status();
   } while (taken.code() == Code::kPrecondition && backoff.Wait(deadline));
   return taken.code() == Code::kNotFound ? Status() : taken;
 }
@@ -235,14 +241,14 @@ Status TakeoverSteps::AddOwner() {
 }
 
 Status TakeoverSteps::BeginFiles() {
-  const FilesCopy& files = preflight_->plan.files;
+  const restore::FilesCopy& files = preflight_->plan.files;
   const std::string& dir = journal_->dir;
   RETURN_IF_ERROR(StopAgent());
   RETURN_IF_ERROR(TakeWarmDirectory());
   ASSIGN_OR_RETURN(trust_, FindTrustedFiles(handle_, files, *journal_));
-  const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+  const files::OwnershipPlan arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state,
-                   LookAtDirectory(files, arrangement, dir, preflight_->target.keeps));
+                   InspectDirectory(files, arrangement, dir, preflight_->target.keeps));
   const std::string& suffix = journal_->aside_suffix;
   RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), dir + suffix, &late_));
   ASSIGN_OR_RETURN(const std::vector<std::string> asides, SetFilesAside(state, dir, suffix));
@@ -251,24 +257,24 @@ Status TakeoverSteps::BeginFiles() {
   if (!asides.empty())
     RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), Join(asides, ", "), &late_));
   fill_.emplace(handle_, files, arrangement, dir,
-                std::bind_front(&documents::FileTrust::Trusts, trust_.get()));
+                std::bind_front(&restore::FileTrust::Trusts, trust_.get()));
   return {};
 }
 
 Status TakeoverSteps::FillFiles() {
-  const FilesCopy& files = preflight_->plan.files;
+  const restore::FilesCopy& files = preflight_->plan.files;
   if (!fill_) RETURN_IF_ERROR(BeginFiles());
-  ASSIGN_OR_RETURN(const std::vector<documents::Trouble> troubles,
+  ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> troubles,
                    fill_->Finish(handle_.audience()));
-  ASSIGN_OR_RETURN(const documents::Tree tree, documents::Tree::Open(journal_->dir));
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(journal_->dir));
   RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
-  return Accept(UnplannedFiles(troubles, files));
+  return Accept(restore::UnplannedFiles(troubles, files));
 }
 
 // ---- The comparison -----------------------------------------------------------------------------
 
 Status TakeoverSteps::Compare(TakeoverOutcome* outcome) {
-  const RestorePlan& plan = preflight_->plan;
+  const restore::RestorePlan& plan = preflight_->plan;
   RestoredOffice office{.database = journal_->built,
                         .refused = journal_->refused,
                         .dir = journal_->dir,
@@ -277,16 +283,16 @@ Status TakeoverSteps::Compare(TakeoverOutcome* outcome) {
     ASSIGN_OR_RETURN(office.builder, Builder());
   }
   if (!office.dir.empty()) office.arrangement = ArrangementHere(setting_, plan.files, office.dir);
-  ASSIGN_OR_RETURN(const Examined found,
+  ASSIGN_OR_RETURN(const RestoredOfficeReport found,
                    ExamineRestored(plan, journal_->losses, office, handle_.audience()));
-  std::erase_if(journal_->losses, [](const Loss& one) {
-    return OriginOf(one.kind) == LossOrigin::kResult && !IsAskedLoss(one);
+  std::erase_if(journal_->losses, [](const restore::Loss& one) {
+    return restore::OriginOf(one.kind) == restore::LossOrigin::kResult && !IsAskedLoss(one);
   });
-  Losses rows, files;
-  for (const Loss& loss : found.losses) {
-    (!IsAskedLoss(loss)                   ? journal_->losses
-     : loss.kind == LossKind::kRowsDiffer ? rows
-                                          : files)
+  restore::Losses rows, files;
+  for (const restore::Loss& loss : found.losses) {
+    (!IsAskedLoss(loss)                            ? journal_->losses
+     : loss.kind == restore::LossKind::kRowsDiffer ? rows
+                                                   : files)
         .push_back(loss);
   }
   // What differs in a warm standby is no loss, because the log has it.
@@ -321,12 +327,12 @@ Status TakeoverSteps::TrustSchema() {
   RETURN_IF_ERROR(
       handle_.audience()->Confirm(Msg("Type {} to continue:", {journal_->site}), journal_->site));
   ASSIGN_OR_RETURN(const auto inside, preflight_->server->Connect(journal_->database));
-  RETURN_IF_ERROR(restore::FindNames(inside.get()));
+  RETURN_IF_ERROR(restore::SetSearchPath(inside.get()));
   RETURN_IF_ERROR(inside->Execute("BEGIN; SET LOCAL check_function_bodies = off"));
   RETURN_IF_ERROR(
       restore::MakeObjects(inside.get(), objects, [&left](const restore::RefusedPart& part) {
         // A person or an interrupted run may have created it.
-        if (!restore::Contains({"42710", "42723", "42P07"}, part.sqlstate)) left.push_back(part);
+        if (!sql::Contains({"42710", "42723", "42P07"}, part.sqlstate)) left.push_back(part);
         return Status();
       }));
   RETURN_IF_ERROR(inside->Execute("COMMIT"));
@@ -340,7 +346,7 @@ Status TakeoverSteps::TrustSchema() {
 Status TakeoverSteps::Configure(TakeoverOutcome* outcome) {
   RETURN_IF_ERROR(StopAgent());
   if (setting_.starts_agent && !journal_->dir.empty()) {
-    if (Status marked = MarkUploads(journal_->dir, handle_.log()); !marked.ok())
+    if (Status marked = common::MarkUploads(journal_->dir, handle_.log()); !marked.ok())
       handle_.audience()->Warn(marked);
   }
   if (!preflight_->plan.database) return WriteAgent();
@@ -369,10 +375,11 @@ Status TakeoverSteps::NameDatabase() {
 Status TakeoverSteps::WriteAgent() {
   const std::string& config_dir = setting_.options.config_dir;
   const LocalAgent& before = setting_.local;
-  NewAgent agent;
+  common::NewAgent agent;
   agent.name = before.name.empty() ? "spse" : before.name;
   agent.log = handle_.log();
-  agent.http = before.http.empty() && config_dir == kConfigDir ? kUsualAgentHttp : before.http;
+  agent.http = before.http.empty() && config_dir == common::kConfigDir ? common::kUsualAgentHttp
+                                                                       : before.http;
   for (const client::NodeView& node : handle_.cluster()->nodes()) {
     agent.nodes.insert(node.name == journal_->site ? agent.nodes.begin() : agent.nodes.end(),
                        node.address);
@@ -381,17 +388,17 @@ Status TakeoverSteps::WriteAgent() {
       FindAgentCertificate(config_dir, setting_.local, setting_.options.tls, /*make=*/true);
   if (!tls.ok() && !setting_.options.no_start) return tls.status();
   agent.tls = tls.ok() ? *tls : TlsFiles{"agent-spse.pem", "", setting_.options.tls.authorities};
-  if (const std::optional<DatabaseCopy>& database = preflight_->plan.database) {
-    capture::CarriedKeys keys = database->office.keys;
+  if (const std::optional<restore::DatabaseCopy>& database = preflight_->plan.database) {
+    mapping::CarriedKeys keys = database->office.keys;
     if (database->office.version == 0) keys["set_replica_identity"] = "true";
     ASSIGN_OR_RETURN(const TargetServer::AgentLogin login,
                      preflight_->server->LogInAgent(journal_->database, before.dsn));
     if (!login.remark.empty()) Remark(login.remark);
     agent.sources.push_back({database->source(), login.dsn,
-                             capture::Mapping::FromStored(database->captured.mapping),
+                             mapping::Mapping::FromStored(database->captured.mapping),
                              std::move(keys)});
   }
-  if (const FilesCopy& files = preflight_->plan.files; !journal_->dir.empty()) {
+  if (const restore::FilesCopy& files = preflight_->plan.files; !journal_->dir.empty()) {
     agent.sources.push_back(
         {files.sources.front(), journal_->dir, files.office.mapping, files.office.keys});
   }
@@ -406,16 +413,18 @@ Status TakeoverSteps::WriteAgent() {
 
 Status TakeoverSteps::MoveSources() {
   RETURN_IF_ERROR(WriteRepairs(journal_->repairs, setting_.options.config_dir));
-  const RestorePlan& plan = preflight_->plan;
-  const std::string mark = MarkOfResult(
-      journal_->index, Dump(Json{journal_->log, journal_->stopped_index, journal_->writers}));
+  const restore::RestorePlan& plan = preflight_->plan;
+  const std::string mark = common::MarkOfResult(
+      journal_->index,
+      common::Dump(common::Json{journal_->log, journal_->stopped_index, journal_->writers}));
   std::vector<std::string> sources;
   if (plan.database) {
-    RETURN_IF_ERROR(MarkRestoredDatabase(preflight_->server->admin(), journal_->database, mark));
+    RETURN_IF_ERROR(
+        common::MarkRestoredDatabase(preflight_->server->admin(), journal_->database, mark));
     sources.push_back(plan.database->source());
   }
   if (!journal_->dir.empty()) {
-    RETURN_IF_ERROR(MarkRestoredFolder(journal_->dir, mark));
+    RETURN_IF_ERROR(common::MarkRestoredFolder(journal_->dir, mark));
     sources.push_back(plan.files.sources.front());
   }
   RETURN_IF_ERROR(EndIncidents());
@@ -424,7 +433,8 @@ Status TakeoverSteps::MoveSources() {
     if (!reported) continue;
     RETURN_IF_ERROR(handle_.Put(kNoPackage, kRetiredPrefix + standby, "").status());
   }
-  RETURN_IF_ERROR(ForgetRefusals(handle_));  // the old agent of this server was refused until now
+  RETURN_IF_ERROR(
+      common::ForgetRefusals(handle_));  // the old agent of this server was refused until now
   TakeoverNote note{journal_->site};
   if (journal_->StatesRecoveryPoint()) note.until_us = journal_->safe_until_us;
   RETURN_IF_ERROR(RecordTakeover(note.until_us));
@@ -435,9 +445,9 @@ Status TakeoverSteps::MoveSources() {
         std::ranges::any_of(plan.shortfall.unfinished, [&source](const std::string& one) {
           return one.starts_with(kDatabaseSources) == source.starts_with(kDatabaseSources);
         });
-    RETURN_IF_ERROR(MoveSource(
+    RETURN_IF_ERROR(common::MoveSource(
         handle_, source,
-        WriterOrder{.host = client::HostName(), .first_copy_lost = lacks, .mark = mark}, note));
+        WriterOrder{.host = client::HostName(), .initial_sync_lost = lacks, .mark = mark}, note));
   }
   return {};
 }
@@ -456,11 +466,11 @@ Status TakeoverSteps::StartAgent() {
     handle_.audience()->Note(
         WhileAgentCompares(*journal_, preflight_->plan.notes, preflight_->facts.real));
   }
-  CopyAmount amount{.in_log = true};
+  InitialSyncSize amount{.in_log = true};
   if (preflight_->facts.directory) amount.files = preflight_->facts.directory->files;
-  ASSIGN_OR_RETURN(const AgentFile file,
-                   ReadAgentFile(setting_.options.config_dir + "/agent.toml"));
-  return WatchFirstCopy(file.http, amount, handle_.audience()).status();
+  ASSIGN_OR_RETURN(const common::AgentFile file,
+                   common::ReadAgentFile(setting_.options.config_dir + "/agent.toml"));
+  return WatchInitialSync(file.http, amount, handle_.audience()).status();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

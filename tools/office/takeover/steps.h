@@ -19,13 +19,13 @@
 #include "tools/office/takeover/old_places.h"
 #include "tools/restore/files/trusted_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 class TakeoverSteps {
  public:
   // All arguments must outlive this object. The preflight is that of the journal's recovery point.
   TakeoverSteps(const TakeoverSetting& setting, Preflight* preflight, TakeoverJournal* journal,
-                std::vector<Incident>* open, std::unique_ptr<restore::LogReader> log)
+                std::vector<Incident>* open, std::unique_ptr<history::LogReader> log)
       : handle_(setting.handle),
         setting_(setting),
         preflight_(preflight),
@@ -38,7 +38,7 @@ class TakeoverSteps {
   // A run that continues compares all rows again, but files only by their size, time and mode.
   Status RecheckRows(TakeoverOutcome* outcome);
   Status RecheckFiles(TakeoverOutcome* outcome);
-  Status ChooseAside();
+  Status ChooseSetAsideName();
 
   Status ChooseDatabase();
   Status BuildDatabase();
@@ -68,7 +68,7 @@ class TakeoverSteps {
   Result<DatabaseBuilder*> Builder();
   Status StopAgent() const;
   Status KeepRefused();
-  Status Accept(const Losses& found);
+  Status Accept(const restore::Losses& found);
   Status NoteBuilt();
   Status EndIncidents();
   void Remark(Msg text);
@@ -78,16 +78,16 @@ class TakeoverSteps {
   Preflight* const preflight_;
   TakeoverJournal* const journal_;
   std::vector<Incident>* const open_;  // the incidents that are still to be closed
-  const std::unique_ptr<restore::LogReader> log_;
-  std::unique_ptr<documents::FileTrust> trust_;
-  TakeoverBook late_;  // what the old database and folder of this server hold beyond the log
+  const std::unique_ptr<history::LogReader> log_;
+  std::unique_ptr<restore::FileTrust> trust_;
+  TakeoverHistory late_;  // what the old database and folder of this server hold beyond the log
   std::optional<std::string> writes_examined_;  // see WritesInOldDatabase
   bool has_office_name_ = false;                // an earlier run has given it to the database
-  Cost work_;                                   // of SPSE in what an earlier run has restored
+  restore::LossCost work_;                      // of SPSE in what an earlier run has restored
   std::set<std::string> replaced_;  // the tables and files that have lost restored data by it
   std::optional<TargetServer::Standby> standby_;  // that is still to be promoted
   std::optional<DatabaseBuilder> builder_;
   std::optional<BackgroundFill> fill_;  // the last member, so that its thread ends first
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -12,9 +12,9 @@
 #include "tools/office/takeover/old_places.h"
 #include "tools/office/takeover/steps.h"
 #include "tools/restore/plan/log_losses.h"
-#include "tools/restore/plan/outcome.h"
+#include "tools/restore/plan/result_losses.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // ---- What this server had before ----------------------------------------------------------------
 
@@ -24,7 +24,7 @@ Result<bool> TakeoverSteps::HasOfficeName() const {
   if (unnamed) return journal_->built == journal_->database;
   ASSIGN_OR_RETURN(const bool named, preflight_->server->Has(journal_->database));
   // An older journal has no name for the old one.
-  return named && journal_->progress.phase >= Phase::kCompared &&
+  return named && journal_->progress.phase >= TakeoverPhase::kCompared &&
          (!journal_->aside.empty() || journal_->stopped_index == 0);
 }
 
@@ -44,18 +44,21 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
   const TargetServer& server = *preflight_->server;
   ASSIGN_OR_RETURN(const bool is_result, HasOfficeName());
   if (is_result) return places;
-  ASSIGN_OR_RETURN(const TargetInspection look, server.LookAt(log_.get(), journal_->database));
+  ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                   server.Inspect(log_.get(), journal_->database));
   // An old dump may lack every sign of the office. But SPSE has used what stands at the agent's
   // place.
-  const bool may_be_ours =
-      look.target_office == TargetOffice::kThisOffice ||
-      (look.target_office == TargetOffice::kUnknown && preflight_->facts.database->look.has_agent);
-  if (!may_be_ours || look.warm || look.occupant == Occupant::kNone) return places;
+  const bool may_be_ours = inspection.target_office == common::TargetOffice::kThisOffice ||
+                           (inspection.target_office == common::TargetOffice::kUnknown &&
+                            preflight_->facts.database->state_report.has_agent);
+  if (!may_be_ours || inspection.warm || inspection.occupant == common::Occupant::kNone)
+    return places;
   ASSIGN_OR_RETURN(writes_examined_, WritesInOldDatabase());
   ASSIGN_OR_RETURN(const bool is_used, server.Has(journal_->aside));
   const std::string dsn = server.AgentDsn(journal_->database);
   places.database = {preflight_->plan.database->source(), dsn,
-                     preflight_->facts.database->look.is_writer, is_used ? "" : journal_->aside};
+                     preflight_->facts.database->state_report.is_writer,
+                     is_used ? "" : journal_->aside};
   // The agent's role may read all tables, but may have no way in any more.
   places.connects = {[dsn] { return postgres::OpenForOperator(dsn); },
                      [this]() -> Result<std::unique_ptr<postgres::Connection>> {
@@ -70,19 +73,22 @@ Result<OldPlaces> TakeoverSteps::OldDatabase() {
 Status TakeoverSteps::ExamineOld() {
   ASSIGN_OR_RETURN(OldPlaces places, OldDatabase());
   std::string& suffix = journal_->aside_suffix;
-  if (FilesCopy& files = preflight_->plan.files; !journal_->dir.empty() && !journal_->warm_dir) {
+  if (restore::FilesCopy& files = preflight_->plan.files;
+      !journal_->dir.empty() && !journal_->warm_dir) {
     const DirectoryFacts& folder = *preflight_->facts.directory;
     places.staying = files.staying = FindNeededFiles(files, folder.dir);
     // The files that a resumed run finds beside the restored ones stay with SPSE.
-    if (!journal_->progress.has_files && documents::Tree::Open(folder.dir).ok() &&
-        (folder.target_office == TargetOffice::kThisOffice || folder.look.has_agent))
-      places.folder = {files.sources.front(), folder.dir, folder.look.is_writer,
+    if (!journal_->progress.has_files && files::Tree::Open(folder.dir).ok() &&
+        (folder.target_office == common::TargetOffice::kThisOffice ||
+         folder.state_report.has_agent))
+      places.folder = {files.sources.front(), folder.dir, folder.state_report.is_writer,
                        suffix.empty() ? "" : folder.dir + suffix};
-    ForgetStayingFiles(files, &journal_->losses);
-    for (const std::string& path : files.staying) journal_->recovery.RemoveMissing(JsonPath(path));
+    restore::ForgetStayingFiles(files, &journal_->losses);
+    for (const std::string& path : files.staying)
+      journal_->recovery.RemoveMissing(common::JsonPath(path));
     if (!files.staying.empty()) {
       Remark(Msg("These files were only on this server. They fit their rows, so they stay: {}.",
-                 {FirstNames(files.staying)}));
+                 {restore::AbbreviatedList(files.staying)}));
     }
   }
   ASSIGN_OR_RETURN(late_, ExamineOldPlaces(handle_, places));
@@ -91,7 +97,7 @@ Status TakeoverSteps::ExamineOld() {
 }
 
 // The name is kept, so that the log is right about it after an interruption.
-Status TakeoverSteps::ChooseAside() {
+Status TakeoverSteps::ChooseSetAsideName() {
   if (has_office_name_ || journal_->built == journal_->database) return {};
   // SPSE or one of its jobs may have used the old database during the restore.
   ASSIGN_OR_RETURN(const std::string writes, WritesInOldDatabase());
@@ -133,12 +139,13 @@ Status TakeoverSteps::FindWorkInRows() {
   builder_.reset();
   if (report.status().code() == Code::kInvalid) {
     replaced_.insert(journal_->database);
-    work_.rows = kUncounted;
+    work_.rows = restore::kUncounted;
     return {};
   }
   RETURN_IF_ERROR(report.status());
-  for (const Loss& loss : UnplannedRows(*report, *preflight_->plan.database, journal_->losses)) {
-    if (IsCovered(loss, journal_->losses)) continue;
+  for (const restore::Loss& loss :
+       restore::UnplannedRows(*report, *preflight_->plan.database, journal_->losses)) {
+    if (restore::IsCovered(loss, journal_->losses)) continue;
     const std::string& name = *loss.subjects.begin();
     restore::TableFinding table = *std::ranges::find(
         report->tables, name, [](const restore::TableFinding& one) { return one.name.Display(); });
@@ -151,31 +158,32 @@ Status TakeoverSteps::FindWorkInRows() {
 }
 
 Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
-  const FilesCopy& files = preflight_->plan.files;
+  const restore::FilesCopy& files = preflight_->plan.files;
   const std::string& dir = journal_->dir;
-  const documents::Arrangement arrangement = ArrangementHere(setting_, files, dir);
+  const files::OwnershipPlan arrangement = ArrangementHere(setting_, files, dir);
   ASSIGN_OR_RETURN(const DirectoryState state,
-                   LookAtDirectory(files, arrangement, dir, preflight_->target.keeps));
+                   InspectDirectory(files, arrangement, dir, preflight_->target.keeps));
   const std::set<std::string> other(state.other.begin(), state.other.end());
   work_.files = other.size();
-  FilesCopy gone;
-  for (const documents::PlacedDocument* placed : state.lacking) {
+  restore::FilesCopy gone;
+  for (const files::PlacedDocument* placed : state.lacking) {
     if (other.contains(placed->document.path)) {
-      replaced_.insert(JsonPath(placed->document.path));
+      replaced_.insert(common::JsonPath(placed->document.path));
       work_.AddPackage(placed->package);
     } else {
       gone.found.documents.push_back(*placed);
     }
   }
   if (gone.found.documents.empty()) return AcceptWork(outcome);
-  documents::Fetcher fetcher(handle_.log(), NodesOf(handle_, files.found));
+  client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, files.found));
   ASSIGN_OR_RETURN(
-      const std::vector<documents::Trouble> troubles,
+      const std::vector<files::DocumentTrouble> troubles,
       FillDirectory(&fetcher, gone, arrangement, dir, /*sync=*/true, handle_.audience()));
   if (const size_t back = gone.found.documents.size() - troubles.size(); back > 0)
     Remark(Msg("{} restored {file was|files were} gone, and came back again.", {CountMsg(back)}));
-  Losses lost = UnplannedFiles(troubles, files);
-  std::erase_if(lost, [this](const Loss& one) { return IsCovered(one, journal_->losses); });
+  restore::Losses lost = restore::UnplannedFiles(troubles, files);
+  std::erase_if(
+      lost, [this](const restore::Loss& one) { return restore::IsCovered(one, journal_->losses); });
   RETURN_IF_ERROR(Accept(lost));
   return AcceptWork(outcome);
 }
@@ -183,13 +191,14 @@ Status TakeoverSteps::RecheckFiles(TakeoverOutcome* outcome) {
 Status TakeoverSteps::AcceptWork(TakeoverOutcome* outcome) {
   if (!replaced_.empty()) {
     RETURN_IF_ERROR(Accept(
-        {{LossKind::kChangedTarget,
-          Msg("restored data was changed on this server meanwhile: {}", {FirstNames(replaced_)}),
+        {{restore::LossKind::kChangedTarget,
+          Msg("restored data was changed on this server meanwhile: {}",
+              {restore::AbbreviatedList(replaced_)}),
           replaced_, work_,
           Msg("to set these changes aside and restore again, delete {}, and type the command again",
               {setting_.options.config_dir + "/takeover.state"})}}));
   }
-  const Msg cost = CostMsg(work_);
+  const Msg cost = restore::CostMsg(work_);
   if (!cost.empty()) Remark(Msg("SPSE has worked on this server already. That stays: {}.", {cost}));
   outcome->has_work = !cost.empty() || !replaced_.empty();
   return {};
@@ -203,11 +212,11 @@ Status TakeoverSteps::RecordTakeover(const std::optional<int64_t>& until_us) con
                         journal_->from,
                         journal_->index,
                         until_us,
-                        LossesToRecord(journal_->losses, client::Actor())};
+                        restore::LossesToRecord(journal_->losses, client::Actor())};
   record.good_files = journal_->good_files;
   record.all_rows = record.good_files != 0;
   if (until_us) record.recovery = journal_->Account();
   return handle_.Put(kNoPackage, record.Item(), record.Encode()).status();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

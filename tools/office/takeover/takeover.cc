@@ -14,7 +14,7 @@
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/takeover/attempt.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 Result<Fd> LockTakeover(const std::string& dir) {
@@ -36,7 +36,7 @@ Status ErrorOfTakeover(const client::LogHandle& handle, const CourseFacts& facts
   const bool has_switched =
       facts.repeated.size() > facts.repeated.count(TakeoverAction::kAwaitFiles);
   if (has_switched && error.code() == Code::kCancelled) {
-    const LogView view = MakeLogView(handle.cluster()->nodes(), handle.log());
+    const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
     return {Code::kCancelled,
             Msg("the takeover is not finished, but {} is the primary site now",
                 {SiteName(view.primary)}),
@@ -48,7 +48,7 @@ Status ErrorOfTakeover(const client::LogHandle& handle, const CourseFacts& facts
 }
 
 // The one loop of a takeover. Nothing else saves the journal.
-Result<TakenOver> FollowCourse(TakeoverCommandState* command) {
+Result<TakeoverResult> FollowCourse(TakeoverCommandState* command) {
   const client::LogHandle& handle = command->setting.handle;
   CourseFacts facts;
   auto attempt = std::make_unique<TakeoverAttempt>(command, &facts);
@@ -90,7 +90,8 @@ Result<TakenOver> FollowCourse(TakeoverCommandState* command) {
 
 }  // namespace
 
-Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options) {
+Result<TakeoverResult> TakeOverOffice(const client::LogHandle& handle,
+                                      const common::TakeoverOptions& options) {
   ASSIGN_OR_RETURN(TakeoverSetting setting, CompleteOptions(handle, options));
   TakeoverCommandState command{std::move(setting), MonoNs()};
   ASSIGN_OR_RETURN(const Fd lock, LockTakeover(command.setting.options.config_dir));
@@ -98,4 +99,4 @@ Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const Takeover
   return FollowCourse(&command);
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,15 +16,16 @@
 #include "tools/common/json/json.h"
 #include "tools/office/rebuild/preflight.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-struct TakenOver {
-  Json json;
+struct TakeoverResult {
+  common::Json json;
   Msg text;             // what was done, and what only people can do
   Status trouble = {};  // all else is done, but parts of the database were refused
 };
 // Shows its plan and what can be lost, and asks once. After an interruption, the same call
 // continues.
-Result<TakenOver> TakeOverOffice(const client::LogHandle& handle, const TakeoverOptions& options);
+Result<TakeoverResult> TakeOverOffice(const client::LogHandle& handle,
+                                      const common::TakeoverOptions& options);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

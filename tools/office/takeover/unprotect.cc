@@ -17,7 +17,7 @@
 #include "tools/office/site/this_server.h"
 #include "tools/office/takeover/leave.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 Status ReadSlotTraces(postgres::Connection* connection, KembarTraces* traces) {
@@ -41,8 +41,8 @@ Status ReadSlotTraces(postgres::Connection* connection, KembarTraces* traces) {
 }
 
 // Returns what follows REPLICA IDENTITY for a value of PublicationNote::identities.
-Result<std::string> IdentityWords(postgres::Connection* connection, const std::string& table,
-                                  const std::string& before) {
+Result<std::string> ReplicaIdentityClause(postgres::Connection* connection,
+                                          const std::string& table, const std::string& before) {
   if (before == "n") return std::string("NOTHING");
   uint32_t index = 0;
   if (!before.starts_with('i') || !ReadNumber(before.substr(1), &index))
@@ -75,7 +75,7 @@ Status ReadTableTraces(postgres::Connection* connection, KembarTraces* traces) {
     if (const auto noted = note.identities.find(postgres::Number<uint32_t>(row[0]));
         noted != note.identities.end()) {
       ASSIGN_OR_RETURN(table.before,
-                       IdentityWords(connection, postgres::Text(row[0]), noted->second));
+                       ReplicaIdentityClause(connection, postgres::Text(row[0]), noted->second));
     }
     if (!table.before.empty() || table.published) traces->full_tables.push_back(std::move(table));
   }
@@ -161,7 +161,7 @@ Status ReadSettingTraces(bool local, TracedServer* server) {
   return {};
 }
 
-Result<TracedServer> TraceServer(const agent::PostgresConfig& config) {
+Result<TracedServer> TraceServer(const common::PostgresConfig& config) {
   TracedServer server{nullptr,
                       {.database = postgres::KeywordsOf(config.dsn)["dbname"],
                        .slot = config.slot,
@@ -221,7 +221,7 @@ Status FollowUnprotectPlan(const client::LogHandle& handle, const TracedServer& 
   return ChangeBetweenLocks(connection, absl::StrJoin(plan.rights, "; "), handle.deadline());
 }
 
-Status AgreeOnUnprotect(const Unprotected& what, bool has_agent, Audience* audience) {
+Status AgreeOnUnprotect(const UnprotectResult& what, bool has_agent, client::Audience* audience) {
   if (!has_agent && what.plan.empty()) return {};
   Msg text;
   if (has_agent) {
@@ -239,7 +239,7 @@ Status AgreeOnUnprotect(const Unprotected& what, bool has_agent, Audience* audie
   return audience->Confirm(Msg("Type {} to continue:", {"unprotect"}), "unprotect");
 }
 
-Result<AgentFile> ReadFileToUnprotect(const std::string& config_dir, bool has_agent) {
+Result<common::AgentFile> ReadFileToUnprotect(const std::string& config_dir, bool has_agent) {
   const std::string path = config_dir + "/" + (has_agent ? "agent.toml" : kRetiredAgentFile);
   if (std::error_code error; !std::filesystem::exists(path, error)) {
     return Status(Code::kNotFound,
@@ -250,7 +250,7 @@ Result<AgentFile> ReadFileToUnprotect(const std::string& config_dir, bool has_ag
     return Status(Code::kDenied, Msg("no file can be written in {}", {config_dir}),
                   Msg("type the command with sudo"));
   }
-  ASSIGN_OR_RETURN(AgentFile file, ReadAgentFile(path));
+  ASSIGN_OR_RETURN(common::AgentFile file, common::ReadAgentFile(path));
   if (has_agent && (file.config.sink || file.config.documents_sink)) {
     return Status(Code::kPrecondition,
                   Msg("the agent of this server is still needed for {}",
@@ -262,12 +262,12 @@ Result<AgentFile> ReadFileToUnprotect(const std::string& config_dir, bool has_ag
 
 }  // namespace
 
-Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string& config_dir) {
+Result<UnprotectResult> Unprotect(const client::LogHandle& handle, const std::string& config_dir) {
   const std::string path = config_dir + "/agent.toml";
   std::error_code error;
   const bool has_agent = std::filesystem::exists(path, error);
-  ASSIGN_OR_RETURN(const AgentFile file, ReadFileToUnprotect(config_dir, has_agent));
-  Unprotected done;
+  ASSIGN_OR_RETURN(const common::AgentFile file, ReadFileToUnprotect(config_dir, has_agent));
+  UnprotectResult done;
   TracedServer server;
   if (const auto& source = file.config.postgres) {
     done.sources.push_back(source->Source());
@@ -300,10 +300,11 @@ Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string
                         .WithHint(again));
   }
   if (has_agent) RETURN_IF_ERROR(RetireAgentFile(config_dir, handle.audience()));
-  if (Status gone = UnmarkUploads(file.documents); !gone.ok()) handle.audience()->Warn(gone);
+  if (Status gone = common::UnmarkUploads(file.documents); !gone.ok())
+    handle.audience()->Warn(gone);
   if (server.connection)
     RETURN_IF_ERROR(FollowUnprotectPlan(handle, server, done.plan).WithHint(again));
   return done;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

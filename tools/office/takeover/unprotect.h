@@ -12,9 +12,9 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/office/site/unprotect_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
-struct Unprotected {
+struct UnprotectResult {
   std::vector<std::string> sources;  // that agent.toml has named
   std::string database;              // empty: none was recorded
   UnprotectPlan plan;
@@ -22,6 +22,6 @@ struct Unprotected {
 
 // Shows the plan, asks, and follows it. It may be repeated after an interruption, and it also
 // finishes what `source leave` has begun.
-Result<Unprotected> Unprotect(const client::LogHandle& handle, const std::string& config_dir);
+Result<UnprotectResult> Unprotect(const client::LogHandle& handle, const std::string& config_dir);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -11,16 +11,17 @@
 #include "replicator/text/file_names.h"
 #include "tools/office/rebuild/directory_builder.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The paths whose restored version is not the newest one of the new agent's source.
 Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& log,
-                                                           const FilesCopy& files, bool newest) {
+                                                           const restore::FilesCopy& files,
+                                                           bool newest) {
   std::unordered_set<uint64_t> living;
   if (!newest) {
-    const auto note = [&living](const documents::PlacedDocument& one) { living.insert(one.index); };
-    RETURN_IF_ERROR(documents::ForEachDocument(files.found.node.get(), log, {}, {}, note, nullptr));
+    const auto note = [&living](const files::PlacedDocument& one) { living.insert(one.index); };
+    RETURN_IF_ERROR(files::ForEachDocument(files.found.node.get(), log, {}, {}, note, nullptr));
   }
   std::unordered_set<std::string> paths;
   for (const auto& placed : files.found.referenced.documents) paths.insert(placed.document.path);
@@ -33,7 +34,7 @@ Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& lo
 }
 
 Status TroubleOfTrusted(const client::LogHandle& handle,
-                        const Result<documents::OwedReport>& report, const std::string& dir) {
+                        const Result<restore::TrustedFilesReport>& report, const std::string& dir) {
   if (report.ok() && report->damaged.empty()) return {};
   if (!report.ok()) {
     return report.status()
@@ -41,53 +42,52 @@ Status TroubleOfTrusted(const client::LogHandle& handle,
         .WithHint(Msg("type the same command again: it continues"));
   }
   std::string command = "kembarctl restore documents --to " + ShellWord(dir) + " --overwrite";
-  for (const documents::Trouble& one : report->damaged)
+  for (const files::DocumentTrouble& one : report->damaged)
     command += " --path " + ShellWord(kDocumentPrefix + EncodePath(one.path));
   if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
-  const documents::Trouble& first = report->damaged.front();
+  const files::DocumentTrouble& first = report->damaged.front();
   return {
       Code::kCorrupt,
       Msg("all else is done, but {} damaged {file was|files were} not repaired, such as {} ({})",
-          {CountMsg(report->damaged.size()), ShownPath(JsonPath(first.path)), first.why}),
+          {CountMsg(report->damaged.size()), ShownPath(common::JsonPath(first.path)), first.why}),
       Msg("the log has the good version: {}", {command})};
 }
 
 }  // namespace
 
-Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
-                                                               const FilesCopy& files,
-                                                               const TakeoverJournal& journal) {
-  using documents::CheckedFiles;
+Result<std::unique_ptr<restore::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
+                                                             const restore::FilesCopy& files,
+                                                             const TakeoverJournal& journal) {
+  using files::CheckedFiles;
   CheckedFiles notes;
   std::unordered_set<std::string> excepted;
   if (journal.warm_dir) {
-    ASSIGN_OR_RETURN(const documents::Tree tree,
-                     documents::Tree::Open(journal.dir, /*create=*/true));
+    ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(journal.dir, /*create=*/true));
     notes = CheckedFiles::Load(tree, CheckedFiles::From::kAnybody);
     ASSIGN_OR_RETURN(excepted, PathsRecordedAgain(handle.log(), files, journal.IsAsLogged()));
   }
-  return std::make_unique<documents::FileTrust>(journal.dir, std::move(notes), std::move(excepted),
-                                                WallNs() / kSecondNs);
+  return std::make_unique<restore::FileTrust>(journal.dir, std::move(notes), std::move(excepted),
+                                              WallNs() / kSecondNs);
 }
 
-TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
-                           const std::string& dir,
-                           const std::function<TakenOver(bool reads_files)>& last_lines) {
-  const Result<documents::Tree> tree = documents::Tree::Open(dir);
-  const bool reads_files = tree.ok() && documents::CheckedFiles::Load(*tree).HasOwed();
-  TakenOver answer = last_lines(reads_files);
+TakeoverResult ReadTrustedFiles(const client::LogHandle& handle, const restore::FilesCopy& files,
+                                const std::string& dir,
+                                const std::function<TakeoverResult(bool reads_files)>& last_lines) {
+  const Result<files::Tree> tree = files::Tree::Open(dir);
+  const bool reads_files = tree.ok() && files::CheckedFiles::Load(*tree).HasOwed();
+  TakeoverResult answer = last_lines(reads_files);
   if (!tree.ok() && answer.trouble.ok())
     answer.trouble = TroubleOfTrusted(handle, tree.status(), dir);
   if (!reads_files) return answer;
-  Audience* const audience = handle.audience();
+  client::Audience* const audience = handle.audience();
   audience->Note(answer.text);
   if (!answer.trouble.ok()) audience->Warn(answer.trouble);
   audience->Note(
       Msg("SPSE may start now. Do these tasks in a second terminal. Meanwhile this command "
           "reads the warm files, and repairs damaged ones. If it is interrupted, type it again."));
-  documents::Fetcher fetcher(handle.log(), NodesOf(handle, files.found));
-  const Result<documents::OwedReport> report =
-      documents::ReadOwedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
+  client::Fetcher fetcher(handle.log(), restore::NodesOf(handle, files.found));
+  const Result<restore::TrustedFilesReport> report =
+      restore::VerifyTrustedFiles(&fetcher, files.found.documents, *tree, ShowFilling(audience));
   const auto remark = [&answer](const Msg& text) {
     answer.json["remarks"].push_back(text);
     answer.text += Msg("Note: {}", {WithShownPaths(text)}) + "\n";
@@ -95,7 +95,7 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
   if (report.ok() && !report->repaired.empty()) {
     remark(
         Msg("{} damaged {file was|files were} repaired from the log, such as {}. Check the disk.",
-            {CountMsg(report->repaired.size()), JsonPath(report->repaired.front())}));
+            {CountMsg(report->repaired.size()), common::JsonPath(report->repaired.front())}));
   }
   if (report.ok() && report->changed > 0) {
     remark(Msg("{} warm {file was|files were} changed meanwhile, and so not compared with the log.",
@@ -108,4 +108,4 @@ TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& fil
   return answer;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -21,17 +21,17 @@
 #include "tools/restore/files/trusted_files.h"
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 
 // Call it when the warm agent has left the directory of the journal.
-Result<std::unique_ptr<documents::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
-                                                               const FilesCopy& files,
-                                                               const TakeoverJournal& journal);
+Result<std::unique_ptr<restore::FileTrust>> FindTrustedFiles(const client::LogHandle& handle,
+                                                             const restore::FilesCopy& files,
+                                                             const TakeoverJournal& journal);
 
 // If files in `dir` were trusted, shows the `last_lines` at once, so that people can go on. Then it
 // reads and repairs these files, and returns those lines with what it has found.
-TakenOver ReadTrustedFiles(const client::LogHandle& handle, const FilesCopy& files,
-                           const std::string& dir,
-                           const std::function<TakenOver(bool reads_files)>& last_lines);
+TakeoverResult ReadTrustedFiles(const client::LogHandle& handle, const restore::FilesCopy& files,
+                                const std::string& dir,
+                                const std::function<TakeoverResult(bool reads_files)>& last_lines);
 
-}  // namespace kembar::admin
+}  // namespace kembar::office

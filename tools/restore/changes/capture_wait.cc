@@ -11,14 +11,14 @@
 
 namespace kembar::changes {
 
-Status CheckRecordedDatabase(restore::LogReader* log, postgres::Connection* connection) {
-  RETURN_IF_ERROR(admin::CheckDatabaseToRepair(log, connection));
-  ASSIGN_OR_RETURN(const restore::Boundary newest, restore::FindBoundary(log, {}, ""));
-  ASSIGN_OR_RETURN(const auto places, admin::ReadDatabasePlaces(log, newest.source));
+Status CheckRecordedDatabase(history::LogReader* log, postgres::Connection* connection) {
+  RETURN_IF_ERROR(common::CheckDatabaseToRepair(log, connection));
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest, history::FindBoundary(log, {}, ""));
+  ASSIGN_OR_RETURN(const auto places, common::ReadDatabasePlaces(log, newest.source));
   ASSIGN_OR_RETURN(
       const postgres::Rows here,
       connection->Query("SELECT (pg_control_system()).system_identifier, current_database()"));
-  const admin::DatabasePlace place(postgres::Text(here.at(0)[0]), postgres::Text(here.at(0)[1]));
+  const common::DatabasePlace place(postgres::Text(here.at(0)[0]), postgres::Text(here.at(0)[1]));
   if (!places.empty() && places.front() == place) return {};
   return {
       Code::kPrecondition,
@@ -26,7 +26,7 @@ Status CheckRecordedDatabase(restore::LogReader* log, postgres::Connection* conn
       Msg("name SPSE's database")};
 }
 
-Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
+Status AwaitCapture(const client::LogHandle& handle, history::LogReader* log,
                     postgres::Connection* connection) {
   const client::Deadline deadline = handle.deadline();
   const client::Deadline quiet = client::Deadline::After(client::Millis(300));
@@ -39,20 +39,20 @@ Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
   do {
     // A clone, or a server that was set back, has positions that mean nothing in this log.
     if (!streams) {
-      ASSIGN_OR_RETURN(const admin::TargetInspection look,
-                       admin::LookAtDatabase(log, connection, postgres::Text(start[0][1])));
-      streams = look.streams;
+      ASSIGN_OR_RETURN(const common::TargetInspection inspection,
+                       common::InspectDatabase(log, connection, postgres::Text(start[0][1])));
+      streams = inspection.streams;
       if (!streams) continue;
     }
-    ASSIGN_OR_RETURN(const restore::Boundary newest, restore::FindBoundary(log, {}, ""));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary newest, history::FindBoundary(log, {}, ""));
     if (newest.marker.lsn >= lsn) return {};
     ASSIGN_OR_RETURN(client::PrimaryFollower* const primary, handle.Follower());
     ASSIGN_OR_RETURN(const WriterItems writer,
                      client::WriterItemsReader(primary, newest.source).Read(handle.deadline()));
-    if (order && order->ok() && admin::HasFlushed(writer, **order)) return {};
+    if (order && order->ok() && common::HasFlushed(writer, **order)) return {};
     // A takeover judges a stopped agent by its last answer.
     if (order || !quiet.expired() || writer.IsStopped()) continue;
-    order = admin::OrderFlush(handle, newest.source, writer);
+    order = common::OrderFlush(handle, newest.source, writer);
     if (order->ok()) continue;
     handle.audience()->Note(Msg("The agent cannot be asked, so this may need --timeout 90: {}",
                                 {order->status().what()}));

@@ -8,17 +8,17 @@
 // Thread-safety: none.
 #pragma once
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/postgres/connection.h"
 
 namespace kembar::changes {
 
 // Refuses any database but the one that the agent records. Only there, the log knows all later
 // work.
-Status CheckRecordedDatabase(restore::LogReader* log, postgres::Connection* connection);
+Status CheckRecordedDatabase(history::LogReader* log, postgres::Connection* connection);
 
 // Gives up after the handle's timeout. The connection must be outside a transaction.
-Status AwaitCapture(const client::LogHandle& handle, restore::LogReader* log,
+Status AwaitCapture(const client::LogHandle& handle, history::LogReader* log,
                     postgres::Connection* connection);
 
 }  // namespace kembar::changes

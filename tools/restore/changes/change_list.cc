@@ -8,7 +8,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/row.h"
-#include "tools/restore/changes/needs_history.h"
+#include "tools/restore/changes/needed_files_history.h"
 #include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::changes {
@@ -16,7 +16,7 @@ namespace {
 
 // The table with its partitions and heirs, under all their names.
 Result<std::set<TableName>> NamesOfFamily(LogReader* log, const TableName& table) {
-  ASSIGN_OR_RETURN(const capture::SchemaHistory history, restore::ReadSchemaHistory(log, {}));
+  ASSIGN_OR_RETURN(const capture::SchemaHistory history, history::ReadSchemaHistory(log, {}));
   std::set<TableName> names;
   for (const auto& [name, records] : history.by_name()) {
     for (const capture::TableRecord& record : records) {
@@ -61,7 +61,7 @@ class PairCounter {
 struct ChangeListing {
   LogReader* log;
   restore::ReinsertedRows reinserted;
-  // For each package of the query: NeedsHistory::NumberedRows.
+  // For each package of the query: NeededFilesHistory::NumberedRows.
   std::map<std::string, std::multimap<std::string, proof::Period>> numbered = {};
 
   // The packages of the query that this row has led to a file.
@@ -269,7 +269,7 @@ Status ListBySize(ChangeListing* listing, TransactionScan scan, const RowFilter&
 }  // namespace
 
 Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
-  ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log, {}, ""));
+  ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log, {}, ""));
   ChangeList list{.known_until_us = newest.time_us};
   if (query.table) {
     ASSIGN_OR_RETURN(list.tables, NamesOfFamily(log, *query.table));
@@ -278,7 +278,7 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, std::min(query.after, newest.index)));
   ChangeListing listing{log, {log, {}}};
   for (const std::string& package : query.packages) {
-    ASSIGN_OR_RETURN(const NeedsHistory history, NeedsHistory::Read(log, package, {}));
+    ASSIGN_OR_RETURN(const NeededFilesHistory history, NeededFilesHistory::Read(log, package, {}));
     listing.numbered[package] = history.NumberedRows();
   }
   const RowFilter fits = [&](const Version& row) {
@@ -291,7 +291,7 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   return list;
 }
 
-Result<LaterWork> CountLaterWork(LogReader* log, const Boundary& after, uint64_t until,
+Result<LaterWork> CountLaterWork(LogReader* log, const TransactionBoundary& after, uint64_t until,
                                  const std::map<std::string, std::string>& rows) {
   LaterWork work;
   if (rows.empty()) return work;

@@ -35,7 +35,7 @@ struct TableChange {
   std::set<std::string> columns = {};  // those in which an updated row got another value
 };
 struct ListedChange {
-  Boundary end;
+  TransactionBoundary end;
   uint64_t rows = 0;
   std::map<TableName, TableChange> tables = {};
   std::set<std::string> packages = {};
@@ -56,7 +56,7 @@ struct LaterWork {
   uint64_t rows_of_others = 0;
 };
 // `rows` leads from each item that a row may have to one name of that row.
-Result<LaterWork> CountLaterWork(LogReader* log, const Boundary& after, uint64_t until,
+Result<LaterWork> CountLaterWork(LogReader* log, const TransactionBoundary& after, uint64_t until,
                                  const std::map<std::string, std::string>& rows);
 
 }  // namespace kembar::changes

@@ -8,16 +8,16 @@
 
 namespace kembar::changes {
 
-ExactFit::ExactFit(restore::TableWay way) : way_(std::move(way)) {
-  for (const std::string& column : restore::PayloadColumns(first())) names_[column] = column;
-  const std::vector<std::string> present = restore::PayloadColumns(today());
-  for (size_t i = 1; i < way_.size(); ++i) {
-    const capture::TableShape &from = way_[i - 1].shape, &to = way_[i].shape;
-    Step step{capture::RowFit(from, to), restore::PayloadColumns(to)};
+ExactFit::ExactFit(restore::TableEvolution evolution) : evolution_(std::move(evolution)) {
+  for (const std::string& column : sql::PayloadColumns(first())) names_[column] = column;
+  const std::vector<std::string> present = sql::PayloadColumns(today());
+  for (size_t i = 1; i < evolution_.size(); ++i) {
+    const capture::TableShape &from = evolution_[i - 1].shape, &to = evolution_[i].shape;
+    Step step{capture::RowFit(from, to), sql::PayloadColumns(to)};
     const auto source = [&step](const std::string& one) { return step.fit.SourceOf(one); };
     keeps_key_ = keeps_key_ && std::ranges::equal(from.key, to.key, std::equal_to(), {}, source);
     if (step.fit.ChangesNothing()) continue;
-    capture::Row any{restore::PayloadColumns(from), {}};
+    capture::Row any{sql::PayloadColumns(from), {}};
     any.values.resize(any.columns.size(), "");
     capture::FitNotes notes;
     step.fit.Apply(any, &notes);
@@ -25,8 +25,8 @@ ExactFit::ExactFit(restore::TableWay way) : way_(std::move(way)) {
       for (const std::string& column : step.columns) {
         if (source(column) == name) names_[oldest] = column;
       }
-      if (notes.dropped.contains(name) && !restore::Contains(present, name) &&
-          !restore::Contains(present, oldest))
+      if (notes.dropped.contains(name) && !sql::Contains(present, name) &&
+          !sql::Contains(present, oldest))
         dropped_.insert(oldest);
     }
     steps_.push_back(std::move(step));

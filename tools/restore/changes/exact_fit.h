@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/restore/repair/lineage.h"
 
 namespace kembar::changes {
@@ -24,13 +24,13 @@ struct ExactRow {
 class ExactFit {
  public:
   // `evolution` must not be empty.
-  explicit ExactFit(restore::TableWay way);
+  explicit ExactFit(restore::TableEvolution evolution);
 
   ExactRow Apply(capture::Row row) const;
 
-  const restore::TableWay& way() const { return way_; }
-  const capture::TableShape& first() const { return way_.front().shape; }
-  const capture::TableShape& today() const { return way_.back().shape; }
+  const restore::TableEvolution& evolution() const { return evolution_; }
+  const capture::TableShape& first() const { return evolution_.front().shape; }
+  const capture::TableShape& today() const { return evolution_.back().shape; }
   // Whether the same columns were its key all the time.
   bool keeps_key() const { return keeps_key_; }
   // Today's name of a column of the first shape. Null: it is gone.
@@ -44,7 +44,7 @@ class ExactFit {
     std::vector<std::string> columns;  // afterwards
   };
 
-  restore::TableWay way_;
+  restore::TableEvolution evolution_;
   std::vector<Step> steps_;  // those that change something
   std::map<std::string, std::string> names_;
   std::set<std::string> dropped_;

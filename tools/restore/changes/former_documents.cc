@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "tools/restore/changes/concurrent_calls.h"
-#include "tools/restore/changes/needs_history.h"
-#include "tools/restore/changes/saved_form.h"
+#include "tools/restore/changes/needed_files_history.h"
+#include "tools/restore/changes/reinsertions.h"
 #include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
@@ -28,13 +28,13 @@ Result<BreakingChange> ReadBreakingChange(LogReader* log, const std::string& pac
   ASSIGN_OR_RETURN(const Transaction around, TransactionAround(log, index));
   BreakingChange found{around.end.index, around.is_change, around.is_change};
   if (!around.is_change || around.end.index - around.before.index > kRecordsRead) return found;
-  ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log, around, {}, package));
-  found.can_undo = !form.replaces_keys;
-  found.deleted = form.deleted;
+  ASSIGN_OR_RETURN(const Reinsertions reinsertions, FindReinsertions(log, around, {}, package));
+  found.can_undo = !reinsertions.replaces_keys;
+  found.deleted = reinsertions.deleted;
   return found;
 }
 
-bool HasSeveralContents(const admin::ItemVersions& versions) {
+bool HasSeveralContents(const restore::ItemVersions& versions) {
   std::set<Digest> contents;
   for (const Version& version : versions) {
     const Result<Document> document = DecodeDocument(version.payload);  // fails for a deletion
@@ -46,7 +46,7 @@ bool HasSeveralContents(const admin::ItemVersions& versions) {
 class FormerDocumentFinder {
  public:
   FormerDocumentFinder(LogReader* log, const std::string& package, const v1::AsOf& as_of,
-                       const NeedsHistory& history)
+                       const NeededFilesHistory& history)
       : log_(log), package_(package), as_of_(as_of), history_(history) {}
 
   Result<FormerDocuments> Run() {
@@ -88,10 +88,10 @@ class FormerDocumentFinder {
  private:
   struct File {
     proof::Link link;  // the last one
-    admin::ItemVersions versions;
+    restore::ItemVersions versions;
     uint64_t put = 0;  // the package's last version; 0: the log has none
     Digest sha256{};
-    std::vector<NeedsHistory::BrokenReference> breaks;
+    std::vector<NeededFilesHistory::BrokenReference> breaks;
 
     bool has_left() const { return link.period.to != proof::kNoEnd; }
   };
@@ -101,14 +101,14 @@ class FormerDocumentFinder {
     const bool own = std::ranges::count(history_.links().documents.at(item), proof::Way::kOwn,
                                         &proof::Link::way) != 0;
     for (const std::string& package : {own ? package_ : kNoPackage, std::string()}) {
-      ASSIGN_OR_RETURN(auto listed, admin::ListVersions(log_, package, item, as_of_, true));
+      ASSIGN_OR_RETURN(auto listed, restore::ListVersions(log_, package, item, as_of_, true));
       file->versions = std::move(listed[item]);
       if (!file->versions.empty() && !(own && file->versions[0].deleted)) break;
     }
     const uint64_t end = file->link.period.to;
-    const admin::HeldUntil held =
-        file->has_left() ? admin::HeldUntil{end - 1, history_.TimeOf(end)} : admin::HeldUntil();
-    const auto chosen = admin::ChooseDocument(file->versions, {file->link.stated}, {}, held);
+    const restore::HeldUntil held =
+        file->has_left() ? restore::HeldUntil{end - 1, history_.TimeOf(end)} : restore::HeldUntil();
+    const auto chosen = restore::ChooseDocument(file->versions, {file->link.stated}, {}, held);
     if (!chosen || chosen->doubtful) return {};
     file->put = chosen->placed.index;
     file->sha256 = chosen->placed.document.sha256;
@@ -168,7 +168,7 @@ class FormerDocumentFinder {
   LogReader* const log_;
   const std::string& package_;
   const v1::AsOf& as_of_;
-  const NeedsHistory& history_;
+  const NeededFilesHistory& history_;
   std::map<std::string, File> files_;
   std::multimap<int64_t, std::string> arrivals_;  // when the package got each document
   std::map<int64_t, std::map<uint64_t, BreakingChange>> changes_;  // by time and record
@@ -178,7 +178,7 @@ class FormerDocumentFinder {
 
 Result<FormerDocuments> FindFormerDocuments(LogReader* log, const std::string& package,
                                             const v1::AsOf& as_of) {
-  ASSIGN_OR_RETURN(const NeedsHistory history, NeedsHistory::Read(log, package, as_of));
+  ASSIGN_OR_RETURN(const NeededFilesHistory history, NeededFilesHistory::Read(log, package, as_of));
   return FormerDocumentFinder(log, package, as_of, history).Run();
 }
 

@@ -33,7 +33,7 @@ Result<LockHolders> QueryHolders(postgres::Connection* connection, const std::st
 Result<LockHolders> FindLockHolders(postgres::Connection* connection,
                                     const std::vector<restore::TableLock>& locks) {
   if (locks.empty()) return LockHolders();
-  const std::string values = restore::CommaList(locks, [](const restore::TableLock& lock) {
+  const std::string values = sql::CommaList(locks, [](const restore::TableLock& lock) {
     return "(to_regclass(" + postgres::QuoteLiteral(lock.table) + ")::oid, " +
            (lock.stops_readers ? "true)" : "false)");
   });
@@ -76,7 +76,7 @@ Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holde
   return {};
 }
 
-Status KeptOutBy(const LockHolders& holders, const std::string& place) {
+Status LockConflictError(const LockHolders& holders, const std::string& place) {
   const Msg later = Msg("try again later, or wait longer with --timeout");
   if (holders.empty())
     return {Code::kTimeout, Msg("another session keeps a lock on these tables"), later};

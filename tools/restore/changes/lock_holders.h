@@ -33,6 +33,6 @@ Status EndAutovacuums(postgres::Connection* connection, const LockHolders& holde
                       const client::Deadline& deadline);
 
 // The error that names the first of them. `place` is that of the connection.
-Status KeptOutBy(const LockHolders& holders, const std::string& place);
+Status LockConflictError(const LockHolders& holders, const std::string& place);
 
 }  // namespace kembar::changes

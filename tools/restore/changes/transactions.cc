@@ -12,14 +12,14 @@
 namespace kembar::changes {
 namespace {
 
-using restore::AtIndex, restore::RowTally, restore::TablePrefixOf;
+using history::AtIndex, restore::RowTally, restore::TablePrefixOf;
 
 // `until` is the index of a boundary after the record `index`.
-Result<Boundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until) {
-  ASSIGN_OR_RETURN(Boundary next, BoundaryUpTo(log, until));
+Result<TransactionBoundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until) {
+  ASSIGN_OR_RETURN(TransactionBoundary next, BoundaryUpTo(log, until));
   for (uint64_t low = index; low + 1 < next.index;) {
     const uint64_t middle = low + (next.index - low) / 2;
-    ASSIGN_OR_RETURN(Boundary found, BoundaryUpTo(log, middle));
+    ASSIGN_OR_RETURN(TransactionBoundary found, BoundaryUpTo(log, middle));
     if (found.index <= index) low = middle;
     if (found.index > index) next = std::move(found);
   }
@@ -37,7 +37,8 @@ class Scanner {
       RETURN_IF_ERROR(
           log_->Read(from, scan_.until, [this](const Version& one) { return Take(one); }));
       if (const uint64_t part = std::exchange(part_of_copy_, 0); part != 0) {
-        ASSIGN_OR_RETURN(const Boundary end, FirstBoundaryAfter(log_, part, scan_.until));
+        ASSIGN_OR_RETURN(const TransactionBoundary end,
+                         FirstBoundaryAfter(log_, part, scan_.until));
         RETURN_IF_ERROR(End(end, /*has_skipped_rows=*/true));
       } else if (last_.index < scan_.until) {
         return {Code::kUnavailable,
@@ -57,7 +58,7 @@ class Scanner {
       }
     } else if (!record.deleted && (record.item.starts_with(kTransactionPrefix) ||
                                    record.item.starts_with(kTransactionPartPrefix))) {
-      ASSIGN_OR_RETURN(const Boundary batch, restore::DecodeBoundary(record));
+      ASSIGN_OR_RETURN(const TransactionBoundary batch, history::DecodeBoundary(record));
       if (!first_) first_ = batch.marker;
       if (record.item.starts_with(kTransactionPrefix)) {
         RETURN_IF_ERROR(End(batch));
@@ -71,7 +72,7 @@ class Scanner {
 
   // A batch between two transactions repeats the last marker. A copy may end a transaction whose
   // last parts never came.
-  Status End(const Boundary& end, bool has_skipped_rows = false) {
+  Status End(const TransactionBoundary& end, bool has_skipped_rows = false) {
     const capture::Marker first = *std::exchange(first_, std::nullopt);
     const bool is_change = first.xid != 0 && first.xid == end.marker.xid && first.part == 1 &&
                            end.marker != last_.marker;
@@ -83,7 +84,7 @@ class Scanner {
 
   LogReader* const log_;
   const TransactionScan& scan_;
-  Boundary last_;
+  TransactionBoundary last_;
   std::optional<capture::Marker> first_;  // of the open transaction
   RowTally tally_;
   uint64_t part_of_copy_ = 0;
@@ -141,10 +142,10 @@ Status ScanTransactions(LogReader* log, const TransactionScan& scan) {
   return Scanner(log, scan).Run();
 }
 
-Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index) {
-  if (index == 0) return Boundary();
-  Result<Boundary> found = restore::FindBoundary(log, AtIndex(index), "");
-  if (found.status().code() == Code::kNotFound) return Boundary();
+Result<TransactionBoundary> BoundaryUpTo(LogReader* log, uint64_t index) {
+  if (index == 0) return TransactionBoundary();
+  Result<TransactionBoundary> found = history::FindBoundary(log, AtIndex(index), "");
+  if (found.status().code() == Code::kNotFound) return TransactionBoundary();
   return found;
 }
 
@@ -154,11 +155,11 @@ Result<Transaction> TransactionAround(LogReader* log, uint64_t index) {
   ASSIGN_OR_RETURN(found.before, BoundaryUpTo(log, index));
   RETURN_IF_ERROR(log->Read(index, index + kRecordsAhead, [&](const Version& one) -> Result<bool> {
     if (one.deleted || !one.item.starts_with(kTransactionPrefix)) return true;
-    ASSIGN_OR_RETURN(found.end, restore::DecodeBoundary(one));
+    ASSIGN_OR_RETURN(found.end, history::DecodeBoundary(one));
     return false;
   }));
   if (found.end.index == 0) {
-    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log, {}, ""));
+    ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log, {}, ""));
     ASSIGN_OR_RETURN(found.end, FirstBoundaryAfter(log, index, newest.index));
   }
   found.is_change = found.end.marker.xid != 0 && found.end.marker != found.before.marker;
@@ -166,7 +167,7 @@ Result<Transaction> TransactionAround(LogReader* log, uint64_t index) {
 }
 
 Result<Transaction> FindChange(LogReader* log, uint64_t index) {
-  ASSIGN_OR_RETURN(Boundary end, restore::FindBoundary(log, {}, ""));
+  ASSIGN_OR_RETURN(TransactionBoundary end, history::FindBoundary(log, {}, ""));
   if (index < end.index) {
     ASSIGN_OR_RETURN(end, BoundaryUpTo(log, index));
   }

@@ -13,15 +13,15 @@
 #include <set>
 #include <string>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 
 namespace kembar::changes {
 
-using restore::Boundary, restore::LogReader, restore::Version;
+using history::TransactionBoundary, history::LogReader, history::Version;
 
 // It has the rows that the capture wrote between two boundaries.
 struct Transaction {
-  Boundary before, end;
+  TransactionBoundary before, end;
   bool is_change = false;
   bool has_skipped_rows = false;          // see TransactionScan::skips_copies
   std::set<TableName> mixed_tables = {};  // those in which it both deletes and writes rows
@@ -29,7 +29,7 @@ struct Transaction {
 };
 
 struct TransactionScan {
-  Boundary after;             // index 0: from the first record
+  TransactionBoundary after;  // index 0: from the first record
   uint64_t until = 0;         // the index of a boundary
   bool skips_copies = false;  // it may leave out rows that belong to no change
   std::function<void(const Version&)> on_row = {};  // never for Kembar's own tables
@@ -38,7 +38,7 @@ struct TransactionScan {
 Status ScanTransactions(LogReader* log, const TransactionScan& scan);
 
 // The newest boundary up to this record. Its index is 0 if there is none.
-Result<Boundary> BoundaryUpTo(LogReader* log, uint64_t index);
+Result<TransactionBoundary> BoundaryUpTo(LogReader* log, uint64_t index);
 // Finds only the boundaries around a record of the capture, and `is_change`. If the transaction has
 // not ended in the log, it is no change.
 Result<Transaction> TransactionAround(LogReader* log, uint64_t index);

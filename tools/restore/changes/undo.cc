@@ -12,19 +12,19 @@
 #include "tools/restore/changes/capture_wait.h"
 #include "tools/restore/changes/lock_holders.h"
 #include "tools/restore/repair/repair_writer.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::changes {
 namespace {
 
-Status NothingWritten(const Status& why) { return restore::RolledBack(why).WithHint(why.advice()); }
+Status NothingWritten(const Status& why) { return sql::RolledBack(why).WithHint(why.advice()); }
 
 class Undoer {
  public:
   explicit Undoer(const client::LogHandle& handle) : handle_(handle) {}
 
   Result<UndoReport> Preview(const UndoOptions& options) {
-    ASSIGN_OR_RETURN(log_, restore::OpenLog(handle_));
+    ASSIGN_OR_RETURN(log_, history::OpenLog(handle_));
     ASSIGN_OR_RETURN(connection_, postgres::OpenForOperator(options.dsn));
     RETURN_IF_ERROR(SetMillis("lock_timeout", handle_.timeout().count()));
     RETURN_IF_ERROR(CheckRecordedDatabase(log_.get(), connection_.get()));
@@ -66,7 +66,7 @@ class Undoer {
       std::erase_if(staying, [&](const LockHolder& one) {
         return std::ranges::count(before, one.transaction, &LockHolder::transaction) == 0;
       });
-      return KeptOutBy(staying, connection_->where());
+      return LockConflictError(staying, connection_->where());
     }
   }
 
@@ -86,7 +86,7 @@ class Undoer {
         !written_.names_files_outside)
       return {};
     RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
-    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log_.get(), {}, ""));
+    ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log_.get(), {}, ""));
     written_.before = present_.boundary.index;
     written_.after = report->checked_at = newest.index;
     written_.brought = {report->files.brought.begin(), report->files.brought.end()};
@@ -97,7 +97,7 @@ class Undoer {
 
  private:
   Status NoteWritten(const std::vector<restore::PlannedRow>& rows) {
-    ASSIGN_OR_RETURN(const auto mapping, capture::Mapping::Parse(present_.mapping, "mapping"));
+    ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(present_.mapping, "mapping"));
     written_ = {};
     if (mapping.document_columns().empty() && !mapping.attachments().LeadToFiles()) return {};
     for (const restore::PlannedRow& row : rows) {
@@ -120,13 +120,13 @@ class Undoer {
 
   Result<UndoPlan> PlanWithoutLocks() {
     RETURN_IF_ERROR(connection_->Execute("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"));
-    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
+    RETURN_IF_ERROR(restore::SetSearchPath(connection_.get()));
     Result<UndoPlan> plan = PlanUndo(connection_.get(), present_, &*history_, &*files_);
     if (!plan.ok() && connection_->sqlstate() != "55P03") return plan;
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     if (plan.ok()) return plan;
     ASSIGN_OR_RETURN(const LockHolders holders, FindHoldersAgainstReaders(connection_.get()));
-    return KeptOutBy(holders, connection_->where());
+    return LockConflictError(holders, connection_->where());
   }
 
   // Paths may have been taken while the person thought. To read files takes too long for the locks.
@@ -154,7 +154,7 @@ class Undoer {
   }
 
   Status ReadHistory() {
-    ASSIGN_OR_RETURN(present_, restore::ReadCaptured(log_.get(), {}, ""));
+    ASSIGN_OR_RETURN(present_, history::ReadCaptured(log_.get(), {}, ""));
     ASSIGN_OR_RETURN(present_.tables, restore::ReadTableShapes(connection_.get()));
     ASSIGN_OR_RETURN(floats_, restore::FloatText::Find(connection_.get(), present_));
     ASSIGN_OR_RETURN(restore::Lineage lineage, restore::Lineage::Read(log_.get()));
@@ -167,7 +167,7 @@ class Undoer {
   }
 
   Status FollowLog() {
-    ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log_.get(), {}, ""));
+    ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log_.get(), {}, ""));
     RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
     RETURN_IF_ERROR(history_->Follow(newest.index));
     return connection_->Execute("ROLLBACK");
@@ -219,18 +219,19 @@ class Undoer {
                               std::max<int64_t>(kStalledMs, handle_.timeout().count())));
     RETURN_IF_ERROR(Lock());
     RETURN_IF_ERROR(CheckTablesUnchanged());
-    RETURN_IF_ERROR(restore::FindNames(connection_.get()));
+    RETURN_IF_ERROR(restore::SetSearchPath(connection_.get()));
     ASSIGN_OR_RETURN(UndoPlan plan, PlanUndo(connection_.get(), present_, &*history_, &*files_));
     for (const auto& [name, table] : plan.report.tables) {
       if (!locked_tables_.contains(name)) return ChangedMeanwhile(name);
     }
     RETURN_IF_ERROR(NoteWritten(plan.rows));
     RETURN_IF_ERROR(restore::WritePlanned(connection_.get(), plan.rows));
-    std::vector<uint64_t> moments = {present_.boundary.index};
+    std::vector<uint64_t> recovery_points = {present_.boundary.index};
     for (auto one = changes_.rbegin(); one != changes_.rend(); ++one)
-      moments.push_back(one->before.index);
-    ASSIGN_OR_RETURN(plan.report.lacking_objects,
-                     restore::AddLargeObjects(connection_.get(), log_.get(), plan.rows, moments));
+      recovery_points.push_back(one->before.index);
+    ASSIGN_OR_RETURN(
+        plan.report.lacking_objects,
+        restore::AddLargeObjects(connection_.get(), log_.get(), plan.rows, recovery_points));
     RETURN_IF_ERROR(RaiseSequences(&plan));
     ASSIGN_OR_RETURN(plan.report.files, files_->Place());
     return std::move(plan.report);
@@ -255,7 +256,7 @@ class Undoer {
   std::unique_ptr<LogReader> log_;
   std::unique_ptr<postgres::Connection> connection_;  // closing it rolls back
   std::vector<Transaction> changes_;                  // the oldest first
-  restore::Captured present_;                         // with the database's tables
+  history::CapturedDatabase present_;                 // with the database's tables
   std::optional<restore::FloatText> floats_;
   std::optional<UndoHistory> history_;
   std::optional<UndoFiles> files_;

@@ -29,7 +29,7 @@ Status AddLoggedFlaws(LogReader* log, const WrittenByUndo& written, bool with_mi
                                                          &v1::Tender::Stub::ShowPackage, request));
     for (const v1::NeededDocument& sent : shown.documents()) {
       const NeededDocument one = client::NeededFrom(sent);
-      if (one.item.empty() || written.brought.contains(documents::PathOfItem(one.item))) continue;
+      if (one.item.empty() || written.brought.contains(files::PathOfItem(one.item))) continue;
       if (IsOtherContent(one.flaw)) (*found)[package.package()].differing.insert(one.item);
       if (with_missing && one.flaw == Flaw::kNoFile)
         (*found)[package.package()].missing.insert(one.item);
@@ -38,14 +38,14 @@ Status AddLoggedFlaws(LogReader* log, const WrittenByUndo& written, bool with_mi
   return {};
 }
 
-bool IsAbsentFrom(const documents::Tree& uploads, const std::string& item) {
-  return uploads.Stat(documents::PathOfItem(item)).status().code() == Code::kNotFound;
+bool IsAbsentFrom(const files::Tree& uploads, const std::string& item) {
+  return uploads.Stat(files::PathOfItem(item)).status().code() == Code::kNotFound;
 }
 
-Status AddFilesOutsidePackages(LogReader* log, const documents::Tree* uploads,
+Status AddFilesOutsidePackages(LogReader* log, const files::Tree* uploads,
                                const client::Needs& needs, uint64_t before,
                                IncompletePackages* found) {
-  ASSIGN_OR_RETURN(const auto earlier, log->NeedsOf(restore::AtIndex(before), client::AllRows()));
+  ASSIGN_OR_RETURN(const auto earlier, log->NeedsOf(history::AtIndex(before), client::AllRows()));
   for (const auto& [item, need] : needs.documents) {
     if (need.package != kNoPackage || earlier.documents.contains(item)) continue;
     if (uploads == nullptr) {
@@ -60,14 +60,14 @@ Status AddFilesOutsidePackages(LogReader* log, const documents::Tree* uploads,
 
 }  // namespace
 
-Result<IncompletePackages> FindIncompletePackages(LogReader* log, const documents::Tree* uploads,
+Result<IncompletePackages> FindIncompletePackages(LogReader* log, const files::Tree* uploads,
                                                   WrittenByUndo written) {
   constexpr size_t kPackagesAskedMax = 50;  // for more, one walk from all packages is faster
   std::vector<std::string> scope(written.packages.begin(), written.packages.end());
   if (!written.numbered_rows.empty() || written.names_files_outside ||
       scope.size() > kPackagesAskedMax)
     scope = client::AllRows();
-  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(restore::AtIndex(written.after), scope));
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(history::AtIndex(written.after), scope));
   for (const std::string& row : written.numbered_rows) {
     const std::vector<std::string>& users = needs.PackagesOf(row);
     written.packages.insert(users.begin(), users.end());

@@ -31,7 +31,8 @@ struct IncompletePackage {
 };
 // By package. kNoPackage has the files that rows outside the packages name again. Without
 // `uploads`, the log says which files are there.
-Result<std::map<std::string, IncompletePackage>> FindIncompletePackages(
-    LogReader* log, const documents::Tree* uploads, WrittenByUndo written);
+Result<std::map<std::string, IncompletePackage>> FindIncompletePackages(LogReader* log,
+                                                                        const files::Tree* uploads,
+                                                                        WrittenByUndo written);
 
 }  // namespace kembar::changes

@@ -6,13 +6,13 @@
 
 #include "replicator/log/record.h"
 #include "tools/common/target/folder.h"
-#include "tools/restore/plan/asked_past.h"
+#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
 namespace {
 
-using admin::ItemVersions;
+using restore::ItemVersions;
 using FileState = FileOfRow::State;
 
 const Version* VersionAt(const ItemVersions& versions, uint64_t index) {
@@ -29,7 +29,7 @@ bool LeadAlike(const Attachment& a, const Attachment& b) {
 // The rows that had one number at a boundary.
 struct RowsOfNumber {
   std::vector<Attachment> rows;  // without those that have got another file since
-  std::string stranger;          // all were deleted, and another row leads to this now
+  std::string foreign_path;      // all were deleted, and another row leads to this now
 };
 
 Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& items,
@@ -48,7 +48,7 @@ Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& ite
     const bool same = then && now && LeadAlike(*then, *now);
     if (now && !same) {
       const std::string file = now->document.value_or(now->folder);
-      found.stranger = file.empty() ? now->row : documents::PathOfItem(file);
+      found.foreign_path = file.empty() ? now->row : files::PathOfItem(file);
     }
     if (!then) continue;
     had_rows = true;
@@ -57,13 +57,13 @@ Result<RowsOfNumber> ReadNumberAt(const std::map<std::string, ItemVersions>& ite
                });
     if (same || !now) found.rows.push_back(*std::move(then));
   }
-  if (!had_rows || lives_on) found.stranger.clear();
+  if (!had_rows || lives_on) found.foreign_path.clear();
   return found;
 }
 
 // The rows of a change may reach the log long after the files that were written after it.
-admin::HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origin) {
-  admin::HeldUntil held{origin.before, origin.changed_us};
+restore::HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origin) {
+  restore::HeldUntil held{origin.before, origin.changed_us};
   for (const Version& one : versions) {
     if (one.time_us > held.time_us) held.index = std::min(held.index, one.index - 1);
   }
@@ -72,7 +72,7 @@ admin::HeldUntil HeldBefore(const ItemVersions& versions, const RowOrigin& origi
 
 // A file that was written just before the change may be recorded after it. But an old mtime alone
 // proves nothing, because a copy keeps it.
-Transit TransitOf(const ItemVersions& versions, const admin::HeldUntil& held) {
+Transit TransitOf(const ItemVersions& versions, const restore::HeldUntil& held) {
   Transit transit{.as_of = held.index, .last_row_us = held.time_us};
   for (const Version& one : versions) {
     if (one.deleted || one.index <= transit.as_of) continue;
@@ -87,11 +87,11 @@ Transit TransitOf(const ItemVersions& versions, const admin::HeldUntil& held) {
 
 }  // namespace
 
-std::optional<RowWithFiles> FilesNamedBy(const capture::Mapping& mapping,
+std::optional<RowWithFiles> FilesNamedBy(const mapping::Mapping& mapping,
                                          const capture::TableShape& table, const capture::Row& row,
                                          const RowOrigin& origin) {
   const TableName& name = mapping.RuleTable(table);
-  capture::RowAttachments attached = mapping.attachments().Of(name, row);
+  mapping::RowAttachments attached = mapping.attachments().Of(name, row);
   RowWithFiles found{.origin = &origin,
                      .names = std::move(attached.attachment),
                      .documents = mapping.DocumentsOf(name, row),
@@ -108,11 +108,11 @@ void UndoFiles::OpenFolder() {
   if (tree_) return;
   const Status usable = folder_.dir.empty()
                             ? Status(Code::kNotFound, folder_.unknown)
-                            : admin::LookAtFolderToRepair(log_, folder_.dir).status();
-  tree_.emplace(usable.ok() ? documents::Tree::Open(folder_.dir) : Result<documents::Tree>(usable));
+                            : common::InspectFolderToRepair(log_, folder_.dir).status();
+  tree_.emplace(usable.ok() ? files::Tree::Open(folder_.dir) : Result<files::Tree>(usable));
 }
 
-const documents::Tree* UndoFiles::Folder() {
+const files::Tree* UndoFiles::Folder() {
   OpenFolder();
   return tree_ && tree_->ok() ? &**tree_ : nullptr;
 }
@@ -148,7 +148,7 @@ Status UndoFiles::Read(const std::string& package, const std::string& family,
     };
     RETURN_IF_ERROR(log_->List({.package = package,
                                 .item_prefix = prefix,
-                                .versions_max = restore::kAllVersions,
+                                .versions_max = history::kAllVersions,
                                 .with_payload = true,
                                 .deleted = true},
                                take));
@@ -170,7 +170,7 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
     if (!row.folder.empty()) (*leads)[at].push_back({row.folder});
     for (const AttachmentNumber& one : row.numbers) {
       const NameId number = HolderOfNumber(one.table, one.number);
-      if (taken.contains(number)) (*rows)[at].stranger = one.table + " " + one.number;
+      if (taken.contains(number)) (*rows)[at].foreign_path = one.table + " " + one.number;
       if (seen.emplace(at, number).second) next.emplace_back(at, number);
     }
   };
@@ -188,8 +188,8 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
       RowWithFiles& row = (*rows)[at];
       ASSIGN_OR_RETURN(const RowsOfNumber found,
                        ReadNumberAt(numbers_.at(AttachmentsOf(number)), row.origin->before));
-      if (!found.stranger.empty()) row.stranger = found.stranger;
-      if (number == row.own_number || !found.stranger.empty()) continue;
+      if (!found.foreign_path.empty()) row.foreign_path = found.foreign_path;
+      if (number == row.own_number || !found.foreign_path.empty()) continue;
       for (const Attachment& one : found.rows) follow(at, one);
     }
   }
@@ -197,12 +197,12 @@ Status UndoFiles::FollowNumbers(const std::set<NameId>& taken, std::vector<RowWi
 }
 
 // Such a path has the package's key in it. So a newer file there is still that package's own.
-Result<std::vector<UndoFiles::Lead>> UndoFiles::LeadsOfPackage(const capture::Mapping& mapping,
+Result<std::vector<UndoFiles::Lead>> UndoFiles::LeadsOfPackage(const mapping::Mapping& mapping,
                                                                const std::string& package) {
   const auto [known, is_new] = packages_.try_emplace(package);
   std::vector<Lead>& leads = known->second;
   const auto take = [&](const Version& one) {
-    if (mapping.PackageOfDocument(documents::PathOfItem(one.item)) == package)
+    if (mapping.PackageOfDocument(files::PathOfItem(one.item)) == package)
       leads.push_back({.name = one.item, .binds = false});
     return Status();
   };
@@ -218,16 +218,16 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
   const auto [known, is_new] = files_.try_emplace({item, origin.before});
   FileOfRow& file = known->second;
   if (!is_new) return &file;
-  file = {origin.package, documents::PathOfItem(item), origin.changed_us};
-  const admin::HeldUntil held = HeldBefore(versions, origin);
-  auto best = admin::ChooseDocument(versions, {lead.stated}, TransitOf(versions, held), held);
+  file = {origin.package, files::PathOfItem(item), origin.changed_us};
+  const restore::HeldUntil held = HeldBefore(versions, origin);
+  auto best = restore::ChooseDocument(versions, {lead.stated}, TransitOf(versions, held), held);
   if (!versions.empty() && versions[0].deleted) file.logged = FileState::kAbsent;
   if (!best || best->doubtful) {
     file.lost = Msg("the log never had it");
-    if (best && !versions[0].deleted) file.logged = FileState::kStranger;
+    if (best && !versions[0].deleted) file.logged = FileState::kForeignFile;
     return &file;
   }
-  if (best->followed && !versions[0].deleted) file.logged = FileState::kStranger;
+  if (best->followed && !versions[0].deleted) file.logged = FileState::kForeignFile;
   // The application may delete the files first, and then their rows.
   const Version* const then = VersionAt(versions, held.index);
   if (then != nullptr && then->deleted && held.time_us - then->time_us > restore::kDeletionGapUs)
@@ -235,7 +235,7 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
   if (const std::string& by = best->placed.document.source;
       !by.empty() && !by.starts_with(kDocumentsSources))
     file.lost = Msg("the log never had it");  // but only the file of an import
-  if (released_->contains(best->placed.index)) file.lost = Msg("its content was erased on purpose");
+  if (erased_->contains(best->placed.index)) file.lost = Msg("its content was erased on purpose");
   for (const Version& one : versions) {
     if (one.index > best->placed.index) file.until = one.index;
   }
@@ -245,11 +245,11 @@ FileOfRow* UndoFiles::FileAt(const std::string& item, const ItemVersions& versio
 }
 
 // A file that cannot be looked at is judged by the log, as without the folder.
-void UndoFiles::Look(FileOfRow* file) const {
-  using documents::Occupant;
+void UndoFiles::InspectFile(FileOfRow* file) const {
+  using restore::PathOccupant;
   constexpr int64_t kCoarseClockUs = 2'000'000;
-  const Result<documents::FileFacts> facts =
-      tree_->ok() ? (*tree_)->Stat(file->path) : Result<documents::FileFacts>(tree_->status());
+  const Result<files::FileFacts> facts =
+      tree_->ok() ? (*tree_)->Stat(file->path) : Result<files::FileFacts>(tree_->status());
   if (facts.ok() && file->seen == *facts) return;
   file->seen = facts.ok() ? std::optional(*facts) : std::nullopt;
   file->state = file->logged;
@@ -257,26 +257,26 @@ void UndoFiles::Look(FileOfRow* file) const {
   if (facts.ok() && facts->ctime_ns / 1'000 < file->changed_us - kCoarseClockUs) {
     file->state = FileState::kThere;  // nobody has touched it since
   } else if (file->own) {
-    const Result<Occupant> occupant = documents::OccupantOf(**tree_, file->own->document);
+    const Result<PathOccupant> occupant = restore::PathOccupantOf(**tree_, file->own->document);
     if (!occupant.ok()) return;
-    file->state = *occupant == Occupant::kNothing ? FileState::kAbsent
-                  : *occupant == Occupant::kSame  ? FileState::kThere
-                                                  : FileState::kStranger;
+    file->state = *occupant == PathOccupant::kNothing ? FileState::kAbsent
+                  : *occupant == PathOccupant::kSame  ? FileState::kThere
+                                                      : FileState::kForeignFile;
   } else if (facts.ok()) {
     file->state =
-        facts->mtime_ns / 1'000 <= file->changed_us ? FileState::kThere : FileState::kStranger;
+        facts->mtime_ns / 1'000 <= file->changed_us ? FileState::kThere : FileState::kForeignFile;
   } else if (facts.status().code() == Code::kNotFound) {
     file->state = FileState::kAbsent;
   }
 }
 
-Status UndoFiles::Find(const capture::Mapping& mapping, const std::set<NameId>& taken_numbers,
+Status UndoFiles::Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
                        std::vector<RowWithFiles>* rows) {
   if (rows->empty()) return {};
   OpenFolder();
-  if (!released_) {
+  if (!erased_) {
     ASSIGN_OR_RETURN(auto node, handle_.Reader());
-    released_ = admin::AskedPast(handle_, std::move(node)).Released();
+    erased_ = restore::RemoteLogHistory(handle_, std::move(node)).ErasedRecords();
   }
   std::vector<std::vector<Lead>> leads(rows->size());
   RETURN_IF_ERROR(FollowNumbers(taken_numbers, rows, &leads));
@@ -301,13 +301,13 @@ Status UndoFiles::Find(const capture::Mapping& mapping, const std::set<NameId>& 
       if (!is_folder) items.try_emplace(lead.name);
       for (const auto& [item, versions] : items) {
         FileOfRow* const file = FileAt(item, versions, lead, *row.origin);
-        Look(file);
+        InspectFile(file);
         const bool comes = file->state == FileState::kAbsent && file->lost.empty() && file->own;
         const bool contested =
             comes && claimed.try_emplace(item, file->own->document.sha256).first->second !=
                          file->own->document.sha256;
-        if (file->state == FileState::kStranger || contested) {
-          if (lead.binds) row.stranger = file->path;
+        if (file->state == FileState::kForeignFile || contested) {
+          if (lead.binds) row.foreign_path = file->path;
         } else if (file->lost.empty() || (lead.binds && !is_folder)) {
           row.files.push_back(file);
         }
@@ -357,34 +357,34 @@ FilesReport UndoFiles::Report() const {
   return report;
 }
 
-Status UndoFiles::Stage(const std::vector<documents::PlacedDocument>& wanted) {
+Status UndoFiles::Stage(const std::vector<files::PlacedDocument>& wanted) {
   ASSIGN_OR_RETURN(const auto node, handle_.Reader());
   // The log forgets the owner of a file with that file.
   uint64_t before = UINT64_MAX;
-  for (const documents::PlacedDocument& one : wanted)
+  for (const files::PlacedDocument& one : wanted)
     before = std::min(before, chosen_.at(one.document.path)->until - 1);
   ASSIGN_OR_RETURN(
       ownership_.places,
-      documents::ListPlaces(node.get(), handle_.log(),
-                            before < UINT64_MAX - 1 ? restore::AtIndex(before) : v1::AsOf()));
-  documents::Fetcher fetcher(handle_.log(), admin::NodesOf(handle_, {.node = node}));
-  std::vector<documents::Trouble> missing;
+      files::ListPlaces(node.get(), handle_.log(),
+                        before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
+  client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, {.node = node}));
+  std::vector<files::DocumentTrouble> missing;
   RETURN_IF_ERROR(staged_.emplace(**tree_, ownership_)
                       .Fetch(&fetcher, wanted,
                              handle_.audience()->Progress(Msg("restore documents")), &missing));
-  for (documents::Trouble& one : missing) failed_[one.path] = std::move(one.why);
+  for (files::DocumentTrouble& one : missing) failed_[one.path] = std::move(one.why);
   return {};
 }
 
 void UndoFiles::Fetch() {
-  std::vector<documents::PlacedDocument> wanted;
+  std::vector<files::PlacedDocument> wanted;
   for (const std::string& path : Report().brought) {
     if (const auto& own = chosen_.at(path)->own) wanted.push_back(*own);
   }
   has_fetched_ = true;
   const Status staged = wanted.empty() ? Status() : Stage(wanted);
   if (!staged.ok()) staged_.reset();
-  for (const documents::PlacedDocument& one : wanted) {
+  for (const files::PlacedDocument& one : wanted) {
     fetched_[one.document.path] = one.index;
     if (!staged.ok()) failed_[one.document.path] = staged.what();
   }

@@ -19,7 +19,7 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/mapping/mapping.h"
 #include "tools/restore/changes/undo_history.h"
-#include "tools/restore/files/staged.h"
+#include "tools/restore/files/staged_files.h"
 #include "tools/restore/plan/item_versions.h"
 
 namespace kembar::changes {
@@ -32,7 +32,7 @@ struct UploadsFolder {
 
 struct FilesReport {
   std::vector<std::string> brought;  // paths; in a plan, those that will come
-  std::vector<documents::Trouble> missing;
+  std::vector<files::DocumentTrouble> missing;
   std::vector<std::string> restorable;  // those of `missing` whose content the log has
   uint64_t as_of = 0;      // a record at which the log has all of these as they were; 0: none
   uint64_t unchecked = 0;  // files that the log does not know as deleted, in a folder not seen
@@ -41,14 +41,14 @@ struct FilesReport {
 
 // One path, as a row had it before its change.
 struct FileOfRow {
-  enum class State : uint8_t { kThere, kAbsent, kStranger, kUnchecked };
+  enum class State : uint8_t { kThere, kAbsent, kForeignFile, kUnchecked };
   std::string package, path;
   int64_t changed_us = 0;
-  std::optional<documents::PlacedDocument> own = {};  // its version in the log
-  uint64_t until = UINT64_MAX;                        // the record that ended that version
-  Msg lost = {};                                      // why `own` cannot come back
+  std::optional<files::PlacedDocument> own = {};  // its version in the log
+  uint64_t until = UINT64_MAX;                    // the record that ended that version
+  Msg lost = {};                                  // why `own` cannot come back
   State logged = State::kUnchecked, state = State::kUnchecked;
-  std::optional<documents::FileFacts> seen = {};  // of the file that `state` is about
+  std::optional<files::FileFacts> seen = {};  // of the file that `state` is about
 };
 
 struct RowWithFiles {
@@ -60,10 +60,10 @@ struct RowWithFiles {
   std::optional<size_t> planned = {};  // its place in the plan; unset: it is back already
   // UndoFiles::Find fills these.
   std::vector<const FileOfRow*> files = {};
-  std::string stranger = {};  // a path at which it would lead to another's file
+  std::string foreign_path = {};  // a path at which it would lead to another's file
 };
 // Nothing: by this mapping, the row leads to no file.
-std::optional<RowWithFiles> FilesNamedBy(const capture::Mapping& mapping,
+std::optional<RowWithFiles> FilesNamedBy(const mapping::Mapping& mapping,
                                          const capture::TableShape& table, const capture::Row& row,
                                          const RowOrigin& origin);
 
@@ -76,7 +76,7 @@ class UndoFiles {
   Status CheckFolder();
   // Follows the rows to their files, and looks at these. A later call reads only what is new.
   // `taken_numbers` are those of deleted rows whose key is taken.
-  Status Find(const capture::Mapping& mapping, const std::set<NameId>& taken_numbers,
+  Status Find(const mapping::Mapping& mapping, const std::set<NameId>& taken_numbers,
               std::vector<RowWithFiles>* rows);
   // Takes the files of these rows for the next two steps.
   FilesReport Choose(const std::vector<RowWithFiles>& rows);
@@ -87,13 +87,13 @@ class UndoFiles {
   void Keep();
 
   // Null: the folder cannot be used.
-  const documents::Tree* Folder();
+  const files::Tree* Folder();
   bool empty() const { return documents_.empty() && numbers_.empty(); }
   // Makes the next Find read the log again.
   void ForgetLog();
 
  private:
-  using ItemsByPrefix = std::map<std::string, std::map<std::string, admin::ItemVersions>>;
+  using ItemsByPrefix = std::map<std::string, std::map<std::string, restore::ItemVersions>>;
   struct Lead {
     std::string name;  // the item of a document, or of a folder with its slash
     StatedFile stated = {};
@@ -105,28 +105,28 @@ class UndoFiles {
               ItemsByPrefix* known);
   Status FollowNumbers(const std::set<NameId>& taken, std::vector<RowWithFiles>* rows,
                        std::vector<std::vector<Lead>>* leads);
-  Result<std::vector<Lead>> LeadsOfPackage(const capture::Mapping& mapping,
+  Result<std::vector<Lead>> LeadsOfPackage(const mapping::Mapping& mapping,
                                            const std::string& package);
-  FileOfRow* FileAt(const std::string& item, const admin::ItemVersions& versions, const Lead& lead,
-                    const RowOrigin& origin);
-  void Look(FileOfRow* file) const;
-  Status Stage(const std::vector<documents::PlacedDocument>& wanted);
+  FileOfRow* FileAt(const std::string& item, const restore::ItemVersions& versions,
+                    const Lead& lead, const RowOrigin& origin);
+  void InspectFile(FileOfRow* file) const;
+  Status Stage(const std::vector<files::PlacedDocument>& wanted);
   FilesReport Report() const;
 
   const client::LogHandle& handle_;
   LogReader* const log_;
   const UploadsFolder folder_;
-  std::optional<Result<documents::Tree>> tree_;  // unset: no row has needed it yet
+  std::optional<Result<files::Tree>> tree_;  // unset: no row has needed it yet
   ItemsByPrefix numbers_, documents_;
   std::map<std::string, std::vector<Lead>> packages_;
-  std::optional<std::map<uint64_t, std::string>> released_;
+  std::optional<std::map<uint64_t, std::string>> erased_;
   std::map<std::pair<std::string, uint64_t>, FileOfRow> files_;  // by item and boundary
   std::map<std::string, const FileOfRow*> chosen_;               // by path
   bool has_fetched_ = false;
   std::map<std::string, uint64_t> fetched_;  // the record of each staged path
   std::map<std::string, Msg> failed_;        // by path
-  documents::Ownership ownership_;
-  std::optional<documents::StagedFiles> staged_;
+  restore::Ownership ownership_;
+  std::optional<restore::StagedFiles> staged_;
 };
 
 }  // namespace kembar::changes

@@ -47,7 +47,7 @@ void NoteOrigin(const Version& version, const Transaction& change, RowOrigin* or
   origin->changed_us = change.end.time_us;
 }
 
-std::string ItemOfKey(const TableName& table, const restore::RowKey& key) {
+std::string ItemOfKey(const TableName& table, const sql::RowKey& key) {
   return RowItem(table, std::vector<std::string_view>(key.begin(), key.end()));
 }
 
@@ -61,8 +61,8 @@ Status UnknownValue(const TableName& table, const std::string& column) {
 const ExactFit* UndoHistory::FitFrom(const TableRecord& record) {
   const auto [known, is_new] = fits_.try_emplace(record.index);
   if (is_new) {
-    restore::TableWay way = lineage_.Follow({*record.shape, record.index}, present_);
-    if (!way.empty()) known->second.emplace(std::move(way));
+    restore::TableEvolution evolution = lineage_.Follow({*record.shape, record.index}, present_);
+    if (!evolution.empty()) known->second.emplace(std::move(evolution));
   }
   return known->second ? &*known->second : nullptr;
 }
@@ -114,7 +114,7 @@ Status UndoHistory::CheckEarlier(const Version& before, const Fitted& fitted) {
   if (!fitted.fit->keeps_key() ||
       (today.key.empty()
            ? !ParseKeylessKey(name.key)
-           : ParseItem(restore::ItemByKey(today, fitted.row).value_or("")).key != name.key))
+           : ParseItem(sql::ItemByKey(today, fitted.row).value_or("")).key != name.key))
     return CannotKnow(Msg("the table {} has got another key since", {name.table.Display()}));
   if (before.index < lineage_.history().LastCopy(name.table, read_.index)->index) return {};
   ASSIGN_OR_RETURN(const bool captured, IsCaptured(log_, before));
@@ -155,7 +155,7 @@ Status UndoHistory::TrackTable(const ExactFit* fit) {
             Msg("the agent has not finished its copy of {}", {today.name.Display()}),
             Msg("try again when kembarctl status says Safe")};
   }
-  for (const restore::TableStage& stage : fit->way()) {
+  for (const restore::TableStage& stage : fit->evolution()) {
     for (const TableName& name : lineage_.history().NamesOf(IdOf(stage.shape)))
       names_[name].insert(today.name);
   }
@@ -167,7 +167,7 @@ Result<KeyHistory*> UndoHistory::Track(const Fitted& fitted, const Version& vers
   const TableShape& today = fitted.fit->today();
   KeyHistory& history = tables_.at(today.name).keys[ParseItem(version.item).key];
   if (history.key.empty()) {
-    ASSIGN_OR_RETURN(history.key, restore::KeyOf(fitted.row, today.key));
+    ASSIGN_OR_RETURN(history.key, sql::KeyOf(fitted.row, today.key));
   }
   return &history;
 }
@@ -262,13 +262,13 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
   read_ = change.before;
   std::set<std::string> paired;
   if (!change.mixed_tables.empty()) {
-    ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log_, change, keys, ""));
-    for (const restore::ReinsertedRow& pair : form.reinserted) {
+    ASSIGN_OR_RETURN(const Reinsertions reinsertions, FindReinsertions(log_, change, keys, ""));
+    for (const restore::ReinsertedRow& pair : reinsertions.reinserted) {
       paired.insert({pair.deleted.item, pair.inserted.item});
       const ItemName name = ParseItem(pair.inserted.item);
       reinserted_.push_back({pair.inserted.package, name.table, name.key});
     }
-    RETURN_IF_ERROR(FollowNewKeys(form));
+    RETURN_IF_ERROR(FollowNewKeys(reinsertions));
   }
   std::map<TableName, TableName> heads;
   std::set<TableName> adds, removes;
@@ -300,8 +300,8 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
 }
 
 // A row that a form has saved again keeps its wrong values, so its history goes to the new key.
-Status UndoHistory::FollowNewKeys(const SavedForm& form) {
-  for (const restore::ReinsertedRow& pair : form.reinserted) {
+Status UndoHistory::FollowNewKeys(const Reinsertions& reinsertions) {
+  for (const restore::ReinsertedRow& pair : reinsertions.reinserted) {
     const ItemName was = ParseItem(pair.deleted.item), name = ParseItem(pair.inserted.item);
     if (!names_.contains(name.table)) continue;
     ASSIGN_OR_RETURN(const Fitted fitted, Fit(pair.inserted, pair.inserted.index));
@@ -310,7 +310,7 @@ Status UndoHistory::FollowNewKeys(const SavedForm& form) {
     const TableShape& today = fitted.fit->today();
     std::map<std::string, KeyHistory>& keys = tables_.at(today.name).keys;
     KeyHistory& history = keys[name.key] = std::move(keys.extract(was.key).mapped());
-    ASSIGN_OR_RETURN(history.key, restore::KeyOf(fitted.row, today.key));
+    ASSIGN_OR_RETURN(history.key, sql::KeyOf(fitted.row, today.key));
   }
   return {};
 }
@@ -322,8 +322,9 @@ Status UndoHistory::TakeOthers(const std::map<std::string, Version>& rows,
     return one.second.deleted && other.mixed_tables.contains(ParseItem(one.first).table);
   });
   if (other.is_change && saved != rows.end()) {
-    ASSIGN_OR_RETURN(const SavedForm form, ReadSavedForm(log_, other, {}, saved->second.package));
-    RETURN_IF_ERROR(FollowNewKeys(form));
+    ASSIGN_OR_RETURN(const Reinsertions reinsertions,
+                     FindReinsertions(log_, other, {}, saved->second.package));
+    RETURN_IF_ERROR(FollowNewKeys(reinsertions));
   }
   for (const auto& [item, row] : rows) {
     const ItemName name = ParseItem(item);
@@ -381,17 +382,17 @@ Status UndoHistory::Follow(uint64_t until) {
   return ScanTransactions(log_, scan);
 }
 
-Result<bool> UndoHistory::Existed(const TableName& table, const restore::RowKey& key,
+Result<bool> UndoHistory::Existed(const TableName& table, const sql::RowKey& key,
                                   const RowOrigin& child) {
-  if (!ways_.contains(child.before))
-    ways_[child.before] = lineage_.FollowAll(child.before, present_);
-  const std::vector<restore::TableWay>& ways = ways_.at(child.before);
-  const auto way = std::ranges::find(
-      ways, table, [](const restore::TableWay& one) { return one.back().shape.name; });
-  if (way == ways.end() || !ExactFit(*way).keeps_key()) return true;
-  const std::string item = ItemOfKey(way->front().shape.name, key);
+  if (!evolutions_.contains(child.before))
+    evolutions_[child.before] = lineage_.FollowAll(child.before, present_);
+  const std::vector<restore::TableEvolution>& evolutions = evolutions_.at(child.before);
+  const auto evolution = std::ranges::find(
+      evolutions, table, [](const restore::TableEvolution& one) { return one.back().shape.name; });
+  if (evolution == evolutions.end() || !ExactFit(*evolution).keeps_key()) return true;
+  const std::string item = ItemOfKey(evolution->front().shape.name, key);
   if (existed_.contains({item, child.before})) return existed_.at({item, child.before});
-  const v1::AsOf then = restore::AtIndex(child.before);
+  const v1::AsOf then = history::AtIndex(child.before);
   ASSIGN_OR_RETURN(const auto beside, log_->Get(child.package, item, then));
   bool found = beside.has_value();
   const auto take = [&](const Version& one) {
@@ -402,7 +403,7 @@ Result<bool> UndoHistory::Existed(const TableName& table, const restore::RowKey&
   return existed_[{item, child.before}] = found;
 }
 
-Result<bool> UndoHistory::IsReplaced(const TableName& table, const restore::RowKey& key,
+Result<bool> UndoHistory::IsReplaced(const TableName& table, const sql::RowKey& key,
                                      uint64_t boundary) {
   const std::string item = ItemOfKey(table, key);
   if (!ended_.contains(std::hash<std::string>()(item))) return false;
@@ -410,9 +411,9 @@ Result<bool> UndoHistory::IsReplaced(const TableName& table, const restore::RowK
     const auto own = rows->second.keys.find(ParseItem(item).key);
     if (own != rows->second.keys.end() && own->second.undo.was_deleted()) return false;
   }
-  ASSIGN_OR_RETURN(auto items, admin::ListVersions(log_, "", item, {}, false));
-  const admin::ItemVersions& versions = items[item];
-  return !versions.empty() && admin::LastOwnVersion(versions, boundary) != versions.front().index;
+  ASSIGN_OR_RETURN(auto items, restore::ListVersions(log_, "", item, {}, false));
+  const restore::ItemVersions& versions = items[item];
+  return !versions.empty() && restore::LastOwnVersion(versions, boundary) != versions.front().index;
 }
 
 }  // namespace kembar::changes

@@ -18,8 +18,8 @@
 
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/restore/changes/exact_fit.h"
+#include "tools/restore/changes/reinsertions.h"
 #include "tools/restore/changes/row_undo.h"
-#include "tools/restore/changes/saved_form.h"
 #include "tools/restore/changes/transactions.h"
 #include "tools/restore/rows/float_text.h"
 
@@ -33,7 +33,7 @@ struct RowOrigin {
   int64_t changed_us = 0;      // when that change was committed
 };
 struct KeyHistory : RowOrigin {
-  restore::RowKey key;
+  sql::RowKey key;
   RowUndo undo = {};
   std::string last_package = {};  // where the log has it
   uint64_t index = 0;             // of its last record in the last change
@@ -78,9 +78,9 @@ class UndoHistory {
 
   // These two are about any row with a key, such as a parent. `table` is today's.
   // Whether it was there at that boundary. True also if the log cannot tell.
-  Result<bool> Existed(const TableName& table, const restore::RowKey& key, const RowOrigin& child);
+  Result<bool> Existed(const TableName& table, const sql::RowKey& key, const RowOrigin& child);
   // Whether other changes have deleted it since that boundary, and given its key to another row.
-  Result<bool> IsReplaced(const TableName& table, const restore::RowKey& key, uint64_t boundary);
+  Result<bool> IsReplaced(const TableName& table, const sql::RowKey& key, uint64_t boundary);
 
  private:
   struct Fitted : ExactRow {
@@ -101,7 +101,7 @@ class UndoHistory {
   Status TakeInserted(const Version& after);
   Status TakeChanged(const ChangedKey& key, const Transaction& change);
   Status TakeDeleted(const Version& version, const Fitted& before, const Transaction& change);
-  Status FollowNewKeys(const SavedForm& form);
+  Status FollowNewKeys(const Reinsertions& reinsertions);
   Status TakeOthers(const std::map<std::string, Version>& rows, const Transaction& other);
 
   LogReader* const log_;
@@ -116,9 +116,10 @@ class UndoHistory {
   std::set<std::string> dropped_;
   std::map<std::pair<TableName, Digest>, EqualRowsHistory*> equal_rows_;  // as the log names them
   std::unordered_set<size_t> ended_;  // the hashes of all items that other changes have deleted
-  std::map<uint64_t, std::vector<restore::TableWay>> ways_;   // from each boundary to today
+  std::map<uint64_t, std::vector<restore::TableEvolution>>
+      evolutions_;                                            // from each boundary to today
   std::map<std::pair<std::string, uint64_t>, bool> existed_;  // by item and boundary
-  Boundary read_;                                             // it has taken the log up to here
+  TransactionBoundary read_;                                  // it has taken the log up to here
 };
 
 // The refusal for a value that a migration has made unknown.

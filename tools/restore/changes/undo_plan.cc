@@ -21,7 +21,7 @@ struct DraftPlan : UndoPlan {
 
 class TablePlanner {
  public:
-  TablePlanner(const capture::TableShape& table, References* references, DraftPlan* plan)
+  TablePlanner(const capture::TableShape& table, ReferenceChecker* references, DraftPlan* plan)
       : table_(table), references_(references), plan_(plan) {}
 
   // The rows are planned from the last written to the first. In that order, each finds its earlier
@@ -29,10 +29,10 @@ class TablePlanner {
   Status Run(postgres::Connection* connection, const TableHistory& history) {
     constexpr size_t kKeysAtOnce = 500;
     if (table_.key.empty()) return PlanEqualRows(connection, history);
-    std::vector<std::string> columns = restore::PayloadColumns(table_);
+    std::vector<std::string> columns = sql::PayloadColumns(table_);
     std::erase_if(columns, [&](const std::string& one) {
       return !history.columns.contains(one) && !links_.contains(one) &&
-             !restore::Contains(table_.key, one);
+             !sql::Contains(table_.key, one);
     });
     std::vector<const KeyEntry*> entries;
     entries.reserve(history.keys.size());
@@ -49,17 +49,17 @@ class TablePlanner {
  private:
   Status PlanSome(postgres::Connection* connection, const std::vector<std::string>& columns,
                   std::span<const KeyEntry*> entries) {
-    std::vector<restore::RowKey> keys;
+    std::vector<sql::RowKey> keys;
     keys.reserve(entries.size());
     for (const KeyEntry* const entry : entries) keys.push_back(entry->second.key);
     std::map<std::string, capture::Row> found;
-    const auto take = [&](const restore::FoundRow& row) {
+    const auto take = [&](const sql::FoundRow& row) {
       found[row.item] = {columns,
                          std::vector<capture::Value>(row.values.begin(), row.values.end())};
       return Status();
     };
-    RETURN_IF_ERROR(restore::ForKeys(table_.name, table_.key, keys, [&](const std::string& where) {
-      return restore::ReadRows(connection, table_, columns, where, take);
+    RETURN_IF_ERROR(sql::ForKeys(table_.name, table_.key, keys, [&](const std::string& where) {
+      return sql::ReadRows(connection, table_, columns, where, take);
     }));
     for (const KeyEntry* const entry : entries) {
       const auto now = found.find(prefix_ + entry->first);
@@ -71,12 +71,11 @@ class TablePlanner {
   Status PlanEqualRows(postgres::Connection* connection, const TableHistory& history) {
     if (history.equal_rows.empty()) return {};
     std::map<Digest, uint64_t> counts;
-    const auto count = [&](const restore::FoundRow& row) {
+    const auto count = [&](const sql::FoundRow& row) {
       if (history.equal_rows.contains(row.Sha256())) ++counts[row.Sha256()];
       return Status();
     };
-    RETURN_IF_ERROR(
-        restore::ReadRows(connection, table_, restore::PayloadColumns(table_), "", count));
+    RETURN_IF_ERROR(sql::ReadRows(connection, table_, sql::PayloadColumns(table_), "", count));
     for (const auto& [digest, equal] : history.equal_rows) {
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(equal.payload));
       const uint64_t now = counts[digest];
@@ -99,8 +98,8 @@ class TablePlanner {
     UndoReport& report = plan_->report;
     const bool displaced = !choice.displaced.columns.empty();
     if (displaced) {
-      report.held_back.push_back({named({}), {Obstacle::Kind::kKeyTaken}});
-      const capture::Mapping& mapping = references_->mapping();
+      report.held_back.push_back({named({}), {UndoObstacle::Kind::kKeyTaken}});
+      const mapping::Mapping& mapping = references_->mapping();
       const auto files = mapping.attachments().Of(mapping.RuleTable(table_), choice.displaced);
       if (files.holder) plan_->taken_numbers.insert(*files.holder);
       references_->AddDisplaced(table_, std::move(choice.displaced));
@@ -128,7 +127,7 @@ class TablePlanner {
     }
   }
 
-  void AddRow(const std::string& item, const restore::RowKey& key, const RowOrigin& origin,
+  void AddRow(const std::string& item, const sql::RowKey& key, const RowOrigin& origin,
               capture::Row write, const capture::Row* now) {
     restore::PlannedRow& row = plan_->rows.emplace_back();
     row.table = &table_;
@@ -150,14 +149,14 @@ class TablePlanner {
   }
 
   const capture::TableShape& table_;
-  References* const references_;
+  ReferenceChecker* const references_;
   DraftPlan* const plan_;
   const std::string prefix_ = RowPrefix(table_.name);
   const std::set<std::string> links_ = references_->ColumnsOf(table_);
 };
 
 // Takes the rows with an obstacle out of the plan and names them. It counts the others.
-void HoldBack(const Obstacles& obstacles, DraftPlan* plan) {
+void HoldBack(const UndoObstacles& obstacles, DraftPlan* plan) {
   UndoReport& report = plan->report;
   size_t kept = 0;
   for (size_t at = 0; at < plan->rows.size(); ++at) {
@@ -189,9 +188,11 @@ void HoldBack(const Obstacles& obstacles, DraftPlan* plan) {
 
 }  // namespace
 
-Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captured& present,
-                          UndoHistory* history, UndoFiles* files) {
-  ASSIGN_OR_RETURN(References references, References::Read(connection, present, history));
+Result<UndoPlan> PlanUndo(postgres::Connection* connection,
+                          const history::CapturedDatabase& present, UndoHistory* history,
+                          UndoFiles* files) {
+  ASSIGN_OR_RETURN(ReferenceChecker references,
+                   ReferenceChecker::Read(connection, present, history));
   DraftPlan plan;
   size_t keys = 0;
   for (const auto& [name, table] : history->tables()) keys += table.keys.size();
@@ -200,10 +201,10 @@ Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captu
     RETURN_IF_ERROR(
         TablePlanner(present.tables.at(name), &references, &plan).Run(connection, table));
   RETURN_IF_ERROR(files->Find(references.mapping(), plan.taken_numbers, &plan.with_files));
-  Obstacles obstacles;
+  UndoObstacles obstacles;
   for (const RowWithFiles& row : plan.with_files) {
-    if (row.planned && !row.stranger.empty())
-      obstacles[*row.planned] = {Obstacle::Kind::kFileTaken, row.stranger};
+    if (row.planned && !row.foreign_path.empty())
+      obstacles[*row.planned] = {UndoObstacle::Kind::kFileTaken, row.foreign_path};
   }
   RETURN_IF_ERROR(references.FindObstacles(plan.rows, &obstacles));
   HoldBack(obstacles, &plan);

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/restore/changes/references.h"
+#include "tools/restore/changes/reference_checker.h"
 #include "tools/restore/changes/undo_check.h"
 #include "tools/restore/changes/undo_files.h"
 #include "tools/restore/changes/undo_history.h"
@@ -29,7 +29,7 @@ struct UndoExample : NamedRow {  // without a column, the whole row comes back
   capture::Value now = {}, earlier = {};
 };
 struct HeldRow : NamedRow {  // without a column, the whole row stays away
-  Obstacle obstacle = {};
+  UndoObstacle obstacle = {};
 };
 struct UndoReport {
   std::map<TableName, TableUndo> tables;
@@ -55,7 +55,8 @@ struct UndoPlan {
   std::vector<restore::PlannedRow> rows;  // they point into `present`
   UndoReport report;
 };
-Result<UndoPlan> PlanUndo(postgres::Connection* connection, const restore::Captured& present,
-                          UndoHistory* history, UndoFiles* files);
+Result<UndoPlan> PlanUndo(postgres::Connection* connection,
+                          const history::CapturedDatabase& present, UndoHistory* history,
+                          UndoFiles* files);
 
 }  // namespace kembar::changes

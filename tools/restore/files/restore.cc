@@ -26,10 +26,10 @@
 #include "replicator/log/record.h"
 #include "tools/common/client/document_stream.h"
 #include "tools/common/files/file_system.h"
-#include "tools/restore/files/naming.h"
-#include "tools/restore/files/unfinished.h"
+#include "tools/restore/files/rename_into_place.h"
+#include "tools/restore/files/unfinished_file.h"
 
-namespace kembar::documents {
+namespace kembar::restore {
 namespace {
 
 // Set-uid, set-gid and sticky bits are not restored: a record must not create a set-uid program.
@@ -52,20 +52,21 @@ Status WriteAll(int fd, std::string_view bytes) {
   return Status::Ok();
 }
 
-bool HasMode(const FileFacts& facts, const Document& document) {
+bool HasMode(const files::FileFacts& facts, const Document& document) {
   return (facts.mode & kFileModes) == (document.mode & kFileModes);
 }
 
 // Whether the file has the document's content. If the sizes are equal, `there` describes the file.
-bool HasContent(const Tree& tree, const FileFacts& facts, const Document& document,
+bool HasContent(const files::Tree& tree, const files::FileFacts& facts, const Document& document,
                 Document* there) {
-  return facts.size == document.size && ReadContent(tree, document.path, nullptr, there).ok() &&
+  return facts.size == document.size &&
+         files::ReadContent(tree, document.path, nullptr, there).ok() &&
          there->sha256 == document.sha256;
 }
 
 // What has become of one document.
 struct RestoredFile {
-  const PlacedDocument* placed = nullptr;
+  const files::PlacedDocument* placed = nullptr;
   Result<bool> written = false;                  // as in OnRestored
   std::unique_ptr<UnfinishedFile> waiting = {};  // it needs the shared sync, and then its name
 
@@ -78,8 +79,8 @@ struct RestoredFile {
 // Does the work for single files. Many threads may call Restore at once.
 class Restorer {
  public:
-  Restorer(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
-           const RestoreRules& rules)
+  Restorer(client::Fetcher* fetcher, const std::vector<files::PlacedDocument>& documents,
+           const files::Tree& tree, const RestoreRules& rules)
       : fetcher_(fetcher),
         tree_(tree),
         overwrite_(rules.overwrite),
@@ -90,18 +91,18 @@ class Restorer {
         keeps_(rules.keeps),
         scratch_(rules.scratch),
         shares_syncs_(rules.sync && !rules.scratch && documents.size() > kRunsAtOnce) {
-    for (const PlacedDocument& placed : documents)
-      directories_.try_emplace(ParentOf(placed.document.path));
+    for (const files::PlacedDocument& placed : documents)
+      directories_.try_emplace(files::ParentOf(placed.document.path));
   }
 
   bool shares_syncs() const { return shares_syncs_; }
 
   // The list ends early if one of its files ends the restore.
-  std::vector<RestoredFile> Restore(std::span<const PlacedDocument> run) {
+  std::vector<RestoredFile> Restore(std::span<const files::PlacedDocument> run) {
     Folder folder;
     std::vector<RestoredFile> files;
     std::vector<const Document*> lacking;
-    for (const PlacedDocument& placed : run) {
+    for (const files::PlacedDocument& placed : run) {
       files.push_back({&placed, IsLacking(placed.document, &folder)});
       if (files.back().EndsRestore()) break;
       if (files.back().written.ok() && *files.back().written) lacking.push_back(&placed.document);
@@ -153,10 +154,10 @@ class Restorer {
   };
 
   Status Enter(const std::string& file, bool create, Folder* folder) {
-    std::string path = ParentOf(file);
+    std::string path = files::ParentOf(file);
     if (folder->fd && folder->path == path) return {};
     ASSIGN_OR_RETURN(Fd fd, tree_.OpenParent(file, create, owner_));
-    const bool remote = IsRemote(fd.get());
+    const bool remote = files::IsRemote(fd.get());
     *folder = {std::move(path), std::make_shared<const Fd>(std::move(fd)), remote};
     return sync_.Cover(folder->fd);
   }
@@ -168,7 +169,7 @@ class Restorer {
     if (entered.code() == Code::kNotFound) return true;
     // One folder that is closed does not keep the files from the others.
     if (!entered.ok()) return Status(Code::kExists, entered.what());
-    const std::string name = FileName(document.path);
+    const std::string name = files::FileName(document.path);
     struct stat facts;
     const bool found = fstatat(folder->fd->get(), name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) == 0;
     if (!found && errno == ENOENT) return true;
@@ -177,7 +178,7 @@ class Restorer {
       ASSIGN_OR_RETURN(const bool there, IsThere(document));
       if (!there) return true;
     }
-    const std::optional<Owner> owner = OwnerOfFile(document.path);
+    const std::optional<files::Owner> owner = OwnerOfFile(document.path);
     if (owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner, std::move(file)));
     return false;
   }
@@ -186,22 +187,22 @@ class Restorer {
   // followed from the root again.
   Fd OpenTrusted(const Document& document, const Folder& folder) const {
     if (!trusts_) return Fd();
-    Fd file(openat(folder.fd->get(), FileName(document.path).c_str(),
+    Fd file(openat(folder.fd->get(), files::FileName(document.path).c_str(),
                    O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     if (!file.ok()) return Fd();
-    const Result<FileFacts> facts = FactsOfOpen(file.get(), document.path);
+    const Result<files::FileFacts> facts = files::FactsOfOpen(file.get(), document.path);
     if (!facts.ok() || !LooksRestored(*facts, document) || !trusts_(document, *facts)) return Fd();
     return file;
   }
 
-  std::optional<Owner> OwnerOfFile(const std::string& path) const {
+  std::optional<files::Owner> OwnerOfFile(const std::string& path) const {
     return arrangement_ != nullptr ? arrangement_->OwnerFor(path, false) : owner_;
   }
 
   // Whether the document is there already. kExists: something else is there and must stay.
   Result<bool> IsThere(const Document& document) const {
     const Status other(Code::kExists, Msg("a different file already exists there"));
-    const Result<FileFacts> facts = tree_.Stat(document.path);
+    const Result<files::FileFacts> facts = tree_.Stat(document.path);
     if (facts.status().code() == Code::kNotFound) return false;
     if (!facts.ok()) return other;
     Document there;
@@ -210,19 +211,20 @@ class Restorer {
     if (LooksRestored(*facts, document, keeps_)) return true;
     if (!overwrite_) return Status(Code::kExists, Msg("its mode or time differs"));
     // The content is right: correct only mode and time, if it is still the same file.
-    FileFacts opened;
+    files::FileFacts opened;
     const Result<Fd> fd = tree_.OpenFile(document.path, &opened);
-    return fd.ok() && opened == *facts && SetFacts(fd->get(), document).ok();
+    return fd.ok() && opened == *facts && SetModeAndTime(fd->get(), document).ok();
   }
 
   // Gives a file to the owner, and the directories between it and the root. The file may be open.
-  Status GiveAway(const std::string& path, const Owner& owner, Fd file = Fd()) const {
+  Status GiveAway(const std::string& path, const files::Owner& owner, Fd file = Fd()) const {
     if (!file.ok()) {
       ASSIGN_OR_RETURN(file, tree_.OpenFile(path));
     }
     RETURN_IF_ERROR(owner.Take(file.get()));
     if (arrangement_ != nullptr) return {};  // ArrangeDirectories has done the rest
-    for (std::string above = ParentOf(path); !above.empty(); above = ParentOf(above)) {
+    for (std::string above = files::ParentOf(path); !above.empty();
+         above = files::ParentOf(above)) {
       ASSIGN_OR_RETURN(const Fd directory, tree_.OpenDirectory(above));
       RETURN_IF_ERROR(owner.Take(directory.get()));
     }
@@ -266,23 +268,23 @@ class Restorer {
       return Status(Code::kNotFound, Msg("its chunks do not match the document that was recorded"));
     }
     if (const auto owner = OwnerOfFile(document.path)) RETURN_IF_ERROR(owner->Take(fd));
-    return SetFacts(fd, document);
+    return SetModeAndTime(fd, document);
   }
 
   Status Name(std::unique_ptr<UnfinishedFile> file, const std::string& path) const {
-    RETURN_IF_ERROR(file->Name(FileName(path), overwrite_));
+    RETURN_IF_ERROR(file->Name(files::FileName(path), overwrite_));
     const bool gives_folders = owner_ && takes_all_ && arrangement_ == nullptr;
     return gives_folders ? GiveAway(path, *owner_) : Status();
   }
 
-  Fetcher* const fetcher_;
-  const Tree& tree_;
+  client::Fetcher* const fetcher_;
+  const files::Tree& tree_;
   const bool overwrite_;
-  const std::optional<Owner> owner_;
-  const Arrangement* const arrangement_;
+  const std::optional<files::Owner> owner_;
+  const files::OwnershipPlan* const arrangement_;
   const bool takes_all_;
   const TrustsFile trusts_;
-  const DiskKeeps keeps_;
+  const PreservedAttributes keeps_;
   const bool scratch_, shares_syncs_;
   std::atomic<uint64_t> count_ = 0;
   SharedSync sync_;  // it covers each folder that was entered
@@ -296,7 +298,7 @@ struct RestoreLimits {
   uint64_t bytes_of_sync = UINT64_MAX;
 };
 
-RestoreLimits LimitsOfRestore(size_t documents, const Tree& tree, bool shares_syncs) {
+RestoreLimits LimitsOfRestore(size_t documents, const files::Tree& tree, bool shares_syncs) {
   RestoreLimits limits{.files_of_run = std::clamp<size_t>(documents / kRunsAtOnce, 1, kFilesOfRun)};
   if (!shares_syncs) return limits;
   // A file that waits has a descriptor, and so may its folder. A quarter of them all stays free.
@@ -304,14 +306,14 @@ RestoreLimits LimitsOfRestore(size_t documents, const Tree& tree, bool shares_sy
   limits.files_of_sync = std::min(kFilesOfSync, descriptors / 4);
   limits.files_of_run = std::clamp<size_t>(descriptors / 8 / kRunsAtOnce, 1, limits.files_of_run);
   // The file that it will replace still needs its disk space.
-  if (struct statvfs room{}; fstatvfs(tree.root(), &room) == 0)
-    limits.bytes_of_sync = room.f_bavail * room.f_frsize / 4;
+  if (struct statvfs disk_space{}; fstatvfs(tree.root(), &disk_space) == 0)
+    limits.bytes_of_sync = disk_space.f_bavail * disk_space.f_frsize / 4;
   return limits;
 }
 
 // Takes the next run off the documents. A large one is a run by itself.
-std::span<const PlacedDocument> TakeRun(std::span<const PlacedDocument>* left,
-                                        const RestoreLimits& limits) {
+std::span<const files::PlacedDocument> TakeRun(std::span<const files::PlacedDocument>* left,
+                                               const RestoreLimits& limits) {
   const uint64_t bytes_max = std::min(kBytesOfRun, limits.bytes_of_sync / kRunsAtOnce);
   uint64_t bytes = left->front().document.size;
   size_t count = 1;
@@ -329,42 +331,44 @@ bool IsFromDirectory(const Document& document) {
 }
 
 // Names the differences between a file and its document, as in FileFinding::what.
-std::string Differences(const Tree& tree, const FileFacts& facts, const Document& document,
-                        const DiskKeeps& keeps) {
+std::string Differences(const files::Tree& tree, const files::FileFacts& facts,
+                        const Document& document, const PreservedAttributes& keeps) {
   std::vector<std::string> words;
   Document there;
   if (!HasContent(tree, facts, document, &there) || there.chunks != document.chunks) {
     words.emplace_back(facts.size == document.size ? "content" : "size");
   }
   if (keeps.modes && !HasMode(facts, document)) words.emplace_back("mode");
-  if (keeps.times && !HasTime(facts, document.mtime_ns)) words.emplace_back("time");
+  if (keeps.times && !files::HasTime(facts, document.mtime_ns)) words.emplace_back("time");
   return absl::StrJoin(words, ", ");
 }
 
-uint64_t BytesOf(const std::vector<PlacedDocument>& documents) {
+uint64_t BytesOf(const std::vector<files::PlacedDocument>& documents) {
   uint64_t bytes = 0;
-  for (const PlacedDocument& placed : documents) bytes += placed.document.size;
+  for (const files::PlacedDocument& placed : documents) bytes += placed.document.size;
   return bytes;
 }
 
 // Whether the root has nothing but what leads to these documents. Then it is no directory such as
 // /tmp, which others need, too.
-bool HoldsOnly(const Tree& tree, const std::vector<PlacedDocument>& documents,
-               const Arrangement* arrangement) {
+bool HoldsOnly(const files::Tree& tree, const std::vector<files::PlacedDocument>& documents,
+               const files::OwnershipPlan* arrangement) {
   std::set<std::string> ours = {"lost+found"};
   if (arrangement != nullptr) {
     for (const auto& [path, place] : arrangement->places)
       ours.insert(path.substr(0, path.find('/')));
   }
-  for (const PlacedDocument& placed : documents) {
+  for (const files::PlacedDocument& placed : documents) {
     ours.insert(placed.document.path.substr(0, placed.document.path.find('/')));
   }
   std::vector<std::string> names;
-  const auto is_ours = [&ours](const auto& name) { return IsOwnFile(name) || ours.contains(name); };
-  return ListNames(tree.root(), &names) && std::ranges::all_of(names, is_ours);
+  const auto is_ours = [&ours](const auto& name) {
+    return files::IsOwnFile(name) || ours.contains(name);
+  };
+  return files::ListNames(tree.root(), &names) && std::ranges::all_of(names, is_ours);
 }
 
-Status ArrangeDirectory(int fd, const std::string& path, const Arrangement& arrangement) {
+Status ArrangeDirectory(int fd, const std::string& path, const files::OwnershipPlan& arrangement) {
   if (const auto owner = arrangement.OwnerFor(path, true)) RETURN_IF_ERROR(owner->Take(fd));
   const std::optional<uint32_t> mode = arrangement.ModeFor(path);
   struct stat facts {};
@@ -378,13 +382,14 @@ Status ArrangeDirectory(int fd, const std::string& path, const Arrangement& arra
 
 // Makes the directories before their files, so that nobody else can read a file meanwhile. Those
 // that exist are changed only with `owner_takes_all`.
-Status ArrangeDirectories(const Tree& tree, const std::vector<PlacedDocument>& documents,
+Status ArrangeDirectories(const files::Tree& tree,
+                          const std::vector<files::PlacedDocument>& documents,
                           const RestoreRules& rules) {
   std::set<std::string> directories;
   const auto add = [&directories](std::string path) {
-    while (!path.empty() && directories.insert(path).second) path = ParentOf(path);
+    while (!path.empty() && directories.insert(path).second) path = files::ParentOf(path);
   };
-  for (const PlacedDocument& placed : documents) add(ParentOf(placed.document.path));
+  for (const files::PlacedDocument& placed : documents) add(files::ParentOf(placed.document.path));
   for (const auto& [path, place] : rules.arrangement->places) {
     if (rules.whole && place.directory) add(path);
   }
@@ -401,13 +406,13 @@ Status ArrangeDirectories(const Tree& tree, const std::vector<PlacedDocument>& d
 }
 
 // An agent would take a directory with an older canary for an old copy, and record nothing.
-Status RenewCanary(Fetcher* fetcher, const PlacedDocument& canary, const Tree& tree,
-                   RestoreRules rules) {
-  const Result<FileFacts> there = tree.Stat(canary.document.path);
+Status RenewCanary(client::Fetcher* fetcher, const files::PlacedDocument& canary,
+                   const files::Tree& tree, RestoreRules rules) {
+  const Result<files::FileFacts> there = tree.Stat(canary.document.path);
   if (!there.ok() || there->mtime_ns >= canary.document.mtime_ns) return {};
   rules.overwrite = true;
   // If no node has its chunk, the old one stays, and the agent asks for a confirmation.
-  const auto accept = [](const PlacedDocument&, const Result<bool>&) { return Status(); };
+  const auto accept = [](const files::PlacedDocument&, const Result<bool>&) { return Status(); };
   return RestoreEach(fetcher, {canary}, tree, rules, accept);
 }
 
@@ -415,9 +420,9 @@ Status RenewCanary(Fetcher* fetcher, const PlacedDocument& canary, const Tree& t
 
 void RemoveUnfinished(int directory) {
   std::vector<std::string> names;
-  ListNames(directory, &names);
+  files::ListNames(directory, &names);
   for (const std::string& name : names) {
-    if (!name.starts_with(kUnfinished)) continue;
+    if (!name.starts_with(kUnfinishedRestorePrefix)) continue;
     const Fd file(openat(directory, name.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
     // Take a shared lock, because NFS gives no exclusive lock on a file that is open for reading.
     // If it fails, keep the file.
@@ -427,7 +432,7 @@ void RemoveUnfinished(int directory) {
   }
 }
 
-Status SetFacts(int fd, const Document& document) {
+Status SetModeAndTime(int fd, const Document& document) {
   const std::chrono::nanoseconds time(document.mtime_ns);
   const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
   const timespec times[2] = {{.tv_sec = 0, .tv_nsec = UTIME_OMIT},
@@ -437,16 +442,18 @@ Status SetFacts(int fd, const Document& document) {
   return Status::Ok();
 }
 
-bool LooksRestored(const FileFacts& facts, const Document& document, const DiskKeeps& keeps) {
-  return facts.size == document.size && (!keeps.times || HasTime(facts, document.mtime_ns)) &&
+bool LooksRestored(const files::FileFacts& facts, const Document& document,
+                   const PreservedAttributes& keeps) {
+  return facts.size == document.size &&
+         (!keeps.times || files::HasTime(facts, document.mtime_ns)) &&
          (!keeps.modes || HasMode(facts, document));
 }
 
-Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& documents, const Tree& tree,
-                   const RestoreRules& rules, const OnRestored& each) {
+Status RestoreEach(client::Fetcher* fetcher, const std::vector<files::PlacedDocument>& documents,
+                   const files::Tree& tree, const RestoreRules& rules, const OnRestored& each) {
   Restorer restorer(fetcher, documents, tree, rules);
   const RestoreLimits limits = LimitsOfRestore(documents.size(), tree, restorer.shares_syncs());
-  std::span<const PlacedDocument> left(documents);
+  std::span<const files::PlacedDocument> left(documents);
   std::queue<std::future<std::vector<RestoredFile>>> under_way;
   Workers threads("kembar-files", std::min(kRunsAtOnce, documents.size()));
   while (!left.empty() || !under_way.empty()) {
@@ -480,11 +487,11 @@ Status RestoreEach(Fetcher* fetcher, const std::vector<PlacedDocument>& document
   return rules.sync && !rules.scratch ? restorer.SyncAll() : Status();
 }
 
-Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
-                                       const std::vector<PlacedDocument>& documents,
+Result<RestoreReport> RestoreDocuments(client::Fetcher* fetcher,
+                                       const std::vector<files::PlacedDocument>& documents,
                                        const std::string& dir, const RestoreRules& given,
                                        const OnBytes& progress) {
-  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir, /*create=*/true));
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir, /*create=*/true));
   RestoreRules rules = given;
   const bool is_ours = HoldsOnly(tree, documents, rules.arrangement);
   if (rules.arrangement != nullptr) {
@@ -498,11 +505,11 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
     RETURN_IF_ERROR(rules.owner->Take(tree.root()).Prepend(Msg::Plain(dir)));
   }
   RestoreReport report;
-  const PlacedDocument* other_canary = nullptr;
+  const files::PlacedDocument* other_canary = nullptr;
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
-  const auto count = [&](const PlacedDocument& placed, const Result<bool>& written) {
-    if (!written.ok() && IsOwnFile(placed.document.path)) {
+  const auto count = [&](const files::PlacedDocument& placed, const Result<bool>& written) {
+    if (!written.ok() && files::IsOwnFile(placed.document.path)) {
       if (placed.document.path == kCanaryFile) other_canary = &placed;
       if (written.status().code() == Code::kExists) ++report.skipped;
     } else if (!written.ok()) {
@@ -526,25 +533,23 @@ Result<RestoreReport> RestoreDocuments(Fetcher* fetcher,
   return report;
 }
 
-Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocument>& documents,
-                                                  const std::string& dir, bool with_extra,
-                                                  const OnBytes& progress,
-                                                  const std::stop_token& stop,
-                                                  const DiskKeeps& keeps) {
-  ASSIGN_OR_RETURN(const Tree tree, Tree::Open(dir));
-  TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
+Result<std::vector<FileFinding>> CompareDocuments(
+    const std::vector<files::PlacedDocument>& documents, const std::string& dir, bool with_extra,
+    const OnBytes& progress, const std::stop_token& stop, const PreservedAttributes& keeps) {
+  ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(dir));
+  files::TreeScan scan = tree.Scan("", {.skip = files::IsOwnFile});
   if (!scan.unreadable.empty()) {
     return Status(Code::kIo, Msg("directory {}/{} cannot be read", {dir, scan.unreadable.front()}));
   }
   std::vector<FileFinding> findings;
   uint64_t done = 0;
   const uint64_t total = BytesOf(documents);
-  for (const PlacedDocument& placed : documents) {
+  for (const files::PlacedDocument& placed : documents) {
     if (stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
     const Document& document = placed.document;
     done += document.size;
     progress(done, total);
-    if (IsOwnFile(document.path)) continue;
+    if (files::IsOwnFile(document.path)) continue;
     FileFinding finding{placed.package, document.path, FileState::kMissing, {}, 0};
     if (const auto at = scan.files.find(document.path); at != scan.files.end()) {
       finding.changed_ns = at->second.ctime_ns;
@@ -557,11 +562,11 @@ Result<std::vector<FileFinding>> CompareDocuments(const std::vector<PlacedDocume
     findings.push_back(std::move(finding));
   }
   if (!with_extra) return findings;
-  const std::map<std::string, FileFacts> extra(scan.files.begin(), scan.files.end());
+  const std::map<std::string, files::FileFacts> extra(scan.files.begin(), scan.files.end());
   for (const auto& [path, facts] : extra) {
     findings.push_back({kNoPackage, path, FileState::kExtra, {}, facts.ctime_ns});
   }
   return findings;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::restore

@@ -10,24 +10,24 @@
 #include "node/service/clock.h"
 #include "tools/common/files/file_system.h"
 
-namespace kembar::documents {
+namespace kembar::restore {
 namespace {
 
-CheckMark MarkWithoutCtime(const Document& document, FileFacts facts) {
+files::CheckMark MarkWithoutCtime(const Document& document, files::FileFacts facts) {
   facts.ctime_ns = 0;
-  return MarkOfFile(document.path, document.sha256, facts);
+  return files::MarkOfFile(document.path, document.sha256, facts);
 }
 
 // The default signal of a lease would end this process.
 bool TakeReadLease(const Fd& file) {
-  return !IsRemote(file.get()) && fcntl(file.get(), F_SETSIG, SIGURG) == 0 &&
+  return !files::IsRemote(file.get()) && fcntl(file.get(), F_SETSIG, SIGURG) == 0 &&
          fcntl(file.get(), F_SETLEASE, F_RDLCK) == 0;
 }
 
 // Tries the steps of a repair with two empty files beside `path`.
 bool CanRepairBeside(const std::string& dir, const std::string& path) {
   constexpr char kOne[] = ".kembar-trial-1", kOther[] = ".kembar-trial-2";
-  const Result<Tree> tree = Tree::Open(dir);
+  const Result<files::Tree> tree = files::Tree::Open(dir);
   if (!tree.ok()) return false;
   const Result<Fd> parent = tree->OpenParent(path);
   if (!parent.ok()) return false;
@@ -50,13 +50,13 @@ Status ChangedDuringRepair(const std::string& other) {
 }
 
 // A repair that was killed has left the good or the damaged file, or one of the application.
-Status CleanUpRepair(const Tree& tree, const Document& document) {
+Status CleanUpRepair(const files::Tree& tree, const Document& document) {
   const std::string path = RepairPathOf(document.path);
-  const Result<FileFacts> left = tree.Stat(path);
+  const Result<files::FileFacts> left = tree.Stat(path);
   if (!left.ok()) return {};
   if (!LooksRestored(*left, document)) return ChangedDuringRepair(path);
   ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
-  return unlinkat(parent.get(), FileName(path).c_str(), 0) == 0
+  return unlinkat(parent.get(), files::FileName(path).c_str(), 0) == 0
              ? Status()
              : SystemError(Msg("delete {}", {path}));
 }
@@ -64,15 +64,16 @@ Status CleanUpRepair(const Tree& tree, const Document& document) {
 // A lease makes each program wait that wants to write into the damaged file. The exchange shows
 // which file had the name at that instant. If either shows a change, the names are exchanged again.
 // `spare` says whether the file under the name `good` may be deleted afterwards.
-Result<bool> ExchangeUnchanged(const Tree& tree, int parent, const std::string& good,
-                               const std::string& path, const FileFacts& damaged, bool* spare) {
+Result<bool> ExchangeUnchanged(const files::Tree& tree, int parent, const std::string& good,
+                               const std::string& path, const files::FileFacts& damaged,
+                               bool* spare) {
   const auto is_damaged_one = [&](const std::string& name, bool moved) {
-    Result<FileFacts> now = tree.Stat(name);
+    Result<files::FileFacts> now = tree.Stat(name);
     if (now.ok() && moved) now->ctime_ns = damaged.ctime_ns;
     return now.ok() && *now == damaged;
   };
   const auto exchange = [&] {
-    return renameat2(parent, FileName(good).c_str(), parent, FileName(path).c_str(),
+    return renameat2(parent, files::FileName(good).c_str(), parent, files::FileName(path).c_str(),
                      RENAME_EXCHANGE) == 0;
   };
   Status in_use(Code::kUnavailable, Msg("another program may be writing to it"));
@@ -81,22 +82,22 @@ Result<bool> ExchangeUnchanged(const Tree& tree, int parent, const std::string& 
   if (!is_damaged_one(path, /*moved=*/false)) return false;
   RETURN_IF_ERROR(old.status());
   if (!leased) return in_use;
-  ASSIGN_OR_RETURN(const FileFacts fetched, tree.Stat(good));
+  ASSIGN_OR_RETURN(const files::FileFacts fetched, tree.Stat(good));
   if (!exchange()) return SystemError(Msg("give the file its name"));
   const bool unchanged = is_damaged_one(good, /*moved=*/true);
   if (unchanged && fcntl(old->get(), F_GETLEASE) == F_RDLCK) return true;
   *spare = false;
   if (!exchange()) return ChangedDuringRepair(good);
-  const Result<FileFacts> back = tree.Stat(good);
+  const Result<files::FileFacts> back = tree.Stat(good);
   *spare = back.ok() && back->inode == fetched.inode && back->mtime_ns == fetched.mtime_ns;
   if (!*spare) return ChangedDuringRepair(good);
   return unchanged ? Result<bool>(in_use) : Result<bool>(false);
 }
 
 // A file that was changed meanwhile also gives false. RepairUnchanged tells the two apart.
-bool DiskHasContent(const Tree& tree, const Document& document) {
-  if (!DropFromCache(tree, document.path, /*sync=*/false).ok()) return false;
-  ContentReader reader(tree, document.path);
+bool DiskHasContent(const files::Tree& tree, const Document& document) {
+  if (!files::DropFromCache(tree, document.path, /*sync=*/false).ok()) return false;
+  files::ContentReader reader(tree, document.path);
   Result<std::string> chunk = reader.Next();
   while (chunk.ok() && !chunk->empty()) chunk = reader.Next();
   return chunk.ok() && reader.Finish() == document.sha256;
@@ -104,13 +105,14 @@ bool DiskHasContent(const Tree& tree, const Document& document) {
 
 }  // namespace
 
-bool FileTrust::Trusts(const Document& document, const FileFacts& facts) {
+bool FileTrust::Trusts(const Document& document, const files::FileFacts& facts) {
   // The agent also records a file again that was open, or whose mode cannot be restored.
   if (document.open || document.mode != facts.mode || excepted_.contains(document.path))
     return false;
-  const FileCheck check = notes_.Find(MarkOfFile(document.path, document.sha256, facts));
+  const files::FileCheck check =
+      notes_.Find(files::MarkOfFile(document.path, document.sha256, facts));
   if (!check.IsTrusted(now_s_)) return false;
-  const CheckMark mark = MarkWithoutCtime(document, facts);
+  const files::CheckMark mark = MarkWithoutCtime(document, facts);
   const std::lock_guard lock(mutex_);
   const auto [device, is_new] = repairable_.try_emplace(facts.device);
   if (is_new) device->second = CanRepairBeside(dir_, document.path);
@@ -118,13 +120,14 @@ bool FileTrust::Trusts(const Document& document, const FileFacts& facts) {
   return device->second;
 }
 
-Status FileTrust::NoteRestored(const Tree& tree, const std::vector<PlacedDocument>& documents,
-                               const std::vector<Trouble>& failed) {
-  TreeScan scan = tree.Scan("", {.skip = IsOwnFile});
-  for (const Trouble& trouble : failed) scan.files.erase(trouble.path);
-  CheckedFiles notes;
+Status FileTrust::NoteRestored(const files::Tree& tree,
+                               const std::vector<files::PlacedDocument>& documents,
+                               const std::vector<files::DocumentTrouble>& failed) {
+  files::TreeScan scan = tree.Scan("", {.skip = files::IsOwnFile});
+  for (const files::DocumentTrouble& trouble : failed) scan.files.erase(trouble.path);
+  files::CheckedFiles notes;
   const std::lock_guard lock(mutex_);
-  for (const PlacedDocument& placed : documents) {
+  for (const files::PlacedDocument& placed : documents) {
     const Document& document = placed.document;
     const auto there = scan.files.find(document.path);
     if (there == scan.files.end() || !LooksRestored(there->second, document)) continue;
@@ -132,49 +135,51 @@ Status FileTrust::NoteRestored(const Tree& tree, const std::vector<PlacedDocumen
                              ? trusted_.end()
                              : trusted_.find(MarkWithoutCtime(document, there->second));
     const bool owed = trusted != trusted_.end();
-    notes.Note(MarkOfFile(document.path, document.sha256, there->second),
+    notes.Note(files::MarkOfFile(document.path, document.sha256, there->second),
                {owed ? trusted->second : now_s_, owed});
   }
   return notes.Save(tree);
 }
 
-Result<bool> RepairUnchanged(Fetcher* fetcher, const PlacedDocument& placed, const Tree& tree,
-                             const FileFacts& damaged) {
+Result<bool> RepairUnchanged(client::Fetcher* fetcher, const files::PlacedDocument& placed,
+                             const files::Tree& tree, const files::FileFacts& damaged) {
   const std::string& path = placed.document.path;
-  const Result<FileFacts> now = tree.Stat(path);
+  const Result<files::FileFacts> now = tree.Stat(path);
   if (now.status().code() == Code::kIo) return now.status();
   if (!now.ok() || *now != damaged) return false;
   ASSIGN_OR_RETURN(const Fd parent, tree.OpenParent(path));
-  PlacedDocument good = placed;
+  files::PlacedDocument good = placed;
   good.document.path = RepairPathOf(path);
-  const auto check = [](const PlacedDocument&, const Result<bool>& written) {
+  const auto check = [](const files::PlacedDocument&, const Result<bool>& written) {
     return written.status();
   };
   RETURN_IF_ERROR(RestoreEach(fetcher, {good}, tree,
-                              {.sync = false, .owner = Owner{damaged.user, damaged.group}}, check));
+                              {.sync = false, .owner = files::Owner{damaged.user, damaged.group}},
+                              check));
   bool spare = true;
   Result<bool> done =
       ExchangeUnchanged(tree, parent.get(), good.document.path, path, damaged, &spare);
-  if (spare) unlinkat(parent.get(), FileName(good.document.path).c_str(), 0);
+  if (spare) unlinkat(parent.get(), files::FileName(good.document.path).c_str(), 0);
   if (fsync(parent.get()) != 0) return SystemError(Msg("sync a folder"));
   return done;
 }
 
-Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
-                                 const Tree& tree, const OnBytes& progress) {
-  CheckedFiles notes = CheckedFiles::Load(tree);
-  OwedReport report;
+Result<TrustedFilesReport> VerifyTrustedFiles(client::Fetcher* fetcher,
+                                              const std::vector<files::PlacedDocument>& documents,
+                                              const files::Tree& tree, const OnBytes& progress) {
+  files::CheckedFiles notes = files::CheckedFiles::Load(tree);
+  TrustedFilesReport report;
   uint64_t done = 0, total = 0;
-  for (const PlacedDocument& placed : documents) total += placed.document.size;
-  for (const PlacedDocument& placed : documents) {
+  for (const files::PlacedDocument& placed : documents) total += placed.document.size;
+  for (const files::PlacedDocument& placed : documents) {
     const Document& document = placed.document;
     progress(std::exchange(done, done + document.size), total);
     const Status clean = CleanUpRepair(tree, document);
-    const Result<FileFacts> facts = clean.ok() ? tree.Stat(document.path) : clean;
+    const Result<files::FileFacts> facts = clean.ok() ? tree.Stat(document.path) : clean;
     if (facts.status().code() == Code::kIo)
       report.damaged.push_back({placed.package, document.path, facts.status().what()});
     if (!facts.ok()) continue;
-    const CheckMark mark = MarkOfFile(document.path, document.sha256, *facts);
+    const files::CheckMark mark = files::MarkOfFile(document.path, document.sha256, *facts);
     if (!notes.Find(mark).owed) continue;
     if (DiskHasContent(tree, document)) {
       notes.Note(mark, {WallNs() / kSecondNs});
@@ -194,4 +199,4 @@ Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocum
   return report;
 }
 
-}  // namespace kembar::documents
+}  // namespace kembar::restore

@@ -16,12 +16,12 @@
 #include "tools/common/files/checked_files.h"
 #include "tools/restore/files/restore.h"
 
-namespace kembar::documents {
+namespace kembar::restore {
 
 class FileTrust {
  public:
   // The new agent records the `excepted` paths again. Their damage would become a new version.
-  FileTrust(std::string dir, CheckedFiles notes, std::unordered_set<std::string> excepted,
+  FileTrust(std::string dir, files::CheckedFiles notes, std::unordered_set<std::string> excepted,
             int64_t now_s)
       : dir_(std::move(dir)),
         notes_(std::move(notes)),
@@ -29,37 +29,38 @@ class FileTrust {
         now_s_(now_s) {}
 
   // For RestoreRules::trusts. It trusts no file that could not be repaired later.
-  bool Trusts(const Document& document, const FileFacts& facts);
+  bool Trusts(const Document& document, const files::FileFacts& facts);
   // Call it when the restore has given the files away and synced them. It notes them with their new
   // ctimes. So the agent reads none of them for its recovery point, and takes another content for
   // damage.
-  Status NoteRestored(const Tree& tree, const std::vector<PlacedDocument>& documents,
-                      const std::vector<Trouble>& failed);
+  Status NoteRestored(const files::Tree& tree, const std::vector<files::PlacedDocument>& documents,
+                      const std::vector<files::DocumentTrouble>& failed);
 
  private:
   const std::string dir_;
-  const CheckedFiles notes_;
+  const files::CheckedFiles notes_;
   const std::unordered_set<std::string> excepted_;
   const int64_t now_s_;
   std::mutex mutex_;
   // When each trusted file was checked, by its mark without a ctime. Guarded by mutex_.
-  std::unordered_map<CheckMark, int64_t> trusted_;
+  std::unordered_map<files::CheckMark, int64_t> trusted_;
   std::unordered_map<uint64_t, bool> repairable_;  // by device; guarded by mutex_
 };
 
-struct OwedReport {
+struct TrustedFilesReport {
   std::vector<std::string> repaired;
-  std::vector<Trouble> damaged;  // these could not be repaired, and stay unverified
-  uint64_t changed = 0;          // so many were not read, because a program has changed them
+  std::vector<files::DocumentTrouble> damaged;  // these could not be repaired, and stay unverified
+  uint64_t changed = 0;  // so many were not read, because a program has changed them
 };
 // Reads the files that a takeover has trusted, and that nobody has changed since. After an
 // interruption it goes on where it was.
-Result<OwedReport> ReadOwedFiles(Fetcher* fetcher, const std::vector<PlacedDocument>& documents,
-                                 const Tree& tree, const OnBytes& progress);
+Result<TrustedFilesReport> VerifyTrustedFiles(client::Fetcher* fetcher,
+                                              const std::vector<files::PlacedDocument>& documents,
+                                              const files::Tree& tree, const OnBytes& progress);
 
 // Puts the log's content in the place of the file that has the facts `damaged`. False: a program
 // has changed, moved or deleted that file, so nothing was done.
-Result<bool> RepairUnchanged(Fetcher* fetcher, const PlacedDocument& placed, const Tree& tree,
-                             const FileFacts& damaged);
+Result<bool> RepairUnchanged(client::Fetcher* fetcher, const files::PlacedDocument& placed,
+                             const files::Tree& tree, const files::FileFacts& damaged);
 
-}  // namespace kembar::documents
+}  // namespace kembar::restore

@@ -5,16 +5,17 @@
 
 #include "replicator/text/texts.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Adds the boundary to `cuts`, and counts the documents that are missing at that point. A document
 // is missing if this node lacks one of its chunks, or if a row refers to it and it does not exist.
-Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::vector<Cut>* cuts) {
+Status Examine(history::LogReader* log, const history::TransactionBoundary& boundary,
+               std::vector<Cut>* cuts) {
   Cut& cut = cuts->emplace_back(Cut{.boundary = boundary});
   v1::ListPackagesRequest search;
   search.set_lacking(true);
-  ASSIGN_OR_RETURN(const auto packages, log->Packages(restore::AtIndex(boundary.index), search));
+  ASSIGN_OR_RETURN(const auto packages, log->Packages(history::AtIndex(boundary.index), search));
   for (const v1::Package& package : packages) {
     if (package.missing_documents() > 0 && cut.example.empty()) {
       cut.example = Msg("{}: {} {document|documents} missing",
@@ -28,9 +29,9 @@ Status Examine(restore::LogReader* log, const restore::Boundary& boundary, std::
 }  // namespace
 
 Result<std::vector<Cut>> FindCuts(const client::LogHandle& handle, const std::string& source) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  ASSIGN_OR_RETURN(const restore::Boundary newest,
-                   restore::FindBoundary(log.get(), v1::AsOf(), source));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
+                   history::FindBoundary(log.get(), v1::AsOf(), source));
   std::vector<Cut> cuts;
   RETURN_IF_ERROR(Examine(log.get(), newest, &cuts));
 
@@ -39,7 +40,7 @@ Result<std::vector<Cut>> FindCuts(const client::LogHandle& handle, const std::st
   for (uint64_t distance = 1; cuts.back().missing_documents > 0; distance *= 2) {
     lacking = cuts.back().boundary.index;
     const uint64_t at = lacking > distance ? lacking - distance : 1;
-    const auto earlier = restore::FindBoundary(log.get(), restore::AtIndex(at), newest.source);
+    const auto earlier = history::FindBoundary(log.get(), history::AtIndex(at), newest.source);
     if (earlier.status().code() == Code::kNotFound) return cuts;
     RETURN_IF_ERROR(earlier.status());
     RETURN_IF_ERROR(Examine(log.get(), *earlier, &cuts));
@@ -49,8 +50,8 @@ Result<std::vector<Cut>> FindCuts(const client::LogHandle& handle, const std::st
   uint64_t whole = cuts.back().boundary.index;
   while (lacking > whole + 1) {
     const uint64_t middle = whole + (lacking - whole) / 2;
-    ASSIGN_OR_RETURN(const restore::Boundary boundary,
-                     restore::FindBoundary(log.get(), restore::AtIndex(middle), newest.source));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary boundary,
+                     history::FindBoundary(log.get(), history::AtIndex(middle), newest.source));
     const bool is_new = boundary.index > whole;
     if (is_new) RETURN_IF_ERROR(Examine(log.get(), boundary, &cuts));
     if (is_new && cuts.back().missing_documents > 0) {
@@ -65,16 +66,16 @@ Result<std::vector<Cut>> FindCuts(const client::LogHandle& handle, const std::st
 
 Result<std::vector<Cut>> NewestCuts(const client::LogHandle& handle, const std::string& source,
                                     uint64_t count) {
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   std::vector<Cut> cuts;
   for (v1::AsOf as_of; cuts.size() < count;) {
-    const auto boundary = restore::FindBoundary(log.get(), as_of, source);
+    const auto boundary = history::FindBoundary(log.get(), as_of, source);
     if (boundary.status().code() == Code::kNotFound) break;
     RETURN_IF_ERROR(boundary.status());
     RETURN_IF_ERROR(Examine(log.get(), *boundary, &cuts));
-    as_of = restore::AtIndex(boundary->index - 1);  // never 0: record 1 begins an epoch
+    as_of = history::AtIndex(boundary->index - 1);  // never 0: record 1 begins an epoch
   }
   return cuts;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

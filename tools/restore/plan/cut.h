@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "tools/common/client/log_handle.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 struct Cut {
-  restore::Boundary boundary;
+  history::TransactionBoundary boundary;
   uint64_t missing_documents = 0;
   Msg example = {};  // "PACKAGE: what is missing"; empty: nothing is missing
 };
@@ -30,4 +30,4 @@ Result<std::vector<Cut>> FindCuts(const client::LogHandle& handle, const std::st
 Result<std::vector<Cut>> NewestCuts(const client::LogHandle& handle, const std::string& source,
                                     uint64_t count);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -10,18 +10,19 @@
 #include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
-Result<VersionsByItem> FilesChangedAfter(PlanPast* past, const GoodFilesRule& rule) {
+Result<VersionsByItem> FilesChangedAfter(PlanLogHistory* history, const GoodFilesRule& rule) {
   VersionsByItem files;
-  RETURN_IF_ERROR(past->Versions({"", kDocumentPrefix, rule.as_of}, [&](const PastVersion& one) {
-    if (one.index > rule.last_good && !documents::IsOwnFile(documents::PathOfItem(one.item)))
-      files.try_emplace(one.item);
-    return true;
-  }));
+  RETURN_IF_ERROR(
+      history->Versions({"", kDocumentPrefix, rule.as_of}, [&](const LoggedVersion& one) {
+        if (one.index > rule.last_good && !files::IsOwnFile(files::PathOfItem(one.item)))
+          files.try_emplace(one.item);
+        return true;
+      }));
   if (files.empty()) return files;
-  RETURN_IF_ERROR(past->FileVersions(kDocumentPrefix, [&files](const PastVersion& one) {
+  RETURN_IF_ERROR(history->FileVersions(kDocumentPrefix, [&files](const LoggedVersion& one) {
     if (const auto file = files.find(one.item); file != files.end()) file->second.push_back(one);
     return true;
   }));
@@ -29,30 +30,33 @@ Result<VersionsByItem> FilesChangedAfter(PlanPast* past, const GoodFilesRule& ru
 }
 
 // Drops all that the list says of these paths.
-void DropFromList(const std::set<std::string>& encoded, DocumentsOfMoment* found) {
-  Referenced& referenced = found->referenced;
+void DropFromList(const std::set<std::string>& encoded, DocumentSnapshot* found) {
+  ReferencedDocuments& referenced = found->referenced;
   for (auto* list : {&found->documents, &referenced.documents, &referenced.passed_over}) {
-    std::erase_if(*list,
-                  [&](const auto& one) { return encoded.contains(JsonPath(one.document.path)); });
+    std::erase_if(*list, [&](const auto& one) {
+      return encoded.contains(common::JsonPath(one.document.path));
+    });
   }
   for (auto* list : {&referenced.set_back, &referenced.dangling, &referenced.differing})
-    std::erase_if(*list, [&](const auto& one) { return encoded.contains(JsonPath(one.path)); });
+    std::erase_if(*list,
+                  [&](const auto& one) { return encoded.contains(common::JsonPath(one.path)); });
 }
 
 // Ransomware may rename an upload before the agent has read it. The list names such files only for
 // packages, so this adds those that later rows outside the packages name.
-Status NoteUnrecordedUploads(PlanPast* past, const client::Needs& needs, DocumentsOfMoment* found) {
+Status NoteUnrecordedUploads(PlanLogHistory* history, const client::Needs& needs,
+                             DocumentSnapshot* found) {
   std::map<std::string, std::string> absent;  // items, by path
   for (const auto& [item, need] : needs.documents) {
-    if (need.package == kNoPackage) absent[documents::PathOfItem(item)] = item;
+    if (need.package == kNoPackage) absent[files::PathOfItem(item)] = item;
   }
-  Referenced& referenced = found->referenced;
-  for (const documents::PlacedDocument& one : found->documents) absent.erase(one.document.path);
-  for (const documents::Trouble& one : referenced.dangling) absent.erase(one.path);
+  ReferencedDocuments& referenced = found->referenced;
+  for (const files::PlacedDocument& one : found->documents) absent.erase(one.document.path);
+  for (const files::DocumentTrouble& one : referenced.dangling) absent.erase(one.path);
   if (absent.empty()) return {};
   ASSIGN_OR_RETURN(
       const client::Needs before,
-      past->items()->NeedsOf(restore::AtIndex(found->good.last_good), client::AllRows()));
+      history->items()->NeedsOf(history::AtIndex(found->good.last_good), client::AllRows()));
   for (const auto& [path, item] : absent) {
     if (before.documents.contains(item)) continue;
     referenced.dangling.push_back({kNoPackage, path, Msg("no version of it fits its row")});
@@ -63,20 +67,21 @@ Status NoteUnrecordedUploads(PlanPast* past, const client::Needs& needs, Documen
 
 }  // namespace
 
-Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, uint64_t last_good,
-                     DocumentsOfMoment* found) {
+Status TakeGoodFiles(PlanLogHistory* history, const std::vector<std::string>& packages,
+                     uint64_t last_good, DocumentSnapshot* found) {
   GoodFiles& good = found->good = {.last_good = last_good};
   GoodFilesRule rule{last_good, found->as_of.has_index() ? found->as_of.index() : kNewestRecord};
-  ASSIGN_OR_RETURN(VersionsByItem changed, FilesChangedAfter(past, rule));
-  ASSIGN_OR_RETURN(const client::Needs needs, NeedsOfRestoredRows(past, client::AllRows(), *found));
+  ASSIGN_OR_RETURN(VersionsByItem changed, FilesChangedAfter(history, rule));
+  ASSIGN_OR_RETURN(const client::Needs needs,
+                   NeedsOfRestoredRows(history, client::AllRows(), *found));
   rule.rows_name_files = !needs.documents.empty();
   const auto is_asked = [&packages](const std::string& package) {
     return packages.empty() || std::ranges::count(packages, package) > 0;
   };
-  std::vector<documents::PlacedDocument> taken;
-  Referenced amiss;
+  std::vector<files::PlacedDocument> taken;
+  ReferencedDocuments amiss;
   for (auto& [item, versions] : changed) {
-    if (std::ranges::none_of(versions, is_asked, &PastVersion::package) &&
+    if (std::ranges::none_of(versions, is_asked, &LoggedVersion::package) &&
         std::ranges::none_of(needs.PackagesOf(item), is_asked))
       continue;
     const auto found_need = needs.documents.find(item);
@@ -84,7 +89,7 @@ Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, u
         found_need == needs.documents.end() ? client::DocumentNeed() : found_need->second;
     const auto version = ChooseGoodVersion(std::move(versions), need.stated, rule);
     if (!version) continue;
-    const std::string path = documents::PathOfItem(item), name = JsonPath(path);
+    const std::string path = files::PathOfItem(item), name = common::JsonPath(path);
     good.judged.insert(name);
     if (version->IsSetBack()) good.set_back.insert(name);
     if (version->unproven) good.unproven.insert(name);
@@ -102,7 +107,7 @@ Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, u
   std::ranges::move(taken, std::back_inserter(found->documents));
   std::ranges::move(amiss.differing, std::back_inserter(found->referenced.differing));
   std::ranges::move(amiss.dangling, std::back_inserter(found->referenced.dangling));
-  return packages.empty() ? NoteUnrecordedUploads(past, needs, found) : Status();
+  return packages.empty() ? NoteUnrecordedUploads(history, needs, found) : Status();
 }
 
 void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall) {
@@ -124,7 +129,7 @@ Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows) {
   if (!good.left_out.empty()) {
     losses.push_back({LossKind::kFilesLeftOut,
                       Msg("{} new {file fits|files fit} no row, and {is|are} left out: {}",
-                          {CountMsg(good.left_out.size()), FirstNames(good.left_out)}),
+                          {CountMsg(good.left_out.size()), AbbreviatedList(good.left_out)}),
                       good.left_out});
   }
   if (!good.set_back.empty()) {
@@ -149,4 +154,4 @@ Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows) {
   return losses;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

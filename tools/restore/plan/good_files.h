@@ -11,15 +11,15 @@
 
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 // `found` lists the files of `packages` (none: of all) at its record. Each file that has changed
 // after the record `last_good` gets the version that good_version.h chooses.
-Status TakeGoodFiles(PlanPast* past, const std::vector<std::string>& packages, uint64_t last_good,
-                     DocumentsOfMoment* found);
+Status TakeGoodFiles(PlanLogHistory* history, const std::vector<std::string>& packages,
+                     uint64_t last_good, DocumentSnapshot* found);
 // No command after the restore is needed for these files, and none may bring their damage back.
 void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall);
 // `with_rows`: the rows are restored too.
 Losses LossesOfGoodFiles(const GoodFiles& good, bool with_rows);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

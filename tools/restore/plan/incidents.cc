@@ -9,22 +9,22 @@
 #include "node/service/language.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/log/record.h"
-#include "tools/common/client/incident_book.h"
+#include "tools/common/client/read_incidents.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/incidents/expiry.h"
-#include "tools/common/incidents/inquiry.h"
-#include "tools/common/past/captured.h"
-#include "tools/common/past/log_reader.h"
+#include "tools/common/incidents/incident_reader.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/restore/plan/asked_past.h"
 #include "tools/restore/plan/log_losses.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/plan/remote_log_history.h"
+#include "tools/restore/rows/schema_objects.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // The node that is read, and the last record that it has committed.
 struct IncidentsNode {
-  incidents::Inquiry inquiry;
+  incidents::IncidentReader inquiry;
   uint64_t newest = 0;
 };
 
@@ -40,13 +40,13 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
   return found;
 }
 
-Result<Cost> CostAfter(const client::LogHandle& handle, uint64_t index) {
+Result<LossCost> CostAfter(const client::LogHandle& handle, uint64_t index) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
-  AskedPast past(handle, at.inquiry.node);
-  return CostOfGoingBack(&past, {}, index, std::max(index, at.newest));
+  RemoteLogHistory history(handle, at.inquiry.node);
+  return CostOfGoingBack(&history, {}, index, std::max(index, at.newest));
 }
 
-Msg LeftOutMsg(const Cost& cost) {
+Msg LeftOutMsg(const LossCost& cost) {
   if (!cost.rows || !cost.files) {
     return Msg(
         "It leaves out {} that were written later. The agent could not record all of that work.",
@@ -61,14 +61,14 @@ Msg LeftOutMsg(const Cost& cost) {
 Msg AgeOfEnded(const Incident& ended) {
   const int64_t age_ms = std::max<int64_t>(WallUs() - ended.last_good_time_us, 0) / 1'000;
   return Msg("No incident is open. The last good recovery point of incident {} was {}, {} ago.",
-             {ended.id, MomentMsg(ended.last_good_time_us), DurationMsg(age_ms)});
+             {ended.id, TimestampMsg(ended.last_good_time_us), DurationMsg(age_ms)});
 }
 
 // The office may have worked for months since.
-Status ConfirmOldMoment(const client::LogHandle& handle, const Incident& ended) {
-  Audience* const audience = handle.audience();
+Status ConfirmOldRecoveryPoint(const client::LogHandle& handle, const Incident& ended) {
+  client::Audience* const audience = handle.audience();
   audience->Note(AgeOfEnded(ended));
-  const Result<Cost> left_out = CostAfter(handle, ended.last_good_index);
+  const Result<LossCost> left_out = CostAfter(handle, ended.last_good_index);
   audience->Note(left_out.ok() ? LeftOutMsg(*left_out)
                                : Msg("warning: {}", {left_out.status().what()}));
   if (!audience->CanAsk()) return {};
@@ -97,11 +97,11 @@ Incident FirstOfLastAccident(std::vector<Incident> all) {
 Result<std::vector<Incident>> AllIncidents(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
   if (at.newest == 0) return std::vector<Incident>();
-  ASSIGN_OR_RETURN(
-      const IncidentBook book,
-      client::ReadIncidentBook(at.inquiry.node.get(), handle.log(), restore::AtIndex(at.newest)));
-  std::vector<Incident> all = book.AllAndExpiries();
-  const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(book, at.newest);
+  ASSIGN_OR_RETURN(const IncidentRegistry registry,
+                   client::ReadIncidentRegistry(at.inquiry.node.get(), handle.log(),
+                                                history::AtIndex(at.newest)));
+  std::vector<Incident> all = registry.AllAndExpiries();
+  const Result<std::vector<Incident>> unwritten = at.inquiry.FindUnwritten(registry, at.newest);
   if (unwritten.ok()) {
     for (const Incident& one : *unwritten) {  // it may have grown out of an expiry
       std::erase_if(all, [&one](const Incident& old) {
@@ -132,11 +132,11 @@ Result<uint64_t> FindLastGood(const client::LogHandle& handle) {
                   Msg("for the newest state, leave --as-of out"));
   }
   if (std::ranges::all_of(all, &Incident::expiry)) {
-    RETURN_IF_ERROR(ConfirmOldMoment(handle, all.back()));
+    RETURN_IF_ERROR(ConfirmOldRecoveryPoint(handle, all.back()));
     return all.back().last_good_index;
   }
   const Incident first = FirstOfLastAccident(std::move(all));
-  if (first.end) RETURN_IF_ERROR(ConfirmOldMoment(handle, first));
+  if (first.end) RETURN_IF_ERROR(ConfirmOldRecoveryPoint(handle, first));
   return first.last_good_index;
 }
 
@@ -161,7 +161,7 @@ Result<uint64_t> FindLastGoodFiles(const client::LogHandle& handle) {
   }
   const Incident first = FirstOfLastAccident(std::move(all));
   if (!first.end) return first.last_good_index;
-  Audience* const audience = handle.audience();
+  client::Audience* const audience = handle.audience();
   audience->Note(AgeOfEnded(first));
   audience->Note(Msg("All files that were changed since then count as damaged."));
   if (audience->CanAsk()) {
@@ -174,7 +174,7 @@ Result<uint64_t> FindLastGoodFiles(const client::LogHandle& handle) {
 Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<Incident>& open,
                             bool of_files) {
   const Incident& first = *EarliestIncident(open);
-  ASSIGN_OR_RETURN(const Cost left_out, CostAfter(handle, first.last_good_index));
+  ASSIGN_OR_RETURN(const LossCost left_out, CostAfter(handle, first.last_good_index));
   Msg text;
   for (const Incident& incident : open) {
     text += AlarmMsg(IncidentAlarm(incident)) + "\n";
@@ -183,7 +183,7 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
     text += Msg("--as-of last-good-files takes back only the damaged files.") + "\n  " +
             Msg("It keeps the later rows and uploads, but does not check them.") + "\n";
   }
-  text += Msg("--as-of last-good gives the state of {}.", {MomentMsg(first.last_good_time_us)});
+  text += Msg("--as-of last-good gives the state of {}.", {TimestampMsg(first.last_good_time_us)});
   text += "\n  " + LeftOutMsg(left_out);
   text += "\n" + Msg("--as-of newest gives everything that was recorded.");
   text += "\n  " + Msg("It leaves out what was deleted or overwritten.");
@@ -222,16 +222,17 @@ Status RebuildDamagedIndexes(const client::LogHandle& handle, const std::string&
                              const std::set<TableName>& tables) {
   if (tables.empty()) return {};
   ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeStubs> node, handle.Reader());
-  ASSIGN_OR_RETURN(const IncidentBook book, client::ReadIncidentBook(node.get(), handle.log(), {}));
+  ASSIGN_OR_RETURN(const IncidentRegistry registry,
+                   client::ReadIncidentRegistry(node.get(), handle.log(), {}));
   std::set<std::string> damaged;
-  for (const Incident& incident : book.Open()) {
+  for (const Incident& incident : registry.Open()) {
     if (incident.kind != IncidentKind::kRowsVanished) continue;
     damaged.insert(incident.tables.begin(), incident.tables.end());
   }
   for (const TableName& table : tables) {
     if (!damaged.contains(table.Display())) continue;
     ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
-    RETURN_IF_ERROR(restore::FindNames(connection.get()));
+    RETURN_IF_ERROR(SetSearchPath(connection.get()));
     RETURN_IF_ERROR(connection->Execute("REINDEX TABLE " + postgres::QuoteTable(table)));
     handle.audience()->Note(
         Msg("The indexes of the damaged table {} were rebuilt.", {table.Display()}));
@@ -252,8 +253,8 @@ Status EndIncident(const client::LogHandle& handle, const Incident& incident,
 Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::string& table) {
   using incidents::MemberCleanUp;
   ASSIGN_OR_RETURN(const TableName name, ParseTableName(table));
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  const Result<history::CapturedDatabase> captured = history::ReadCaptured(log.get(), {}, "");
   if (captured.status().code() == Code::kNotFound) return false;
   RETURN_IF_ERROR(captured.status());
   ASSIGN_OR_RETURN(const MemberCleanUp clean_up, incidents::CleanUpOfMember(*captured, name));
@@ -273,8 +274,8 @@ Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::stri
 Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
                                                const TableName& table) {
   std::vector<std::string> prefixes = {RowPrefix(table)};
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
-  const Result<restore::Captured> captured = restore::ReadCaptured(log.get(), {}, "");
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+  const Result<history::CapturedDatabase> captured = history::ReadCaptured(log.get(), {}, "");
   if (captured.status().code() == Code::kNotFound) return prefixes;
   RETURN_IF_ERROR(captured.status());
   for (const auto& [name, shape] : captured->tables) {
@@ -283,4 +284,4 @@ Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
   return prefixes;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -12,9 +12,9 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/log_handle.h"
-#include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/restore_target.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 // Returns the incidents of the log, the oldest first. It includes a loss at the end of the log that
 // the agent has not written an incident for; the `index` of that one is 0.
@@ -37,7 +37,7 @@ Result<Msg> DescribeChoices(const client::LogHandle& handle, const std::vector<I
 // kPrecondition: an incident is open, and --as-of does not say which state is wanted.
 Status RequireChoice(const client::LogHandle& handle, const RestoreTarget& target,
                      const std::vector<Incident>& open, bool of_files = true);
-// The same for warm copies. They can only be promoted at the moment at which they are held.
+// The same for warm standbys. They can only be promoted at the point at which they are held.
 Status CheckPromotion(const client::LogHandle& handle, const RestoreTarget& target);
 
 // Rebuilds the indexes of those `tables` from which rows have vanished. They still point to the
@@ -55,4 +55,4 @@ Result<bool> IsAcceptableMember(const client::LogHandle& handle, const std::stri
 Result<std::vector<std::string>> RowPrefixesOf(const client::LogHandle& handle,
                                                const TableName& table);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -6,47 +6,47 @@
 
 #include "replicator/base/check.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
-Result<std::map<std::string, ItemVersions>> ListVersions(restore::LogReader* log,
+Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log,
                                                          const std::string& package,
                                                          const std::string& prefix,
                                                          const v1::AsOf& as_of, bool with_payload) {
   std::map<std::string, ItemVersions> items;
-  const restore::ListQuery query{.package = package,
+  const history::ListQuery query{.package = package,
                                  .item_prefix = prefix,
                                  .as_of = as_of,
-                                 .versions_max = restore::kAllVersions,
+                                 .versions_max = history::kAllVersions,
                                  .with_payload = with_payload,
                                  .deleted = true};
-  RETURN_IF_ERROR(log->List(query, [&items](restore::Version version) {
+  RETURN_IF_ERROR(log->List(query, [&items](history::Version version) {
     ItemVersions& versions = items[version.item];
     versions.push_back(std::move(version));
     return Status::Ok();
   }));
   for (auto& [item, versions] : items) {
-    std::ranges::sort(versions, std::greater{}, &restore::Version::index);
+    std::ranges::sort(versions, std::greater{}, &history::Version::index);
   }
   return items;
 }
 
-bool IsAtOrBefore(const restore::Version& version, const v1::AsOf& as_of) {
-  CHECK(!as_of.has_time_us());  // ChooseMoment gives an index
+bool IsAtOrBefore(const history::Version& version, const v1::AsOf& as_of) {
+  CHECK(!as_of.has_time_us());  // ResolveRestoreTarget gives an index
   return !as_of.has_index() || version.index <= as_of.index();
 }
 
-const restore::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of) {
-  const auto found = std::ranges::find_if(versions, [&as_of](const restore::Version& one) {
+const history::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of) {
+  const auto found = std::ranges::find_if(versions, [&as_of](const history::Version& one) {
     return !one.deleted && IsAtOrBefore(one, as_of);
   });
   return found == versions.end() ? nullptr : &*found;
 }
 
 uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held) {
-  const restore::Version* own = nullptr;
+  const history::Version* own = nullptr;
   bool lives = false;
   for (size_t left = versions.size(); left > 0; --left) {
-    const restore::Version& version = versions[left - 1];
+    const history::Version& version = versions[left - 1];
     lives = !version.deleted &&
             (lives || own == nullptr || version.index <= held || version.sha256 == own->sha256);
     if (lives) own = &version;
@@ -57,29 +57,30 @@ uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held) {
 std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
                                              const std::vector<StatedFile>& stated, Transit transit,
                                              const HeldUntil& held) {
-  std::vector<PastVersion> past;
-  past.reserve(versions.size());
-  for (const restore::Version& one : versions)
-    past.push_back({one.package, one.item, one.index, one.time_us, one.deleted, one.payload});
-  const PastContents contents = ContentsOf(std::move(past));
+  std::vector<LoggedVersion> history;
+  history.reserve(versions.size());
+  for (const history::Version& one : versions)
+    history.push_back({one.package, one.item, one.index, one.time_us, one.deleted, one.payload});
+  const LoggedContents contents = ContentsOf(std::move(history));
   const uint64_t last = LastOwnVersion(versions, held.index);
-  const auto is_own = [&](const PastContent& one) {
+  const auto is_own = [&](const LoggedContent& one) {
     return one.index <= held.index ||
            (one.index <= last && one.document.mtime_ns / 1'000 <= held.time_us);
   };
-  const auto own = std::ranges::find_if(
-      contents, [&](const PastContent& one) { return is_own(one) && one.index <= transit.as_of; });
+  const auto own = std::ranges::find_if(contents, [&](const LoggedContent& one) {
+    return is_own(one) && one.index <= transit.as_of;
+  });
   transit.as_of = own == contents.end() ? 0 : own->index;
-  const PastContent* const chosen = ChooseVersion(contents, stated, transit);
+  const LoggedContent* const chosen = ChooseVersion(contents, stated, transit);
   if (chosen == nullptr) return std::nullopt;
   const Flaw mismatch = MismatchOf(*chosen, stated);
   const bool proven =
       mismatch == Flaw::kNone && std::ranges::count(stated, StatedFile()) < std::ssize(stated);
-  const PastContent& newest = contents.front();
+  const LoggedContent& newest = contents.front();
   return ChosenDocument{
       PlacedOf(*chosen), !is_own(*chosen) && !proven,
       newest.index > held.index && newest.document.sha256 != chosen->document.sha256,
       IsSetBack(*chosen, contents, transit), mismatch};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

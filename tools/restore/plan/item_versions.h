@@ -11,20 +11,20 @@
 #include <string>
 #include <vector>
 
-#include "tools/common/past/log_reader.h"
-#include "tools/restore/plan/moment_documents.h"
+#include "tools/common/history/log_reader.h"
+#include "tools/restore/plan/document_snapshot.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
-using ItemVersions = std::vector<restore::Version>;  // of one item, the newest first
+using ItemVersions = std::vector<history::Version>;  // of one item, the newest first
 
 // Returns all versions of all items that begin with `prefix`. An empty package means all.
-Result<std::map<std::string, ItemVersions>> ListVersions(restore::LogReader* log,
+Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log,
                                                          const std::string& package,
                                                          const std::string& prefix,
                                                          const v1::AsOf& as_of, bool with_payload);
-bool IsAtOrBefore(const restore::Version& version, const v1::AsOf& as_of);
-const restore::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of);
+bool IsAtOrBefore(const history::Version& version, const v1::AsOf& as_of);
+const history::Version* NewestPut(const ItemVersions& versions, const v1::AsOf& as_of);
 
 // The last record at which a package had an item, and the time when it lost it.
 struct HeldUntil {
@@ -37,7 +37,7 @@ struct HeldUntil {
 uint64_t LastOwnVersion(const ItemVersions& versions, uint64_t held);
 
 struct ChosenDocument {
-  documents::PlacedDocument placed;
+  files::PlacedDocument placed;
   bool doubtful = false;  // it was written after `held`, and no size or hash speaks for it
   bool followed = false;  // the path got another content after `held`
   bool set_back = false;  // see IsSetBack
@@ -48,4 +48,4 @@ std::optional<ChosenDocument> ChooseDocument(const ItemVersions& versions,
                                              const std::vector<StatedFile>& stated, Transit transit,
                                              const HeldUntil& held);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

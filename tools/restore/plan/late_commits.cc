@@ -7,22 +7,23 @@
 #include "node/service/clock.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/texts.h"
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/settings/agent_config.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
-using restore::Boundary;
+using history::TransactionBoundary;
 
 // The newest boundary after `known` whose transaction was committed by `time_us`, or else `known`.
 // Commits reach the log in the order of their times.
-Result<Boundary> LastCommitUpTo(restore::LogReader* log, int64_t time_us, Boundary known) {
-  ASSIGN_OR_RETURN(const Boundary newest, restore::FindBoundary(log, {}, known.source));
+Result<TransactionBoundary> LastCommitUpTo(history::LogReader* log, int64_t time_us,
+                                           TransactionBoundary known) {
+  ASSIGN_OR_RETURN(const TransactionBoundary newest, history::FindBoundary(log, {}, known.source));
   for (uint64_t low = known.index, high = newest.index + 1; low + 1 < high;) {
     const uint64_t middle = low + (high - low) / 2;
-    ASSIGN_OR_RETURN(Boundary found,
-                     restore::FindBoundary(log, restore::AtIndex(middle), known.source));
+    ASSIGN_OR_RETURN(TransactionBoundary found,
+                     history::FindBoundary(log, history::AtIndex(middle), known.source));
     if (found.time_us > time_us) {
       high = found.index;
       continue;
@@ -34,12 +35,12 @@ Result<Boundary> LastCommitUpTo(restore::LogReader* log, int64_t time_us, Bounda
 }
 
 // Whether the records `from` to `to` change more in the database than the agent's canary.
-Result<bool> HasApplicationData(restore::LogReader* log, uint64_t from, uint64_t to) {
+Result<bool> HasApplicationData(history::LogReader* log, uint64_t from, uint64_t to) {
   bool found = false;
-  RETURN_IF_ERROR(log->Read(from, to, [&found](const restore::Version& record) -> Result<bool> {
+  RETURN_IF_ERROR(log->Read(from, to, [&found](const history::Version& record) -> Result<bool> {
     const ItemName name = ParseItem(record.item);
     const bool of_table = name.kind == ItemKind::kRow || name.kind == ItemKind::kTable;
-    found = of_table ? name.table != agent::kCanaryTable : name.kind == ItemKind::kLargeObject;
+    found = of_table ? name.table != common::kCanaryTable : name.kind == ItemKind::kLargeObject;
     return !found;
   }));
   return found;
@@ -47,13 +48,15 @@ Result<bool> HasApplicationData(restore::LogReader* log, uint64_t from, uint64_t
 
 }  // namespace
 
-Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t index) {
+Status CheckNoLateCommits(history::LogReader* log, int64_t time_us, uint64_t index) {
   if (index == 0) return {};
-  const Result<Boundary> arrived = restore::FindBoundary(log, restore::AtIndex(index), "");
+  const Result<TransactionBoundary> arrived =
+      history::FindBoundary(log, history::AtIndex(index), "");
   // The log has no database, or this reader may see only some packages.
   const Code code = arrived.status().code();
   if (code == Code::kNotFound || code == Code::kDenied) return {};
-  const Result<Boundary> last = arrived.ok() ? LastCommitUpTo(log, time_us, *arrived) : arrived;
+  const Result<TransactionBoundary> last =
+      arrived.ok() ? LastCommitUpTo(log, time_us, *arrived) : arrived;
   if (last.ok() && last->index == arrived->index) return {};
   const Result<bool> late =
       last.ok() ? HasApplicationData(log, arrived->index + 1, last->index) : last.status();
@@ -62,8 +65,8 @@ Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t ind
   return {Code::kPrecondition,
           Msg("commits from before that time reached the log only after it, and are left out. The "
               "last of them is from {}",
-              {MomentMsg(last->time_us, WallUs())}),
+              {TimestampMsg(last->time_us, WallUs())}),
           Msg("to include them: --as-of {}", {last->index})};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

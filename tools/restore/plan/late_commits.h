@@ -7,12 +7,12 @@
 
 #include <cstdint>
 
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 // `index` is the last record that had arrived at `time_us`. kPrecondition: a later record has a
 // commit of the application from before that time. The hint names the record that has them all.
-Status CheckNoLateCommits(restore::LogReader* log, int64_t time_us, uint64_t index);
+Status CheckNoLateCommits(history::LogReader* log, int64_t time_us, uint64_t index);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

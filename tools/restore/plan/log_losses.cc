@@ -13,12 +13,12 @@
 #include "replicator/schema/incident.h"
 #include "replicator/schema/other_data.h"
 #include "tools/common/sql/sql.h"
+#include "tools/restore/plan/complete_recovery_point.h"
 #include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/suspect_files.h"
-#include "tools/restore/plan/unrecorded.h"
-#include "tools/restore/plan/whole_moment.h"
+#include "tools/restore/plan/unrecorded_sources.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Mere lag only moves the recovery point.
@@ -38,16 +38,16 @@ Loss LossOfAlarm(LossKind kind, Alarm alarm) {
           UncountedOf(source)};
 }
 
-Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_t index,
-                               uint64_t last, const std::set<uint64_t>& taken) {
-  Cost cost;
-  const auto count = [&](const PastVersion& one) {
+Result<LossCost> CountLaterRecords(LogHistory* history, const RestoreScope& scope, uint64_t index,
+                                   uint64_t last, const std::set<uint64_t>& taken) {
+  LossCost cost;
+  const auto count = [&](const LoggedVersion& one) {
     if (one.index <= index || one.deleted || taken.contains(one.index) ||
         IsOtherData(one.package, one.item))
       return true;
     const ItemName name = ParseItem(one.item);
     const bool is_file = IsDocument(one.item);
-    if (is_file ? documents::IsOwnFile(name.key) : restore::IsOwn(name.table)) return true;
+    if (is_file ? files::IsOwnFile(name.key) : history::IsOwn(name.table)) return true;
     ++*(is_file ? cost.files : cost.rows);
     cost.AddPackage(one.package);
     return true;
@@ -55,8 +55,8 @@ Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_
   // A few records are read faster than the names of all rows.
   constexpr uint64_t kFewRecords = 20'000;
   if (!scope.IsPart() && last - index <= std::min(kFewRecords, index / 4)) {
-    std::map<std::pair<std::string, std::string>, PastVersion> newest;
-    RETURN_IF_ERROR(past->Records(index, last, [&](const PastVersion& one) {
+    std::map<std::pair<std::string, std::string>, LoggedVersion> newest;
+    RETURN_IF_ERROR(history->Records(index, last, [&](const LoggedVersion& one) {
       if (IsDocument(one.item) ? scope.files : scope.rows && one.item.starts_with(kRowPrefix))
         newest[{one.package, one.item}] = {one.package, one.item, one.index, 0, one.deleted};
       return true;
@@ -71,7 +71,7 @@ Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_
   if (scope.files) prefixes.insert(kDocumentPrefix);
   for (const std::string& package : packages) {
     for (const std::string& prefix : prefixes) {
-      RETURN_IF_ERROR(past->Versions(
+      RETURN_IF_ERROR(history->Versions(
           {.package = package, .prefix = prefix, .as_of = kNewestRecord, .living = true}, count));
     }
   }
@@ -79,8 +79,9 @@ Result<Cost> CountLaterRecords(LogPast* past, const RestoreScope& scope, uint64_
 }
 
 // The log cannot count the work that it has not got.
-Result<Cost> WithUnrecorded(PlanPast* past, const RestoreScope& scope, uint64_t last, Cost cost) {
-  ASSIGN_OR_RETURN(const std::set<std::string> sources, FindUnrecordedSources(past, last));
+Result<LossCost> WithUnrecorded(PlanLogHistory* history, const RestoreScope& scope, uint64_t last,
+                                LossCost cost) {
+  ASSIGN_OR_RETURN(const std::set<std::string> sources, FindUnrecordedSources(history, last));
   for (const std::string& source : sources) {
     if (scope.files && source.starts_with(kDocumentsSources)) cost.files = kUncounted;
     if (scope.rows && source.starts_with(kDatabaseSources) &&
@@ -92,8 +93,8 @@ Result<Cost> WithUnrecorded(PlanPast* past, const RestoreScope& scope, uint64_t 
 
 class LossFinder {
  public:
-  LossFinder(PlanPast* past, const PlanRequest& request, RestorePlan* plan)
-      : past_(past),
+  LossFinder(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan)
+      : history_(history),
         request_(request),
         scope_(request.scope),
         plan_(plan),
@@ -101,9 +102,9 @@ class LossFinder {
 
   Status Run() {
     for (const auto step :
-         {&LossFinder::FindInitialSyncs, &LossFinder::LeaveToFirstCopy, &LossFinder::FindGaps,
+         {&LossFinder::FindInitialSyncs, &LossFinder::LeaveToInitialSync, &LossFinder::FindGaps,
           &LossFinder::FindExcluded, &LossFinder::FindMigration, &LossFinder::FindKeptRows,
-          &LossFinder::FindLaterWork, &LossFinder::FindMoment, &LossFinder::FindRepairs,
+          &LossFinder::FindLaterWork, &LossFinder::ProveRecoveryPoint, &LossFinder::FindRepairs,
           &LossFinder::FindSuspects}) {
       const Status found = (this->*step)();
       if (found.code() != Code::kCorrupt && step != &LossFinder::FindLaterWork)
@@ -141,12 +142,12 @@ class LossFinder {
   Status ForEachSource(
       const std::string& prefix,
       const std::function<void(const std::string&, const std::string&)>& each) const {
-    const PastQuery query{.package = kNoPackage,
-                          .prefix = prefix,
-                          .as_of = plan_->index,
-                          .with_payload = true,
-                          .strict = true};
-    return past_->Versions(query, [&](const PastVersion& one) {
+    const HistoryQuery query{.package = kNoPackage,
+                             .prefix = prefix,
+                             .as_of = plan_->index,
+                             .with_payload = true,
+                             .strict = true};
+    return history_->Versions(query, [&](const LoggedVersion& one) {
       const std::string source = one.item.substr(prefix.size());
       if (!one.deleted && Concerns(source)) each(source, one.payload);
       return true;
@@ -159,7 +160,7 @@ class LossFinder {
       Add({LossKind::kSourceInDoubt,
            Msg("SPSE seems to have left {}, so the log lacks what it has written elsewhere after "
                "{}",
-               {source, MomentMsg(request_.safe_until_us)}),
+               {source, TimestampMsg(request_.safe_until_us)}),
            {source},
            UncountedOf(source),
            Msg("if SPSE's server still runs, first record the place that SPSE uses now: kembarctl "
@@ -168,7 +169,7 @@ class LossFinder {
   }
 
   Status FindInitialSyncs() {
-    ASSIGN_OR_RETURN(captures_, FindPastCaptures(past_, plan_->index, last()));
+    ASSIGN_OR_RETURN(captures_, FindCapturesAsOf(history_, plan_->index, last()));
     std::vector<std::string>& unfinished = plan_->shortfall.unfinished = captures_.unfinished;
     for (const auto& [source, retired] : request_.sources) {
       if (!retired && !plan_->database && source.starts_with(kDatabaseSources) &&
@@ -178,7 +179,7 @@ class LossFinder {
     std::erase_if(unfinished, [this](const std::string& source) { return !Concerns(source); });
     for (const std::string& source : unfinished) {
       const bool no_database = source.starts_with(kDatabaseSources) && !plan_->database;
-      Add({LossKind::kFirstCopy,
+      Add({LossKind::kInitialSync,
            no_database
                ? Msg("the initial sync of {} was not finished, so the whole database is missing",
                      {source})
@@ -192,15 +193,15 @@ class LossFinder {
 
   // A table that an unfinished initial sync has not read is a part of that loss. It looks like the
   // new table of a migration, but any lock may have kept the agent from it.
-  Status LeaveToFirstCopy() {
+  Status LeaveToInitialSync() {
     if (!plan_->database) return {};
     DatabaseCopy& copy = *plan_->database;
-    restore::ColumnsByTable& values = copy.unknowns.values;
+    ColumnsByTable& values = copy.unknowns.values;
     if (values.empty() || std::ranges::count(plan_->shortfall.unfinished, copy.source()) == 0)
       return {};
-    ASSIGN_OR_RETURN(
-        const capture::SchemaHistory history,
-        restore::ReadSchemaHistory(past_->items(), restore::AtIndex(copy.captured.boundary.index)));
+    ASSIGN_OR_RETURN(const capture::SchemaHistory history,
+                     history::ReadSchemaHistory(history_->items(),
+                                                history::AtIndex(copy.captured.boundary.index)));
     for (const auto& [name, shape] : copy.captured.tables) {
       if (history.LastCopy(name) == nullptr && history.LastCopyOf(IdOf(shape)) == nullptr)
         values[name].erase("");
@@ -213,9 +214,9 @@ class LossFinder {
   Result<AcceptedGaps> ReadAccepted() const {
     AcceptedGaps accepted;
     const std::string key = AcceptanceKey(InfoOf(Condition::kTablesNotCaptured).id);
-    const PastQuery query{kNoPackage, kAcknowledgedPrefix, last(), /*older=*/true,
-                          /*with_payload=*/true};
-    RETURN_IF_ERROR(past_->Versions(query, [&](const PastVersion& one) {
+    const HistoryQuery query{kNoPackage, kAcknowledgedPrefix, last(), /*older=*/true,
+                             /*with_payload=*/true};
+    RETURN_IF_ERROR(history_->Versions(query, [&](const LoggedVersion& one) {
       if (!one.item.ends_with(key)) return true;
       if (const auto consent = DecodeGapConsent(one.payload)) accepted.Add(*consent);
       return true;
@@ -262,13 +263,16 @@ class LossFinder {
     });
   }
 
-  Status OfferWholeMoment(LossKind kind, Whole need, const std::set<std::string>& gaps) {
+  Status OfferCompleteRecoveryPoint(LossKind kind, RequiredCompleteness need,
+                                    const std::set<std::string>& gaps) {
     const auto loss = std::ranges::find(plan_->losses, kind, &Loss::kind);
     if (loss == plan_->losses.end() || scope_.IsPart()) return {};
-    ASSIGN_OR_RETURN(auto whole, FindWholeMoment(past_->items(), *plan_->database, need, gaps));
+    ASSIGN_OR_RETURN(auto whole,
+                     FindCompleteRecoveryPoint(history_->items(), *plan_->database, need, gaps));
     if (!whole) return {};
     if (!costs_.contains(whole->as_of)) {
-      ASSIGN_OR_RETURN(costs_[whole->as_of], CostOfGoingBack(past_, scope_, whole->as_of, last()));
+      ASSIGN_OR_RETURN(costs_[whole->as_of],
+                       CostOfGoingBack(history_, scope_, whole->as_of, last()));
     }
     whole->cost = costs_.at(whole->as_of);
     loss->instead = std::move(whole);
@@ -288,37 +292,39 @@ class LossFinder {
     if (!awaiting.empty()) {
       Add({LossKind::kAwaitsCopy,
            Msg("rows may be missing in {}: the agent had not read these tables completely",
-               {restore::CommaList(awaiting, std::identity())}),
+               {sql::CommaList(awaiting, std::identity())}),
            awaiting,
            {.rows = kUncounted},
            wait});
     }
-    restore::ColumnsByTable values = copy.unknowns.values;
+    ColumnsByTable values = copy.unknowns.values;
     std::erase_if(
         values, [this](const auto& one) { return accepted_tables_.contains(one.first.Display()); });
-    if (const std::vector<std::string> names = restore::ColumnNames(values); !names.empty()) {
+    if (const std::vector<std::string> names = ColumnNames(values); !names.empty()) {
       Add({LossKind::kUnknownValues,
            Msg("SPSE was changing its tables, so these values may be old or empty: {}",
                {Join(names, ", ")}),
            {names.begin(), names.end()},
-           copy.unknowns.rows ? CostOfRows(*copy.unknowns.rows) : Cost{.rows = kUncounted},
+           copy.unknowns.rows ? CostOfRows(*copy.unknowns.rows) : LossCost{.rows = kUncounted},
            wait});
     }
     for (const TableName& table : copy.migration.by_name) by_name.insert(table.Display());
     if (!by_name.empty()) {
       plan_->notes.push_back(Msg(
           "The columns of {} are matched by name, because the log does not know their identity.",
-          {restore::CommaList(by_name, std::identity())}));
+          {sql::CommaList(by_name, std::identity())}));
     }
-    RETURN_IF_ERROR(OfferWholeMoment(LossKind::kUnknownValues, Whole::kValues, accepted_tables_));
-    return OfferWholeMoment(LossKind::kAwaitsCopy, Whole::kTables, gap_tables_);
+    RETURN_IF_ERROR(OfferCompleteRecoveryPoint(LossKind::kUnknownValues,
+                                               RequiredCompleteness::kValues, accepted_tables_));
+    return OfferCompleteRecoveryPoint(LossKind::kAwaitsCopy, RequiredCompleteness::kTables,
+                                      gap_tables_);
   }
 
   Status FindKeptRows() {
     if (!plan_->database || scope_.IsPart()) return {};
-    ASSIGN_OR_RETURN(const IncidentBook book,
-                     restore::ReadIncidents(past_->items(), restore::AtIndex(plan_->index)));
-    for (const Incident& one : book.Open()) {
+    ASSIGN_OR_RETURN(const IncidentRegistry registry,
+                     history::ReadIncidents(history_->items(), history::AtIndex(plan_->index)));
+    for (const Incident& one : registry.Open()) {
       if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
       std::vector<std::string> packages = one.examples;
       if (one.packages > packages.size()) packages.emplace_back("…");
@@ -334,7 +340,7 @@ class LossFinder {
   // The records after the recovery point that are restored, because a row leads to them.
   std::set<uint64_t> LaterFilesTaken() const {
     std::set<uint64_t> taken;
-    for (const documents::PlacedDocument& placed : found_.documents) {
+    for (const files::PlacedDocument& placed : found_.documents) {
       if (placed.index > plan_->index) taken.insert(placed.index);
     }
     return taken;
@@ -342,10 +348,10 @@ class LossFinder {
 
   Status FindLaterWork() {
     if (!IsEarlier() || (scope_.pick && scope_.packages.empty())) return {};
-    ASSIGN_OR_RETURN(Cost cost,
-                     CountLaterRecords(past_, scope_, plan_->index, last(), LaterFilesTaken()));
+    ASSIGN_OR_RETURN(LossCost cost,
+                     CountLaterRecords(history_, scope_, plan_->index, last(), LaterFilesTaken()));
     plan_->files.newer = *cost.files;
-    ASSIGN_OR_RETURN(cost, WithUnrecorded(past_, scope_, last(), cost));
+    ASSIGN_OR_RETURN(cost, WithUnrecorded(history_, scope_, last(), cost));
     if (CostMsg(cost).empty()) return {};
     Add({LossKind::kLaterWork,
          Msg("what was written after record {} is left out", {plan_->index}),
@@ -355,7 +361,7 @@ class LossFinder {
   }
 
   // The time of the last transaction, or else that of the newest file. It proves nothing alone.
-  int64_t ClaimedMoment() const {
+  int64_t ClaimedRecoveryPoint() const {
     int64_t time_us = 0;
     for (const auto& placed : found_.documents) time_us = std::max(time_us, placed.time_us);
     if (plan_->database) time_us = plan_->database->captured.boundary.time_us;
@@ -363,17 +369,17 @@ class LossFinder {
   }
 
   // An earlier record may lack a file, or a migration, from before its own time.
-  Status FindMoment() {
+  Status ProveRecoveryPoint() {
     if (!scope_.IsOffice()) return {};
     const int64_t proven_us = plan_->shortfall.unfinished.empty() ? request_.safe_until_us : 0;
     plan_->safe_until_us = proven_us;
     if (!IsEarlier()) return {};
-    const ShortfallScope then{plan_->index, last(), ClaimedMoment()};
+    const ShortfallScope then{plan_->index, last(), ClaimedRecoveryPoint()};
     plan_->safe_until_us = std::min({proven_us, then.safe_until_us, captures_.until_us});
-    ASSIGN_OR_RETURN(late_, FindLateFiles(past_, then));
+    ASSIGN_OR_RETURN(late_, FindLateFiles(history_, then));
     bool lacks = late_.possible;
     if (!lacks && plan_->database) {
-      ASSIGN_OR_RETURN(lacks, MayLackMigration(past_, plan_->database->source(), then));
+      ASSIGN_OR_RETURN(lacks, MayLackMigration(history_, plan_->database->source(), then));
     }
     if (!lacks) plan_->safe_until_us = std::min(proven_us, then.safe_until_us);
     return {};
@@ -381,7 +387,7 @@ class LossFinder {
 
   // The plan has followed all rows to their files. So the node is asked only if one is amiss.
   Result<std::vector<std::string>> PackagesThatLack() const {
-    const Referenced& amiss = found_.referenced;
+    const ReferencedDocuments& amiss = found_.referenced;
     std::vector<std::string> names;
     if (amiss.documents.empty() && amiss.dangling.empty() && amiss.differing.empty() &&
         !request_.lacks_contents)
@@ -391,13 +397,13 @@ class LossFinder {
     for (const uint64_t index :
          std::set{plan_->index, found_.end_before_cut.value_or(plan_->index)}) {
       ASSIGN_OR_RETURN(const auto packages,
-                       past_->items()->Packages(restore::AtIndex(index), search));
+                       history_->items()->Packages(history::AtIndex(index), search));
       for (const v1::Package& package : packages) {
         if (package.missing_documents() > 0) names.push_back(package.package());
       }
     }
     // Each of the two states may be whole, and the rows of one not fit the files of the other.
-    for (const documents::Trouble& one : amiss.differing) {
+    for (const files::DocumentTrouble& one : amiss.differing) {
       if (found_.end_before_cut && one.package != kNoPackage) names.push_back(one.package);
     }
     return names;
@@ -406,7 +412,7 @@ class LossFinder {
   Status FindRepairs() {
     if (!request_.seeks_repairs) return {};
     const Result<std::vector<std::string>> lacking = PackagesThatLack();
-    Shortfall searched = lacking.ok() ? FindShortfall(past_,
+    Shortfall searched = lacking.ok() ? FindShortfall(history_,
                                                       {plan_->index, last(), request_.safe_until_us,
                                                        *lacking, request_.later_is_suspect},
                                                       captures_)
@@ -424,23 +430,24 @@ class LossFinder {
     return {};
   }
 
-  Status FindSuspects() { return FindSuspectFiles(past_, request_, &plan_->files); }
+  Status FindSuspects() { return FindSuspectFiles(history_, request_, &plan_->files); }
 
   void AddFiles() {
-    std::map<std::string, NamedFiles> released;  // by order
+    std::map<std::string, NamedFiles> erased;  // by order
     NamedFiles missing, differing, set_back, spoiled;
-    for (const ReleasedDocument& one : found_.released) {
-      const std::string path = JsonPath(one.placed.document.path);
-      plan_->shortfall.released.push_back({one.placed.package, path, one.order});
-      released[one.order].Add(one.placed.package, path, found_.referenced);
+    for (const ErasedDocument& one : found_.erased) {
+      const std::string path = common::JsonPath(one.placed.document.path);
+      plan_->shortfall.erased.push_back({one.placed.package, path, one.order});
+      erased[one.order].Add(one.placed.package, path, found_.referenced);
     }
     for (const auto* list : {&found_.referenced.dangling, &found_.unreadable}) {
-      for (const auto& one : *list) missing.Add(one.package, JsonPath(one.path), found_.referenced);
+      for (const auto& one : *list)
+        missing.Add(one.package, common::JsonPath(one.path), found_.referenced);
     }
     for (const auto& one : found_.referenced.differing)
-      differing.Add(one.package, JsonPath(one.path), found_.referenced);
+      differing.Add(one.package, common::JsonPath(one.path), found_.referenced);
     for (const auto& one : found_.referenced.set_back)
-      set_back.Add(one.package, JsonPath(one.path), found_.referenced);
+      set_back.Add(one.package, common::JsonPath(one.path), found_.referenced);
     for (const LackedFiles& one : plan_->shortfall.incomplete) {
       for (const std::string& path : one.files) {
         if (!differing.paths.contains(path)) missing.Add(one.package, path, found_.referenced);
@@ -455,40 +462,40 @@ class LossFinder {
     const auto add = [this](LossKind kind, const NamedFiles& files, const Msg& what) {
       if (!CostMsg(files.cost).empty()) Add({kind, what, files.paths, files.cost});
     };
-    for (const auto& [order, files] : released) {
-      add(LossKind::kReleased, files,
+    for (const auto& [order, files] : erased) {
+      add(LossKind::kErased, files,
           Msg("the sites have erased the contents of {} (order {})",
-              {FirstNames(files.paths), order}));
+              {AbbreviatedList(files.paths), order}));
     }
     add(LossKind::kMissingFiles, missing,
-        Msg("the log lacks these needed files: {}", {FirstNames(missing.paths)}));
+        Msg("the log lacks these needed files: {}", {AbbreviatedList(missing.paths)}));
     add(LossKind::kMismatch, differing,
         Msg("these files were emptied, or do not have the size or the hash that their rows state: "
             "{}",
-            {FirstNames(differing.paths)}));
+            {AbbreviatedList(differing.paths)}));
     add(LossKind::kPassedOver, set_back,
         Msg("these files come back in an earlier version, because the rows of their last change "
             "have not arrived: {}",
-            {FirstNames(set_back.paths)}));
+            {AbbreviatedList(set_back.paths)}));
     add(LossKind::kSpoiled, spoiled, Msg("only one half of some changes may have arrived"));
   }
 
-  PlanPast* const past_;
+  PlanLogHistory* const history_;
   const PlanRequest& request_;
   const RestoreScope& scope_;
   RestorePlan* const plan_;
-  const DocumentsOfMoment& found_;
-  PastCaptures captures_;
+  const DocumentSnapshot& found_;
+  CapturesAsOf captures_;
   LateFiles late_;
   std::set<std::string> gap_tables_, accepted_tables_;
-  std::map<uint64_t, Cost> costs_;  // of going back to these records
-  Msg unknown_;                     // why a search has failed
+  std::map<uint64_t, LossCost> costs_;  // of going back to these records
+  Msg unknown_;                         // why a search has failed
 };
 
 }  // namespace
 
 void NamedFiles::Add(const std::string& package, const std::string& path,
-                     const Referenced& referenced) {
+                     const ReferencedDocuments& referenced) {
   paths.insert(path);
   cost.files = paths.size();
   cost.AddPackage(package);
@@ -497,20 +504,20 @@ void NamedFiles::Add(const std::string& package, const std::string& path,
   for (const std::string& user : users->second) cost.AddPackage(user);
 }
 
-Cost CostOfRows(const restore::CountedRows& counted) {
-  Cost cost{.rows = counted.rows};
+LossCost CostOfRows(const CountedRows& counted) {
+  LossCost cost{.rows = counted.rows};
   for (const std::string& package : counted.packages) cost.AddPackage(package);
   return cost;
 }
 
-Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan) {
-  return LossFinder(past, request, plan).Run();
+Status FindLosses(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan) {
+  return LossFinder(history, request, plan).Run();
 }
 
-Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
-                             uint64_t last) {
-  ASSIGN_OR_RETURN(Cost cost, CountLaterRecords(past, scope, index, last, {}));
-  return WithUnrecorded(past, scope, last, std::move(cost));
+Result<LossCost> CostOfGoingBack(PlanLogHistory* history, const RestoreScope& scope, uint64_t index,
+                                 uint64_t last) {
+  ASSIGN_OR_RETURN(LossCost cost, CountLaterRecords(history, scope, index, last, {}));
+  return WithUnrecorded(history, scope, last, std::move(cost));
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -9,26 +9,27 @@
 
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 // The plan has its tables and files. This adds its losses, notes, shortfall and proven recovery
 // point.
-Status FindLosses(PlanPast* past, const PlanRequest& request, RestorePlan* plan);
+Status FindLosses(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan);
 
 // Counts the rows and files of the newest state that were written after the record `index`. `last`
 // is the last record. Those of a source that is not being recorded are kUncounted.
-Result<Cost> CostOfGoingBack(PlanPast* past, const RestoreScope& scope, uint64_t index,
-                             uint64_t last);
+Result<LossCost> CostOfGoingBack(PlanLogHistory* history, const RestoreScope& scope, uint64_t index,
+                                 uint64_t last);
 
-Cost CostOfRows(const restore::CountedRows& counted);
+LossCost CostOfRows(const CountedRows& counted);
 
 // Collects the subjects and the cost of a loss of files.
 struct NamedFiles {
   std::set<std::string> paths;  // encoded
-  Cost cost;
+  LossCost cost;
 
   // The packages whose rows lead to the file count too.
-  void Add(const std::string& package, const std::string& path, const Referenced& referenced);
+  void Add(const std::string& package, const std::string& path,
+           const ReferencedDocuments& referenced);
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

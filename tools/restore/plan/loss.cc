@@ -14,25 +14,25 @@
 #include "replicator/text/file_names.h"
 #include "replicator/text/paragraphs.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 struct PolicyRow {
   LossKind kind;
   std::string_view id;
   LossOrigin origin;
-  std::array<Policy, 5> of;  // by RestoreKind
-  bool mended_later = false;
+  std::array<LossPolicy, 5> of;  // by RestoreKind
+  bool repairable_later = false;
 };
 
 constexpr auto PolicyTable() {
   using enum LossKind;
   using enum LossOrigin;
-  using enum Policy;
+  using enum LossPolicy;
   // clang-format off
   return std::to_array<PolicyRow>({
     //                                              takeover dry run rehearsal drill  restore
-    {kFirstCopy,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
+    {kInitialSync,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
     {kGap,            "gap",             kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
     {kAcceptedGap,    "accepted-gap",    kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kSourceInDoubt,  "source-in-doubt", kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -46,7 +46,7 @@ constexpr auto PolicyTable() {
     {kUncheckedRows,  "unchecked-rows",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kSuspectFiles,   "suspect-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
     {kSuspectCopies,  "suspect-copies",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
-    {kReleased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
+    {kErased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
     {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kPassedOver,     "passed-over",     kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -85,23 +85,23 @@ const PolicyRow& PolicyRowOf(LossKind kind) { return kPolicies.at(static_cast<si
 
 // The verdict tells of these, and a recorded lack would outlast them until the next night.
 bool EndsByItself(const Loss& loss) {
-  if (loss.kind == LossKind::kFirstCopy)
+  if (loss.kind == LossKind::kInitialSync)
     return loss.subjects.begin()->starts_with(kDocumentsSources);
   return loss.kind == LossKind::kUnknownValues || loss.kind == LossKind::kEmptiedValues ||
          loss.kind == LossKind::kRefusedRows;
 }
 
-bool StopsCommand(const Loss& loss, Restoring command, bool accept_loss) {
-  const Policy policy = PolicyOf(loss.kind, command);
-  return policy != Policy::kNote && policy != Policy::kFail &&
-         (policy != Policy::kAsk || !accept_loss);
+bool StopsCommand(const Loss& loss, RestoreKind command, bool accept_loss) {
+  const LossPolicy policy = PolicyOf(loss.kind, command);
+  return policy != LossPolicy::kNote && policy != LossPolicy::kFail &&
+         (policy != LossPolicy::kAsk || !accept_loss);
 }
 
 enum class LossHeading : uint8_t { kLost, kOnItsWay, kToCheck };
 
 LossHeading HeadingOfLoss(LossKind kind, bool more_may_come) {
   using enum LossKind;
-  if (CanBeMendedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
+  if (CanBeRepairedLater(kind) || kind == kLocale || kind == kFormerServer || kind == kNotValid ||
       kind == kLowSequence || kind == kUnusable || kind == kFilesLeftOut || kind == kFilesSetBack ||
       kind == kUnprovenFiles || kind == kUncheckedRows)
     return LossHeading::kToCheck;
@@ -124,11 +124,13 @@ Msg CommandLinesOfLoss(const std::vector<std::string>& commands, bool all) {
              {CountMsg(shown), CountMsg(commands.size())});
 }
 
-Json CostJson(const Cost& cost) {
-  return {{"rows", OrNull(cost.rows)}, {"files", OrNull(cost.files)}, {"packages", cost.packages}};
+common::Json CostJson(const LossCost& cost) {
+  return {{"rows", common::OrNull(cost.rows)},
+          {"files", common::OrNull(cost.files)},
+          {"packages", cost.packages}};
 }
 
-Cost CostFrom(const Json& json) {
+LossCost CostFrom(const common::Json& json) {
   const auto count = [&json](const char* key) {
     return json.at(key).is_null() ? kUncounted : std::optional(json.at(key).get<uint64_t>());
   };
@@ -137,13 +139,13 @@ Cost CostFrom(const Json& json) {
 
 }  // namespace
 
-void Cost::AddPackage(const std::string& package) {
+void LossCost::AddPackage(const std::string& package) {
   if (package != kNoPackage) packages.insert(package);
 }
 
-Cost UncountedOf(const std::string& source) {
-  return source.starts_with(kDatabaseSources) ? Cost{.rows = kUncounted}
-                                              : Cost{.files = kUncounted};
+LossCost UncountedOf(const std::string& source) {
+  return source.starts_with(kDatabaseSources) ? LossCost{.rows = kUncounted}
+                                              : LossCost{.files = kUncounted};
 }
 
 const Loss* FindLoss(const Losses& losses, LossKind kind) {
@@ -161,43 +163,44 @@ bool IsCovered(const Loss& loss, const Losses& shown) {
 
 LossOrigin OriginOf(LossKind kind) { return PolicyRowOf(kind).origin; }
 
-bool CanBeMendedLater(LossKind kind) { return PolicyRowOf(kind).mended_later; }
+bool CanBeRepairedLater(LossKind kind) { return PolicyRowOf(kind).repairable_later; }
 
-Policy PolicyOf(LossKind kind, Restoring command) {
+LossPolicy PolicyOf(LossKind kind, RestoreKind command) {
   return PolicyRowOf(kind).of.at(static_cast<size_t>(command));
 }
 
-std::vector<Check> Obstacles(const Losses& losses, Restoring command, bool accept_loss) {
-  std::vector<Check> obstacles;
+std::vector<CheckResult> BlockingLosses(const Losses& losses, RestoreKind command,
+                                        bool accept_loss) {
+  std::vector<CheckResult> obstacles;
   for (const Loss& loss : losses) {
     if (!StopsCommand(loss, command, accept_loss)) continue;
     Status error = LossError(loss);
-    if (command <= Restoring::kRehearsal && !accept_loss &&
-        PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk) {
+    if (command <= RestoreKind::kRehearsal && !accept_loss &&
+        PolicyOf(loss.kind, RestoreKind::kTakeover) == LossPolicy::kAsk) {
       error =
           error.WithHint(Msg("{}; or add --accept-loss to go on with this loss", {error.advice()}));
     }
-    obstacles.push_back({EndsByItself(loss) ? kPassingLack : "loss", std::move(error)});
+    obstacles.push_back({EndsByItself(loss) ? kTransientProblem : "loss", std::move(error)});
   }
   return obstacles;
 }
 
-Losses Noted(Losses losses, Restoring command, bool accept_loss) {
+Losses NonBlockingLosses(Losses losses, RestoreKind command, bool accept_loss) {
   std::erase_if(losses, [&](const Loss& one) { return StopsCommand(one, command, accept_loss); });
   return losses;
 }
 
-std::string FirstNames(const std::vector<std::string>& names) {
+std::string AbbreviatedList(const std::vector<std::string>& names) {
   constexpr ptrdiff_t kNamed = 5;
   if (std::ssize(names) <= kNamed) return Join(names, ", ");
   return Join(std::vector(names.begin(), names.begin() + kNamed), ", ") + ", …";
 }
 
-std::string FirstNames(const std::set<std::string>& names) {
-  return FirstNames(std::vector(names.begin(), names.end()));
+std::string AbbreviatedList(const std::set<std::string>& names) {
+  return AbbreviatedList(std::vector(names.begin(), names.end()));
 }
 
-Msg CostMsg(const Cost& cost) {
+Msg CostMsg(const LossCost& cost) {
   const size_t named = cost.files == 0U ? 5 : 20;  // people must ask for files again
   Msg both = RowsAndFilesMsg(cost.rows, cost.files);
   if (both.empty() || cost.packages.empty()) return both;
@@ -213,7 +216,7 @@ Status LossError(const Loss& loss) {
     const Msg later = CostMsg(earlier->cost);
     hint =
         Msg("{}; or add --as-of {} for the last complete recovery point, {}, which leaves out {}",
-            {hint, earlier->as_of, MomentMsg(earlier->time_us),
+            {hint, earlier->as_of, TimestampMsg(earlier->time_us),
              later.empty() ? Msg("no later row or file") : later});
   }
   return {Code::kPrecondition,
@@ -222,32 +225,33 @@ Status LossError(const Loss& loss) {
 
 Msg LossText(const Loss& loss) { return Capitalised(LossError(loss).what()) + "."; }
 
-Loss ForPeople(Loss loss) {
+Loss WithDisplayNames(Loss loss) {
   using enum LossKind;
   // The other kinds name no file, or name it as the file system does.
   constexpr LossKind kOfEncodedPaths[] = {
-      kGap,          kAcceptedGap, kFilesLeftOut, kSuspectFiles,  kSuspectCopies, kReleased,
+      kGap,          kAcceptedGap, kFilesLeftOut, kSuspectFiles,  kSuspectCopies, kErased,
       kMissingFiles, kMismatch,    kPassedOver,   kChangedTarget, kFilesDiffer};
   if (std::ranges::count(kOfEncodedPaths, loss.kind) > 0) loss.what = WithShownPaths(loss.what);
   return loss;
 }
 
 Msg LossesText(const Losses& losses, bool more_may_come, bool all_commands) {
-  constexpr std::pair<LossHeading, Words> kHeadings[] = {
-      {LossHeading::kLost, Words("Not everything comes back:")},
-      {LossHeading::kOnItsWay, Words("This does not come back, unless it is still on its way:")},
-      {LossHeading::kToCheck, Words("Check this before SPSE uses the data:")}};
+  constexpr std::pair<LossHeading, MsgPattern> kHeadings[] = {
+      {LossHeading::kLost, MsgPattern("Not everything comes back:")},
+      {LossHeading::kOnItsWay,
+       MsgPattern("This does not come back, unless it is still on its way:")},
+      {LossHeading::kToCheck, MsgPattern("Check this before SPSE uses the data:")}};
   std::vector<Msg> parts;
-  for (const auto& [heading, words] : kHeadings) {
+  for (const auto& [heading, title] : kHeadings) {
     Msg lines;
     for (const Loss& loss : losses) {
       if (HeadingOfLoss(loss.kind, more_may_come) != heading) continue;
-      const Status error = LossError(ForPeople(loss));
+      const Status error = LossError(WithDisplayNames(loss));
       Msg item = WithFullStop(Capitalised(error.what()));
       if (!error.advice().empty()) item += "\n" + Msg("hint: {}", {error.advice()});
       lines += ListItem("- ", item + CommandLinesOfLoss(loss.commands, all_commands));
     }
-    if (!lines.empty()) parts.push_back(Msg(words) + "\n" + lines);
+    if (!lines.empty()) parts.push_back(Msg(title) + "\n" + lines);
   }
   return Paragraphs(parts);
 }
@@ -264,7 +268,7 @@ Msg LossesAboveText(const Losses& losses) {
 std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person) {
   std::vector<RecordedLoss> recorded;
   for (const Loss& loss : losses) {
-    const bool asked = PolicyOf(loss.kind, Restoring::kTakeover) == Policy::kAsk;
+    const bool asked = PolicyOf(loss.kind, RestoreKind::kTakeover) == LossPolicy::kAsk;
     if (IsOfTarget(loss.kind) && !asked) continue;
     recorded.push_back({std::string(PolicyRowOf(loss.kind).id), loss.what.English(), loss.cost.rows,
                         loss.cost.files, loss.cost.packages, asked ? person : ""});
@@ -272,9 +276,9 @@ std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string
   return recorded;
 }
 
-Json LossesJson(const Losses& losses) {
-  return ListOf(losses, [](const Loss& loss) {
-    Json json = {{"kind", PolicyRowOf(loss.kind).id}, {"subjects", loss.subjects}};
+common::Json LossesJson(const Losses& losses) {
+  return common::ListOf(losses, [](const Loss& loss) {
+    common::Json json = {{"kind", PolicyRowOf(loss.kind).id}, {"subjects", loss.subjects}};
     json.update(CostJson(loss.cost));
     json.update({{"what", loss.what}, {"hint", loss.hint}, {"instead", nullptr}});
     if (!loss.commands.empty()) json["commands"] = loss.commands;
@@ -285,16 +289,17 @@ Json LossesJson(const Losses& losses) {
   });
 }
 
-Losses LossesFrom(const Json& json) {
+Losses LossesFrom(const common::Json& json) {
   Losses losses;
-  for (const Json& one : json) {
+  for (const common::Json& one : json) {
     const auto* const row =
         std::ranges::find(kPolicies, one.at("kind").get<std::string>(), &PolicyRow::id);
     losses.push_back({row == kPolicies.end() ? LossKind::kNotKnown : row->kind,
-                      MsgOf(one.at("what")), one.at("subjects").get<std::set<std::string>>(),
-                      CostFrom(one), MsgOf(one.at("hint"))});
+                      common::MsgOf(one.at("what")),
+                      one.at("subjects").get<std::set<std::string>>(), CostFrom(one),
+                      common::MsgOf(one.at("hint"))});
     losses.back().commands = one.value("commands", std::vector<std::string>());
-    const Json& earlier = one.at("instead");
+    const common::Json& earlier = one.at("instead");
     if (earlier.is_null()) continue;
     const Result<int64_t> time_us = ParseTime(earlier.at("time").get<std::string>());
     if (time_us.ok())
@@ -303,4 +308,4 @@ Losses LossesFrom(const Json& json) {
   return losses;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

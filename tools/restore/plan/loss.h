@@ -11,15 +11,15 @@
 #include <string>
 #include <vector>
 
-#include "node/service/finding.h"
+#include "node/service/check_result.h"
 #include "replicator/health/takeovers.h"
 #include "tools/common/json/json.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 enum class LossKind : uint8_t {
   // The log shows these (restore_plan.h).
-  kFirstCopy,
+  kInitialSync,
   kGap,
   kAcceptedGap,
   kSourceInDoubt,
@@ -33,7 +33,7 @@ enum class LossKind : uint8_t {
   kUncheckedRows,
   kSuspectFiles,
   kSuspectCopies,
-  kReleased,
+  kErased,
   kMissingFiles,
   kMismatch,
   kPassedOver,
@@ -82,32 +82,32 @@ inline bool IsOfTarget(LossKind kind) {
   return OriginOf(kind) == LossOrigin::kTarget || OriginOf(kind) == LossOrigin::kBuilt;
 }
 // Whether its hint still helps when a takeover has ended.
-bool CanBeMendedLater(LossKind kind);
+bool CanBeRepairedLater(LossKind kind);
 
 inline constexpr std::nullopt_t kUncounted = std::nullopt;
-struct Cost {
+struct LossCost {
   std::optional<uint64_t> rows = 0, files = 0;
   std::set<std::string> packages = {};  // those that are known
 
   void AddPackage(const std::string& package);  // it skips "-"
 };
 // Any number of the rows of a database, or of the files of a folder.
-Cost UncountedOf(const std::string& source);
+LossCost UncountedOf(const std::string& source);
 
 // An earlier record at which a loss is not there, and what a restore of it leaves out.
-struct EarlierChoice {
+struct AlternativeRecoveryPoint {
   uint64_t as_of = 0;
   int64_t time_us = 0;
-  Cost cost = {};
+  LossCost cost = {};
 };
 
 struct Loss {
   LossKind kind = LossKind::kNotKnown;
   Msg what;                             // a sentence without its full stop
   std::set<std::string> subjects = {};  // sources, tables, columns or encoded paths
-  Cost cost = {};
+  LossCost cost = {};
   Msg hint = {};
-  std::optional<EarlierChoice> instead = {};
+  std::optional<AlternativeRecoveryPoint> instead = {};
   std::vector<std::string> commands = {};  // those that the hint announces
 };
 using Losses = std::vector<Loss>;
@@ -115,33 +115,34 @@ const Loss* FindLoss(const Losses& losses, LossKind kind);  // null: there is no
 // Whether one of `shown` has the kind and all subjects of `loss`, and no smaller count.
 bool IsCovered(const Loss& loss, const Losses& shown);
 
-enum class Restoring : uint8_t { kTakeover, kDryRun, kRehearsal, kDrill, kRestore };
-enum class Policy : uint8_t {
+enum class RestoreKind : uint8_t { kTakeover, kDryRun, kRehearsal, kDrill, kRestore };
+enum class LossPolicy : uint8_t {
   kNote,    // it names the loss, and goes on
   kAsk,     // it needs --accept-loss
   kFail,    // it does all its work, and then ends with this error
   kRefuse,  // it does not end well, whatever is accepted
   kWait,    // it says that it could not run
 };
-Policy PolicyOf(LossKind kind, Restoring command);
+LossPolicy PolicyOf(LossKind kind, RestoreKind command);
 
 // Check::what of a problem that ends by itself while the office runs. It raises no alarm.
-inline constexpr char kPassingLack[] = "passing";
+inline constexpr char kTransientProblem[] = "passing";
 // The losses with which the command cannot end well.
-std::vector<Check> Obstacles(const Losses& losses, Restoring command, bool accept_loss);
+std::vector<CheckResult> BlockingLosses(const Losses& losses, RestoreKind command,
+                                        bool accept_loss);
 // The others.
-Losses Noted(Losses losses, Restoring command, bool accept_loss);
+Losses NonBlockingLosses(Losses losses, RestoreKind command, bool accept_loss);
 
 // "a, b, c, d, e, …"
-std::string FirstNames(const std::vector<std::string>& names);
-std::string FirstNames(const std::set<std::string>& names);
+std::string AbbreviatedList(const std::vector<std::string>& names);
+std::string AbbreviatedList(const std::set<std::string>& names);
 // "3 rows and 1 file, in 2 packages (paket/1, paket/7)"; empty: it costs nothing.
-Msg CostMsg(const Cost& cost);
+Msg CostMsg(const LossCost& cost);
 // The loss with its cost and its hint, as an error and as sentences.
 Status LossError(const Loss& loss);
 Msg LossText(const Loss& loss);
 // The same loss for the screen: its sentence has the names of files as people know them.
-Loss ForPeople(Loss loss);
+Loss WithDisplayNames(Loss loss);
 // One line for each loss, under the heading of its kind; empty: there is none.
 // `more_may_come`: the takeover plans again when it has the last records of the other site.
 // Without `all_commands`, it shows only the first commands of a loss, as a takeover's preview does.
@@ -152,8 +153,8 @@ Msg LossesAboveText(const Losses& losses);
 // For the record of a takeover by `person`. The settings of its server are no loss of data.
 std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string& person);
 
-Json LossesJson(const Losses& losses);
+common::Json LossesJson(const Losses& losses);
 // Throws Json::exception. A kind that this release does not know becomes kNotKnown.
-Losses LossesFrom(const Json& json);
+Losses LossesFrom(const common::Json& json);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

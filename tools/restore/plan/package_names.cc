@@ -7,10 +7,10 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record.h"
 #include "tools/common/client/reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/json/json.h"
-#include "tools/common/past/log_reader.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 bool IsNameOrCodeOf(const std::string& package, const std::string& typed) {
   return package == typed || package.ends_with("/" + typed);
@@ -19,7 +19,7 @@ bool IsNameOrCodeOf(const std::string& package, const std::string& typed) {
 Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name,
                                     const std::set<std::string>& unlisted) {
   if (name == kNoPackage || name.find('/') != std::string::npos) return name;
-  ASSIGN_OR_RETURN(const auto log, restore::OpenLog(handle));
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
   std::vector<std::string> found;
   v1::ListPackagesRequest search;
   search.set_code(ReadableText(name));
@@ -62,10 +62,10 @@ Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std
       client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take);
   if (asked.code() == Code::kNotFound) return named;
   RETURN_IF_ERROR(asked);
-  const Json stated = ParseJson<Json>(facts, kOwnJson);
+  const common::Json stated = ParseJson<common::Json>(facts, kOwnJson);
   if (!stated.contains("package") || !stated["package"].is_string())
     return Status(Code::kCorrupt, Msg("the statement of {} cannot be read", {view->label()}));
   return stated["package"].get<std::string>();
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -9,7 +9,7 @@
 
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 bool IsNameOrCodeOf(const std::string& package, const std::string& typed);
 
@@ -22,4 +22,4 @@ Result<std::string> CompletePackage(const client::LogHandle& handle, const std::
 // That is too loose for a command that changes something.
 Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std::string& typed);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

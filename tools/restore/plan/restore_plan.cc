@@ -8,17 +8,17 @@
 #include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/log_losses.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Returns the description as of `index`, or the newest one if an older agent wrote the log up to
 // there. `each` gets all of them.
-Result<std::string> OfficeAt(LogPast* past, const std::string& source, uint64_t index,
+Result<std::string> OfficeAt(LogHistory* history, const std::string& source, uint64_t index,
                              const std::function<void(const std::string&)>& each) {
-  const PastQuery query{kNoPackage, capture::OfficeItem(source), kNewestRecord, /*older=*/true,
-                        /*with_payload=*/true};
-  PastVersion best;
-  RETURN_IF_ERROR(past->Versions(query, [&](const PastVersion& one) {
+  const HistoryQuery query{kNoPackage, mapping::OfficeItem(source), kNewestRecord, /*older=*/true,
+                           /*with_payload=*/true};
+  LoggedVersion best;
+  RETURN_IF_ERROR(history->Versions(query, [&](const LoggedVersion& one) {
     if (one.item != query.prefix) return false;  // only longer names follow
     if (one.deleted) return true;
     if (each) each(one.payload);
@@ -28,13 +28,13 @@ Result<std::string> OfficeAt(LogPast* past, const std::string& source, uint64_t 
   return std::move(best.payload);
 }
 
-Result<std::optional<DatabaseCopy>> PlanTables(PlanPast* past, const PlanRequest& request,
+Result<std::optional<DatabaseCopy>> PlanTables(PlanLogHistory* history, const PlanRequest& request,
                                                uint64_t index,
                                                std::optional<DatabaseCopy> earlier) {
   const RestoreScope& scope = request.scope;
-  restore::LogReader* const log = past->items();
-  const Result<restore::Boundary> boundary =
-      restore::FindBoundary(log, restore::AtIndex(index), scope.source);
+  history::LogReader* const log = history->items();
+  const Result<history::TransactionBoundary> boundary =
+      history::FindBoundary(log, history::AtIndex(index), scope.source);
   if (boundary.status().code() == Code::kNotFound && scope.files && scope.source.empty())
     return std::optional<DatabaseCopy>();
   RETURN_IF_ERROR(boundary.status());
@@ -43,19 +43,19 @@ Result<std::optional<DatabaseCopy>> PlanTables(PlanPast* past, const PlanRequest
     return std::optional<DatabaseCopy>();
   if (earlier && earlier->captured.boundary.index == boundary->index) return earlier;
   DatabaseCopy copy;
-  ASSIGN_OR_RETURN(copy.captured, restore::ReadCaptured(log, *boundary));
+  ASSIGN_OR_RETURN(copy.captured, history::ReadCaptured(log, *boundary));
   if (scope.to_run && copy.captured.post_data.empty()) return std::optional<DatabaseCopy>();
   if (scope.IsPart()) return std::optional(std::move(copy));
-  ASSIGN_OR_RETURN(copy.migration, restore::ReadMigration(log, copy.captured));
-  ASSIGN_OR_RETURN(copy.unknowns, restore::FindUnknowns(log, copy.captured, copy.migration));
+  ASSIGN_OR_RETURN(copy.migration, ReadMigration(log, copy.captured));
+  ASSIGN_OR_RETURN(copy.unknowns, FindUnknowns(log, copy.captured, copy.migration));
   const auto note_version = [&copy](const std::string& payload) {
-    const int had = capture::DecodeDatabaseOffice(payload).version;
+    const int had = mapping::DecodeDatabaseOffice(payload).version;
     if (had != 0 && (copy.oldest_version == 0 || had < copy.oldest_version))
       copy.oldest_version = had;
   };
   ASSIGN_OR_RETURN(const std::string office,
-                   OfficeAt(past, boundary->source, boundary->index, note_version));
-  copy.office = capture::DecodeDatabaseOffice(office);
+                   OfficeAt(history, boundary->source, boundary->index, note_version));
+  copy.office = mapping::DecodeDatabaseOffice(office);
   return std::optional(std::move(copy));
 }
 
@@ -68,15 +68,15 @@ std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>
   return keys;
 }
 
-Status DescribeFolders(PlanPast* past, const PlanRequest& request, uint64_t index,
+Status DescribeFolders(PlanLogHistory* history, const PlanRequest& request, uint64_t index,
                        FilesCopy* copy) {
   std::map<std::string, uint64_t> sources, owners;
   for (const auto& [path, place] : copy->places) owners.emplace(place.owner, 0);
-  for (const documents::PlacedDocument& placed : copy->found.documents) {
+  for (const files::PlacedDocument& placed : copy->found.documents) {
     const std::string& source = placed.document.source;
     if (!source.empty() && !source.starts_with(kDocumentsSources)) continue;
     ++sources[source];
-    ++owners[documents::PlaceOf(copy->places, placed.document.path, false).owner];
+    ++owners[files::PlaceOf(copy->places, placed.document.path, false).owner];
   }
   for (const auto& [source, retired] : request.sources) {
     sources.emplace(source, 0);
@@ -89,54 +89,54 @@ Status DescribeFolders(PlanPast* past, const PlanRequest& request, uint64_t inde
   copy->sources = MostFrequentFirst(sources);
   if (!owners.empty()) copy->usual_owner = MostFrequentFirst(owners).front();
   if (copy->sources.empty()) return {};
-  ASSIGN_OR_RETURN(const std::string office, OfficeAt(past, copy->sources.front(), index, {}));
-  copy->office = capture::DecodeDocumentsOffice(office);
+  ASSIGN_OR_RETURN(const std::string office, OfficeAt(history, copy->sources.front(), index, {}));
+  copy->office = mapping::DecodeDocumentsOffice(office);
   return {};
 }
 
 // `listed` is the list of an earlier plan, if that still holds.
-Status PlanFiles(PlanPast* past, const PlanRequest& request,
-                 std::optional<DocumentsOfMoment> listed, RestorePlan* plan) {
+Status PlanFiles(PlanLogHistory* history, const PlanRequest& request,
+                 std::optional<DocumentSnapshot> listed, RestorePlan* plan) {
   const RestoreScope& scope = request.scope;
-  const v1::AsOf as_of = scope.IsPart() ? request.as_of : restore::AtIndex(plan->index);
+  const v1::AsOf as_of = scope.IsPart() ? request.as_of : history::AtIndex(plan->index);
   ASSIGN_OR_RETURN(plan->transit,
-                   FindTransit(past, as_of.has_index() ? as_of.index() : kNewestRecord,
+                   FindTransit(history, as_of.has_index() ? as_of.index() : kNewestRecord,
                                request.later_is_suspect));
   if (!listed) {
     ASSIGN_OR_RETURN(
         listed, scope.pick ? scope.pick(*plan)
-                           : ListDocumentsOfMoment(past, scope.packages, as_of, plan->transit));
+                           : ListDocumentSnapshot(history, scope.packages, as_of, plan->transit));
   }
-  DocumentsOfMoment& found = plan->files.found = *std::move(listed);
+  DocumentSnapshot& found = plan->files.found = *std::move(listed);
   if (!scope.pick) found.as_of = as_of;
   if (request.good_files != 0)
-    RETURN_IF_ERROR(TakeGoodFiles(past, scope.packages, request.good_files, &found));
-  for (ReleasedDocument& one : std::exchange(found.released, {}))
+    RETURN_IF_ERROR(TakeGoodFiles(history, scope.packages, request.good_files, &found));
+  for (ErasedDocument& one : std::exchange(found.erased, {}))
     found.documents.push_back(std::move(one.placed));
   const auto orders =
-      found.documents.empty() ? std::map<uint64_t, std::string>() : past->Released();
-  std::erase_if(found.documents, [&](const documents::PlacedDocument& placed) {
+      found.documents.empty() ? std::map<uint64_t, std::string>() : history->ErasedRecords();
+  std::erase_if(found.documents, [&](const files::PlacedDocument& placed) {
     const std::string& source = placed.document.source;
-    const bool released = orders.contains(placed.index);
-    if (released) found.released.push_back({placed, orders.at(placed.index)});
-    return released || (scope.to_run && !source.empty() && !source.starts_with(kDocumentsSources));
+    const bool erased = orders.contains(placed.index);
+    if (erased) found.erased.push_back({placed, orders.at(placed.index)});
+    return erased || (scope.to_run && !source.empty() && !source.starts_with(kDocumentsSources));
   });
-  ASSIGN_OR_RETURN(plan->files.places, past->Places(found.as_of));
-  return scope.IsOffice() ? DescribeFolders(past, request, plan->index, &plan->files) : Status();
+  ASSIGN_OR_RETURN(plan->files.places, history->Places(found.as_of));
+  return scope.IsOffice() ? DescribeFolders(history, request, plan->index, &plan->files) : Status();
 }
 
 // Returns the list of files of the earlier plan, if no later record has changed it. It drops the
 // plan's tables if they may belong to another history.
-Result<std::optional<DocumentsOfMoment>> KeepWhatHolds(PlanPast* past, uint64_t index,
-                                                       RestorePlan* earlier) {
-  std::optional<DocumentsOfMoment> found = std::move(earlier->files.found);
+Result<std::optional<DocumentSnapshot>> KeepWhatHolds(PlanLogHistory* history, uint64_t index,
+                                                      RestorePlan* earlier) {
+  std::optional<DocumentSnapshot> found = std::move(earlier->files.found);
   bool same_history = false, holds = earlier->stamp && earlier->index <= index;
   const auto take = [&](const v1::Record& record) {
-    if (record.index() > earlier->index) return BringForward(record, &*found);
+    if (record.index() > earlier->index) return RollSnapshotForward(record, &*found);
     return same_history = earlier->stamp == std::pair(record.epoch(), record.time_us());
   };
   if (holds) {
-    ASSIGN_OR_RETURN(holds, past->AllRecordsPass(earlier->index, index, take));
+    ASSIGN_OR_RETURN(holds, history->AllRecordsPass(earlier->index, index, take));
   }
   if (!same_history) earlier->database.reset();
   if (!holds) found.reset();  // two lists would need twice the memory
@@ -145,28 +145,29 @@ Result<std::optional<DocumentsOfMoment>> KeepWhatHolds(PlanPast* past, uint64_t 
 
 }  // namespace
 
-Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request, RestorePlan earlier) {
+Result<RestorePlan> PlanRestore(PlanLogHistory* history, const PlanRequest& request,
+                                RestorePlan earlier) {
   if (request.good_files != 0 && request.scope.pick) {
     return Status(Code::kInvalid,
                   Msg("--as-of last-good-files cannot choose single files or repair a package"),
                   Msg("use --as-of last-good, or kembarctl restore documents without --path"));
   }
   RestorePlan plan{.index = request.as_of.has_index() ? request.as_of.index() : request.last};
-  ASSIGN_OR_RETURN(auto listed, KeepWhatHolds(past, plan.index, &earlier));
+  ASSIGN_OR_RETURN(auto listed, KeepWhatHolds(history, plan.index, &earlier));
   if (plan.index != request.last) listed.reset();  // its rows may need a file that has come since
   if (request.good_files != 0) listed.reset();     // any later row may speak for another version
   if (request.scope.rows) {
     ASSIGN_OR_RETURN(plan.database,
-                     PlanTables(past, request, plan.index, std::move(earlier.database)));
+                     PlanTables(history, request, plan.index, std::move(earlier.database)));
   }
-  if (request.scope.files) RETURN_IF_ERROR(PlanFiles(past, request, std::move(listed), &plan));
+  if (request.scope.files) RETURN_IF_ERROR(PlanFiles(history, request, std::move(listed), &plan));
   const auto stamp = [&plan](const v1::Record& record) {
     plan.stamp.emplace(record.epoch(), record.time_us());
     return true;
   };
   if (plan.index != 0 && request.scope.to_run)
-    RETURN_IF_ERROR(past->AllRecordsPass(plan.index, plan.index, stamp).status());
-  RETURN_IF_ERROR(FindLosses(past, request, &plan));
+    RETURN_IF_ERROR(history->AllRecordsPass(plan.index, plan.index, stamp).status());
+  RETURN_IF_ERROR(FindLosses(history, request, &plan));
   return plan;
 }
 
@@ -176,14 +177,15 @@ Msg PlanText(const std::vector<Msg>& notes, const Losses& losses) {
   return Paragraphs({text, LossesText(losses, /*more_may_come=*/false, /*all_commands=*/true)});
 }
 
-Json UnknownsJson(const RestorePlan& plan) {
+common::Json UnknownsJson(const RestorePlan& plan) {
   const DatabaseCopy none;
   const DatabaseCopy& copy = plan.database ? *plan.database : none;
   const Loss* const unknown = FindLoss(plan.losses, LossKind::kUnknownValues);
-  return {{"unknown_values", restore::ColumnNames(copy.unknowns.values)},
-          {"whole_as_of",
-           unknown != nullptr && unknown->instead ? Json(unknown->instead->as_of) : Json()},
-          {"fitted_by_name", ListOf(copy.migration.by_name, &TableName::Display)}};
+  return {
+      {"unknown_values", ColumnNames(copy.unknowns.values)},
+      {"whole_as_of", unknown != nullptr && unknown->instead ? common::Json(unknown->instead->as_of)
+                                                             : common::Json()},
+      {"fitted_by_name", common::ListOf(copy.migration.by_name, &TableName::Display)}};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

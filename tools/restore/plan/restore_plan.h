@@ -16,18 +16,18 @@
 
 #include "replicator/plan/shortfall.h"
 #include "tools/common/mapping/office.h"
+#include "tools/restore/plan/document_snapshot.h"
 #include "tools/restore/plan/loss.h"
-#include "tools/restore/plan/moment_documents.h"
 #include "tools/restore/rows/migration.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 struct DatabaseCopy {
-  restore::Captured captured;
+  history::CapturedDatabase captured;
   // The rest is only for a whole database. A repair fits its rows to the tables that it finds.
-  restore::Migration migration = {};
-  restore::Unknowns unknowns = {};
-  capture::DatabaseOffice office = {};
+  Migration migration = {};
+  UnknownValues unknowns = {};
+  mapping::DatabaseOffice office = {};
   int oldest_version = 0;  // of all servers that it has had, also later ones; 0: not known
 
   const std::string& source() const { return captured.boundary.source; }
@@ -41,15 +41,15 @@ struct SuspectFile {
 };
 
 struct FilesCopy {
-  DocumentsOfMoment found = {};
-  documents::Places places = {};
+  DocumentSnapshot found = {};
+  files::Places places = {};
   uint64_t newer = 0;  // how many files of the log are too new for the plan's record
   std::vector<SuspectFile> suspects = {};
   std::vector<std::string> suspect_copies = {};  // paths; the likeliest come first
   // The rest is only for a whole office.
   // The captured directories that are not retired. The one with the most files is the first.
   std::vector<std::string> sources = {};
-  capture::DocumentsOffice office = {};  // of the first source
+  mapping::DocumentsOffice office = {};  // of the first source
   std::string usual_owner = {};  // he has the most files, apart from root; empty: none is known
   std::set<std::string> staying = {};  // needed files that the log lacks, and the target has
 };
@@ -75,7 +75,7 @@ struct RestoreScope {
   std::set<TableName> tables = {};
   std::string source = {};  // of the rows; empty: the newest one
   // Lists the files of some paths, or those that a package has lost. The plan has its rows then.
-  std::function<Result<DocumentsOfMoment>(const RestorePlan&)> pick = {};
+  std::function<Result<DocumentSnapshot>(const RestorePlan&)> pick = {};
   bool to_run = false;  // SPSE will run on it: it needs a schema, and no attachments of imports
 
   bool IsPart() const { return !packages.empty() || !tables.empty() || pick; }
@@ -99,12 +99,12 @@ struct PlanRequest {
 
 // `earlier` is a plan of the same request at an earlier record. What no record has changed since is
 // not read again. A damaged record that only concerns a loss gives kNotKnown, and no error.
-Result<RestorePlan> PlanRestore(PlanPast* past, const PlanRequest& request,
+Result<RestorePlan> PlanRestore(PlanLogHistory* history, const PlanRequest& request,
                                 RestorePlan earlier = {});
 
 // The notes and the losses, for people. Each line ends with a line break.
 Msg PlanText(const std::vector<Msg>& notes, const Losses& losses);
 // The keys "unknown_values", "whole_as_of" and "fitted_by_name".
-Json UnknownsJson(const RestorePlan& plan);
+common::Json UnknownsJson(const RestorePlan& plan);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -20,18 +20,18 @@
 #include "replicator/schema/percent.h"
 #include "replicator/text/texts.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // The last good record may be a control record, which is not listed. Then the next one counts.
-Result<SuspectPeriod> FindSuspectPeriod(LogPast* past, uint64_t last_good, uint64_t last) {
+Result<SuspectPeriod> FindSuspectPeriod(LogHistory* history, uint64_t last_good, uint64_t last) {
   constexpr uint64_t kRecordsTried = 100;
   SuspectPeriod period{.last_good = last_good};
-  const auto take = [&period](const PastVersion& one) {
+  const auto take = [&period](const LoggedVersion& one) {
     period.since_us = one.time_us - kDayUs;
     return false;
   };
-  RETURN_IF_ERROR(past->Records(last_good - 1, std::min(last, last_good + kRecordsTried), take));
+  RETURN_IF_ERROR(history->Records(last_good - 1, std::min(last, last_good + kRecordsTried), take));
   return period;
 }
 
@@ -52,15 +52,15 @@ std::vector<std::string> ItemsWithoutSuffix(const std::string& item) {
 
 class SuspectFinder {
  public:
-  SuspectFinder(PlanPast* past, const RestoreScope& scope, const SuspectPeriod& period,
+  SuspectFinder(PlanLogHistory* history, const RestoreScope& scope, const SuspectPeriod& period,
                 FilesCopy* files)
-      : past_(past), scope_(scope), period_(period), files_(files) {}
+      : history_(history), scope_(scope), period_(period), files_(files) {}
 
   Status Run() {
     ListRecentFiles();
     RETURN_IF_ERROR(ScanVersions());
     if (superseded_.empty() && recent_.empty()) return {};
-    ASSIGN_OR_RETURN(needs_, NeedsOfRestoredRows(past_, client::AllRows(), files_->found));
+    ASSIGN_OR_RETURN(needs_, NeedsOfRestoredRows(history_, client::AllRows(), files_->found));
     RETURN_IF_ERROR(FindChangedFiles());
     return FindCopies();
   }
@@ -68,9 +68,9 @@ class SuspectFinder {
  private:
   // The initial sync also records old files, so the ctime counts too.
   void ListRecentFiles() {
-    for (const documents::PlacedDocument& one : files_->found.documents) {
+    for (const files::PlacedDocument& one : files_->found.documents) {
       const Document& file = one.document;
-      if (one.time_us < period_.since_us || documents::IsOwnFile(file.path) ||
+      if (one.time_us < period_.since_us || files::IsOwnFile(file.path) ||
           (file.ctime_ns != 0 && file.ctime_ns / 1000 < period_.since_us) ||
           (!file.source.empty() && !file.source.starts_with(kDocumentsSources)))
         continue;
@@ -83,11 +83,11 @@ class SuspectFinder {
 
   // No payload is read.
   Status ScanVersions() {
-    PastVersion newer;
-    const PastQuery query{"", kDocumentPrefix, period_.last_good, /*older=*/true};
-    return past_->Versions(query, [&](const PastVersion& one) {
+    LoggedVersion newer;
+    const HistoryQuery query{"", kDocumentPrefix, period_.last_good, /*older=*/true};
+    return history_->Versions(query, [&](const LoggedVersion& one) {
       if (one.item == newer.item && newer.time_us >= period_.since_us &&
-          !documents::IsOwnFile(documents::PathOfItem(one.item)))
+          !files::IsOwnFile(files::PathOfItem(one.item)))
         superseded_.insert(one.item);
       if (const auto original = is_in_log_.find(one.item); original != is_in_log_.end())
         original->second = true;
@@ -98,25 +98,25 @@ class SuspectFinder {
   }
 
   // Whether the restore would write this file if it had not been deleted.
-  bool IsDeletedInScope(const std::vector<PastVersion>& versions) const {
+  bool IsDeletedInScope(const std::vector<LoggedVersion>& versions) const {
     if (!scope_.IsPart()) return true;
     if (scope_.pick) return false;
-    const PastContents contents = ContentsOf(versions);
+    const LoggedContents contents = ContentsOf(versions);
     const auto last = std::ranges::find_if(
-        contents, [this](const PastContent& one) { return one.index <= period_.last_good; });
+        contents, [this](const LoggedContent& one) { return one.index <= period_.last_good; });
     return last != contents.end() && !LivesAt(*last, versions, period_.last_good) &&
            std::ranges::count(scope_.packages, last->package) > 0;
   }
 
   Status FindChangedFiles() {
     std::map<std::string, uint64_t> restored;  // their records, by item
-    for (const documents::PlacedDocument& one : files_->found.documents) {
+    for (const files::PlacedDocument& one : files_->found.documents) {
       std::string item = DocumentItem(EncodePath(one.document.path));
       if (superseded_.contains(item)) restored[std::move(item)] = one.index;
     }
-    for (const ReleasedDocument& one : files_->found.released)
+    for (const ErasedDocument& one : files_->found.erased)
       superseded_.erase(DocumentItem(EncodePath(one.placed.document.path)));
-    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past_, superseded_));
+    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(history_, superseded_));
     std::optional<client::Needs> ever;  // it is read only if a file is deleted and not needed
     for (const auto& [item, versions] : histories) {
       const bool is_deleted = !restored.contains(item), is_needed = needs_.documents.contains(item);
@@ -126,7 +126,7 @@ class SuspectFinder {
       if (!earlier) continue;
       if (is_deleted && !is_needed) {
         if (!ever) {
-          ASSIGN_OR_RETURN(ever, past_->NeedsOfAllVersions(period_.last_good));
+          ASSIGN_OR_RETURN(ever, history_->NeedsOfAllVersions(period_.last_good));
         }
         // A row has named it, and no longer does. So the application has removed it.
         if (ever->documents.contains(item)) continue;
@@ -155,17 +155,16 @@ class SuspectFinder {
     std::erase_if(recent_, [this](const std::string& item) {
       return !IsNamedLikeACopy(item) && !LacksItsRow(item);
     });
-    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(past_, recent_));
+    ASSIGN_OR_RETURN(const VersionsByItem histories, VersionsOfFiles(history_, recent_));
     std::vector<std::string> items;
     for (const auto& [item, versions] : histories) {
       // TakeGoodFiles judges the files that are newer.
-      if (std::ranges::min(versions, {}, &PastVersion::index).index <= period_.last_good)
+      if (std::ranges::min(versions, {}, &LoggedVersion::index).index <= period_.last_good)
         items.push_back(item);
     }
     std::stable_partition(items.begin(), items.end(),
                           [this](const std::string& item) { return IsNamedLikeACopy(item); });
-    for (const std::string& item : items)
-      files_->suspect_copies.push_back(documents::PathOfItem(item));
+    for (const std::string& item : items) files_->suspect_copies.push_back(files::PathOfItem(item));
     return {};
   }
 
@@ -174,7 +173,7 @@ class SuspectFinder {
     return need == needs_.documents.end() ? std::vector<StatedFile>() : need->second.stated;
   }
 
-  PlanPast* const past_;
+  PlanLogHistory* const history_;
   const RestoreScope& scope_;
   const SuspectPeriod period_;
   FilesCopy* const files_;
@@ -193,11 +192,11 @@ std::string PathOption(const std::string& path) {
 
 }  // namespace
 
-Status FindSuspectFiles(PlanPast* past, const PlanRequest& request, FilesCopy* files) {
+Status FindSuspectFiles(PlanLogHistory* history, const PlanRequest& request, FilesCopy* files) {
   const uint64_t last_good = request.is_last_good ? request.as_of.index() : request.good_files;
   if (last_good == 0 || !request.scope.files) return {};
-  ASSIGN_OR_RETURN(const SuspectPeriod period, FindSuspectPeriod(past, last_good, request.last));
-  return SuspectFinder(past, request.scope, period, files).Run();
+  ASSIGN_OR_RETURN(const SuspectPeriod period, FindSuspectPeriod(history, last_good, request.last));
+  return SuspectFinder(history, request.scope, period, files).Run();
 }
 
 Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& restore_command) {
@@ -210,7 +209,7 @@ Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& resto
   for (const SuspectFile& file : files) {
     if (file.index > as_of) as_of = file.until;
     paths[as_of].push_back(file.path);
-    loss.subjects.insert(JsonPath(file.path));
+    loss.subjects.insert(common::JsonPath(file.path));
   }
   for (const auto& [index, group] : paths) {
     for (size_t at = 0; at < group.size(); ++at) {
@@ -223,7 +222,7 @@ Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& resto
   loss.what = Msg(
       "the start of the incident is an estimate. {} {file was|files were} overwritten or deleted "
       "in the 24 hours before it, and may be damaged too: {}",
-      {CountMsg(files.size()), FirstNames(loss.subjects)});
+      {CountMsg(files.size()), AbbreviatedList(loss.subjects)});
   loss.hint = Msg(
       "open these files after the restore. Leave out the --path of each one that was changed on "
       "purpose, and restore the earlier versions of the others:");
@@ -234,7 +233,7 @@ Loss LossOfSuspectCopies(const std::vector<std::string>& paths) {
   constexpr size_t kCopiesNamed = 20;
   std::vector<std::string> names;
   std::ranges::transform(paths, std::back_inserter(names),
-                         [](const std::string& path) { return JsonPath(path); });
+                         [](const std::string& path) { return common::JsonPath(path); });
   Loss loss{
       LossKind::kSuspectCopies,
       Msg("{} restored {file was|files were} created in the 24 hours before the incident, and "
@@ -247,4 +246,4 @@ Loss LossOfSuspectCopies(const std::vector<std::string>& paths) {
   return loss;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

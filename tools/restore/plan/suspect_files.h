@@ -12,12 +12,12 @@
 
 #include "tools/restore/plan/restore_plan.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 // Sets `suspects` and `suspect_copies`. `files->found` are the files that `request` restores.
-Status FindSuspectFiles(PlanPast* past, const PlanRequest& request, FilesCopy* files);
+Status FindSuspectFiles(PlanLogHistory* history, const PlanRequest& request, FilesCopy* files);
 // Its commands restore the earlier versions. Each begins with `restore_command` (TargetFacts).
 Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& restore_command);
 Loss LossOfSuspectCopies(const std::vector<std::string>& paths);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -13,20 +13,22 @@ namespace kembar::restore {
 namespace {
 
 // A foreign key may name a partitioned table. Its rows are in the partitions.
-bool IsPartOf(const Captured& captured, const TableName& table, const TableName& named) {
+bool IsPartOf(const history::CapturedDatabase& captured, const TableName& table,
+              const TableName& named) {
   const auto shape = captured.tables.find(table);
   return table == named || (shape != captured.tables.end() && shape->second.root == named);
 }
 
 // Returns the values that a child of one of `rows` has in the columns of `key`.
-Result<std::set<RowKey>> ReferredValues(const Captured& captured, const postgres::ForeignKey& key,
-                                        const std::vector<Version>& rows) {
-  std::set<RowKey> values;
-  for (const Version& version : rows) {
+Result<std::set<sql::RowKey>> ReferredValues(const history::CapturedDatabase& captured,
+                                             const postgres::ForeignKey& key,
+                                             const std::vector<history::Version>& rows) {
+  std::set<sql::RowKey> values;
+  for (const history::Version& version : rows) {
     if (!IsPartOf(captured, ParseItem(version.item).table, key.parent)) continue;
     ASSIGN_OR_RETURN(const capture::Row row,
                      capture::DecodeRow(version.payload).Prepend(version.Which()));
-    if (const Result<RowKey> value = KeyOf(row, key.parent_columns); value.ok()) {
+    if (const Result<sql::RowKey> value = sql::KeyOf(row, key.parent_columns); value.ok()) {
       values.insert(*value);
     }
   }
@@ -35,23 +37,27 @@ Result<std::set<RowKey>> ReferredValues(const Captured& captured, const postgres
 
 }  // namespace
 
-Result<std::vector<Version>> FindDependents(LogReader* log, const TableShapes& present,
-                                            const std::vector<postgres::ForeignKey>& keys,
-                                            uint64_t index, std::vector<Version> rows) {
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, AtIndex(index), ""));
+Result<std::vector<history::Version>> FindDependents(history::LogReader* log,
+                                                     const TableShapes& present,
+                                                     const std::vector<postgres::ForeignKey>& keys,
+                                                     uint64_t index,
+                                                     std::vector<history::Version> rows) {
+  ASSIGN_OR_RETURN(const history::CapturedDatabase captured,
+                   history::ReadCaptured(log, history::AtIndex(index), ""));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
   const auto former_keys = FormerKeys(lineage.FollowAll(index, present), keys);
-  std::vector<Version> all;
+  std::vector<history::Version> all;
   std::set<std::string> seen;
-  for (const Version& row : rows) seen.insert(row.item);
+  for (const history::Version& row : rows) seen.insert(row.item);
   while (!rows.empty()) {
-    std::vector<Version> children;
+    std::vector<history::Version> children;
     for (const postgres::ForeignKey& key : former_keys) {
-      ASSIGN_OR_RETURN(const std::set<RowKey> values, ReferredValues(captured, key, rows));
-      const auto take = [&](Version version) -> Status {
+      ASSIGN_OR_RETURN(const std::set<sql::RowKey> values, ReferredValues(captured, key, rows));
+      const auto take = [&](history::Version version) -> Status {
         ASSIGN_OR_RETURN(const capture::Row row,
                          capture::DecodeRow(version.payload).Prepend(version.Which()));
-        const Result<RowKey> value = KeyOf(row, key.child_columns);  // NULL refers to nothing
+        const Result<sql::RowKey> value =
+            sql::KeyOf(row, key.child_columns);  // NULL refers to nothing
         if (value.ok() && values.contains(*value) && seen.insert(version.item).second) {
           children.push_back(std::move(version));
         }
@@ -59,10 +65,10 @@ Result<std::vector<Version>> FindDependents(LogReader* log, const TableShapes& p
       };
       for (const auto& [table, shape] : captured.tables) {
         if (values.empty() || !IsPartOf(captured, table, key.child)) continue;
-        const ListQuery query{.package = kNoPackage,
-                              .item_prefix = RowPrefix(table),
-                              .as_of = AtIndex(index),
-                              .in_log_order = true};
+        const history::ListQuery query{.package = kNoPackage,
+                                       .item_prefix = RowPrefix(table),
+                                       .as_of = history::AtIndex(index),
+                                       .in_log_order = true};
         RETURN_IF_ERROR(log->List(query, take));
       }
     }
@@ -72,10 +78,11 @@ Result<std::vector<Version>> FindDependents(LogReader* log, const TableShapes& p
   return all;
 }
 
-Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& captured,
+Result<std::vector<InheritedRow>> FindInherited(history::LogReader* log,
+                                                const history::CapturedDatabase& captured,
                                                 const postgres::Heirs& heirs, uint64_t index,
                                                 const std::string& package,
-                                                const std::vector<Version>& rows) {
+                                                const std::vector<history::Version>& rows) {
   std::vector<InheritedRow> found;
   std::map<TableName, capture::TableShape> shapes = captured.tables;
   std::set<TableName> inheriting;
@@ -89,29 +96,29 @@ Result<std::vector<InheritedRow>> FindInherited(LogReader* log, const Captured& 
     }
   }
   if (inheriting.empty() || captured.mapping.empty()) return found;
-  ASSIGN_OR_RETURN(const capture::Mapping mapping,
-                   capture::Mapping::Parse(captured.mapping, "mapping"));
-  capture::PackageIndex packages(&mapping);
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping,
+                   mapping::Mapping::Parse(captured.mapping, "mapping"));
+  mapping::PackageIndex packages(&mapping);
   packages.NotePackage(package);
   std::multimap<size_t, capture::TableShape> by_rank;
   for (const auto& [name, shape] : shapes) {
     packages.Learn(shape);
     const size_t rank = mapping.Rank(mapping.RuleTable(shape));
-    if (rank != capture::Mapping::kUnmapped) by_rank.emplace(rank, shape);
+    if (rank != mapping::Mapping::kUnmapped) by_rank.emplace(rank, shape);
   }
-  for (const Version& row : rows) packages.Set(row.item, package);
+  for (const history::Version& row : rows) packages.Set(row.item, package);
   for (const auto& ranked : by_rank) {
     const capture::TableShape& shape = ranked.second;
     // The rows below an inherited one have no package either.
     if (found.empty() && !inheriting.contains(shape.name)) continue;
-    const ListQuery query{.package = kNoPackage,
-                          .item_prefix = RowPrefix(shape.name),
-                          .as_of = AtIndex(index),
-                          .in_log_order = true};
-    RETURN_IF_ERROR(log->List(query, [&](Version version) -> Status {
+    const history::ListQuery query{.package = kNoPackage,
+                                   .item_prefix = RowPrefix(shape.name),
+                                   .as_of = history::AtIndex(index),
+                                   .in_log_order = true};
+    RETURN_IF_ERROR(log->List(query, [&](history::Version version) -> Status {
       ASSIGN_OR_RETURN(const capture::Row row,
                        capture::DecodeRow(version.payload).Prepend(version.Which()));
-      capture::Placement place = packages.Place(shape, version.item, row);
+      mapping::Placement place = packages.Place(shape, version.item, row);
       if (place.package != package) return {};
       packages.Set(version.item, package);
       found.push_back({std::move(version), std::move(place)});

@@ -9,9 +9,9 @@
 #include "node/service/language.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/mapping/path_pattern.h"
-#include "tools/restore/repair/package_past.h"
+#include "tools/restore/repair/wanted_package.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Returns the spellings that a typed path may have in the log: as it is, or as `package show`
@@ -21,23 +21,23 @@ std::vector<std::string> MeantPaths(const std::string& typed, const std::string&
   const std::string base =
       (std::filesystem::absolute(dir, error).lexically_normal() / "").generic_string();
   std::vector<std::string> paths;
-  if (const auto plain = capture::CleanPath(typed, base)) paths.push_back(*plain);
+  if (const auto plain = mapping::CleanPath(typed, base)) paths.push_back(*plain);
   const size_t skip = typed.starts_with(kDocumentPrefix) ? std::size(kDocumentPrefix) - 1 : 0;
   if (const auto decoded = DecodePath(typed.substr(skip))) paths.push_back(*decoded);
   return paths;
 }
 
 // Finds the file, or the files below the folder. Deleted ones count only if no other is left.
-Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(restore::LogReader* log,
-                                                               Audience* audience,
-                                                               const std::string& path,
-                                                               const v1::AsOf& as_of) {
+Result<std::vector<files::PlacedDocument>> DocumentsAtPath(history::LogReader* log,
+                                                           client::Audience* audience,
+                                                           const std::string& path,
+                                                           const v1::AsOf& as_of) {
   const std::string name = DocumentItem(EncodePath(path));
   ASSIGN_OR_RETURN(const auto items, ListVersions(log, "", name, as_of, true));
-  std::vector<documents::PlacedDocument> living, deleted;
+  std::vector<files::PlacedDocument> living, deleted;
   int64_t deleted_us = 0;
   for (const auto& [item, versions] : items) {
-    const restore::Version* const put = NewestPut(versions, {});
+    const history::Version* const put = NewestPut(versions, {});
     if (put == nullptr || (item != name && !item.starts_with(name + "/"))) continue;
     ASSIGN_OR_RETURN(Document document, DecodeDocument(put->payload).Prepend(put->Which()));
     (versions[0].deleted ? deleted : living)
@@ -47,7 +47,7 @@ Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(restore::LogReade
   if (deleted.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) return living;
   if (living.empty()) {
     audience->Note(
-        Msg("{} was deleted at {}. This is its last version.", {path, MomentMsg(deleted_us)}));
+        Msg("{} was deleted at {}. This is its last version.", {path, TimestampMsg(deleted_us)}));
     return deleted;
   }
   audience->Note(Msg("Deleted files below {} are left out: {}. Name them, or use --as-of.",
@@ -57,15 +57,15 @@ Result<std::vector<documents::PlacedDocument>> DocumentsAtPath(restore::LogReade
 
 }  // namespace
 
-Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
-                                               const std::vector<std::string>& paths,
-                                               const std::string& dir, const v1::AsOf& as_of) {
-  DocumentsOfMoment found{.as_of = as_of};
+Result<DocumentSnapshot> ListDocumentsAtPaths(const client::LogHandle& handle,
+                                              const std::vector<std::string>& paths,
+                                              const std::string& dir, const v1::AsOf& as_of) {
+  DocumentSnapshot found{.as_of = as_of};
   ASSIGN_OR_RETURN(found.node, handle.Reader());
-  restore::LogReader log(found.node, handle.log());
+  history::LogReader log(found.node, handle.log());
   std::set<uint64_t> taken;
   for (const std::string& typed : paths) {
-    std::vector<documents::PlacedDocument> here;
+    std::vector<files::PlacedDocument> here;
     for (const std::string& path : MeantPaths(typed, dir)) {
       if (!here.empty()) break;
       ASSIGN_OR_RETURN(here, DocumentsAtPath(&log, handle.audience(), path, as_of));
@@ -77,7 +77,7 @@ Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
                           : Msg("the log has no file {}", {typed})),
                     Msg("give the path below the uploads folder, such as 2026/07/bid.pdf"));
     }
-    for (documents::PlacedDocument& placed : here) {
+    for (files::PlacedDocument& placed : here) {
       if (taken.insert(placed.index).second) found.documents.push_back(std::move(placed));
     }
   }
@@ -85,13 +85,13 @@ Result<DocumentsOfMoment> ListDocumentsAtPaths(const client::LogHandle& handle,
 }
 
 bool NamesSingleFiles(const std::vector<std::string>& paths, const std::string& dir,
-                      const DocumentsOfMoment& found) {
+                      const DocumentSnapshot& found) {
   std::set<std::string> files;
-  for (const documents::PlacedDocument& one : found.documents) files.insert(one.document.path);
+  for (const files::PlacedDocument& one : found.documents) files.insert(one.document.path);
   const auto is_file = [&files](const std::string& path) { return files.contains(path); };
   return !paths.empty() && std::ranges::all_of(paths, [&](const std::string& typed) {
     return std::ranges::any_of(MeantPaths(typed, dir), is_file);
   });
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -5,7 +5,7 @@
 #include <set>
 
 #include "replicator/log/record.h"
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/sql/sql.h"
 
@@ -17,28 +17,28 @@ using capture::TableShape;
 
 // Cuts the way after its last stage that `fits`. False: there is none.
 template <class Fits>
-bool CutWayAfter(TableWay* way, const Fits& fits) {
-  const auto last = std::find_if(way->rbegin(), way->rend(),
+bool CutWayAfter(TableEvolution* evolution, const Fits& fits) {
+  const auto last = std::find_if(evolution->rbegin(), evolution->rend(),
                                  [&](const TableStage& one) { return fits(one.shape); });
-  if (last == way->rend()) return false;
-  way->erase(last.base(), way->end());
+  if (last == evolution->rend()) return false;
+  evolution->erase(last.base(), evolution->end());
   return true;
 }
 
 // Another database may have been made from any earlier stage. So equal columns count first.
-bool CutWayByName(TableWay* way, const TableShapes& tables) {
+bool CutWayByName(TableEvolution* evolution, const TableShapes& tables) {
   const auto is_named = [&](const TableShape& one) { return tables.contains(one.name); };
   const auto is_alike = [&](const TableShape& one) {
     return is_named(one) && tables.at(one.name).columns == one.columns;
   };
-  return CutWayAfter(way, is_alike) || CutWayAfter(way, is_named);
+  return CutWayAfter(evolution, is_alike) || CutWayAfter(evolution, is_named);
 }
 
 // Whether a row may have another item in the second shape.
 bool RenamesRows(const TableShape& was, const TableShape& now) {
   const capture::RowFit fit(was, now);
   if (was.key.empty() || was.key != now.key) return was.key != now.key || !fit.ChangesNothing();
-  capture::Row any{PayloadColumns(was), {}};
+  capture::Row any{sql::PayloadColumns(was), {}};
   any.values.resize(any.columns.size(), "");
   capture::FitNotes notes;
   fit.Apply(any, &notes);
@@ -65,9 +65,10 @@ Result<TableShapes> ReadTableShapes(postgres::Connection* connection) {
   return shapes;
 }
 
-Result<Lineage> Lineage::Read(LogReader* log) {
-  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, {}, ""));
-  Result<capture::SchemaHistory> history = ReadSchemaHistory(log, AtIndex(newest.index));
+Result<Lineage> Lineage::Read(history::LogReader* log) {
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest, history::FindBoundary(log, {}, ""));
+  Result<capture::SchemaHistory> history =
+      history::ReadSchemaHistory(log, history::AtIndex(newest.index));
   // An old record is damaged. The rows are then fitted by name, and the answer says so.
   if (history.status().code() == Code::kCorrupt) return Lineage({}, {});
   RETURN_IF_ERROR(history.status());
@@ -82,11 +83,11 @@ Result<Lineage> Lineage::Read(LogReader* log) {
   }
   std::vector<TableShape> last_sql;
   for (const auto& [database, index] : ends) {
-    const ListQuery query{.package = kNoPackage,
-                          .item_prefix = capture::kSqlTablesItem,
-                          .as_of = AtIndex(index),
-                          .with_payload = true};
-    RETURN_IF_ERROR(log->List(query, [&](const Version& version) {
+    const history::ListQuery query{.package = kNoPackage,
+                                   .item_prefix = capture::kSqlTablesItem,
+                                   .as_of = history::AtIndex(index),
+                                   .with_payload = true};
+    RETURN_IF_ERROR(log->List(query, [&](const history::Version& version) {
       // A restore has fitted nothing by a record that it could not read.
       const Result<capture::SqlTables> sql = capture::DecodeSqlTables(version.payload);
       if (sql.ok() && version.item == query.item_prefix)
@@ -109,13 +110,13 @@ TableStage Lineage::StageOf(const TableName& table, const std::vector<std::strin
   return {bare};
 }
 
-void Lineage::AddOwnStages(TableWay* way) const {
+void Lineage::AddOwnStages(TableEvolution* evolution) const {
   const TableShape* whole = nullptr;
   std::vector<const TableShape*> marks;  // the table's records since `whole`
-  if (way->back().shape.identity.table == 0) return;
-  for (const TableRecord* const own : history_.RecordsOf(IdOf(way->back().shape))) {
+  if (evolution->back().shape.identity.table == 0) return;
+  for (const TableRecord* const own : history_.RecordsOf(IdOf(evolution->back().shape))) {
     const TableRecord& record = *own;
-    TableStage& last = way->back();
+    TableStage& last = evolution->back();
     if (!record.is_copy()) {
       marks.push_back(&*record.shape);
       continue;
@@ -125,25 +126,25 @@ void Lineage::AddOwnStages(TableWay* way) const {
       const auto between = std::ranges::find_if(marks, [&](const TableShape* mark) {
         return ShowsPlainRewrite(last.shape, *mark, *record.shape);
       });
-      if (between != marks.end()) way->push_back({**between, record.index});
-      way->push_back({*record.shape, record.index});
+      if (between != marks.end()) evolution->push_back({**between, record.index});
+      evolution->push_back({*record.shape, record.index});
     }
     marks.clear();
     whole = &*record.shape;
   }
   for (const TableShape& shape : last_sql_) {
-    if (IsOneTable(shape, way->back().shape)) whole = &shape;
+    if (IsOneTable(shape, evolution->back().shape)) whole = &shape;
   }
-  if (whole != nullptr && !whole->HasFormOf(way->back().shape))
-    way->push_back({*whole, way->back().index, TableStage::Kind::kRestored});
+  if (whole != nullptr && !whole->HasFormOf(evolution->back().shape))
+    evolution->push_back({*whole, evolution->back().index, TableStage::Kind::kRestored});
 }
 
-bool Lineage::AddSuccessor(TableWay* way) const {
-  const TableStage last = way->back();
+bool Lineage::AddSuccessor(TableEvolution* evolution) const {
+  const TableStage last = evolution->back();
   const std::string& database = last.shape.identity.database;
   TableShapes next;
   std::map<TableName, uint64_t> indexes;
-  for (const TableStage& stage : *way) {
+  for (const TableStage& stage : *evolution) {
     if (next.contains(stage.shape.name)) continue;
     for (const TableRecord& record : history_.Of(stage.shape.name)) {
       if (record.index <= last.index || !record.is_copy()) continue;
@@ -156,52 +157,52 @@ bool Lineage::AddSuccessor(TableWay* way) const {
   }
   const bool stays =
       next.contains(last.shape.name) && next.at(last.shape.name).identity.database == database;
-  if (!stays && !CutWayByName(way, next)) return false;
-  const TableName name = way->back().shape.name;
-  way->push_back({next.at(name), indexes.at(name)});
+  if (!stays && !CutWayByName(evolution, next)) return false;
+  const TableName name = evolution->back().shape.name;
+  evolution->push_back({next.at(name), indexes.at(name)});
   return true;
 }
 
-TableWay Lineage::Follow(const TableStage& first, const TableShapes& present) const {
-  TableWay way = {first};
-  for (bool goes_on = first.index != 0; goes_on; goes_on = AddSuccessor(&way)) {
-    AddOwnStages(&way);
+TableEvolution Lineage::Follow(const TableStage& first, const TableShapes& present) const {
+  TableEvolution evolution = {first};
+  for (bool goes_on = first.index != 0; goes_on; goes_on = AddSuccessor(&evolution)) {
+    AddOwnStages(&evolution);
     for (const auto& entry : present) {
       const TableShape& there = entry.second;
-      if (!IsOneTable(there, way.back().shape)) continue;
-      if (way.back().kind == TableStage::Kind::kRestored) way.pop_back();
+      if (!IsOneTable(there, evolution.back().shape)) continue;
+      if (evolution.back().kind == TableStage::Kind::kRestored) evolution.pop_back();
       // The server may have been set back to an old copy of its disk.
-      CutWayAfter(&way, [&](const TableShape& one) {
+      CutWayAfter(&evolution, [&](const TableShape& one) {
         return one.HasFormOf(there) && one.identity == there.identity;
       });
-      way.push_back({there, 0, TableStage::Kind::kPresent});
-      return way;
+      evolution.push_back({there, 0, TableStage::Kind::kPresent});
+      return evolution;
     }
   }
   TableShapes named;
-  for (const TableStage& stage : way) {
+  for (const TableStage& stage : evolution) {
     const TableName& name = stage.shape.name;
     if (!present.contains(name)) continue;
     // A former name does not count if the log knows it as that of another table.
-    if (name == way.back().shape.name || !IsWhole(name)) named[name] = present.at(name);
+    if (name == evolution.back().shape.name || !IsWhole(name)) named[name] = present.at(name);
   }
-  if (!CutWayByName(&way, named)) return {};
-  way.push_back({named.at(way.back().shape.name), 0, TableStage::Kind::kPresent});
-  return way;
+  if (!CutWayByName(&evolution, named)) return {};
+  evolution.push_back({named.at(evolution.back().shape.name), 0, TableStage::Kind::kPresent});
+  return evolution;
 }
 
-std::vector<TableWay> Lineage::FollowAll(uint64_t index, const TableShapes& present) const {
-  std::vector<TableWay> ways;
+std::vector<TableEvolution> Lineage::FollowAll(uint64_t index, const TableShapes& present) const {
+  std::vector<TableEvolution> evolutions;
   for (const auto& [name, records] : history_.by_name()) {
     const auto then = history_.Current(name, index);
     if (then.empty()) continue;
-    TableWay way = Follow({*then.back().shape, then.back().index}, present);
-    if (!way.empty()) ways.push_back(std::move(way));
+    TableEvolution evolution = Follow({*then.back().shape, then.back().index}, present);
+    if (!evolution.empty()) evolutions.push_back(std::move(evolution));
   }
-  if (!history_.by_name().empty()) return ways;
+  if (!history_.by_name().empty()) return evolutions;
   for (const auto& [name, shape] : present)
-    ways.push_back({TableStage{shape, 0, TableStage::Kind::kPresent}});
-  return ways;
+    evolutions.push_back({TableStage{shape, 0, TableStage::Kind::kPresent}});
+  return evolutions;
 }
 
 uint64_t Lineage::EndOf(const TableStage& stage) const {
@@ -217,23 +218,24 @@ bool Lineage::IsWhole(const TableName& table) const {
   return history_.LastCopy(table) != nullptr && history_.OpenMark(table) == nullptr;
 }
 
-Result<Boundary> Lineage::BoundaryAt(LogReader* log, uint64_t index) {
+Result<history::TransactionBoundary> Lineage::BoundaryAt(history::LogReader* log, uint64_t index) {
   if (boundaries_.contains(index)) return boundaries_.at(index);
-  const Result<Boundary> boundary = FindBoundary(log, AtIndex(index), "");
+  const Result<history::TransactionBoundary> boundary =
+      history::FindBoundary(log, history::AtIndex(index), "");
   if (boundary.status().code() != Code::kNotFound) RETURN_IF_ERROR(boundary.status());
-  return boundaries_[index] = boundary.ok() ? *boundary : Boundary();
+  return boundaries_[index] = boundary.ok() ? *boundary : history::TransactionBoundary();
 }
 
 // A copy that was interrupted has several transactions. Its table is marked meanwhile.
-Result<bool> Lineage::IsOfCopy(LogReader* log, const TableRecord& end, uint64_t index) {
-  ASSIGN_OR_RETURN(Boundary next, BoundaryAt(log, end.index));
+Result<bool> Lineage::IsOfCopy(history::LogReader* log, const TableRecord& end, uint64_t index) {
+  ASSIGN_OR_RETURN(history::TransactionBoundary next, BoundaryAt(log, end.index));
   if (index > next.index) return true;
   const TableRecord* const mark = history_.OpenMark(end.name, index);
   if (mark == nullptr) return false;
   // Find the first boundary after the record.
   for (uint64_t low = mark->index; low + 1 < next.index;) {
     const uint64_t middle = low + (next.index - low) / 2;
-    ASSIGN_OR_RETURN(const Boundary found, BoundaryAt(log, middle));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary found, BoundaryAt(log, middle));
     if (found.index > index) {
       next = found;
     } else {
@@ -243,7 +245,7 @@ Result<bool> Lineage::IsOfCopy(LogReader* log, const TableRecord& end, uint64_t 
   return next.marker.xid == 0;
 }
 
-Result<Lineage::Cause> Lineage::CauseOf(LogReader* log, const Version& row) {
+Result<Lineage::Cause> Lineage::CauseOf(history::LogReader* log, const history::Version& row) {
   const ItemName name = ParseItem(row.item);
   if (name.kind != ItemKind::kRow) return Cause::kApplication;
   const TableRecord* const before = history_.LastCopy(name.table, row.index);
@@ -263,7 +265,7 @@ Result<Lineage::Cause> Lineage::CauseOf(LogReader* log, const Version& row) {
   return migrated ? Cause::kMigration : Cause::kApplication;
 }
 
-Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes) {
+Status DiscountMigrations(history::LogReader* log, std::vector<ItemChange>* changes) {
   std::set<std::string> living;
   for (const ItemChange& change : *changes) {
     if (!IsDocument(change.item)) living.insert(change.item);
@@ -291,10 +293,10 @@ Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes) {
   return {};
 }
 
-std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
+std::optional<std::vector<std::string>> FormerColumns(const TableEvolution& evolution,
                                                       std::vector<std::string> columns) {
-  for (size_t i = way.size() - 1; i > 0; --i) {
-    const capture::RowFit fit(way[i - 1].shape, way[i].shape);
+  for (size_t i = evolution.size() - 1; i > 0; --i) {
+    const capture::RowFit fit(evolution[i - 1].shape, evolution[i].shape);
     for (std::string& column : columns) {
       std::optional<std::string> former = fit.SourceOf(column);
       if (!former) return std::nullopt;
@@ -304,14 +306,14 @@ std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
   return columns;
 }
 
-std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableWay>& ways,
+std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableEvolution>& evolutions,
                                              std::vector<postgres::ForeignKey> keys) {
-  const auto rename = [&ways](TableName* table, std::vector<std::string>* columns) {
-    for (const TableWay& way : ways) {
-      if (way.back().shape.name != *table) continue;
-      const auto former = FormerColumns(way, *columns);
-      if (!former || (*former == *columns && way.front().shape.name == *table)) continue;
-      *table = way.front().shape.name;
+  const auto rename = [&evolutions](TableName* table, std::vector<std::string>* columns) {
+    for (const TableEvolution& evolution : evolutions) {
+      if (evolution.back().shape.name != *table) continue;
+      const auto former = FormerColumns(evolution, *columns);
+      if (!former || (*former == *columns && evolution.front().shape.name == *table)) continue;
+      *table = evolution.front().shape.name;
       *columns = *former;
       return;
     }

@@ -21,7 +21,8 @@
 namespace kembar::restore {
 
 using TableShapes = std::map<TableName, capture::TableShape>;
-// Reads the tables that can hold rows. Call it before FindNames, which changes the names of types.
+// Reads the tables that can hold rows. Call it before SetSearchPath, which changes the names of
+// types.
 Result<TableShapes> ReadTableShapes(postgres::Connection* connection);
 
 // One shape in the evolution of a table.
@@ -35,14 +36,14 @@ struct TableStage {
   uint64_t index = 0;  // of its record
   Kind kind = Kind::kLogged;
 };
-using TableWay = std::vector<TableStage>;
+using TableEvolution = std::vector<TableStage>;
 
 class Lineage {
  public:
   // `last_sql` has the changed tables of the last SQL of each database.
   Lineage(capture::SchemaHistory history, std::vector<capture::TableShape> last_sql)
       : history_(std::move(history)), last_sql_(std::move(last_sql)) {}
-  static Result<Lineage> Read(LogReader* log);
+  static Result<Lineage> Read(history::LogReader* log);
 
   const capture::SchemaHistory& history() const { return history_; }
   // The shape of a row that was recorded with these columns, and stayed so up to `until`. If no
@@ -50,9 +51,9 @@ class Lineage {
   TableStage StageOf(const TableName& table, const std::vector<std::string>& columns,
                      uint64_t index, uint64_t until) const;
   // The stages from `first` to one of the `present` tables. Empty: the table is gone.
-  TableWay Follow(const TableStage& first, const TableShapes& present) const;
+  TableEvolution Follow(const TableStage& first, const TableShapes& present) const;
   // The evolutions of all tables that the log had at `index`, and that are not gone.
-  std::vector<TableWay> FollowAll(uint64_t index, const TableShapes& present) const;
+  std::vector<TableEvolution> FollowAll(uint64_t index, const TableShapes& present) const;
   // The record with which the stage began to change; 0: there is none.
   uint64_t EndOf(const TableStage& stage) const;
   // Whether the log has all rows of a table with this name now.
@@ -64,29 +65,29 @@ class Lineage {
     kMigration,  // the agent has copied the row in another shape, or under another name
     kDrop,       // its table was dropped, and has not come back
   };
-  Result<Cause> CauseOf(LogReader* log, const Version& row);
+  Result<Cause> CauseOf(history::LogReader* log, const history::Version& row);
 
  private:
-  Result<Boundary> BoundaryAt(LogReader* log, uint64_t index);
+  Result<history::TransactionBoundary> BoundaryAt(history::LogReader* log, uint64_t index);
   // Whether the record `index` belongs to the copy that ends with the record `end`.
-  Result<bool> IsOfCopy(LogReader* log, const capture::TableRecord& end, uint64_t index);
-  void AddOwnStages(TableWay* way) const;
-  bool AddSuccessor(TableWay* way) const;
+  Result<bool> IsOfCopy(history::LogReader* log, const capture::TableRecord& end, uint64_t index);
+  void AddOwnStages(TableEvolution* evolution) const;
+  bool AddSuccessor(TableEvolution* evolution) const;
 
   capture::SchemaHistory history_;
   std::vector<capture::TableShape> last_sql_;
-  std::map<uint64_t, Boundary> boundaries_;  // the last one up to each index
+  std::map<uint64_t, history::TransactionBoundary> boundaries_;  // the last one up to each index
 };
 
 // Takes the records by which the agent has only followed a migration out of a package's changes.
 // They are neither a deletion nor work. A dropped table counts as deleted only if no row is left.
-Status DiscountMigrations(LogReader* log, std::vector<ItemChange>* changes);
+Status DiscountMigrations(history::LogReader* log, std::vector<ItemChange>* changes);
 
 // The names that these columns of the last stage had in the first. Nothing: one was not there.
-std::optional<std::vector<std::string>> FormerColumns(const TableWay& way,
+std::optional<std::vector<std::string>> FormerColumns(const TableEvolution& evolution,
                                                       std::vector<std::string> columns);
 // Gives the database's foreign keys the names at the beginning of `evolutions`.
-std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableWay>& ways,
+std::vector<postgres::ForeignKey> FormerKeys(const std::vector<TableEvolution>& evolutions,
                                              std::vector<postgres::ForeignKey> keys);
 
 }  // namespace kembar::restore

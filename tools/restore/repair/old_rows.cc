@@ -7,7 +7,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -58,16 +58,16 @@ Result<capture::Value> ValueUnlessRefused(postgres::Connection* connection, cons
     ASSIGN_OR_RETURN(value, connection->QueryValue(sql, {parameter}));
     return {};
   };
-  RETURN_IF_ERROR(Try(connection, ask).status());
+  RETURN_IF_ERROR(TryInSavepoint(connection, ask).status());
   return value;
 }
 
 // The columns of the last stage that were the key of the first. Empty: one of them is gone.
-std::vector<std::string> FormerKeyOnWay(const TableWay& way) {
+std::vector<std::string> FormerKeyOnWay(const TableEvolution& way) {
   const TableShape& last = way.back().shape;
   std::vector<std::string> key;
   for (const std::string& old : way.front().shape.key) {
-    for (const std::string& column : PayloadColumns(last)) {
+    for (const std::string& column : sql::PayloadColumns(last)) {
       if (FormerColumns(way, {column}) == std::vector{old}) key.push_back(column);
     }
   }
@@ -77,7 +77,7 @@ std::vector<std::string> FormerKeyOnWay(const TableWay& way) {
 
 // The columns of the last stage by which a row of the first is found. Today's key comes first,
 // unless only the former one is free of the columns that may be `converted`.
-std::vector<std::string> KeyOnWay(const TableWay& way,
+std::vector<std::string> KeyOnWay(const TableEvolution& way,
                                   const std::set<std::string>& converted = {}) {
   const auto is_steady = [&converted](const std::vector<std::string>& key) {
     return !key.empty() &&
@@ -93,20 +93,21 @@ Status EnoughExamples() { return {Code::kCancelled, Msg("it is found")}; }
 
 }  // namespace
 
-std::string OldRows::Way::FirstNameOf(const std::string& column) const {
+std::string OldRowFitter::Way::FirstNameOf(const std::string& column) const {
   std::optional<std::string> name = column;
   for (size_t left = steps.size(); left > 0 && name; --left)
     name = steps[left - 1].fit.SourceOf(*name);
   return name.value_or(column);
 }
 
-OldRows::Way* OldRows::WayOf(const TableStage& first) {
+OldRowFitter::Way* OldRowFitter::WayOf(const TableStage& first) {
   const TableName& name = first.shape.name;
-  const auto [found, is_new] = ways_.try_emplace({name, first.index, PayloadColumns(first.shape)});
+  const auto [found, is_new] =
+      ways_.try_emplace({name, first.index, sql::PayloadColumns(first.shape)});
   Way& way = found->second;
   if (!is_new) return &way;
   way.first = first;
-  TableWay stages = lineage_.Follow(first, present_);
+  TableEvolution stages = lineage_.Follow(first, present_);
   if (stages.empty()) return &way;
   const TableName last = stages.back().shape.name;
   if (last != name && named_.contains(name) && !named_.contains(last) && present_.contains(name) &&
@@ -122,7 +123,7 @@ OldRows::Way* OldRows::WayOf(const TableStage& first) {
   return &way;
 }
 
-Result<OldRow> OldRows::Fit(const Version& version, uint64_t until) {
+Result<OldRow> OldRowFitter::Fit(const history::Version& version, uint64_t until) {
   ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
   const TableName name = ParseItem(version.item).table;
   Way* const way = WayOf(lineage_.StageOf(name, logged.columns, version.index, until));
@@ -159,10 +160,10 @@ Result<OldRow> OldRows::Fit(const Version& version, uint64_t until) {
   return old;
 }
 
-Result<OldRows::Carried> OldRows::Carry(Step* step, const Carried& row) {
+Result<OldRowFitter::Carried> OldRowFitter::Carry(Step* step, const Carried& row) {
   capture::FitNotes notes;
   const capture::Row fitted = step->fit.Apply(row.row, &notes);
-  const std::vector<std::string> columns = PayloadColumns(step->to.shape);
+  const std::vector<std::string> columns = sql::PayloadColumns(step->to.shape);
   Carried next{.row = {}, .lost = row.lost};
   std::set<std::string> spare(row.row.columns.begin(), row.row.columns.end());
   for (const std::string& column : columns) spare.erase(step->fit.SourceOf(column).value_or(""));
@@ -202,7 +203,7 @@ Result<OldRows::Carried> OldRows::Carry(Step* step, const Carried& row) {
 }
 
 // A given value never replaces one that the log knows.
-Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* row) {
+Status OldRowFitter::TakeGiven(const Way& way, const capture::Row& logged, Carried* row) {
   for (size_t i = 0; i < row->row.columns.size() && !given_.empty(); ++i) {
     const std::string& column = row->row.columns[i];
     const auto given = given_.find(way.table->name.Display() + "." + column);
@@ -218,14 +219,14 @@ Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* r
       // An enum may have lost the old label.
       old += (at == 0 ? "$" : ", $") + std::to_string(at + 1) +
              "::" + (category && category != "E" ? type : "text") + " AS " +
-             QuoteIdent(logged.columns[at]);
+             postgres::QuoteIdent(logged.columns[at]);
     }
     const std::vector<capture::ValueView> values(logged.values.begin(), logged.values.end());
     const Result<capture::Value> text = connection_->QueryValue(
         "SELECT (" + given->second + ") FROM (SELECT " + old + ") AS old", values);
     const Msg hint =
         Msg("the value is SQL: a text needs single quotes, and the old row has the columns {}",
-            {NamesText(logged.columns)});
+            {sql::NamesText(logged.columns)});
     if (!text.ok())
       return text.status().Prepend(Msg::Plain("--set " + given->first)).WithHint(hint);
     value.reset();
@@ -241,17 +242,17 @@ Status OldRows::TakeGiven(const Way& way, const capture::Row& logged, Carried* r
       set->erase(column);
     // A row that exists has today's value already. As a fill, the given one does not disturb it.
     row->filled.insert(column);
-    if (overwrite_ || Contains(way.table->key, column)) row->filled.erase(column);
+    if (overwrite_ || sql::Contains(way.table->key, column)) row->filled.erase(column);
   }
   return {};
 }
 
-Status OldRows::Complete(OldRow* row) {
+Status OldRowFitter::Complete(OldRow* row) {
   const TableShape& table = *row->table;
   for (const std::string& column : table.key) {
     if (!row->row.Text(column)) row->unknown.insert(column);
   }
-  for (const std::string& column : PayloadColumns(table)) {
+  for (const std::string& column : sql::PayloadColumns(table)) {
     if (row->row.Find(column) != nullptr || row->unknown.contains(column)) continue;
     if (row->fills.Find(column) != nullptr && given_.contains(table.name.Display() + "." + column))
       continue;
@@ -266,10 +267,10 @@ Status OldRows::Complete(OldRow* row) {
 
 // Returns rows from just before the step, as a plain cast would have left them. `doubted` gets the
 // converted columns, and `wrong` those in which the cast fails.
-Result<std::vector<capture::Row>> OldRows::ReadExamples(const Step& step,
-                                                        std::set<std::string>* doubted,
-                                                        std::set<std::string>* wrong) {
-  capture::Row any{PayloadColumns(step.from.shape), {}};
+Result<std::vector<capture::Row>> OldRowFitter::ReadExamples(const Step& step,
+                                                             std::set<std::string>* doubted,
+                                                             std::set<std::string>* wrong) {
+  capture::Row any{sql::PayloadColumns(step.from.shape), {}};
   any.values.resize(any.columns.size());
   capture::FitNotes notes;
   step.fit.Apply(any, &notes);
@@ -279,15 +280,16 @@ Result<std::vector<capture::Row>> OldRows::ReadExamples(const Step& step,
   std::vector<capture::Row> examples;
   if (step.to.kind == TableStage::Kind::kRestored) return examples;
   const uint64_t end = lineage_.EndOf(step.from);
-  const Result<Boundary> before = FindBoundary(log_, end == 0 ? v1::AsOf() : AtIndex(end), "");
+  const Result<history::TransactionBoundary> before =
+      history::FindBoundary(log_, end == 0 ? v1::AsOf() : history::AtIndex(end), "");
   if (before.status().code() == Code::kNotFound) return examples;
   RETURN_IF_ERROR(before.status());
-  const ListQuery query{.item_prefix = RowPrefix(step.from.shape.name),
-                        .as_of = AtIndex(before->index),
-                        .with_payload = true};
+  const history::ListQuery query{.item_prefix = RowPrefix(step.from.shape.name),
+                                 .as_of = history::AtIndex(before->index),
+                                 .with_payload = true};
   bool enough = false;
   size_t bytes = 0;
-  const Status listed = log_->List(query, [&](const Version& version) -> Status {
+  const Status listed = log_->List(query, [&](const history::Version& version) -> Status {
     ASSIGN_OR_RETURN(const capture::Row row,
                      capture::DecodeRow(version.payload).Prepend(version.Which()));
     if (row.columns != any.columns) return {};
@@ -313,7 +315,7 @@ Result<std::vector<capture::Row>> OldRows::ReadExamples(const Step& step,
 }
 
 // PostgreSQL keeps no trace of USING. So a conversion is a plain cast only if the examples show it.
-Result<std::set<std::string>> OldRows::FindPlain(const Step& step) {
+Result<std::set<std::string>> OldRowFitter::FindPlain(const Step& step) {
   std::set<std::string> plain, wrong, shown;
   ASSIGN_OR_RETURN(const std::vector<capture::Row> examples, ReadExamples(step, &plain, &wrong));
   const TableShape& to = step.to.shape;
@@ -336,11 +338,13 @@ Result<std::set<std::string>> OldRows::FindPlain(const Step& step) {
     keyless.key.clear();
     std::set<std::string> columns = plain;
     columns.insert(key.begin(), key.end());
-    RETURN_IF_ERROR(ReadRows(connection_, keyless, {columns.begin(), columns.end()}, "", compare));
+    RETURN_IF_ERROR(
+        sql::ReadRows(connection_, keyless, {columns.begin(), columns.end()}, "", compare));
   } else if (!sought.empty()) {
-    const Status listed = log_->List(
-        {.item_prefix = RowPrefix(to.name), .as_of = AtIndex(step.to.index), .with_payload = true},
-        compare);
+    const Status listed = log_->List({.item_prefix = RowPrefix(to.name),
+                                      .as_of = history::AtIndex(step.to.index),
+                                      .with_payload = true},
+                                     compare);
     if (!sought.empty()) RETURN_IF_ERROR(listed);
   }
   // Only a rewrite can compute values. A restore has taken them as they were.
@@ -353,8 +357,8 @@ Result<std::set<std::string>> OldRows::FindPlain(const Step& step) {
   return plain;
 }
 
-Result<capture::Value> OldRows::Cast(const std::string& value, const std::string& from,
-                                     const std::string& to) {
+Result<capture::Value> OldRowFitter::Cast(const std::string& value, const std::string& from,
+                                          const std::string& to) {
   ASSIGN_OR_RETURN(const capture::Value category, CategoryOf(to));
   if (!category) return capture::Value(value);  // a later stage has another type
   ASSIGN_OR_RETURN(const capture::Value old_category, CategoryOf(from));
@@ -373,7 +377,7 @@ Result<capture::Value> OldRows::Cast(const std::string& value, const std::string
 }
 
 // The name comes from the log, and becomes a part of SQL. So it must be a type and nothing more.
-Result<capture::Value> OldRows::CategoryOf(const std::string& type) {
+Result<capture::Value> OldRowFitter::CategoryOf(const std::string& type) {
   if (type.empty() || categories_.contains(type)) return categories_[type];
   bool quoted = false;
   for (const char c : type) {
@@ -389,16 +393,17 @@ Result<capture::Value> OldRows::CategoryOf(const std::string& type) {
   return categories_.at(type);
 }
 
-Result<OldRows::Usual> OldRows::UsualOf(const TableName& table, const std::string& column) {
+Result<OldRowFitter::Usual> OldRowFitter::UsualOf(const TableName& table,
+                                                  const std::string& column) {
   if (usual_.contains({table, column})) return usual_.at({table, column});
   ASSIGN_OR_RETURN(
       const postgres::Value has_default,
       connection_->QueryValue(
           "SELECT atthasdef OR attidentity <> '' OR typdefault IS NOT NULL FROM pg_attribute"
           " JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1::regclass AND attname = $2",
-          {QuoteTable(table), column}));
-  const std::string text = QuoteIdent(column) + "::text";
-  const std::string select = "SELECT " + text + " FROM ONLY " + QuoteTable(table);
+          {postgres::QuoteTable(table), column}));
+  const std::string text = postgres::QuoteIdent(column) + "::text";
+  const std::string select = "SELECT " + text + " FROM ONLY " + postgres::QuoteTable(table);
   ASSIGN_OR_RETURN(const postgres::Rows some, connection_->Query(select + " LIMIT 2"));
   Usual usual{.has_default = has_default == "t"};
   if (some.size() > 1) {

@@ -16,7 +16,7 @@
 #include <tuple>
 #include <vector>
 
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/restore/repair/lineage.h"
 
 namespace kembar::restore {
@@ -50,13 +50,13 @@ struct OldRow {
   uint64_t stage = 0;  // the record that describes the row as the log has it
 };
 
-class OldRows {
+class OldRowFitter {
  public:
   // All arguments must outlive it. A table of `named` also takes the rows of an equal table that
   // was renamed to free its name.
-  OldRows(postgres::Connection* connection, LogReader* log, const Lineage& lineage,
-          const TableShapes& present, const GivenValues& given, const std::set<TableName>& named,
-          bool overwrite)
+  OldRowFitter(postgres::Connection* connection, history::LogReader* log, const Lineage& lineage,
+               const TableShapes& present, const GivenValues& given,
+               const std::set<TableName>& named, bool overwrite)
       : connection_(connection),
         log_(log),
         lineage_(lineage),
@@ -66,7 +66,7 @@ class OldRows {
         overwrite_(overwrite) {}
 
   // The row stayed as it is up to the record `until`.
-  Result<OldRow> Fit(const Version& version, uint64_t until);
+  Result<OldRow> Fit(const history::Version& version, uint64_t until);
   // Prepares a row that the database lacks: its required columns get fills, or become unknown.
   Status Complete(OldRow* row);
 
@@ -116,7 +116,7 @@ class OldRows {
   Result<Usual> UsualOf(const TableName& table, const std::string& column);
 
   postgres::Connection* const connection_;
-  LogReader* const log_;
+  history::LogReader* const log_;
   const Lineage& lineage_;
   const TableShapes& present_;
   const GivenValues& given_;

@@ -13,7 +13,7 @@
 #include "tools/common/client/reader.h"
 #include "tools/restore/plan/package_names.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Reads neighbouring records with one call.
@@ -115,4 +115,4 @@ std::vector<ReplacedFile> ReplacedFiles(const std::vector<RecordOfHistory>& hist
   return replaced;
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

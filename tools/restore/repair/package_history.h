@@ -13,7 +13,7 @@
 #include "replicator/schema/document.h"
 #include "tools/common/client/log_handle.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 struct RecordOfHistory {
   v1::Record record;  // with its payload
@@ -38,4 +38,4 @@ struct ReplacedFile {
 // The newest comes first. A content that is back, or that is listed already, is left out.
 std::vector<ReplacedFile> ReplacedFiles(const std::vector<RecordOfHistory>& history);
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -6,7 +6,7 @@
 
 #include "replicator/log/record.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 void PackageTakers::NoteHeld(const std::string& item, const HeldUntil& until) {
   HeldUntil& known = held_.try_emplace(item, until).first->second;
@@ -29,7 +29,7 @@ Result<std::string> PackageTakers::Newcomer(const std::string& item,
     if (other == package_ || other == kNoPackage) continue;
     const std::pair key(other, index);
     if (!then_.contains(key)) {
-      ASSIGN_OR_RETURN(then_[key], log_.NeedsOf(restore::AtIndex(index), {other}));
+      ASSIGN_OR_RETURN(then_[key], log_.NeedsOf(history::AtIndex(index), {other}));
     }
     const auto shared = [&](const std::string& one) {
       return !then_.at(key).PackagesOf(one).empty();
@@ -40,7 +40,7 @@ Result<std::string> PackageTakers::Newcomer(const std::string& item,
 }
 
 Status PackageTakers::NoteTaker(const std::set<std::string>& living,
-                                const std::set<std::string>& ours, restore::RowRules* rules) {
+                                const std::set<std::string>& ours, RowRules* rules) {
   for (const std::string& item : living) {
     if (ours.contains(item)) continue;
     ASSIGN_OR_RETURN(const std::string taker, Newcomer(item, ours));
@@ -51,21 +51,21 @@ Status PackageTakers::NoteTaker(const std::set<std::string>& living,
   return {};
 }
 
-Status PackageTakers::FollowFolder(const Attachment& row, restore::RowRules* rules) {
+Status PackageTakers::FollowFolder(const Attachment& row, RowRules* rules) {
   std::set<std::string> living, ours;
   for (auto at = held_.lower_bound(row.folder);
        at != held_.end() && at->first.starts_with(row.folder); ++at) {
     ours.insert(at->first);
     rules->ties[at->first].insert(row.row);
   }
-  RETURN_IF_ERROR(log_.List({.item_prefix = row.folder}, [&living](const restore::Version& file) {
+  RETURN_IF_ERROR(log_.List({.item_prefix = row.folder}, [&living](const history::Version& file) {
     living.insert(file.item);
     return Status::Ok();
   }));
   return NoteTaker(living, ours, rules);
 }
 
-Status PackageTakers::FollowNumbers(uint64_t index, restore::RowRules* rules) {
+Status PackageTakers::FollowNumbers(uint64_t index, RowRules* rules) {
   std::vector<NameId> holders = {HolderOfPackage(package_)};
   std::set<NameId> seen;
   for (size_t next = 0; next < holders.size(); ++next) {
@@ -73,7 +73,7 @@ Status PackageTakers::FollowNumbers(uint64_t index, restore::RowRules* rules) {
     ASSIGN_OR_RETURN(const auto items, ListVersions(&log_, kNoPackage, number, {}, true));
     std::set<std::string> living, ours;
     for (const auto& [item, versions] : items) {
-      const restore::Version* const then = NewestPut(versions, restore::AtIndex(index));
+      const history::Version* const then = NewestPut(versions, history::AtIndex(index));
       if (then == nullptr && versions[0].deleted) continue;
       const auto row = DecodeAttachment((then != nullptr ? *then : versions[0]).payload);
       if (!row.ok()) continue;  // the needs of the package name such a record
@@ -98,4 +98,4 @@ Status PackageTakers::FollowNumbers(uint64_t index, restore::RowRules* rules) {
   return {};
 }
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -15,11 +15,11 @@
 #include "tools/restore/plan/item_versions.h"
 #include "tools/restore/repair/repair.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 
 class PackageTakers {
  public:
-  PackageTakers(const restore::LogReader& log, std::string package)
+  PackageTakers(const history::LogReader& log, std::string package)
       : log_(log), package_(std::move(package)) {}
 
   // Notes until when the package had the item. The latest time counts.
@@ -31,21 +31,21 @@ class PackageTakers {
   Result<std::string> Of(const std::string& item) { return Newcomer(item, {item}); }
 
   // Follows the numbers that the package held at `index`. Fills `ties` and `taken` of `rules`.
-  Status FollowNumbers(uint64_t index, restore::RowRules* rules);
+  Status FollowNumbers(uint64_t index, RowRules* rules);
 
  private:
   // The same for a package that needs `item` now, and shared none of `ours`.
   Result<std::string> Newcomer(const std::string& item, const std::set<std::string>& ours);
   // Whoever has put other items under our number or into our folder has taken all of it.
   Status NoteTaker(const std::set<std::string>& living, const std::set<std::string>& ours,
-                   restore::RowRules* rules);
-  Status FollowFolder(const Attachment& row, restore::RowRules* rules);
+                   RowRules* rules);
+  Status FollowFolder(const Attachment& row, RowRules* rules);
 
-  restore::LogReader log_;
+  history::LogReader log_;
   const std::string package_;
   std::map<std::string, HeldUntil> held_;
   std::optional<client::Needs> now_;
   std::map<std::pair<std::string, uint64_t>, client::Needs> then_;  // by package and record
 };
 
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -12,12 +12,12 @@
 namespace kembar::restore {
 namespace {
 
-bool LeadsToFiles(const capture::Mapping& mapping, const TableName& table,
+bool LeadsToFiles(const mapping::Mapping& mapping, const TableName& table,
                   const std::string& column) {
-  const auto uses = [&column](const capture::RowTemplate& value) {
+  const auto uses = [&column](const mapping::RowTemplate& value) {
     return std::ranges::count(value.Columns(), column) != 0;
   };
-  const capture::NumberedTable* const numbered = mapping.attachments().Find(table);
+  const mapping::NumberedTable* const numbered = mapping.attachments().Find(table);
   if (numbered != nullptr && (uses(numbered->number) || uses(numbered->path))) return true;
   return std::ranges::any_of(
              mapping.attachments().columns(),
@@ -28,7 +28,7 @@ bool LeadsToFiles(const capture::Mapping& mapping, const TableName& table,
 }
 
 // An identity column has no default, so only the name of its sequence shows it.
-Result<bool> HasGeneratedKey(LogReader* log, const capture::TableShape& table,
+Result<bool> HasGeneratedKey(history::LogReader* log, const capture::TableShape& table,
                              const v1::AsOf& as_of, ReinsertedRows::Keys keys) {
   if (table.key.size() != 1 ||
       std::ranges::count(table.columns, false, &capture::Column::generated) < 2)
@@ -80,12 +80,12 @@ ReferringColumns ColumnsReferringTo(const capture::TableShape& table,
 
 // The rows that one transaction has deleted from a table for good, and those that it has inserted.
 struct RowTurnover {
-  std::vector<Version> deleted, inserted;
+  std::vector<history::Version> deleted, inserted;
 };
 
 // By table and by the time of the transaction. Only transactions that did both are listed.
 std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
-    const std::map<std::string, std::vector<Version>>& items) {
+    const std::map<std::string, std::vector<history::Version>>& items) {
   std::map<std::pair<TableName, int64_t>, RowTurnover> found;
   for (const auto& [item, versions] : items) {
     if (!IsRowItem(item) || versions.back().deleted) continue;
@@ -101,15 +101,16 @@ std::map<std::pair<TableName, int64_t>, RowTurnover> FindTurnovers(
 }
 
 // Whether the transaction with this record updates a key. Nothing: it is too large to read here.
-Result<std::optional<bool>> UpdatesKeysAt(LogReader* log, uint64_t index) {
+Result<std::optional<bool>> UpdatesKeysAt(history::LogReader* log, uint64_t index) {
   constexpr uint64_t kRecordsRead = 200;
-  ASSIGN_OR_RETURN(const Boundary before, FindBoundary(log, AtIndex(index), ""));
+  ASSIGN_OR_RETURN(const history::TransactionBoundary before,
+                   history::FindBoundary(log, history::AtIndex(index), ""));
   RowTally tally;
   std::optional<bool> updates;
-  const auto take = [&](const Version& record) -> Result<bool> {
+  const auto take = [&](const history::Version& record) -> Result<bool> {
     if (IsRowItem(record.item)) tally.Take(record);
     if (record.deleted || !record.item.starts_with(kTransactionPrefix)) return true;
-    ASSIGN_OR_RETURN(const Boundary end, DecodeBoundary(record));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary end, history::DecodeBoundary(record));
     if (end.marker.xid != 0) updates = tally.UpdatesKeys(end.marker);
     return false;
   };
@@ -119,7 +120,7 @@ Result<std::optional<bool>> UpdatesKeysAt(LogReader* log, uint64_t index) {
 
 // Drops the pairs that an UPDATE of a key has made. `pairs` has the newest first, and only the
 // newest transactions are read. Returns the old items of the pairs for which it is not known.
-Result<std::set<std::string>> DropKeyUpdates(LogReader* log,
+Result<std::set<std::string>> DropKeyUpdates(history::LogReader* log,
                                              const std::map<std::string, uint64_t>& deletions,
                                              std::vector<ReinsertedRow>* pairs) {
   constexpr size_t kTransactionsRead = 5;
@@ -147,13 +148,13 @@ Result<std::set<std::string>> DropKeyUpdates(LogReader* log,
 Result<const ReinsertedRows::Table*> ReinsertedRows::Find(const TableName& name) {
   if (const auto known = tables_.find(name); known != tables_.end()) return &known->second;
   if (!mapping_) {
-    ASSIGN_OR_RETURN(const auto all, ReadItems(log_, kMappingPrefix, as_of_));
-    Version newest;
-    for (const Version& one : all) {
+    ASSIGN_OR_RETURN(const auto all, history::ReadItems(log_, kMappingPrefix, as_of_));
+    history::Version newest;
+    for (const history::Version& one : all) {
       if (ParseItem(one.item).key.starts_with(kDatabaseSources) && one.index > newest.index)
         newest = one;
     }
-    Result<capture::Mapping> parsed = capture::Mapping::Parse(newest.payload, "mapping");
+    Result<mapping::Mapping> parsed = mapping::Mapping::Parse(newest.payload, "mapping");
     if (!parsed.ok()) return &tables_[name];  // a newer agent has written it, so nothing is paired
     mapping_ = *std::move(parsed);
   }
@@ -175,18 +176,18 @@ Result<std::string> ReinsertedRows::GeneratedKey(const TableName& table) {
   return found->key;
 }
 
-Result<size_t> ReinsertedRows::Fingerprint(const Version& row) {
+Result<size_t> ReinsertedRows::Fingerprint(const history::Version& row) {
   ASSIGN_OR_RETURN(const Table* const table, Find(ParseItem(row.item).table));
   if (table->key.empty()) return size_t{0};
   return std::hash<std::string>()(table->shape.name.Display() +
                                   ReplaceKey(row.payload, table->key, ""));
 }
 
-Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(const std::vector<Version>& deleted,
-                                                        const std::vector<Version>& inserted) {
+Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(
+    const std::vector<history::Version>& deleted, const std::vector<history::Version>& inserted) {
   std::map<std::pair<TableName, std::string>, RowTurnover> equal;
-  for (const std::vector<Version>* const rows : {&deleted, &inserted}) {
-    for (const Version& row : *rows) {
+  for (const std::vector<history::Version>* const rows : {&deleted, &inserted}) {
+    for (const history::Version& row : *rows) {
       const TableName table = ParseItem(row.item).table;
       ASSIGN_OR_RETURN(const std::string key, GeneratedKey(table));
       if (key.empty() || !IsNumberOrUuid(ParseItem(row.item).key)) continue;
@@ -197,8 +198,8 @@ Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(const std::vector<Versio
   std::vector<ReinsertedRow> pairs;
   for (auto& [values, group] : equal) {
     if (group.deleted.size() != group.inserted.size()) continue;
-    std::ranges::sort(group.deleted, {}, &Version::index);
-    std::ranges::sort(group.inserted, {}, &Version::index);
+    std::ranges::sort(group.deleted, {}, &history::Version::index);
+    std::ranges::sort(group.inserted, {}, &history::Version::index);
     for (size_t i = 0; i < group.deleted.size(); ++i) {
       if (group.deleted[i].index < group.inserted[i].index)
         pairs.push_back({std::move(group.deleted[i]), std::move(group.inserted[i])});
@@ -208,9 +209,9 @@ Result<std::vector<ReinsertedRow>> ReinsertedRows::Pair(const std::vector<Versio
 }
 
 Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& keys,
-                                      ListQuery scope, std::vector<ReinsertedRow>* pairs) {
+                                      history::ListQuery scope, std::vector<ReinsertedRow>* pairs) {
   if (!mapping_) return {};
-  const capture::Mapping& mapping = *mapping_;
+  const mapping::Mapping& mapping = *mapping_;
   std::map<TableName, std::set<std::string>> unreferenced;  // the old keys
   for (const ReinsertedRow& pair : *pairs) {
     const ItemName name = ParseItem(pair.deleted.item);
@@ -219,15 +220,15 @@ Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& k
   for (auto& parent : unreferenced) {
     const capture::TableShape& shape = tables_.at(parent.first).shape;
     ReferringColumns children = ColumnsReferringTo(shape, keys);
-    for (const capture::MemberTable& rule : mapping.members()) {
+    for (const mapping::MemberTable& rule : mapping.members()) {
       if (rule.parent == mapping.RuleTable(shape)) children.try_emplace(rule.table);
     }
     for (const auto& child : children) {
       scope.item_prefix = RowPrefix(child.first);
-      RETURN_IF_ERROR(log_->List(scope, [&](const Version& version) -> Status {
+      RETURN_IF_ERROR(log_->List(scope, [&](const history::Version& version) -> Status {
         ASSIGN_OR_RETURN(const auto row,
                          capture::DecodeRow(version.payload).Prepend(version.Which()));
-        for (const capture::MemberTable& rule : mapping.members()) {
+        for (const mapping::MemberTable& rule : mapping.members()) {
           if (rule.table == child.first && rule.parent == mapping.RuleTable(shape))
             parent.second.erase(rule.KeyIn(row).value_or(""));
         }
@@ -247,8 +248,8 @@ Status ReinsertedRows::DropReferenced(const std::vector<postgres::ForeignKey>& k
 }
 
 Result<std::map<std::string, Successor>> FindSuccessors(
-    LogReader* log, const std::string& package,
-    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of,
+    history::LogReader* log, const std::string& package,
+    const std::map<std::string, std::vector<history::Version>>& items, const v1::AsOf& as_of,
     const std::vector<postgres::ForeignKey>& foreign_keys) {
   ReinsertedRows reinserted(log, as_of, ReinsertedRows::Keys::kPossiblyGenerated);
   ReinsertedRows strict(log, as_of);
@@ -259,17 +260,19 @@ Result<std::map<std::string, Successor>> FindSuccessors(
     const TableName& table = candidate.first.first;
     ASSIGN_OR_RETURN(const std::string key, reinserted.GeneratedKey(table));
     if (key.empty() || !keys.try_emplace(table, key).second) continue;
-    ASSIGN_OR_RETURN(const auto rows,
-                     admin::ListVersions(log, package, RowPrefix(table), as_of, true));
+    ASSIGN_OR_RETURN(const auto rows, ListVersions(log, package, RowPrefix(table), as_of, true));
     for (const auto& [item, versions] : rows) deletions[item] = versions[0].index;
     for (const auto& one : FindTurnovers(rows)) {
       ASSIGN_OR_RETURN(auto found, reinserted.Pair(one.second.deleted, one.second.inserted));
       std::ranges::move(found, std::back_inserter(pairs));
     }
   }
-  RETURN_IF_ERROR(reinserted.DropReferenced(
-      {}, {.package = package, .as_of = as_of, .versions_max = kAllVersions, .with_payload = true},
-      &pairs));
+  RETURN_IF_ERROR(reinserted.DropReferenced({},
+                                            {.package = package,
+                                             .as_of = as_of,
+                                             .versions_max = history::kAllVersions,
+                                             .with_payload = true},
+                                            &pairs));
   // A form may have been saved many times. Each row leads to the last of its successors.
   std::ranges::sort(pairs, std::greater(), [](const auto& one) { return one.inserted.index; });
   ASSIGN_OR_RETURN(const auto unknown, DropKeyUpdates(log, deletions, &pairs));
@@ -287,12 +290,13 @@ Result<std::map<std::string, Successor>> FindSuccessors(
   }
   if (foreign_keys.empty()) return successors;
   RETURN_IF_ERROR(reinserted.DropReferenced(
-      foreign_keys, {.as_of = as_of, .versions_max = kAllVersions, .with_payload = true}, &pairs));
+      foreign_keys, {.as_of = as_of, .versions_max = history::kAllVersions, .with_payload = true},
+      &pairs));
   for (const ReinsertedRow& pair : pairs) successors.at(pair.deleted.item).referenced = false;
   return successors;
 }
 
-Result<std::map<std::string, Successor>> FollowSuccessors(LogReader* log,
+Result<std::map<std::string, Successor>> FollowSuccessors(history::LogReader* log,
                                                           const SuccessorSearch& search,
                                                           RowHistories* wanted, RowRules* rules) {
   const std::string& package = search.package;
@@ -325,8 +329,7 @@ Result<std::map<std::string, Successor>> FollowSuccessors(LogReader* log,
       tables.insert(ParseItem(item).table);
   }
   for (const TableName& table : tables) {
-    ASSIGN_OR_RETURN(const auto rows,
-                     admin::ListVersions(log, kNoPackage, RowPrefix(table), {}, false));
+    ASSIGN_OR_RETURN(const auto rows, ListVersions(log, kNoPackage, RowPrefix(table), {}, false));
     RETURN_IF_ERROR(follow(kNoPackage, rows));
   }
   RETURN_IF_ERROR(follow(package, search.own));

@@ -16,15 +16,16 @@
 #include <utility>
 #include <vector>
 
+#include "tools/common/history/captured.h"
 #include "tools/common/mapping/mapping.h"
-#include "tools/common/past/captured.h"
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/restore/repair/repair.h"
 
 namespace kembar::restore {
 
 struct ReinsertedRow {
-  Version deleted, inserted;  // the last version under the old key, and the first under the new
+  history::Version deleted,
+      inserted;  // the last version under the old key, and the first under the new
 };
 
 class ReinsertedRows {
@@ -34,20 +35,20 @@ class ReinsertedRows {
   enum class Keys : uint8_t { kGeneratedByDatabase, kPossiblyGenerated };
 
   // Reads the mapping and each table's shape as of `as_of`, when it first needs them.
-  ReinsertedRows(LogReader* log, v1::AsOf as_of, Keys keys = Keys::kGeneratedByDatabase)
+  ReinsertedRows(history::LogReader* log, v1::AsOf as_of, Keys keys = Keys::kGeneratedByDatabase)
       : log_(log), as_of_(std::move(as_of)), keys_(keys) {}
 
   // Both lists are rows of one transaction, with payloads. DropReferenced must follow.
-  Result<std::vector<ReinsertedRow>> Pair(const std::vector<Version>& deleted,
-                                          const std::vector<Version>& inserted);
+  Result<std::vector<ReinsertedRow>> Pair(const std::vector<history::Version>& deleted,
+                                          const std::vector<history::Version>& inserted);
   // Drops each pair whose old key a row within `scope` refers to, by the mapping or by `keys`.
-  Status DropReferenced(const std::vector<postgres::ForeignKey>& keys, ListQuery scope,
+  Status DropReferenced(const std::vector<postgres::ForeignKey>& keys, history::ListQuery scope,
                         std::vector<ReinsertedRow>* pairs);
   // The key column of a table whose rows can be paired; otherwise empty.
   Result<std::string> GeneratedKey(const TableName& table);
   // For callers that only count: a hash that both rows of a pair have. It is 0 if the row cannot be
   // paired. It does not look for references.
-  Result<size_t> Fingerprint(const Version& row);
+  Result<size_t> Fingerprint(const history::Version& row);
 
  private:
   struct Table {
@@ -56,10 +57,10 @@ class ReinsertedRows {
   };
   Result<const Table*> Find(const TableName& name);
 
-  LogReader* const log_;
+  history::LogReader* const log_;
   const v1::AsOf as_of_;
   const Keys keys_;
-  std::optional<capture::Mapping> mapping_;
+  std::optional<mapping::Mapping> mapping_;
   std::map<TableName, Table> tables_;
 };
 
@@ -73,20 +74,20 @@ struct Successor {
 // Finds the successors of a package's deleted rows, by item. `items` has all versions of the
 // package's items up to `as_of`, the newest first. They need no payloads.
 Result<std::map<std::string, Successor>> FindSuccessors(
-    LogReader* log, const std::string& package,
-    const std::map<std::string, std::vector<Version>>& items, const v1::AsOf& as_of,
+    history::LogReader* log, const std::string& package,
+    const std::map<std::string, std::vector<history::Version>>& items, const v1::AsOf& as_of,
     const std::vector<postgres::ForeignKey>& foreign_keys = {});
 
 struct SuccessorSearch {
   const std::string& package;
-  const std::map<std::string, std::vector<Version>>& own;  // like `items` above, as of now
+  const std::map<std::string, std::vector<history::Version>>& own;  // like `items` above, as of now
   const std::vector<postgres::ForeignKey>& keys;
   const std::set<TableName>& also;  // the rows of these tables keep their old keys
   bool with_deleted = false;        // also report the rows that are not wanted
 };
 // Gives each wanted row of a package, and each of its dependents, the key of its living successor.
 // Returns the rows that stay away although their successor may not replace them.
-Result<std::map<std::string, Successor>> FollowSuccessors(LogReader* log,
+Result<std::map<std::string, Successor>> FollowSuccessors(history::LogReader* log,
                                                           const SuccessorSearch& search,
                                                           RowHistories* wanted, RowRules* rules);
 

@@ -16,7 +16,7 @@
 #include "tools/restore/repair/taken_rows.h"
 #include "tools/restore/rows/compare.h"
 #include "tools/restore/rows/float_text.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -29,14 +29,15 @@ RowNote NoteOf(const PlannedRow& row) {
 
 // Without a key, a deleted row would seem to equal rows that differ from it only in a newer column.
 std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
-  return row.deleted && row.key.empty() ? PayloadColumns(*row.table) : row.row.columns;
+  return row.deleted && row.key.empty() ? sql::PayloadColumns(*row.table) : row.row.columns;
 }
 
 class Repairer {
  public:
   // `present` has the database's tables.
-  Repairer(postgres::Connection* connection, LogReader* log, const Captured& present,
-           const Lineage& lineage, const FloatText& floats, const RowRules& rules)
+  Repairer(postgres::Connection* connection, history::LogReader* log,
+           const history::CapturedDatabase& present, const Lineage& lineage,
+           const FloatText& floats, const RowRules& rules)
       : connection_(connection),
         log_(log),
         present_(present.tables),
@@ -47,7 +48,7 @@ class Repairer {
         report_{.boundary = present.boundary} {}
 
   Result<RepairReport> Run(const RowHistories& rows) {
-    RETURN_IF_ERROR(FindNames(connection_));
+    RETURN_IF_ERROR(SetSearchPath(connection_));
     ASSIGN_OR_RETURN(Plan logged, DecodeAndLock(rows));
     ASSIGN_OR_RETURN(keys_, postgres::ListForeignKeys(connection_));
     RETURN_IF_ERROR(Judge(rows, std::move(logged)));
@@ -70,7 +71,7 @@ class Repairer {
  private:
   // ---- What must be written ----
 
-  Result<PlannedRow> Decode(const Version& logged, uint64_t until) {
+  Result<PlannedRow> Decode(const history::Version& logged, uint64_t until) {
     return PlanRow(&old_rows_, floats_, logged, until);
   }
 
@@ -115,7 +116,7 @@ class Repairer {
     }
     SettleRenamed(&logged);
     for (const TableName& table : tables) {
-      RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + QuoteTable(table) +
+      RETURN_IF_ERROR(connection_->Execute("LOCK TABLE ONLY " + postgres::QuoteTable(table) +
                                            " IN SHARE ROW EXCLUSIVE MODE"));
     }
     return logged;
@@ -149,7 +150,7 @@ class Repairer {
     for (const auto& [group, members] : groups) {
       const capture::TableShape& table = *group.first;
       const std::vector<std::string>& columns = group.second;
-      std::vector<RowKey> keys;
+      std::vector<sql::RowKey> keys;
       std::map<std::string, std::string> items;  // by found_as
       for (const PlannedRow* const row : members) {
         keys.push_back(row->key);
@@ -157,7 +158,7 @@ class Repairer {
         if (!row->deleted || !living.contains(row->found_as)) items[row->found_as] = row->item;
       }
       std::map<Digest, uint64_t> equal;  // the log numbers equal rows of a table without key
-      const auto take = [&](FoundRow row) {
+      const auto take = [&](sql::FoundRow row) {
         if (table.key.empty()) {
           row.item = KeylessRowItem(table.name, row.Sha256(), ++equal[row.Sha256()]);
         }
@@ -170,9 +171,10 @@ class Repairer {
                       HowToSeeOldRows(report_.boundary.index));
       };
       const auto read = [&](const std::string& condition) {
-        return ReadRows(connection_, table, columns, condition, take);
+        return sql::ReadRows(connection_, table, columns, condition, take);
       };
-      RETURN_IF_ERROR(table.key.empty() ? read("") : ForKeys(table.name, table.key, keys, read));
+      RETURN_IF_ERROR(table.key.empty() ? read("")
+                                        : sql::ForKeys(table.name, table.key, keys, read));
     }
     return found;
   }
@@ -181,18 +183,18 @@ class Repairer {
   Result<bool> HadInOtherText(const PlannedRow& row, const Digest& digest,
                               const RowHistory& history) {
     if (!floats_.Concerns(row.table->name) && history.digests.contains(row.sha256)) return false;
-    const ListQuery query{.package = row.package,
-                          .item_prefix = row.item,
-                          .as_of = AtIndex(report_.boundary.index),
-                          .versions_max = kAllVersions,
-                          .with_payload = true};
-    std::vector<Version> versions;
-    RETURN_IF_ERROR(log_->List(query, [&](Version version) {
+    const history::ListQuery query{.package = row.package,
+                                   .item_prefix = row.item,
+                                   .as_of = history::AtIndex(report_.boundary.index),
+                                   .versions_max = history::kAllVersions,
+                                   .with_payload = true};
+    std::vector<history::Version> versions;
+    RETURN_IF_ERROR(log_->List(query, [&](history::Version version) {
       if (version.item == row.item) versions.push_back(std::move(version));
       return Status::Ok();
     }));
     uint64_t until = row.until;
-    for (const Version& version : versions) {
+    for (const history::Version& version : versions) {
       ASSIGN_OR_RETURN(const PlannedRow old, Decode(version, std::exchange(until, version.index)));
       if (old.sha256 == digest) return true;
     }
@@ -298,34 +300,34 @@ class Repairer {
     const auto is_parent = [&key](const capture::TableShape& table) {
       return table.name == key.parent || table.root == key.parent;
     };
-    std::set<RowKey> wanted;
+    std::set<sql::RowKey> wanted;
     for (const PlannedRow& row : std::span(plan_).subspan(from, to - from)) {
       if (row.deleted || row.table->name != key.child) continue;
-      const Result<RowKey> values = KeyOf(row.row, key.child_columns);
+      const Result<sql::RowKey> values = sql::KeyOf(row.row, key.child_columns);
       if (values.ok()) wanted.insert(*values);  // a column that is NULL refers to nothing
     }
     // Removes a row from `wanted`. Returns whether it was there.
     const auto take = [&](const capture::Row& parent) {
-      const Result<RowKey> values = KeyOf(parent, key.parent_columns);
+      const Result<sql::RowKey> values = sql::KeyOf(parent, key.parent_columns);
       return values.ok() && wanted.erase(*values) > 0;
     };
     if (wanted.empty()) return {};
     for (const PlannedRow& row : plan_) {
       if (!row.deleted && is_parent(*row.table)) take(row.row);
     }
-    const std::string select = "SELECT " + QuoteColumns(key.parent_columns) + " FROM " +
-                               QuoteTable(key.parent) + " WHERE ";
+    const std::string select = "SELECT " + sql::QuoteColumns(key.parent_columns) + " FROM " +
+                               postgres::QuoteTable(key.parent) + " WHERE ";
     const auto take_existing = [&](const std::string& condition) -> Status {
       ASSIGN_OR_RETURN(const postgres::Rows there, connection_->Query(select + condition));
       for (const auto& values : there) take({key.parent_columns, values});
       return {};
     };
-    const std::vector<RowKey> keys(wanted.begin(), wanted.end());
-    RETURN_IF_ERROR(ForKeys(key.parent, key.parent_columns, keys, take_existing));
+    const std::vector<sql::RowKey> keys(wanted.begin(), wanted.end());
+    RETURN_IF_ERROR(sql::ForKeys(key.parent, key.parent_columns, keys, take_existing));
     for (const uint64_t index : {report_.boundary.index, rules_.earlier}) {
       if (index == 0 || wanted.empty()) continue;
       if (!ways_.contains(index)) ways_[index] = lineage_.FollowAll(index, present_);
-      for (const TableWay& way : ways_.at(index)) {
+      for (const TableEvolution& way : ways_.at(index)) {
         if (is_parent(way.back().shape))
           RETURN_IF_ERROR(AddLoggedParents(way, key.parent_columns, index, &wanted));
       }
@@ -334,13 +336,13 @@ class Repairer {
   }
 
   // Adds the rows that had one of the `wanted` values at `index`, and removes these values.
-  Status AddLoggedParents(const TableWay& way, const std::vector<std::string>& columns,
-                          uint64_t index, std::set<RowKey>* wanted) {
+  Status AddLoggedParents(const TableEvolution& way, const std::vector<std::string>& columns,
+                          uint64_t index, std::set<sql::RowKey>* wanted) {
     const auto former = FormerColumns(way, columns);
     if (!former || wanted->empty()) return {};
-    const auto take = [&](const Version& version) -> Status {
+    const auto take = [&](const history::Version& version) -> Status {
       ASSIGN_OR_RETURN(const capture::Row parent, capture::DecodeRow(version.payload));
-      const Result<RowKey> values = KeyOf(parent, *former);
+      const Result<sql::RowKey> values = sql::KeyOf(parent, *former);
       if (!values.ok() || wanted->erase(*values) == 0) return {};
       ASSIGN_OR_RETURN(PlannedRow row, Decode(version, index));
       // Rows without a known key are not recognised in the plan, and may refer to each other.
@@ -350,8 +352,8 @@ class Repairer {
       return {};
     };
     for (const std::string& prefix : PrefixesOf(way.front().shape, *former, *wanted)) {
-      RETURN_IF_ERROR(
-          log_->List({.item_prefix = prefix, .as_of = AtIndex(index), .in_log_order = true}, take));
+      RETURN_IF_ERROR(log_->List(
+          {.item_prefix = prefix, .as_of = history::AtIndex(index), .in_log_order = true}, take));
     }
     return {};
   }
@@ -375,14 +377,14 @@ class Repairer {
   }
 
   postgres::Connection* const connection_;
-  LogReader* const log_;
+  history::LogReader* const log_;
   const TableShapes& present_;
   const Lineage& lineage_;
   const FloatText& floats_;
   const RowRules& rules_;
-  OldRows old_rows_{connection_,  log_,         lineage_,        present_,
-                    rules_.given, rules_.named, rules_.overwrite};
-  std::map<uint64_t, std::vector<TableWay>> ways_;  // from each index to today
+  OldRowFitter old_rows_{connection_,  log_,         lineage_,        present_,
+                         rules_.given, rules_.named, rules_.overwrite};
+  std::map<uint64_t, std::vector<TableEvolution>> ways_;  // from each index to today
   std::vector<postgres::ForeignKey> keys_;
   TakenRows taken_;
   Plan plan_;
@@ -393,16 +395,17 @@ class Repairer {
 
 }  // namespace
 
-Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
-                                const Captured& captured, const RowHistories& rows,
+Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogReader* log,
+                                const history::CapturedDatabase& captured, const RowHistories& rows,
                                 const RowRules& rules) {
   ASSIGN_OR_RETURN(const std::string standbys, connection->CommitLikeApplication());
   RETURN_IF_ERROR(connection->Execute(rules.dry_run ? "BEGIN READ ONLY" : "BEGIN"));
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
-  Captured present{.boundary = captured.boundary, .mapping = captured.mapping};
+  history::CapturedDatabase present{.boundary = captured.boundary, .mapping = captured.mapping};
   if (rules.earlier != 0) {
-    ASSIGN_OR_RETURN(const Captured then,
-                     ReadCaptured(log, AtIndex(rules.earlier), captured.boundary.source));
+    ASSIGN_OR_RETURN(
+        const history::CapturedDatabase then,
+        history::ReadCaptured(log, history::AtIndex(rules.earlier), captured.boundary.source));
     present.mapping = then.mapping;
   }
   ASSIGN_OR_RETURN(present.tables, ReadTableShapes(connection));
@@ -410,11 +413,11 @@ Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log
   ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection, present));
   Result<RepairReport> report =
       Repairer(connection, log, present, lineage, floats, rules).Run(rows);
-  if (!report.ok()) return RolledBack(report.status());
+  if (!report.ok()) return sql::RolledBack(report.status());
   const bool written =
       !rules.dry_run && !rules.rehearses && (report->refused.empty() || rules.keep_refused);
   if (written && rules.before_commit) {
-    if (const Status done = rules.before_commit(); !done.ok()) return RolledBack(done);
+    if (const Status done = rules.before_commit(); !done.ok()) return sql::RolledBack(done);
   }
   for (const LowSequence& low : report->sequences) {
     if (written) RETURN_IF_ERROR(RaiseSequence(connection, low.name, low.needed));

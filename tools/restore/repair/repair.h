@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/postgres/heirs.h"
 #include "tools/restore/repair/old_rows.h"
@@ -59,7 +59,7 @@ struct MisfitRows {
   uint64_t as_of = 0;  // a record at which the log has such a row as it was
 };
 struct RepairReport {
-  Boundary boundary;
+  history::TransactionBoundary boundary;
   std::map<TableName, TableRepair> tables;
   // Rows that are newer, or of another package. If there are any, nothing was written.
   std::vector<RowNote> refused;
@@ -77,12 +77,13 @@ struct RepairReport {
   uint64_t Written() const;  // how many rows were inserted, updated or deleted
 };
 
-Result<RepairReport> Repair(LogReader* log, const Captured& captured, const RepairOptions& options);
+Result<RepairReport> Repair(history::LogReader* log, const history::CapturedDatabase& captured,
+                            const RepairOptions& options);
 
 // What a log knows of a row. A row that moved has versions in several packages.
 struct RowHistory {
   uint64_t newest = 0;          // the index of its newest version
-  Version put;                  // the newest version that is not a deletion; index 0: there is none
+  history::Version put;         // the newest version that is not a deletion; index 0: there is none
   std::set<Digest> digests;     // the hashes of all its payloads
   uint64_t until = UINT64_MAX;  // the last record at which `put` was the row, if that is known
 
@@ -93,10 +94,10 @@ using RowHistories = std::map<std::string, RowHistory>;  // by item
 // Reads all rows that were ever in the packages or tables of `options`, up to `index`, and the
 // rows that these packages need at `index`. kNotFound: a package or a table has no rows. A table
 // has the rows of its `heirs` too.
-Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options,
-                                   const postgres::Heirs& heirs = {});
+Result<RowHistories> ReadHistories(history::LogReader* log, uint64_t index,
+                                   const RepairOptions& options, const postgres::Heirs& heirs = {});
 // Finds these items in all packages, without payloads. It must read the names of all rows.
-Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
+Result<RowHistories> FindHistories(history::LogReader* log, uint64_t index,
                                    const std::set<std::string>& items);
 
 struct RowRules {
@@ -125,8 +126,8 @@ struct RowRules {
   OnWait on_wait = {};
 };
 // Does the work of Repair for any rows. After an error, close the connection.
-Result<RepairReport> RepairRows(postgres::Connection* connection, LogReader* log,
-                                const Captured& captured, const RowHistories& rows,
+Result<RepairReport> RepairRows(postgres::Connection* connection, history::LogReader* log,
+                                const history::CapturedDatabase& captured, const RowHistories& rows,
                                 const RowRules& rules);
 
 }  // namespace kembar::restore

@@ -10,15 +10,15 @@ namespace {
 
 // Adds the rows that `query` selects. If `only` is set, adds only these items. False: none was
 // found.
-Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
+Result<bool> AddHistories(history::LogReader* log, uint64_t index, history::ListQuery query,
                           const std::set<std::string>* only, RowHistories* rows) {
   if (query.item_prefix.empty()) query.item_prefix = kRowPrefix;
-  query.as_of = AtIndex(index);
-  query.versions_max = kAllVersions;
+  query.as_of = history::AtIndex(index);
+  query.versions_max = history::kAllVersions;
   query.with_payload = only == nullptr;
   query.deleted = true;
   bool found = false;
-  RETURN_IF_ERROR(log->List(query, [&](Version version) {
+  RETURN_IF_ERROR(log->List(query, [&](history::Version version) {
     const bool wanted = only != nullptr ? only->contains(version.item)
                                         : ParseItem(version.item).kind == ItemKind::kRow;
     if (!wanted) return Status::Ok();
@@ -34,9 +34,9 @@ Result<bool> AddHistories(LogReader* log, uint64_t index, ListQuery query,
 }
 
 // Adds the rows that the numbers of these packages lead to, such as those of the table of files.
-Status AddNeededRows(LogReader* log, uint64_t index, const std::vector<std::string>& packages,
-                     RowHistories* rows) {
-  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(AtIndex(index), packages));
+Status AddNeededRows(history::LogReader* log, uint64_t index,
+                     const std::vector<std::string>& packages, RowHistories* rows) {
+  ASSIGN_OR_RETURN(const client::Needs needs, log->NeedsOf(history::AtIndex(index), packages));
   for (const auto& [item, package] : needs.rows) {
     RowHistories found;  // also those whose names only begin with `item`
     RETURN_IF_ERROR(AddHistories(log, index, {package, item}, nullptr, &found).status());
@@ -51,8 +51,8 @@ Status AddNeededRows(LogReader* log, uint64_t index, const std::vector<std::stri
 
 }  // namespace
 
-Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairOptions& options,
-                                   const postgres::Heirs& heirs) {
+Result<RowHistories> ReadHistories(history::LogReader* log, uint64_t index,
+                                   const RepairOptions& options, const postgres::Heirs& heirs) {
   RowHistories rows;
   for (const std::string& package : options.packages) {
     ASSIGN_OR_RETURN(const bool found, AddHistories(log, index, {package}, nullptr, &rows));
@@ -81,7 +81,7 @@ Result<RowHistories> ReadHistories(LogReader* log, uint64_t index, const RepairO
   return rows;
 }
 
-Result<RowHistories> FindHistories(LogReader* log, uint64_t index,
+Result<RowHistories> FindHistories(history::LogReader* log, uint64_t index,
                                    const std::set<std::string>& items) {
   RowHistories rows;
   if (!items.empty()) RETURN_IF_ERROR(AddHistories(log, index, {}, &items, &rows).status());

@@ -7,8 +7,8 @@
 
 namespace kembar::restore {
 
-Result<PlannedRow> PlanRow(OldRows* old_rows, const FloatText& floats, const Version& logged,
-                           uint64_t until) {
+Result<PlannedRow> PlanRow(OldRowFitter* old_rows, const FloatText& floats,
+                           const history::Version& logged, uint64_t until) {
   PlannedRow planned;
   ASSIGN_OR_RETURN(static_cast<OldRow&>(planned),
                    old_rows->Fit(logged, until).Prepend(logged.Which()));
@@ -16,13 +16,14 @@ Result<PlannedRow> PlanRow(OldRows* old_rows, const FloatText& floats, const Ver
   planned.item = logged.item;
   planned.index = logged.index;
   planned.until = until;
-  if (planned.table == nullptr || !KeyOf(planned.row, planned.table->key).ok()) return planned;
+  if (planned.table == nullptr || !sql::KeyOf(planned.row, planned.table->key).ok()) return planned;
   const uint64_t n = ParseKeylessKey(ParseItem(logged.item).key).value_or(KeylessKey{.n = 1}).n;
   const std::vector<capture::ValueView> values(planned.row.values.begin(),
                                                planned.row.values.end());
-  Version put{.index = logged.index, .payload = capture::EncodeRow(planned.row.columns, values)};
+  history::Version put{.index = logged.index,
+                       .payload = capture::EncodeRow(planned.row.columns, values)};
   const auto name = [&]() -> Status {
-    ASSIGN_OR_RETURN(planned.key, KeyOf(planned.row, planned.table->key));
+    ASSIGN_OR_RETURN(planned.key, sql::KeyOf(planned.row, planned.table->key));
     const std::vector<std::string_view> key(planned.key.begin(), planned.key.end());
     planned.sha256 = capture::StoredDigest(put.payload);
     planned.found_as = key.empty() ? KeylessRowItem(planned.table->name, planned.sha256, n)
@@ -59,12 +60,12 @@ void SettleRenamed(std::vector<PlannedRow>* rows) {
 
 std::vector<std::string> PrefixesOf(const capture::TableShape& table,
                                     const std::vector<std::string>& columns,
-                                    const std::set<RowKey>& rows) {
+                                    const std::set<sql::RowKey>& rows) {
   constexpr size_t kPrefixesMax = 16;
   if (columns != table.key || rows.size() > kPrefixesMax) return {RowPrefix(table.name)};
   std::vector<std::string> items;
   items.reserve(rows.size());
-  for (const RowKey& key : rows) {
+  for (const sql::RowKey& key : rows) {
     items.push_back(RowItem(table.name, std::vector<std::string_view>(key.begin(), key.end())));
   }
   return items;
@@ -72,7 +73,7 @@ std::vector<std::string> PrefixesOf(const capture::TableShape& table,
 
 Status CheckGivenColumns(GivenValues given, const TableShapes& tables) {
   for (const auto& [name, table] : tables) {
-    for (const std::string& column : PayloadColumns(table))
+    for (const std::string& column : sql::PayloadColumns(table))
       given.erase(name.Display() + "." + column);
   }
   if (given.empty()) return {};
@@ -89,7 +90,7 @@ Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
         Msg("a row would refer to one that is missing; restore the table of that row first"));
   if (!error.hint().empty()) return error;
   if (sqlstate == "42501") return error.WithHint(Msg("connect as its owner"));
-  if (!Contains({"22", "23", "42"}, sqlstate.substr(0, 2))) return error;
+  if (!sql::Contains({"22", "23", "42"}, sqlstate.substr(0, 2))) return error;
   return error.WithHint(
       Msg("today's table does not accept this row; restore postgres --as-of can write it into an "
           "empty database"));
@@ -97,10 +98,10 @@ Status WithAdviceFor(const std::string& sqlstate, const Status& error) {
 
 // A lock that comes just after its timeout is reported as a cancelled statement.
 bool IsLockTrouble(const std::string& sqlstate) {
-  return Contains({"55P03", "40P01", "57014"}, sqlstate);
+  return sql::Contains({"55P03", "40P01", "57014"}, sqlstate);
 }
 
-std::optional<Msg> WhyNoTrial(const std::string& sqlstate, const Status& error) {
+std::optional<Msg> WhyCannotWrite(const std::string& sqlstate, const Status& error) {
   if (sqlstate == "25006") return Msg("this database can only be read");
   if (sqlstate == "42501" || error.code() == Code::kDenied)
     return Msg("this role lacks the rights");

@@ -22,7 +22,7 @@ struct PlannedRow : OldRow {
   std::string found_as;  // its name as ReadRows gives it; empty: its table or its key is not known
   uint64_t index = 0, until = 0;  // it was so from the first record to the second
   Digest sha256{};
-  RowKey key;                        // empty: the table has no key
+  sql::RowKey key;                   // empty: the table has no key
   std::vector<std::string> columns;  // those that differ; empty: the database lacks the row
   bool deleted = false;
   bool renamed = false;  // a migration has given it another item
@@ -31,8 +31,8 @@ struct PlannedRow : OldRow {
     return table->name.Display() + "." + column;
   }
 };
-Result<PlannedRow> PlanRow(OldRows* old_rows, const FloatText& floats, const Version& logged,
-                           uint64_t until);
+Result<PlannedRow> PlanRow(OldRowFitter* old_rows, const FloatText& floats,
+                           const history::Version& logged, uint64_t until);
 
 // In the middle of a migration the log has a row under several names. Its newest record counts.
 // Rows without a key may have become equal, so these get other numbers.
@@ -42,7 +42,7 @@ void SettleRenamed(std::vector<PlannedRow>* rows);
 // searches all packages for each prefix, so for many rows it is faster to read the whole table.
 std::vector<std::string> PrefixesOf(const capture::TableShape& table,
                                     const std::vector<std::string>& columns,
-                                    const std::set<RowKey>& rows);
+                                    const std::set<sql::RowKey>& rows);
 
 // kNotFound: a value is given for a column that these tables lack.
 Status CheckGivenColumns(GivenValues given, const TableShapes& tables);
@@ -52,6 +52,6 @@ Status WithAdviceFor(const std::string& sqlstate, const Status& error);
 // Whether a statement has failed because another session holds a lock.
 bool IsLockTrouble(const std::string& sqlstate);
 // Why this session cannot write now, whatever the rows are. Nothing: the error has another cause.
-std::optional<Msg> WhyNoTrial(const std::string& sqlstate, const Status& error);
+std::optional<Msg> WhyCannotWrite(const std::string& sqlstate, const Status& error);
 
 }  // namespace kembar::restore

@@ -12,11 +12,11 @@ namespace kembar::restore {
 namespace {
 
 // A table may have had another name at that recovery point.
-Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, LogReader* log,
+Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, history::LogReader* log,
                                              uint64_t index, const std::set<TableName>& tables) {
   ASSIGN_OR_RETURN(const Lineage lineage, Lineage::Read(log));
   std::set<TableName> former, others = tables;
-  for (const TableWay& way : lineage.FollowAll(index, present)) {
+  for (const TableEvolution& way : lineage.FollowAll(index, present)) {
     if (!tables.contains(way.back().shape.name)) continue;
     former.insert(way.front().shape.name);
     others.erase(way.back().shape.name);
@@ -27,7 +27,7 @@ Result<std::set<TableName>> TablesAsTheyWere(const TableShapes& present, LogRead
 
 }  // namespace
 
-Result<RepairReport> Repair(LogReader* log, const Captured& captured,
+Result<RepairReport> Repair(history::LogReader* log, const history::CapturedDatabase& captured,
                             const RepairOptions& options) {
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
   ASSIGN_OR_RETURN(postgres::Heirs heirs, postgres::ListHeirs(connection.get()));

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <utility>
 
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -70,14 +70,16 @@ Result<postgres::Rows> RulesToSuspend(postgres::Connection* connection,
     defers = defers || writes.whole_rows;
     if (defers) continue;
     ASSIGN_OR_RETURN(const auto unique,
-                     connection->Query(kUniqueColumns, {QuoteTable(table->name)}));
-    for (const auto& column : unique) defers = defers || writes.columns.contains(Text(column[0]));
+                     connection->Query(kUniqueColumns, {postgres::QuoteTable(table->name)}));
+    for (const auto& column : unique)
+      defers = defers || writes.columns.contains(postgres::Text(column[0]));
   }
-  const std::string names =
-      CommaList(tables, [](const TableName& name) { return QuoteLiteral(QuoteTable(name)); });
+  const std::string names = sql::CommaList(tables, [](const TableName& name) {
+    return postgres::QuoteLiteral(postgres::QuoteTable(name));
+  });
   ASSIGN_OR_RETURN(const postgres::Value oids,
                    connection->QueryValue("SELECT ARRAY[" + names + "]::regclass[]::oid[]"));
-  return connection->Query(kSuspendRules, {Text(oids), defers ? "t" : "f"});
+  return connection->Query(kSuspendRules, {postgres::Text(oids), defers ? "t" : "f"});
 }
 
 // ---- Batches ----
@@ -103,7 +105,8 @@ std::vector<RowBatch> InBatches(const std::vector<PlannedRow>& rows) {
     batches[filling.batch].push_back(&row);
     filling.values += row.row.values.size() + row.fills.values.size();
     for (const capture::Row* part : {&row.row, &row.fills}) {
-      for (const capture::Value& value : part->values) filling.bytes += Text(value).size();
+      for (const capture::Value& value : part->values)
+        filling.bytes += postgres::Text(value).size();
     }
     // DEFAULT VALUES makes only one row.
     if (filling.values == 0 || filling.values >= kBatchValues || filling.bytes >= kBatchBytes ||
@@ -113,8 +116,8 @@ std::vector<RowBatch> InBatches(const std::vector<PlannedRow>& rows) {
   return batches;
 }
 
-std::vector<RowKey> KeysOfBatch(const RowBatch& batch) {
-  std::vector<RowKey> keys;
+std::vector<sql::RowKey> KeysOfBatch(const RowBatch& batch) {
+  std::vector<sql::RowKey> keys;
   keys.reserve(batch.size());
   for (const PlannedRow* const row : batch) keys.push_back(row->key);
   return keys;
@@ -132,7 +135,7 @@ Status InsertBatch(postgres::Connection* connection, const RowBatch& batch) {
   const PlannedRow& first = *batch.front();
   std::vector<std::string> columns = first.row.columns;
   columns.insert(columns.end(), first.fills.columns.begin(), first.fills.columns.end());
-  const std::string sql = "INSERT INTO " + CopyTarget(first.table->name, columns);
+  const std::string sql = "INSERT INTO " + sql::CopyTarget(first.table->name, columns);
   if (columns.empty()) return connection->Execute(sql + " DEFAULT VALUES");
   std::vector<capture::ValueView> values;
   for (const PlannedRow* const row : batch) {
@@ -147,7 +150,7 @@ Status InsertBatch(postgres::Connection* connection, const RowBatch& batch) {
 // The first row of VALUES matches nothing. It gives the parameters the types of their columns.
 Status UpdateBatch(postgres::Connection* connection, const RowBatch& batch) {
   const PlannedRow& first = *batch.front();
-  const std::string table = QuoteTable(first.table->name);
+  const std::string table = postgres::QuoteTable(first.table->name);
   std::vector<std::string> columns = first.table->key;
   columns.insert(columns.end(), first.columns.begin(), first.columns.end());
   std::vector<capture::ValueView> values;
@@ -156,13 +159,13 @@ Status UpdateBatch(postgres::Connection* connection, const RowBatch& batch) {
   }
   size_t number = 0;
   const auto equals_next = [&number](const std::string& column) {
-    return QuoteIdent(column) + " = v.column" + std::to_string(++number);
+    return postgres::QuoteIdent(column) + " = v.column" + std::to_string(++number);
   };
   std::string where = "true";
   for (const std::string& column : first.table->key) where += " AND t." + equals_next(column);
-  const std::string changes = CommaList(first.columns, equals_next);
-  const std::string types = CommaList(columns, [&table](const std::string& column) {
-    return "(NULL::" + table + ")." + QuoteIdent(column);
+  const std::string changes = sql::CommaList(first.columns, equals_next);
+  const std::string types = sql::CommaList(columns, [&table](const std::string& column) {
+    return "(NULL::" + table + ")." + postgres::QuoteIdent(column);
   });
   return connection->Execute("UPDATE ONLY " + table + " AS t SET " + changes + " FROM (VALUES (" +
                                  types + "), " + ParameterRows(batch.size(), values.size()) +
@@ -179,27 +182,27 @@ Status PutBatch(postgres::Connection* connection, const RowBatch& batch) {
 enum class Written : uint8_t { kDone, kInTheWay, kRefused };
 
 Result<Written> TryToWrite(postgres::Connection* connection, const std::function<Status()>& write) {
-  ASSIGN_OR_RETURN(const std::optional<RefusedPart> refused, Try(connection, write));
+  ASSIGN_OR_RETURN(const std::optional<RefusedPart> refused, TryInSavepoint(connection, write));
   if (!refused) return Written::kDone;
   // Another row has a unique value, or an identity column cannot be updated.
-  return Contains({"23505", "23P01", "428C9"}, refused->sqlstate) ? Written::kInTheWay
-                                                                  : Written::kRefused;
+  return sql::Contains({"23505", "23P01", "428C9"}, refused->sqlstate) ? Written::kInTheWay
+                                                                       : Written::kRefused;
 }
 
 // Deletes a row, and returns it as one to insert. It keeps the values that the plan does not have.
 Result<PlannedRow> TakeRowOut(postgres::Connection* connection, PlannedRow row) {
   const capture::TableShape& table = *row.table;
-  std::vector<std::string> others = PayloadColumns(table);
+  std::vector<std::string> others = sql::PayloadColumns(table);
   std::erase_if(others, [&row](const std::string& one) { return row.row.Find(one) != nullptr; });
-  const std::string returning = others.empty() ? "" : " RETURNING " + QuoteColumns(others);
+  const std::string returning = others.empty() ? "" : " RETURNING " + sql::QuoteColumns(others);
   const auto remove = [&](const std::string& condition) -> Status {
     ASSIGN_OR_RETURN(postgres::Rows had,
-                     connection->Query("DELETE FROM ONLY " + QuoteTable(table.name) + " WHERE " +
-                                       condition + returning));
+                     connection->Query("DELETE FROM ONLY " + postgres::QuoteTable(table.name) +
+                                       " WHERE " + condition + returning));
     if (!had.empty()) row.fills = {others, std::move(had.front())};
     return {};
   };
-  RETURN_IF_ERROR(ForKeys(table.name, table.key, {&row.key, 1}, remove));
+  RETURN_IF_ERROR(sql::ForKeys(table.name, table.key, {&row.key, 1}, remove));
   row.columns.clear();
   return row;
 }
@@ -215,8 +218,9 @@ Status ReplaceRows(postgres::Connection* connection, const RowBatch& rows) {
   for (const PlannedRow* const row : rows) {
     anew.push_back(*row);
     if (row->columns.empty()) continue;  // it is not there
-    ASSIGN_OR_RETURN(const postgres::Value takes_others,
-                     connection->QueryValue(kTakesOthers, {QuoteTable(row->table->name)}));
+    ASSIGN_OR_RETURN(
+        const postgres::Value takes_others,
+        connection->QueryValue(kTakesOthers, {postgres::QuoteTable(row->table->name)}));
     if (takes_others) continue;
     ASSIGN_OR_RETURN(anew.back(), TakeRowOut(connection, *row));
   }
@@ -251,7 +255,7 @@ Status PutInAnyOrder(postgres::Connection* connection, RowBatch waiting) {
 Status WriteBatches(postgres::Connection* connection, std::vector<RowBatch> batches) {
   for (const RowBatch& batch : batches) {
     if (batch.front()->deleted)
-      RETURN_IF_ERROR(DeleteRows(connection, *batch.front()->table, KeysOfBatch(batch)));
+      RETURN_IF_ERROR(sql::DeleteRows(connection, *batch.front()->table, KeysOfBatch(batch)));
   }
   std::erase_if(batches, [](const RowBatch& batch) { return batch.front()->deleted; });
   RowBatch in_the_way, refused;
@@ -272,13 +276,13 @@ Status CheckBatch(postgres::Connection* connection, const RowBatch& batch) {
   if (first.key.empty()) return {};
   std::multimap<std::string, Digest> found;
   const auto read = [&](const std::string& condition) {
-    return ReadRows(connection, *first.table, first.row.columns, condition,
-                    [&found](const FoundRow& row) {
-                      found.emplace(row.item, row.Sha256());
-                      return Status::Ok();
-                    });
+    return sql::ReadRows(connection, *first.table, first.row.columns, condition,
+                         [&found](const sql::FoundRow& row) {
+                           found.emplace(row.item, row.Sha256());
+                           return Status::Ok();
+                         });
   };
-  RETURN_IF_ERROR(ForKeys(first.table->name, first.table->key, KeysOfBatch(batch), read));
+  RETURN_IF_ERROR(sql::ForKeys(first.table->name, first.table->key, KeysOfBatch(batch), read));
   for (const PlannedRow* const row : batch) {
     const size_t count = found.count(row->found_as);
     if (row->deleted ? count == 0 : count == 1 && found.find(row->found_as)->second == row->sha256)
@@ -296,14 +300,16 @@ Result<std::vector<TableLock>> LocksToWrite(postgres::Connection* connection,
   const WritesByTable written = WritesOf(rows);
   std::set<TableLock> locks;
   ASSIGN_OR_RETURN(const postgres::Rows rules, RulesToSuspend(connection, written));
-  for (const auto& rule : rules) locks.insert({Text(rule[2]), Text(rule[3]), Text(rule[4]) == "t"});
+  for (const auto& rule : rules)
+    locks.insert(
+        {postgres::Text(rule[2]), postgres::Text(rule[3]), postgres::Text(rule[4]) == "t"});
   for (const auto& [table, writes] : written) {
-    const std::string name = QuoteTable(table->name);
+    const std::string name = postgres::QuoteTable(table->name);
     locks.insert({"LOCK TABLE ONLY " + name + " IN EXCLUSIVE MODE", name});
     ASSIGN_OR_RETURN(const postgres::Rows parents, connection->Query(kLocksOfParents, {name}));
     for (const auto& one : parents) {
-      if (writes.whole_rows || writes.columns.contains(Text(one[0])))
-        locks.insert({Text(one[1]), Text(one[2])});
+      if (writes.whole_rows || writes.columns.contains(postgres::Text(one[0])))
+        locks.insert({postgres::Text(one[1]), postgres::Text(one[2])});
     }
   }
   return std::vector(locks.begin(), locks.end());
@@ -311,18 +317,19 @@ Result<std::vector<TableLock>> LocksToWrite(postgres::Connection* connection,
 
 Status WritePlanned(postgres::Connection* connection, const std::vector<PlannedRow>& rows) {
   ASSIGN_OR_RETURN(const postgres::Rows rules, RulesToSuspend(connection, WritesOf(rows)));
-  for (const auto& rule : rules) RETURN_IF_ERROR(connection->Execute(Text(rule[0])));
+  for (const auto& rule : rules) RETURN_IF_ERROR(connection->Execute(postgres::Text(rule[0])));
   RETURN_IF_ERROR(connection->Execute("SET CONSTRAINTS ALL DEFERRED"));
   const std::vector<RowBatch> batches = InBatches(rows);
   RETURN_IF_ERROR(WriteBatches(connection, batches));
   RETURN_IF_ERROR(connection->Execute("SET CONSTRAINTS ALL IMMEDIATE"));
-  for (const auto& rule : rules) RETURN_IF_ERROR(connection->Execute(Text(rule[1])));
+  for (const auto& rule : rules) RETURN_IF_ERROR(connection->Execute(postgres::Text(rule[1])));
   for (const RowBatch& batch : batches) RETURN_IF_ERROR(CheckBatch(connection, batch));
   return {};
 }
 
 // Each object gets the owner of the table that names it, or the application could not read it.
-Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connection, LogReader* log,
+Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connection,
+                                                 history::LogReader* log,
                                                  const std::vector<PlannedRow>& rows,
                                                  const std::vector<uint64_t>& indexes) {
   std::map<std::string, const capture::TableShape*> missing;
@@ -337,12 +344,12 @@ Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connectio
   std::vector<std::string> lacking;
   if (missing.empty()) return lacking;
   ASSIGN_OR_RETURN(const auto there, connection->Query("SELECT oid FROM pg_largeobject_metadata"));
-  for (const auto& row : there) missing.erase(Text(row[0]));
+  for (const auto& row : there) missing.erase(postgres::Text(row[0]));
   for (const auto& [oid, table] : missing) {
     uint64_t written = 0;
     for (const uint64_t index : indexes) {
       if (written != 0 || index == 0) continue;
-      ASSIGN_OR_RETURN(written, WriteLargeObjects(connection, log, index, oid + "/"));
+      ASSIGN_OR_RETURN(written, sql::WriteLargeObjects(connection, log, index, oid + "/"));
     }
     if (written == 0) lacking.push_back(oid);
     ASSIGN_OR_RETURN(
@@ -351,8 +358,8 @@ Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connectio
                           " c.relowner::regrole) FROM pg_largeobject_metadata m, pg_class c"
                           " WHERE m.oid = $1::oid AND c.oid = $2::regclass"
                           " AND m.lomowner <> c.relowner",
-                          {oid, QuoteTable(table->name)}));
-    for (const auto& row : statements) RETURN_IF_ERROR(connection->Execute(Text(row[0])));
+                          {oid, postgres::QuoteTable(table->name)}));
+    for (const auto& row : statements) RETURN_IF_ERROR(connection->Execute(postgres::Text(row[0])));
   }
   return lacking;
 }

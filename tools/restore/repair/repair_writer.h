@@ -31,7 +31,8 @@ Status WritePlanned(postgres::Connection* connection, const std::vector<PlannedR
 
 // Adds the large objects that the rows refer to and that the database lacks, as of the first of
 // these records that has them. Returns the OIDs that none has.
-Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connection, LogReader* log,
+Result<std::vector<std::string>> AddLargeObjects(postgres::Connection* connection,
+                                                 history::LogReader* log,
                                                  const std::vector<PlannedRow>& rows,
                                                  const std::vector<uint64_t>& indexes);
 

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 
 namespace kembar::restore {
 
@@ -21,7 +21,7 @@ inline std::string TablePrefixOf(const std::string& item) {
 // it as one change, which tells it from a DELETE and an INSERT.
 class RowTally {
  public:
-  void Take(const Version& row) {
+  void Take(const history::Version& row) {
     const std::string table = TablePrefixOf(row.item);
     const bool moves = !row.deleted && just_deleted_ == row.item;  // to another package
     if (moves) {

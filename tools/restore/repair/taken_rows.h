@@ -29,8 +29,9 @@ struct RowTaker {
 class TakenRows {
  public:
   // `present` has the database's tables, and the mapping that has named the packages of the rows.
-  TakenRows(postgres::Connection* connection, LogReader* log, const Captured& present,
-            const std::vector<postgres::ForeignKey>& keys, const RowRules& rules);
+  TakenRows(postgres::Connection* connection, history::LogReader* log,
+            const history::CapturedDatabase& present, const std::vector<postgres::ForeignKey>& keys,
+            const RowRules& rules);
 
   // Returns the other package that has the key of each of these rows now. `found` has the
   // database's payloads. Both are by item.
@@ -44,7 +45,7 @@ class TakenRows {
   Result<std::vector<PlannedRow>> TakeTied(std::vector<PlannedRow>* plan);
 
  private:
-  using Reference = std::tuple<TableName, std::vector<std::string>, RowKey>;
+  using Reference = std::tuple<TableName, std::vector<std::string>, sql::RowKey>;
   using Packages = std::set<std::string>;
 
   void AddAway(const std::string& item);
@@ -57,15 +58,15 @@ class TakenRows {
   // A rule of the mapping decides. A row of a table without one hangs on its foreign keys.
   Result<Packages> PackagesOf(const capture::TableShape& table, const capture::Row& row);
   // The package of `row` in the log, and the one that it has with these values. "-": none is known.
-  const std::string& HomeOf(const PlannedRow& row) const;
+  const std::string& LoggedPackageOf(const PlannedRow& row) const;
   Result<std::string> PlaceOf(const PlannedRow& row, const capture::Row& values);
 
   postgres::Connection* const connection_;
-  LogReader* const log_;
+  history::LogReader* const log_;
   const TableShapes& tables_;
   const std::vector<postgres::ForeignKey>& keys_;
   const RowRules& rules_;
-  capture::Mapping mapping_;
+  mapping::Mapping mapping_;
   std::map<Reference, Packages> packages_;
   std::set<Reference> away_;
   std::set<std::string> away_items_;

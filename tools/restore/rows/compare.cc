@@ -11,7 +11,7 @@
 #include "replicator/schema/row.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/local_login.h"
-#include "tools/common/sql/scratch.h"
+#include "tools/common/sql/spill_file.h"
 #include "tools/restore/rows/float_text.h"
 #include "tools/restore/rows/log_sums.h"
 #include "tools/restore/rows/migration.h"
@@ -50,7 +50,7 @@ struct ComparedTable {
   std::optional<ValueSums> sums = {};  // of the missing and the extra rows
 
   ValueSums& Sums() {
-    if (!sums) sums.emplace(shape != nullptr ? PayloadColumns(*shape) : columns);
+    if (!sums) sums.emplace(shape != nullptr ? sql::PayloadColumns(*shape) : columns);
     return *sums;
   }
 };
@@ -63,9 +63,10 @@ TableFinding FindingOf(ComparedTable table) {
 
 class Comparer {
  public:
-  Comparer(postgres::Connection* connection, LogReader* log, const Captured& captured,
-           const Migration& migration, const capture::Mapping& mapping,
-           const std::vector<std::string>& packages, const OnProgress& progress)
+  Comparer(postgres::Connection* connection, history::LogReader* log,
+           const history::CapturedDatabase& captured, const Migration& migration,
+           const mapping::Mapping& mapping, const std::vector<std::string>& packages,
+           const history::OnProgress& progress)
       : connection_(connection),
         log_(log),
         captured_(captured),
@@ -85,7 +86,7 @@ class Comparer {
     const std::optional<uint64_t> suspects = database_.Suspects(logged_->sums());
     const uint64_t rounds = suspects ? 1 + *suspects / kRowsAtOnce : 0;
     ASSIGN_OR_RETURN(const FloatText floats, FloatText::Find(connection_, captured_));
-    RETURN_IF_ERROR(LookAtRows(floats, rounds));
+    RETURN_IF_ERROR(CompareSuspectRows(floats, rounds));
     for (const std::string& package : only_) {
       // A misspelt package must not be reported as identical.
       if (packages_.contains(package)) continue;
@@ -105,7 +106,7 @@ class Comparer {
   Status ReadCatalog() {
     ASSIGN_OR_RETURN(const auto there, postgres::ListTables(connection_));
     for (const auto& [name, shape] : captured_.tables) {
-      if (IsOwn(name)) continue;
+      if (history::IsOwn(name)) continue;
       tables_[name] = {.shape = &shape, .finding = {.name = name, .absent = true}};
     }
     const std::set<std::string> schemas = captured_.Schemas();
@@ -113,7 +114,7 @@ class Comparer {
       const TableName& name = table.shape.name;
       if (tables_.contains(name)) {
         FindColumns(table, &tables_[name]);
-      } else if (table.has_rows && !IsOwn(name) && schemas.contains(name.schema)) {
+      } else if (table.has_rows && !history::IsOwn(name) && schemas.contains(name.schema)) {
         report_.tables_not_in_log.push_back(name);
       }
     }
@@ -121,16 +122,18 @@ class Comparer {
   }
 
   static void FindColumns(const postgres::TableInfo& there, ComparedTable* table) {
-    const std::vector<std::string> logged = PayloadColumns(*table->shape);
-    const std::vector<std::string> found = PayloadColumns(there.shape);
+    const std::vector<std::string> logged = sql::PayloadColumns(*table->shape);
+    const std::vector<std::string> found = sql::PayloadColumns(there.shape);
     TableFinding& finding = table->finding;
     for (const std::string& column : logged) {
-      (Contains(found, column) ? table->columns : finding.columns_missing).push_back(column);
+      (sql::Contains(found, column) ? table->columns : finding.columns_missing).push_back(column);
     }
     for (const std::string& column : found) {
-      if (!Contains(logged, column)) finding.columns_extra.push_back(column);
+      if (!sql::Contains(logged, column)) finding.columns_extra.push_back(column);
     }
-    const auto lacks = [table](const std::string& key) { return !Contains(table->columns, key); };
+    const auto lacks = [table](const std::string& key) {
+      return !sql::Contains(table->columns, key);
+    };
     finding.absent = std::ranges::any_of(table->shape->key, lacks);
     // The partitions of a partitioned table are tables of their own.
     table->read = !finding.absent && there.has_rows;
@@ -139,13 +142,14 @@ class Comparer {
   // ---- Reading ----
 
   // Reads all rows of the database. In a table without a key, equal rows get the same name.
-  Status ReadDatabase(const std::function<Status(ComparedTable*, FoundRow)>& each) {
+  Status ReadDatabase(const std::function<Status(ComparedTable*, sql::FoundRow)>& each) {
     for (auto& [name, table] : tables_) {
       if (!table.read) continue;
-      RETURN_IF_ERROR(
-          ReadRows(connection_, *table.shape, table.columns, "",
-                   [&each, of = &table](FoundRow row) { return each(of, std::move(row)); })
-              .Prepend(Msg("table {}", {name.Display()})));
+      RETURN_IF_ERROR(sql::ReadRows(connection_, *table.shape, table.columns, "",
+                                    [&each, of = &table](sql::FoundRow row) {
+                                      return each(of, std::move(row));
+                                    })
+                          .Prepend(Msg("table {}", {name.Display()})));
     }
     return {};
   }
@@ -157,7 +161,7 @@ class Comparer {
     if (!logged_)
       logged_ = std::make_unique<LogSums>(log_, migration_, captured_.boundary.index, total);
     uint64_t done = 0;
-    RETURN_IF_ERROR(ReadDatabase([&](ComparedTable* table, const FoundRow& row) {
+    RETURN_IF_ERROR(ReadDatabase([&](ComparedTable* table, const sql::FoundRow& row) {
       ++table->finding.rows;
       ++table->finding.identical;
       if (progress_) progress_(++done, total);
@@ -175,9 +179,10 @@ class Comparer {
   // ---- Which rows differ? ----
 
   // Reads the rows of the log that may differ, with numbers as this server writes them.
-  Status ReadSuspects(const FloatText& floats,
-                      const std::function<Status(const Version&, const ItemName&)>& each) const {
-    std::vector<Version> waiting;
+  Status ReadSuspects(
+      const FloatText& floats,
+      const std::function<Status(const history::Version&, const ItemName&)>& each) const {
+    std::vector<history::Version> waiting;
     std::vector<ItemName> names;
     size_t bytes = 0;
     const auto flush = [&]() -> Status {
@@ -188,7 +193,7 @@ class Comparer {
       bytes = 0;
       return {};
     };
-    const auto take = [&](const Version& version, const ItemName& name) -> Status {
+    const auto take = [&](const history::Version& version, const ItemName& name) -> Status {
       if (!IsSuspect(version.item)) return {};
       if (!floats.Concerns(name.table)) return each(version, name);
       waiting.push_back(version);
@@ -201,22 +206,23 @@ class Comparer {
   }
 
   // Compares the rows that may differ one by one. Each of the `rounds` takes a share of them.
-  Status LookAtRows(const FloatText& floats, uint64_t rounds) {
+  Status CompareSuspectRows(const FloatText& floats, uint64_t rounds) {
     if (rounds > 1) {
       // A round has two piles: the rows of the database, and those of the log.
-      Piles piles(2 * rounds, kPiledBytes);
+      sql::SpillPiles piles(2 * rounds, kPiledBytes);
       const Status piled = PileUp(floats, rounds, &piles);
-      if (piles.trouble().ok()) return piled.ok() ? LookAtPiles(rounds, &piles) : piled;
+      if (piles.trouble().ok()) return piled.ok() ? ComparePiles(rounds, &piles) : piled;
     }
     // Without disk space for the piles, each round reads both sides.
     for (uint64_t round = 0; round < rounds; ++round) {
       Payloads here;
-      RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, FoundRow row) {
+      RETURN_IF_ERROR(ReadDatabase([&](ComparedTable*, sql::FoundRow row) {
         if (RoundOf(row.item, rounds) == round && IsSuspect(row.item))
           here.emplace(std::move(row.item), std::move(row.payload));
         return Status::Ok();
       }));
-      RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
+      RETURN_IF_ERROR(ReadSuspects(floats, [&](const history::Version& version,
+                                               const ItemName& name) {
         return RoundOf(version.item, rounds) == round ? Match(version, name, &here) : Status::Ok();
       }));
       for (const auto& [item, payload] : here) RETURN_IF_ERROR(AddExtra(item, payload));
@@ -228,7 +234,7 @@ class Comparer {
     return (HashOf(item) >> 32) % rounds;
   }
 
-  Status PileUp(const FloatText& floats, uint64_t rounds, Piles* piles) {
+  Status PileUp(const FloatText& floats, uint64_t rounds, sql::SpillPiles* piles) {
     const auto add = [&](size_t side, const std::string& item,
                          std::initializer_list<std::string_view> others) {
       std::string record;
@@ -238,18 +244,19 @@ class Comparer {
       piles->Add(2 * RoundOf(item, rounds) + side, record);
       return piles->trouble();
     };
-    RETURN_IF_ERROR(ReadSuspects(floats, [&](const Version& version, const ItemName& name) {
-      return add(1, version.item, {version.payload, version.package, name.key});
-    }));
+    RETURN_IF_ERROR(
+        ReadSuspects(floats, [&](const history::Version& version, const ItemName& name) {
+          return add(1, version.item, {version.payload, version.package, name.key});
+        }));
     RETURN_IF_ERROR(connection_->Execute("SAVEPOINT piles"));
-    const Status read = ReadDatabase([&](ComparedTable*, const FoundRow& row) {
+    const Status read = ReadDatabase([&](ComparedTable*, const sql::FoundRow& row) {
       return IsSuspect(row.item) ? add(0, row.item, {row.payload}) : Status::Ok();
     });
     // A COPY that is given up would spoil the transaction.
     return piles->trouble().ok() ? read : connection_->Execute("ROLLBACK TO SAVEPOINT piles");
   }
 
-  Status LookAtPiles(uint64_t rounds, Piles* piles) {
+  Status ComparePiles(uint64_t rounds, sql::SpillPiles* piles) {
     for (uint64_t round = 0; round < rounds; ++round) {
       Payloads here;
       RETURN_IF_ERROR(piles->Take(2 * round, [&here](std::string_view records) {
@@ -261,7 +268,7 @@ class Comparer {
       }));
       const auto match = [&](std::string_view records) -> Status {
         for (ByteReader reader(records); !reader.rest().empty();) {
-          Version version;
+          history::Version version;
           version.item = reader.Str();
           version.payload = reader.Str();
           version.package = reader.Str();
@@ -278,7 +285,7 @@ class Comparer {
   }
 
   // Compares a row of the log with that of the database, and removes the latter from `here`.
-  Status Match(const Version& version, const ItemName& name, Payloads* here) {
+  Status Match(const history::Version& version, const ItemName& name, Payloads* here) {
     const auto found = here->find(version.item);
     if (found == here->end()) return AddMissing(version, name);
     const std::string payload = std::move(found->second);
@@ -286,7 +293,7 @@ class Comparer {
     return payload == version.payload ? Status::Ok() : AddDiffering(version, name, payload);
   }
 
-  Status AddMissing(const Version& version, const ItemName& name) {
+  Status AddMissing(const history::Version& version, const ItemName& name) {
     ASSIGN_OR_RETURN(const std::vector<std::string> owners, OwnersOf(version, name));
     if (owners.empty()) return {};
     ComparedTable& compared = tables_[name.table];
@@ -301,7 +308,7 @@ class Comparer {
     PackageTally& package = packages_[version.package];
     ++package.missing;
     // A package's category is in its own row.
-    for (const capture::PackageTable& table : mapping_.packages()) {
+    for (const mapping::PackageTable& table : mapping_.packages()) {
       if (table.category.empty() || version.package != table.prefix + name.key) continue;
       ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(version.payload));
       if (const auto category = row.Text(table.category)) package.differing.category = *category;
@@ -309,7 +316,8 @@ class Comparer {
     return {};
   }
 
-  Status AddDiffering(const Version& version, const ItemName& name, const std::string& payload) {
+  Status AddDiffering(const history::Version& version, const ItemName& name,
+                      const std::string& payload) {
     ComparedTable& table = tables_[name.table];
     ASSIGN_OR_RETURN(const capture::Row logged, capture::DecodeRow(version.payload));
     ASSIGN_OR_RETURN(const capture::Row found, capture::DecodeRow(payload));
@@ -332,17 +340,18 @@ class Comparer {
   }
 
   // The packages under which a row is reported: its own, and those whose numbers lead to it.
-  Result<std::vector<std::string>> OwnersOf(const Version& version, const ItemName& name) {
+  Result<std::vector<std::string>> OwnersOf(const history::Version& version, const ItemName& name) {
     std::vector<std::string> owners;
     const capture::TableShape* shape = tables_[name.table].shape;
     if (shape != nullptr && mapping_.attachments().Find(mapping_.RuleTable(*shape)) != nullptr) {
       if (!needs_) {
-        ASSIGN_OR_RETURN(
-            needs_, log_->NeedsOf(AtIndex(captured_.boundary.index), {only_.begin(), only_.end()}));
+        ASSIGN_OR_RETURN(needs_, log_->NeedsOf(history::AtIndex(captured_.boundary.index),
+                                               {only_.begin(), only_.end()}));
       }
       owners = needs_->PackagesOf(version.item);
     }
-    if (owners.empty() || (version.package != kNoPackage && !Contains(owners, version.package))) {
+    if (owners.empty() ||
+        (version.package != kNoPackage && !sql::Contains(owners, version.package))) {
       owners.push_back(version.package);
     }
     std::erase_if(owners, [this](const std::string& owner) { return !Wanted(owner); });
@@ -369,13 +378,13 @@ class Comparer {
     const ComparedTable& table = tables_[shape.name];
     std::optional<capture::Row> found;
     if (!table.read) return found;
-    const RowKey keys[] = {{key}};
-    const auto take = [&](const FoundRow& row) {
+    const sql::RowKey keys[] = {{key}};
+    const auto take = [&](const sql::FoundRow& row) {
       found = capture::Row{table.columns, {row.values.begin(), row.values.end()}};
       return Status::Ok();
     };
-    RETURN_IF_ERROR(ForKeys(shape.name, shape.key, keys, [&](const std::string& condition) {
-      return ReadRows(connection_, shape, table.columns, condition, take);
+    RETURN_IF_ERROR(sql::ForKeys(shape.name, shape.key, keys, [&](const std::string& condition) {
+      return sql::ReadRows(connection_, shape, table.columns, condition, take);
     }));
     return found;
   }
@@ -396,7 +405,8 @@ class Comparer {
     if (packages_.empty()) return {};
     v1::ListPackagesRequest search;
     for (const auto& package : packages_) search.add_names(package.first);
-    ASSIGN_OR_RETURN(const auto known, log_->Packages(AtIndex(captured_.boundary.index), search));
+    ASSIGN_OR_RETURN(const auto known,
+                     log_->Packages(history::AtIndex(captured_.boundary.index), search));
     for (const v1::Package& package : known) {
       const auto state = packages_.find(package.package());
       if (state == packages_.end()) continue;
@@ -430,13 +440,13 @@ class Comparer {
   }
 
   postgres::Connection* const connection_;
-  LogReader* const log_;
-  const Captured& captured_;
+  history::LogReader* const log_;
+  const history::CapturedDatabase& captured_;
   const Migration& migration_;
-  const capture::Mapping& mapping_;
+  const mapping::Mapping& mapping_;
   const std::set<std::string> only_;  // packages that are reported; empty: all
-  ExtraPlacer placer_;
-  const OnProgress& progress_;
+  ExtraRowPlacer placer_;
+  const history::OnProgress& progress_;
   EachOtherRow each_other_;
   std::map<TableName, ComparedTable> tables_;
   std::map<std::string, PackageTally> packages_;
@@ -447,14 +457,14 @@ class Comparer {
   CompareReport report_;
 };
 
-Result<CompareReport> RunComparer(postgres::Connection* connection, LogReader* log, Captured logged,
-                                  const Migration& migration,
+Result<CompareReport> RunComparer(postgres::Connection* connection, history::LogReader* log,
+                                  history::CapturedDatabase logged, const Migration& migration,
                                   const std::vector<std::string>& packages,
-                                  const OnProgress& progress, const EachOtherRow& each_other,
-                                  std::unique_ptr<LogSums> begun) {
-  const Captured captured = migration.Fitted(std::move(logged));
-  ASSIGN_OR_RETURN(const capture::Mapping mapping,
-                   capture::Mapping::Parse(captured.mapping, "the log's package mapping"));
+                                  const history::OnProgress& progress,
+                                  const EachOtherRow& each_other, std::unique_ptr<LogSums> begun) {
+  const history::CapturedDatabase captured = migration.Fitted(std::move(logged));
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping,
+                   mapping::Mapping::Parse(captured.mapping, "the log's package mapping"));
   ASSIGN_OR_RETURN(CompareReport report,
                    Comparer(connection, log, captured, migration, mapping, packages, progress)
                        .Run(each_other, std::move(begun)));
@@ -491,10 +501,10 @@ std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::
   return columns;
 }
 
-Result<std::string> ExtraPlacer::Place(const capture::TableShape& table, const std::string& item,
-                                       const capture::Row& row) {
+Result<std::string> ExtraRowPlacer::Place(const capture::TableShape& table, const std::string& item,
+                                          const capture::Row& row) {
   index_.Learn(table);
-  const capture::MemberTable* const member = mapping_->MemberFor(mapping_->RuleTable(table), row);
+  const mapping::MemberTable* const member = mapping_->MemberFor(mapping_->RuleTable(table), row);
   if (const capture::Value owner = member ? member->KeyIn(row) : std::nullopt) {
     const capture::ValueView key = *owner;
     // The index must know the parent first. It may be in any partition of its table.
@@ -517,35 +527,37 @@ bool CompareReport::Identical() const {
          std::ranges::all_of(tables, &TableFinding::Equal);
 }
 
-Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
-                              const OnProgress& progress) {
-  ASSIGN_OR_RETURN(const Boundary boundary, FindBoundary(log, options.as_of, options.source));
+Result<CompareReport> Compare(history::LogReader* log, const CompareOptions& options,
+                              const history::OnProgress& progress) {
+  ASSIGN_OR_RETURN(const history::TransactionBoundary boundary,
+                   history::FindBoundary(log, options.as_of, options.source));
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(options.dsn));
   RETURN_IF_ERROR(connection->BeginReading());
   return CompareDatabase(connection.get(), log, boundary, options.packages, progress);
 }
 
-Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      const Boundary& boundary,
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, history::LogReader* log,
+                                      const history::TransactionBoundary& boundary,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress) {
-  ASSIGN_OR_RETURN(Captured logged, ReadCaptured(log, boundary));
+                                      const history::OnProgress& progress) {
+  ASSIGN_OR_RETURN(history::CapturedDatabase logged, history::ReadCaptured(log, boundary));
   ASSIGN_OR_RETURN(const Migration migration, ReadMigration(log, logged));
   return CompareDatabase(connection, log, std::move(logged), migration, packages, progress);
 }
 
-Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      Captured logged, const Migration& migration,
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, history::LogReader* log,
+                                      history::CapturedDatabase logged, const Migration& migration,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress, const EachOtherRow& each_other) {
+                                      const history::OnProgress& progress,
+                                      const EachOtherRow& each_other) {
   return RunComparer(connection, log, std::move(logged), migration, packages, progress, each_other,
                      nullptr);
 }
 
-Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, LogReader* log,
-                                         Captured logged, const Migration& migration,
-                                         std::unique_ptr<LogSums> begun,
-                                         const OnProgress& progress) {
+Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, history::LogReader* log,
+                                         history::CapturedDatabase logged,
+                                         const Migration& migration, std::unique_ptr<LogSums> begun,
+                                         const history::OnProgress& progress) {
   return RunComparer(connection, log, std::move(logged), migration, {}, progress, {},
                      std::move(begun));
 }

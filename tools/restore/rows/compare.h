@@ -4,7 +4,7 @@
 // The rows of the database are encoded as the capture encodes them, and their SHA-256 sums are
 // compared with those in the log. If they differ, both sides are read once more. The comparison
 // needs about 100 MiB of memory, plus the report. If very many rows differ, they wait in a
-// temporary file (scratch.h). It skips Kembar's own schema.
+// temporary file (spill_file.h). It skips Kembar's own schema.
 //
 // Thread-safety: functions use the reader and the connection they are given.
 #pragma once
@@ -16,8 +16,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tools/common/history/captured.h"
 #include "tools/common/mapping/mapping.h"
-#include "tools/common/past/captured.h"
 #include "tools/restore/rows/migration.h"
 #include "tools/restore/rows/sequences.h"
 
@@ -56,21 +56,22 @@ std::vector<std::string> DifferingColumns(const capture::Row& a, const capture::
                                           const std::vector<capture::Column>& types = {});
 
 // Finds the package of a row that the log does not have, by the mapping and the row's parents.
-class ExtraPlacer {
+class ExtraRowPlacer {
  public:
   // Returns the row of a table that has this key. nullopt: there is none.
   using FindRow = std::function<Result<std::optional<capture::Row>>(const capture::TableShape&,
                                                                     const std::string& key)>;
-  ExtraPlacer(const capture::Mapping* mapping, const Captured* captured, FindRow find_row)
+  ExtraRowPlacer(const mapping::Mapping* mapping, const history::CapturedDatabase* captured,
+                 FindRow find_row)
       : mapping_(mapping), captured_(captured), find_row_(std::move(find_row)), index_(mapping) {}
   Result<std::string> Place(const capture::TableShape& table, const std::string& item,
                             const capture::Row& row);
 
  private:
-  const capture::Mapping* const mapping_;
-  const Captured* const captured_;
+  const mapping::Mapping* const mapping_;
+  const history::CapturedDatabase* const captured_;
   const FindRow find_row_;
-  capture::PackageIndex index_;
+  mapping::PackageIndex index_;
   std::set<std::string> placed_;
 };
 
@@ -107,7 +108,7 @@ struct TableFinding {
 };
 
 struct CompareReport {
-  Boundary boundary;
+  history::TransactionBoundary boundary;
   uint64_t identical = 0;                 // the number of equal packages, without "-"
   std::vector<PackageFinding> differing;  // some of the package's rows differ or are missing
   std::vector<PackageFinding> missing;    // the database has none of the package's rows
@@ -125,14 +126,14 @@ struct CompareOptions {
   std::vector<std::string> packages;
 };
 // Compares one snapshot of the database with the log. If `packages` is empty, all are reported.
-Result<CompareReport> Compare(LogReader* log, const CompareOptions& options,
-                              const OnProgress& progress);
+Result<CompareReport> Compare(history::LogReader* log, const CompareOptions& options,
+                              const history::OnProgress& progress);
 
 // The same for the snapshot of a transaction that the caller has begun.
-Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      const Boundary& boundary,
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, history::LogReader* log,
+                                      const history::TransactionBoundary& boundary,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress);
+                                      const history::OnProgress& progress);
 // A row of the database that the log lacks, or has in another state.
 struct OtherRow {
   const capture::TableShape* table;
@@ -143,10 +144,10 @@ struct OtherRow {
 };
 using EachOtherRow = std::function<void(const OtherRow&)>;
 // The same for tables that the caller has read.
-Result<CompareReport> CompareDatabase(postgres::Connection* connection, LogReader* log,
-                                      Captured logged, const Migration& migration,
+Result<CompareReport> CompareDatabase(postgres::Connection* connection, history::LogReader* log,
+                                      history::CapturedDatabase logged, const Migration& migration,
                                       const std::vector<std::string>& packages,
-                                      const OnProgress& progress,
+                                      const history::OnProgress& progress,
                                       const EachOtherRow& each_other = {});
 
 struct Audit {
@@ -157,7 +158,8 @@ struct Audit {
 // temporary replication slot gives a snapshot and its LSN. When the log has passed that LSN, it
 // must equal the snapshot at its last boundary before the LSN. kTimeout: the slot and the capture
 // took longer than `timeout`. That also counts as a failed audit.
-Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::string& source,
-                          client::Millis timeout, const OnProgress& progress);
+Result<Audit> AuditSource(history::LogReader* log, const std::string& dsn,
+                          const std::string& source, client::Millis timeout,
+                          const history::OnProgress& progress);
 
 }  // namespace kembar::restore

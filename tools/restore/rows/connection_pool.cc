@@ -36,7 +36,7 @@ Result<std::unique_ptr<ConnectionPool>> ConnectionPool::Open(postgres::Connectio
   Connections own;
   while (wanted >= kConnectionsMin && own.size() < wanted) {
     auto opened =
-        postgres::Connection::Open({.dsn = dsn, .syncs = false, .let_go = stop.get_token()});
+        postgres::Connection::Open({.dsn = dsn, .syncs = false, .cancel = stop.get_token()});
     // The role or the database may have a lower limit. If the server is gone, `first` reports it.
     if (!opened.ok()) break;
     own.push_back(*std::move(opened));

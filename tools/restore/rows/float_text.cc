@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "replicator/schema/row.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -28,8 +28,8 @@ constexpr char kColumnsWithFloats[] =
 // coalesce gives the literal the type of the column, so no name of a type comes from the log.
 std::string TextInColumn(const TableName& table, const std::string& column,
                          const std::string& value) {
-  return "format('%s', coalesce(" + QuoteLiteral(value) + ", (NULL::" + QuoteTable(table) + ")." +
-         QuoteIdent(column) + "))";
+  return "format('%s', coalesce(" + postgres::QuoteLiteral(value) +
+         ", (NULL::" + postgres::QuoteTable(table) + ")." + postgres::QuoteIdent(column) + "))";
 }
 
 // format('%s') gives the text form, also of types that know no equality. This server must write
@@ -39,7 +39,7 @@ Result<int64_t> DeleteRowsLike(postgres::Connection* connection, const TableName
   ASSIGN_OR_RETURN(const capture::Row row, capture::DecodeRow(payload));
   std::string where = "true";
   for (size_t i = 0; i < row.columns.size(); ++i) {
-    const std::string column = QuoteIdent(row.columns[i]);
+    const std::string column = postgres::QuoteIdent(row.columns[i]);
     const capture::Value& value = row.values[i];
     // "IS NULL" would also take a composite value whose fields are all NULL.
     where += " AND num_nulls(" + column + (value ? ") = 0" : ") = 1");
@@ -47,20 +47,22 @@ Result<int64_t> DeleteRowsLike(postgres::Connection* connection, const TableName
     where += " AND format('%s', " + column + ") = (SELECT " +
              TextInColumn(table, row.columns[i], *value) + ")";
   }
-  const std::string from = " FROM ONLY " + QuoteTable(table) + " WHERE ";
+  const std::string from = " FROM ONLY " + postgres::QuoteTable(table) + " WHERE ";
   ASSIGN_OR_RETURN(const postgres::Rows deleted,
                    connection->Query("DELETE" + from + "ctid = ANY (ARRAY(SELECT ctid" + from +
                                      where + " LIMIT " + std::to_string(count) + ")) RETURNING 1"));
   return std::ssize(deleted);
 }
 
-Result<FloatText> FloatText::Find(postgres::Connection* connection, const Captured& captured) {
+Result<FloatText> FloatText::Find(postgres::Connection* connection,
+                                  const history::CapturedDatabase& captured) {
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kColumnsWithFloats));
   FloatText found(connection, &captured);
   for (const auto& row : rows) {
-    const auto table = captured.tables.find(TableName{Text(row[0]), Text(row[1])});
+    const auto table =
+        captured.tables.find(TableName{postgres::Text(row[0]), postgres::Text(row[1])});
     // Another type could round two different numbers to the same one.
-    const capture::Column column{.name = Text(row[2]), .type = Text(row[3])};
+    const capture::Column column{.name = postgres::Text(row[2]), .type = postgres::Text(row[3])};
     if (table != captured.tables.end() && std::ranges::count(table->second.columns, column) != 0) {
       found.columns_[table->first].push_back(column.name);
     }
@@ -68,7 +70,7 @@ Result<FloatText> FloatText::Find(postgres::Connection* connection, const Captur
   return found;
 }
 
-Status FloatText::Rewrite(std::span<Version> rows) const {
+Status FloatText::Rewrite(std::span<history::Version> rows) const {
   std::vector<capture::Row> decoded(rows.size());
   std::vector<capture::Value*> values;
   std::string sql;
@@ -79,7 +81,7 @@ Status FloatText::Rewrite(std::span<Version> rows) const {
     ASSIGN_OR_RETURN(row, capture::DecodeRow(rows[i].payload).Prepend(rows[i].Which()));
     for (size_t at = 0; at < row.columns.size(); ++at) {
       capture::Value& value = row.values[at];
-      if (!value || !Contains(table->second, row.columns[at])) continue;
+      if (!value || !sql::Contains(table->second, row.columns[at])) continue;
       sql += values.empty() ? "VALUES (" : ", (";
       sql += TextInColumn(table->first, row.columns[at], *value) + ")";
       values.push_back(&value);
@@ -91,7 +93,7 @@ Status FloatText::Rewrite(std::span<Version> rows) const {
     ASSIGN_OR_RETURN(texts, connection_->Query(sql));
     return {};
   };
-  ASSIGN_OR_RETURN(const std::optional<RefusedPart> refused, Try(connection_, ask));
+  ASSIGN_OR_RETURN(const std::optional<RefusedPart> refused, TryInSavepoint(connection_, ask));
   if (refused) {
     if (rows.size() == 1) return {};
     RETURN_IF_ERROR(Rewrite(rows.first(rows.size() / 2)));
@@ -104,14 +106,14 @@ Status FloatText::Rewrite(std::span<Version> rows) const {
   return {};
 }
 
-void FloatText::Replace(const capture::Row& row, Version* version) const {
+void FloatText::Replace(const capture::Row& row, history::Version* version) const {
   const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());
   version->payload = capture::EncodeRow(row.columns, values);
   version->sha256 = capture::StoredDigest(version->payload);
   const ItemName name = ParseItem(version->item);
   if (const std::optional<KeylessKey> keyless = ParseKeylessKey(name.key)) {
     version->item = KeylessRowItem(name.table, version->sha256, keyless->n);
-  } else if (const Result<RowKey> key = KeyOf(row, captured_->tables.at(name.table).key);
+  } else if (const Result<sql::RowKey> key = sql::KeyOf(row, captured_->tables.at(name.table).key);
              key.ok() && !key->empty()) {
     version->item = RowItem(name.table, std::vector<std::string_view>(key->begin(), key->end()));
   }

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/sql/sql.h"
 
 namespace kembar::restore {
@@ -30,22 +30,23 @@ Result<int64_t> DeleteRowsLike(postgres::Connection* connection, const TableName
 class FloatText {
  public:
   // Finds the columns that can hold such numbers, and that have the same type in `captured`. Call
-  // it before FindNames, which changes the names of types.
-  static Result<FloatText> Find(postgres::Connection* connection, const Captured& captured);
+  // it before SetSearchPath, which changes the names of types.
+  static Result<FloatText> Find(postgres::Connection* connection,
+                                const history::CapturedDatabase& captured);
 
   bool Concerns(const TableName& table) const { return columns_.contains(table); }
   // Rewrites the payloads of these rows, and sets their sha256 and item to those that ReadRows
   // would give; a row without a key keeps its number. Rows of other tables stay as they are, and so
   // do rows with a value that the server refuses.
-  Status Rewrite(std::span<Version> rows) const;
+  Status Rewrite(std::span<history::Version> rows) const;
 
  private:
-  FloatText(postgres::Connection* connection, const Captured* captured)
+  FloatText(postgres::Connection* connection, const history::CapturedDatabase* captured)
       : connection_(connection), captured_(captured) {}
-  void Replace(const capture::Row& row, Version* version) const;
+  void Replace(const capture::Row& row, history::Version* version) const;
 
   postgres::Connection* connection_;
-  const Captured* captured_;
+  const history::CapturedDatabase* captured_;
   std::map<TableName, std::vector<std::string>> columns_;
 };
 

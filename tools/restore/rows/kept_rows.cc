@@ -5,7 +5,7 @@
 
 #include <string_view>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 
 namespace kembar::restore {
 namespace {
@@ -22,13 +22,14 @@ Result<postgres::Rows> ReadCanaryComment(postgres::Connection* connection) {
 
 }  // namespace
 
-Status MarkKeptRows(postgres::Connection* connection, LogReader* log, const std::string& source) {
-  const Result<IncidentBook> book = ReadIncidents(log, {});
+Status MarkKeptRows(postgres::Connection* connection, history::LogReader* log,
+                    const std::string& source) {
+  const Result<IncidentRegistry> registry = history::ReadIncidents(log, {});
   // A damaged record must not prevent a restore. Without the mark, the incidents stay open.
-  if (book.status().code() == Code::kCorrupt) return {};
-  RETURN_IF_ERROR(book.status());
+  if (registry.status().code() == Code::kCorrupt) return {};
+  RETURN_IF_ERROR(registry.status());
   std::string ids;
-  for (const Incident& incident : book->All(source)) {
+  for (const Incident& incident : registry->All(source)) {
     if (incident.kind == IncidentKind::kRowsVanished && !incident.end) ids += " " + incident.id;
   }
   if (ids.empty()) return {};

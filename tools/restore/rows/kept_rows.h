@@ -9,14 +9,15 @@
 #include <set>
 #include <string>
 
-#include "tools/common/past/log_reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/connection.h"
 
 namespace kembar::restore {
 
 // Names the open incidents of vanished rows in a database that has all rows of `source` from this
 // log. Without such an incident, or without a canary, it changes nothing.
-Status MarkKeptRows(postgres::Connection* connection, LogReader* log, const std::string& source);
+Status MarkKeptRows(postgres::Connection* connection, history::LogReader* log,
+                    const std::string& source);
 // Returns the ids of these incidents.
 Result<std::set<std::string>> ReadKeptRowsMark(postgres::Connection* connection);
 

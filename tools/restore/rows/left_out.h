@@ -12,7 +12,7 @@
 #include <string>
 
 #include "node/service/fd.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 

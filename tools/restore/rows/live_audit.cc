@@ -54,8 +54,8 @@ Result<bool> LockWhole(postgres::Connection* connection) {
   ASSIGN_OR_RETURN(std::vector<postgres::TableInfo> tables, postgres::ListTables(connection));
   std::erase_if(tables, [](const postgres::TableInfo& table) { return !table.has_rows; });
   if (tables.empty()) return true;
-  const std::string list =
-      CommaList(tables, [](const auto& table) { return "ONLY " + QuoteTable(table.shape.name); });
+  const std::string list = sql::CommaList(
+      tables, [](const auto& table) { return "ONLY " + postgres::QuoteTable(table.shape.name); });
   const std::string lock =
       "SET LOCAL lock_timeout = " + std::to_string(postgres::kBelowDeadlockMs) + "; LOCK TABLE " +
       list + " IN ACCESS SHARE MODE; SET LOCAL lock_timeout = 0";
@@ -70,11 +70,12 @@ Result<bool> LockWhole(postgres::Connection* connection) {
                               [&](const auto& table) { return rewritten.contains(table.oid); });
 }
 
-Status WaitForLog(LogReader* log, const std::string& source, capture::Lsn lsn,
+Status WaitForLog(history::LogReader* log, const std::string& source, capture::Lsn lsn,
                   const client::Deadline& deadline) {
   client::Backoff backoff{client::Millis(50), client::Millis(500)};
   for (;;) {
-    ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, v1::AsOf(), source));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
+                     history::FindBoundary(log, v1::AsOf(), source));
     if (newest.marker.lsn >= lsn) return {};
     if (backoff.Wait(deadline)) continue;
     return Status(Code::kTimeout,
@@ -86,9 +87,11 @@ Status WaitForLog(LogReader* log, const std::string& source, capture::Lsn lsn,
 
 }  // namespace
 
-Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::string& source,
-                          client::Millis timeout, const OnProgress& progress) {
-  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, v1::AsOf(), source));
+Result<Audit> AuditSource(history::LogReader* log, const std::string& dsn,
+                          const std::string& source, client::Millis timeout,
+                          const history::OnProgress& progress) {
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
+                   history::FindBoundary(log, v1::AsOf(), source));
   const client::Deadline deadline = client::Deadline::After(timeout);
   ASSIGN_OR_RETURN(const auto connection, postgres::OpenForOperator(dsn));
   for (int tries = 0; tries < kSnapshotsMax; ++tries) {
@@ -100,7 +103,8 @@ Result<Audit> AuditSource(LogReader* log, const std::string& dsn, const std::str
     RETURN_IF_ERROR(WaitForLog(log, newest.source, lsn, deadline));
     ASSIGN_OR_RETURN(const bool whole, LockWhole(connection.get()));
     if (!whole) continue;
-    ASSIGN_OR_RETURN(const Boundary boundary, FindBoundaryAtLsn(log, newest.source, lsn));
+    ASSIGN_OR_RETURN(const history::TransactionBoundary boundary,
+                     history::FindBoundaryAtLsn(log, newest.source, lsn));
     ASSIGN_OR_RETURN(auto report, CompareDatabase(connection.get(), log, boundary, {}, progress));
     return Audit{lsn, std::move(report)};
   }

@@ -6,13 +6,13 @@
 
 namespace kembar::restore {
 
-Status ReadLoggedRows(LogReader* log, const Migration& migration, uint64_t boundary,
+Status ReadLoggedRows(history::LogReader* log, const Migration& migration, uint64_t boundary,
                       bool with_payload, const EachLoggedRow& each) {
-  const ListQuery query{
-      .item_prefix = kRowPrefix, .as_of = AtIndex(boundary), .in_log_order = with_payload};
-  const auto take = [&](Version version) -> Status {
+  const history::ListQuery query{
+      .item_prefix = kRowPrefix, .as_of = history::AtIndex(boundary), .in_log_order = with_payload};
+  const auto take = [&](history::Version version) -> Status {
     const ItemName name = ParseItem(version.item);
-    if (name.kind != ItemKind::kRow || IsOwn(name.table)) return {};
+    if (name.kind != ItemKind::kRow || history::IsOwn(name.table)) return {};
     if (with_payload) version.sha256 = capture::StoredDigest(version.payload);
     if (ParseKeylessKey(name.key)) version.item = KeylessRowItem(name.table, version.sha256, 1);
     return each(version, name);
@@ -27,12 +27,13 @@ Result<uint64_t> EstimateRows(postgres::Connection* connection) {
   return postgres::Number(estimate);
 }
 
-LogSums::LogSums(LogReader* log, const Migration& migration, uint64_t boundary, uint64_t rows) {
+LogSums::LogSums(history::LogReader* log, const Migration& migration, uint64_t boundary,
+                 uint64_t rows) {
   // If there are many old versions, reading in log order is faster than using the index.
   const bool many_versions = boundary > 2 * rows;
   reading_ = std::async(std::launch::async, [this, log, &migration, boundary, many_versions] {
     auto package = rows_of_packages_.end();  // the index lists the rows of a package together
-    const auto add = [&](const Version& version, const ItemName&) {
+    const auto add = [&](const history::Version& version, const ItemName&) {
       if (stop_.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
       if (package == rows_of_packages_.end() || package->first != version.package)
         package = rows_of_packages_.try_emplace(version.package).first;

@@ -19,8 +19,8 @@ namespace kembar::restore {
 
 // Reads all rows of the log at that boundary, but those of Kembar's own schema. In a table without
 // a key, equal rows get the same name. The ItemName is the name in the log.
-using EachLoggedRow = std::function<Status(const Version&, const ItemName&)>;
-Status ReadLoggedRows(LogReader* log, const Migration& migration, uint64_t boundary,
+using EachLoggedRow = std::function<Status(const history::Version&, const ItemName&)>;
+Status ReadLoggedRows(history::LogReader* log, const Migration& migration, uint64_t boundary,
                       bool with_payload, const EachLoggedRow& each);
 
 // The number of rows in the database, by its statistics.
@@ -30,7 +30,7 @@ class LogSums {
  public:
   // Begins to read. `log` and `migration` must outlive this object. `rows` is an estimate, which
   // only chooses the faster way to read.
-  LogSums(LogReader* log, const Migration& migration, uint64_t boundary, uint64_t rows);
+  LogSums(history::LogReader* log, const Migration& migration, uint64_t boundary, uint64_t rows);
   // Stops the reading, and waits for that.
   ~LogSums() { stop_.request_stop(); }
 
@@ -47,9 +47,9 @@ class LogSums {
 };
 
 // CompareDatabase for all packages. `begun` has the same log, migration and boundary; or is null.
-Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, LogReader* log,
-                                         Captured logged, const Migration& migration,
-                                         std::unique_ptr<LogSums> begun,
-                                         const OnProgress& progress);
+Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, history::LogReader* log,
+                                         history::CapturedDatabase logged,
+                                         const Migration& migration, std::unique_ptr<LogSums> begun,
+                                         const history::OnProgress& progress);
 
 }  // namespace kembar::restore

@@ -7,8 +7,8 @@
 #include <algorithm>
 
 #include "replicator/log/record.h"
-#include "replicator/schema/fit.h"
-#include "tools/restore/rows/objects.h"
+#include "replicator/schema/row_fit.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 namespace {
@@ -22,12 +22,12 @@ using capture::TableShape;
 constexpr int64_t kOneMigrationUs = int64_t{3'600} * 1'000'000;
 
 // Divides the rows that a name has at `index` by their shapes.
-std::vector<Stretch> StretchesOf(const SchemaHistory& history, const TableName& name,
-                                 uint64_t index) {
-  std::vector<Stretch> own;
+std::vector<ShapeSpan> StretchesOf(const SchemaHistory& history, const TableName& name,
+                                   uint64_t index) {
+  std::vector<ShapeSpan> own;
   for (const TableRecord& record : history.Current(name)) {
-    Stretch next{*record.shape,    record.index, index,
-                 record.is_copy(), record.index, record.time_us};
+    ShapeSpan next{*record.shape,    record.index, index,
+                   record.is_copy(), record.index, record.time_us};
     next.shape.identity.missed = false;
     if (own.empty()) {
       // A copy writes its rows ahead of the table's record, and leaves equal rows as they are.
@@ -84,7 +84,7 @@ class MigrationPlanner {
     std::vector<ChangingTable> tables = Gather();
     for (ChangingTable& table : tables) Examine(&table);
     // Two tables may have had the same name. If one of them is fitted, both are.
-    const auto is_moved = [this](const Stretch& one) {
+    const auto is_moved = [this](const ShapeSpan& one) {
       return plan_.moved.contains(one.shape.name);
     };
     for (size_t known = 0; std::exchange(known, plan_.moved.size()) != plan_.moved.size();) {
@@ -111,9 +111,9 @@ class MigrationPlanner {
   std::vector<ChangingTable> Gather() {
     std::map<TableId, ChangingTable> found;
     for (const auto& [name, records] : history_.by_name()) {
-      for (const Stretch& stretch : StretchesOf(history_, name, index_)) {
+      for (const ShapeSpan& stretch : StretchesOf(history_, name, index_)) {
         // The table has been copied under its new name, and the rows of the old one are left over.
-        const capture::TableCourse course = history_.CourseOf({IdOf(stretch.shape)});
+        const capture::TableLineage course = history_.LineageOf({IdOf(stretch.shape)});
         if (course.copy != nullptr && course.copy->index > stretch.recorded) {
           plan_.moved.insert(name);
           continue;
@@ -126,7 +126,7 @@ class MigrationPlanner {
     }
     std::vector<ChangingTable> tables;
     for (auto& [number, table] : found) {
-      std::ranges::stable_sort(table.stretches, {}, &Stretch::recorded);
+      std::ranges::stable_sort(table.stretches, {}, &ShapeSpan::recorded);
       if (targets_.contains(number)) table.target = targets_.at(number);
       tables.push_back(std::move(table));
     }
@@ -134,18 +134,18 @@ class MigrationPlanner {
   }
 
   void Move(const ChangingTable& table) {
-    for (const Stretch& stretch : table.stretches) plan_.moved.insert(stretch.shape.name);
+    for (const ShapeSpan& stretch : table.stretches) plan_.moved.insert(stretch.shape.name);
     if (table.target) plan_.moved.insert(table.target->name);
   }
 
   void Examine(ChangingTable* table) {
     uint64_t since = UINT64_MAX;
-    for (const Stretch& stretch : table->stretches) {
+    for (const ShapeSpan& stretch : table->stretches) {
       if (const TableRecord* const mark = history_.OpenMark(stretch.shape.name))
         since = std::min(since, mark->index);
     }
     if (since == UINT64_MAX) return;
-    const Stretch& first = table->stretches.front();
+    const ShapeSpan& first = table->stretches.front();
     const TableName name = table->target ? table->target->name : first.shape.name;
     plan_.since[name] = table->since = since;
     if (table->missed) plan_.drops_are_doubtful = true;
@@ -154,7 +154,7 @@ class MigrationPlanner {
     const TableShape& target = *table->target;
     FindNumbers(table);
     FindOutdated(table);
-    for (const Stretch& stretch : table->stretches) {
+    for (const ShapeSpan& stretch : table->stretches) {
       const capture::RowFit fit(stretch.shape, target, table->missed);
       if (fit.by_name() && first.whole) plan_.by_name.insert(name);
       if (!fit.ChangesNothing() || stretch.shape.name != name || stretch.shape.key != target.key) {
@@ -188,15 +188,15 @@ class MigrationPlanner {
   // The SQL may be older than a conversion that a record shows.
   static void FindOutdated(ChangingTable* table) {
     bool reached = false;
-    for (const Stretch& stretch : table->stretches) {
+    for (const ShapeSpan& stretch : table->stretches) {
       reached = reached || stretch.shape.identity.file == table->target->identity.file;
       if (reached) table->target = capture::WithOutdated(*table->target, stretch.shape);
     }
   }
 
   static void FindNumbers(ChangingTable* table) {
-    std::vector<Stretch>& all = table->stretches;
-    const auto has_numbers = [](const Stretch& one) { return one.shape.identity.width != 0; };
+    std::vector<ShapeSpan>& all = table->stretches;
+    const auto has_numbers = [](const ShapeSpan& one) { return one.shape.identity.width != 0; };
     const TableShape* before = &*table->target;
     for (auto one = all.begin(); one != all.end(); ++one) {
       if (has_numbers(*one)) {
@@ -247,20 +247,21 @@ TableShape ShapeInDump(const std::vector<std::string>& lines) {
 }
 
 void NameOtherColumns(const TableShape& from, const TableShape& to, capture::FitNotes* notes) {
-  capture::Row any{PayloadColumns(from), {}};
+  capture::Row any{sql::PayloadColumns(from), {}};
   any.values.resize(any.columns.size(), "");
   capture::RowFit(from, to).Apply(any, notes);
 }
 
 // The rows stay as they are. Each column that has changed since its table was complete is unknown.
-Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
+Result<Migration> ReadMigrationByName(history::LogReader* log,
+                                      const history::CapturedDatabase& captured,
                                       const SchemaHistory& history) {
   Migration plan{.since = OpenMarks(history)};
   const DumpedColumns now = ColumnsInDump(captured.pre_data);
   std::map<uint64_t, DumpedColumns> earlier;  // by boundary
   for (const auto& [name, since] : plan.since) {
-    const std::vector<Stretch> stretches = StretchesOf(history, name, captured.boundary.index);
-    const Stretch& first = stretches.front();
+    const std::vector<ShapeSpan> stretches = StretchesOf(history, name, captured.boundary.index);
+    const ShapeSpan& first = stretches.front();
     if (!now.contains(name.Display())) {
       plan.tables.push_back({stretches, std::nullopt});
       plan.moved.insert(name);
@@ -269,17 +270,18 @@ Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
     }
     if (!first.whole) continue;
     plan.by_name.insert(name);
-    const Result<Boundary> before = FindBoundary(log, AtIndex(since - 1), "");
+    const Result<history::TransactionBoundary> before =
+        history::FindBoundary(log, history::AtIndex(since - 1), "");
     if (before.status().code() == Code::kNotFound) continue;
     RETURN_IF_ERROR(before.status());
     if (!earlier.contains(before->index)) {
-      ASSIGN_OR_RETURN(const Captured then, ReadCaptured(log, *before));
+      ASSIGN_OR_RETURN(const history::CapturedDatabase then, history::ReadCaptured(log, *before));
       earlier[before->index] = ColumnsInDump(then.pre_data);
     }
     capture::FitNotes notes;
     NameOtherColumns(ShapeInDump(earlier[before->index][name.Display()]),
                      ShapeInDump(now.at(name.Display())), &notes);
-    for (const Stretch& stretch : stretches) {
+    for (const ShapeSpan& stretch : stretches) {
       NameOtherColumns(first.shape, stretch.shape, &notes);
       if (stretch.shape.key != first.shape.key) notes.unknown.insert("");
     }
@@ -288,15 +290,17 @@ Result<Migration> ReadMigrationByName(LogReader* log, const Captured& captured,
   return plan;
 }
 
-Result<Migration> ReadMigrationRecords(LogReader* log, const Captured& captured) {
+Result<Migration> ReadMigrationRecords(history::LogReader* log,
+                                       const history::CapturedDatabase& captured) {
   const uint64_t index = captured.boundary.index;
-  ASSIGN_OR_RETURN(const SchemaHistory history, ReadSchemaHistory(log, AtIndex(index)));
+  ASSIGN_OR_RETURN(const SchemaHistory history,
+                   history::ReadSchemaHistory(log, history::AtIndex(index)));
   capture::SqlTables sql;
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = capture::kSqlTablesItem,
-                        .as_of = AtIndex(index),
-                        .in_log_order = true};
-  RETURN_IF_ERROR(log->List(query, [&](const Version& version) -> Status {
+  const history::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = capture::kSqlTablesItem,
+                                 .as_of = history::AtIndex(index),
+                                 .in_log_order = true};
+  RETURN_IF_ERROR(log->List(query, [&](const history::Version& version) -> Status {
     if (version.item != query.item_prefix || version.source != captured.boundary.source) return {};
     ASSIGN_OR_RETURN(sql, capture::DecodeSqlTables(version.payload).Prepend(version.Which()));
     return {};
@@ -324,7 +328,7 @@ std::vector<std::string> ColumnNames(const ColumnsByTable& columns) {
   return names;
 }
 
-Captured Migration::Fitted(Captured captured) const {
+history::CapturedDatabase Migration::Fitted(history::CapturedDatabase captured) const {
   for (const TableName& name : moved) captured.tables.erase(name);
   for (const ChangingTable& table : tables) {
     if (table.target) captured.tables[table.target->name] = *table.target;
@@ -339,7 +343,8 @@ bool MovesRows(const TableShape& known, const TableShape& next) {
   return known.name != next.name || !capture::RowFit(known, next).ChangesNothing();
 }
 
-Result<Migration> ReadMigration(LogReader* log, const Captured& captured) {
+Result<Migration> ReadMigration(history::LogReader* log,
+                                const history::CapturedDatabase& captured) {
   if (captured.incomplete.empty() || captured.pre_data.empty()) return Migration();
   Result<Migration> read = ReadMigrationRecords(log, captured);
   if (read.status().code() != Code::kCorrupt) return read;

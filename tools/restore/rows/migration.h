@@ -17,12 +17,12 @@
 #include <utility>
 #include <vector>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 
 namespace kembar::restore {
 
 // The rows that were recorded in one shape, under its name.
-struct Stretch {
+struct ShapeSpan {
   capture::TableShape shape;
   uint64_t after = 0, until = 0;  // their indexes are above the first, and at most the second
   bool whole = false;             // it begins with a complete copy
@@ -31,7 +31,7 @@ struct Stretch {
 };
 
 struct ChangingTable {
-  std::vector<Stretch> stretches;             // the oldest first
+  std::vector<ShapeSpan> stretches;           // the oldest first
   std::optional<capture::TableShape> target;  // as the SQL creates it; unset: it does not
   bool missed = false;                        // see TableIdentity
   uint64_t since = 0;                         // the record with which it began to change
@@ -52,20 +52,20 @@ struct Migration {
   std::map<TableName, uint64_t> since = {};  // the record with which each name began to change
 
   // Returns `captured` with the tables as they are restored.
-  Captured Fitted(Captured captured) const;
+  history::CapturedDatabase Fitted(history::CapturedDatabase captured) const;
 };
 
 // Whether the record `next` says that the rows of `known` are now in a table of another name, or
 // must be fitted, and that they are not copied yet.
 bool MovesRows(const capture::TableShape& known, const capture::TableShape& next);
 
-Result<Migration> ReadMigration(LogReader* log, const Captured& captured);
+Result<Migration> ReadMigration(history::LogReader* log, const history::CapturedDatabase& captured);
 
 struct CountedRows {
   uint64_t rows = 0;
   std::set<std::string> packages = {};
 
-  void Add(const Version& row) {
+  void Add(const history::Version& row) {
     ++rows;
     packages.insert(row.package);
   }
@@ -79,24 +79,27 @@ struct FitReport {
   CountedRows doubtful = {};                    // the rows with an unknown value
 };
 // Takes a fitted row of this table whose values in these columns may be those of an older type.
-using EachDoubtful = std::function<Status(const capture::TableShape&, Version,
+using EachDoubtful = std::function<Status(const capture::TableShape&, history::Version,
                                           const std::set<std::string>& columns)>;
 // Lists the rows of `query` as they are restored. It must ask for all rows at the migration's
 // boundary. If `doubtful` is set, it gets the rows with unknown values instead of `each`.
-Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
-                                 const LogReader::EachVersion& each,
+Result<FitReport> ListFittedRows(history::LogReader* log, const Migration& migration,
+                                 const history::ListQuery& query,
+                                 const history::LogReader::EachVersion& each,
                                  const EachDoubtful& doubtful = {});
 // The same for only the tables that the migration changes.
-Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
-                                    const LogReader::EachVersion& each,
+Result<FitReport> FitChangingTables(history::LogReader* log, const Migration& migration,
+                                    const history::LogReader::EachVersion& each,
                                     const EachDoubtful& doubtful = {});
 
 // The values that the log does not know at a recovery point.
-struct Unknowns {
+struct UnknownValues {
   ColumnsByTable values = {};
   uint64_t since = 0;  // with `values`: the record with which their tables began to change
   std::optional<CountedRows> rows = {};  // unset: they cannot be counted
 };
-Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured, const Migration& migration);
+Result<UnknownValues> FindUnknowns(history::LogReader* log,
+                                   const history::CapturedDatabase& captured,
+                                   const Migration& migration);
 
 }  // namespace kembar::restore

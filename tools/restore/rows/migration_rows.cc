@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "replicator/log/record.h"
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tools/common/sql/row_item.h"
 #include "tools/common/sql/sql.h"
 #include "tools/restore/rows/migration.h"
@@ -13,18 +13,20 @@
 namespace kembar::restore {
 namespace {
 
-void PutFitted(const capture::TableShape& table, const capture::Row& row, Version* version) {
+void PutFitted(const capture::TableShape& table, const capture::Row& row,
+               history::Version* version) {
   const std::vector<capture::ValueView> values(row.values.begin(), row.values.end());
   version->payload = capture::EncodeRow(row.columns, values);
   version->sha256 = capture::StoredDigest(version->payload);
   const uint64_t n = ParseKeylessKey(ParseItem(version->item).key).value_or(KeylessKey{.n = 1}).n;
-  version->item = ItemByKey(table, row).value_or(KeylessRowItem(table.name, version->sha256, n));
+  version->item =
+      sql::ItemByKey(table, row).value_or(KeylessRowItem(table.name, version->sha256, n));
 }
 
 // Lists the rows of one table. A row may have another name in each stretch. The newest one counts.
 class TableFitter {
  public:
-  TableFitter(LogReader* log, const Migration& migration, const ChangingTable& table,
+  TableFitter(history::LogReader* log, const Migration& migration, const ChangingTable& table,
               const EachDoubtful& doubtful, FitReport* report)
       : log_(log),
         migration_(migration),
@@ -33,11 +35,11 @@ class TableFitter {
         report_(report),
         written_(table.stretches.size()) {}
 
-  Status Run(const LogReader::EachVersion& each) {
+  Status Run(const history::LogReader::EachVersion& each) {
     if (!table_.target) return LeaveOut();
     RETURN_IF_ERROR(FindWritten());
     for (const std::string& column : DroppedBefore(table_.stretches.back())) saved_[column];
-    for (const Stretch& stretch : table_.stretches) RETURN_IF_ERROR(Fit(stretch, each));
+    for (const ShapeSpan& stretch : table_.stretches) RETURN_IF_ERROR(Fit(stretch, each));
     // A value has found no row, and a row no value. That row may have got another key.
     for (const std::string& column : unsaved_) {
       if (!saved_[column].empty()) report_->unknown[table_.target->name].insert(column);
@@ -46,17 +48,18 @@ class TableFitter {
   }
 
  private:
-  Status List(const Stretch& stretch, ListQuery query, const LogReader::EachVersion& each) const {
+  Status List(const ShapeSpan& stretch, history::ListQuery query,
+              const history::LogReader::EachVersion& each) const {
     query.item_prefix = RowPrefix(stretch.shape.name);
-    query.as_of = AtIndex(stretch.until);
-    return log_->List(query, [&](Version row) {
+    query.as_of = history::AtIndex(stretch.until);
+    return log_->List(query, [&](history::Version row) {
       return row.index > stretch.after ? each(std::move(row)) : Status::Ok();
     });
   }
 
   Status LeaveOut() {
-    for (const Stretch& stretch : table_.stretches) {
-      RETURN_IF_ERROR(List(stretch, {}, [&](const Version&) {
+    for (const ShapeSpan& stretch : table_.stretches) {
+      RETURN_IF_ERROR(List(stretch, {}, [&](const history::Version&) {
         ++report_->left_out[stretch.shape.name];
         if (stretch.whole && migration_.drops_are_doubtful)
           report_->unknown[stretch.shape.name].insert("");
@@ -70,8 +73,8 @@ class TableFitter {
   Status FindWritten() {
     if (written_.size() == 1) return {};
     for (size_t i = 0; i < written_.size(); ++i) {
-      const Stretch& stretch = table_.stretches[i];
-      RETURN_IF_ERROR(List(stretch, {.deleted = true}, [&](const Version& row) {
+      const ShapeSpan& stretch = table_.stretches[i];
+      RETURN_IF_ERROR(List(stretch, {.deleted = true}, [&](const history::Version& row) {
         if (row.index < table_.since && stretch.whole) return Status::Ok();
         uint64_t& newest = written_[i][row.item];
         newest = std::max(newest, row.index);
@@ -82,13 +85,13 @@ class TableFitter {
   }
 
   // `to_others` fit the row to each stretch. `doubt` is set if one may have it under another name.
-  bool IsOutdated(const Stretch& own, const Version& version, const capture::Row& row,
+  bool IsOutdated(const ShapeSpan& own, const history::Version& version, const capture::Row& row,
                   const std::vector<capture::RowFit>& to_others, bool* doubt) const {
     for (size_t i = 0; i < written_.size(); ++i) {
-      const Stretch& other = table_.stretches[i];
+      const ShapeSpan& other = table_.stretches[i];
       if (&other == &own || other.until < version.index) continue;
       capture::FitNotes notes;
-      const auto item = ItemByKey(other.shape, to_others[i].Apply(row, &notes));
+      const auto item = sql::ItemByKey(other.shape, to_others[i].Apply(row, &notes));
       const auto found = written_[i].find(item.value_or(version.item));
       if (found != written_[i].end() && found->second > version.index) return true;
       // A TRUNCATE deletes no row that has a former name.
@@ -101,7 +104,7 @@ class TableFitter {
   }
 
   // The columns that the SQL still has, although they were dropped before this stretch.
-  std::set<std::string> DroppedBefore(const Stretch& stretch) const {
+  std::set<std::string> DroppedBefore(const ShapeSpan& stretch) const {
     const capture::TableShape& target = *table_.target;
     const capture::RowFit fit(stretch.shape, target);
     std::set<std::string> dropped;
@@ -119,7 +122,7 @@ class TableFitter {
     if (saved_.empty()) return;
     capture::FitNotes notes;
     const capture::Row row = fit.Apply(outdated, &notes);
-    const std::optional<std::string> item = ItemByKey(*table_.target, row);
+    const std::optional<std::string> item = sql::ItemByKey(*table_.target, row);
     for (auto& [column, values] : saved_) {
       if (item && fit.SourceOf(column)) values[*item] = row.Text(column);
     }
@@ -128,7 +131,7 @@ class TableFitter {
     for (size_t i = 0; i < row->columns.size() && !dropped.empty(); ++i) {
       const std::string& column = row->columns[i];
       if (!dropped.contains(column)) continue;
-      auto saved = saved_[column].extract(ItemByKey(*table_.target, *row).value_or(""));
+      auto saved = saved_[column].extract(sql::ItemByKey(*table_.target, *row).value_or(""));
       if (saved) {
         row->values[i] = std::move(saved.mapped());
       } else {
@@ -137,15 +140,15 @@ class TableFitter {
     }
   }
 
-  Status Fit(const Stretch& stretch, const LogReader::EachVersion& each) {
+  Status Fit(const ShapeSpan& stretch, const history::LogReader::EachVersion& each) {
     const capture::TableShape& target = *table_.target;
     const capture::RowFit fit(stretch.shape, target, table_.missed);
     const std::set<std::string> dropped = DroppedBefore(stretch);
     std::vector<capture::RowFit> to_others;
     to_others.reserve(table_.stretches.size());
-    for (const Stretch& other : table_.stretches)
+    for (const ShapeSpan& other : table_.stretches)
       to_others.emplace_back(stretch.shape, other.shape);
-    return List(stretch, {.in_log_order = true}, [&](Version version) -> Status {
+    return List(stretch, {.in_log_order = true}, [&](history::Version version) -> Status {
       ASSIGN_OR_RETURN(const capture::Row row,
                        capture::DecodeRow(version.payload).Prepend(version.Which()));
       bool doubt = table_.missed;
@@ -162,13 +165,13 @@ class TableFitter {
       PutFitted(target, fitted, &version);
       if (notes.unknown.empty()) return each(std::move(version));
       report_->unknown[target.name].insert(notes.unknown.begin(), notes.unknown.end());
-      if (!IsOwn(target.name)) report_->doubtful.Add(version);
+      if (!history::IsOwn(target.name)) report_->doubtful.Add(version);
       return doubtful_ ? doubtful_(target, std::move(version), notes.unknown)
                        : each(std::move(version));
     });
   }
 
-  LogReader* const log_;
+  history::LogReader* const log_;
   const Migration& migration_;
   const ChangingTable& table_;
   const EachDoubtful& doubtful_;
@@ -180,30 +183,32 @@ class TableFitter {
 
 }  // namespace
 
-Result<FitReport> FitChangingTables(LogReader* log, const Migration& migration,
-                                    const LogReader::EachVersion& each,
+Result<FitReport> FitChangingTables(history::LogReader* log, const Migration& migration,
+                                    const history::LogReader::EachVersion& each,
                                     const EachDoubtful& doubtful) {
   FitReport report{.unknown = migration.unknown};
   for (const ChangingTable& table : migration.tables)
     RETURN_IF_ERROR(TableFitter(log, migration, table, doubtful, &report).Run(each));
-  std::erase_if(report.unknown, [](const auto& table) { return IsOwn(table.first); });
+  std::erase_if(report.unknown, [](const auto& table) { return history::IsOwn(table.first); });
   return report;
 }
 
-Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured,
-                              const Migration& migration) {
-  ASSIGN_OR_RETURN(FitReport report,
-                   FitChangingTables(log, migration, [](const Version&) { return Status::Ok(); }));
-  Unknowns found{.values = std::move(report.unknown)};
+Result<UnknownValues> FindUnknowns(history::LogReader* log,
+                                   const history::CapturedDatabase& captured,
+                                   const Migration& migration) {
+  ASSIGN_OR_RETURN(FitReport report, FitChangingTables(log, migration, [](const history::Version&) {
+                     return Status::Ok();
+                   }));
+  UnknownValues found{.values = std::move(report.unknown)};
   uint64_t first = captured.boundary.index;
   for (const auto& [name, since] : migration.since) {
     if (found.values.contains(name)) first = std::min(first, since);
   }
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = capture::UncopiedItem(captured.boundary.source),
-                        .as_of = AtIndex(captured.boundary.index),
-                        .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&](const Version& mark) -> Status {
+  const history::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = capture::UncopiedItem(captured.boundary.source),
+                                 .as_of = history::AtIndex(captured.boundary.index),
+                                 .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&](const history::Version& mark) -> Status {
     if (mark.item != query.item_prefix) return {};
     ASSIGN_OR_RETURN(const auto tables,
                      capture::DecodeUncopied(mark.payload).Prepend(mark.Which()));
@@ -219,9 +224,11 @@ Result<Unknowns> FindUnknowns(LogReader* log, const Captured& captured,
   return found;
 }
 
-Result<FitReport> ListFittedRows(LogReader* log, const Migration& migration, const ListQuery& query,
-                                 const LogReader::EachVersion& each, const EachDoubtful& doubtful) {
-  const LogReader::EachVersion unless_moved = [&](Version row) {
+Result<FitReport> ListFittedRows(history::LogReader* log, const Migration& migration,
+                                 const history::ListQuery& query,
+                                 const history::LogReader::EachVersion& each,
+                                 const EachDoubtful& doubtful) {
+  const history::LogReader::EachVersion unless_moved = [&](history::Version row) {
     return migration.moved.contains(ParseItem(row.item).table) ? Status::Ok()
                                                                : each(std::move(row));
   };

@@ -41,31 +41,33 @@ Status GiveWithLentRights(postgres::Connection* connection, const std::vector<Sc
           " FROM pg_catalog.pg_namespace n, ours WHERE pg_has_role(nspowner, 'usage')"
           " AND nspname !~ '^pg_' AND NOT has_schema_privilege(ours.oid, n.oid, 'CREATE')"));
   for (const auto& row : lent) {
-    RETURN_IF_ERROR(connection->Execute("GRANT CREATE ON " + Text(row[0]) + " TO " + Text(row[1])));
+    RETURN_IF_ERROR(connection->Execute("GRANT CREATE ON " + postgres::Text(row[0]) + " TO " +
+                                        postgres::Text(row[1])));
   }
   RETURN_IF_ERROR(MakeObjects(connection, owners, on_refused));
   for (const auto& row : lent) {
-    RETURN_IF_ERROR(
-        connection->Execute("REVOKE CREATE ON " + Text(row[0]) + " FROM " + Text(row[1])));
+    RETURN_IF_ERROR(connection->Execute("REVOKE CREATE ON " + postgres::Text(row[0]) + " FROM " +
+                                        postgres::Text(row[1])));
   }
   return {};
 }
 
 }  // namespace
 
-Result<std::string> ReadOfficeItem(LogReader* log, const std::string& item, uint64_t index) {
-  for (const v1::AsOf& as_of : {AtIndex(index), v1::AsOf()}) {
-    ASSIGN_OR_RETURN(std::optional<Version> found, log->Get(kNoPackage, item, as_of));
+Result<std::string> ReadOfficeItem(history::LogReader* log, const std::string& item,
+                                   uint64_t index) {
+  for (const v1::AsOf& as_of : {history::AtIndex(index), v1::AsOf()}) {
+    ASSIGN_OR_RETURN(std::optional<history::Version> found, log->Get(kNoPackage, item, as_of));
     if (found) return std::move(found->payload);
   }
   return std::string();
 }
 
 std::string NewOwnerOf(const SchemaObject& owner) {
-  constexpr std::string_view kWords = " OWNER TO ";
-  const size_t at = owner.sql.rfind(kWords);
+  constexpr std::string_view kOwnerTo = " OWNER TO ";
+  const size_t at = owner.sql.rfind(kOwnerTo);
   if (at == std::string::npos) return {};
-  return RoleAtStart(std::string_view(owner.sql).substr(at + kWords.size()));
+  return RoleAtStart(std::string_view(owner.sql).substr(at + kOwnerTo.size()));
 }
 
 Result<bool> AreRolesThere(postgres::Connection* connection,
@@ -82,7 +84,7 @@ Result<bool> AreRolesThere(postgres::Connection* connection,
   });
 }
 
-Status GivePrivileges(postgres::Connection* connection, const Captured& captured,
+Status GivePrivileges(postgres::Connection* connection, const history::CapturedDatabase& captured,
                       const MadeRoles& made, const OnRefused& on_refused) {
   std::vector<SchemaObject> again;
   const auto put_off = [&](const RefusedPart& refused) {
@@ -99,23 +101,24 @@ Status GivePrivileges(postgres::Connection* connection, const Captured& captured
   return again.empty() ? Status() : GiveWithLentRights(connection, again, on_refused);
 }
 
-Status GiveLargeObjects(postgres::Connection* connection, LogReader* log, const Boundary& boundary,
-                        const MadeRoles& made, const OnRefused& on_refused) {
+Status GiveLargeObjects(postgres::Connection* connection, history::LogReader* log,
+                        const history::TransactionBoundary& boundary, const MadeRoles& made,
+                        const OnRefused& on_refused) {
   constexpr size_t kObjectsAtOnce = 500;
   ASSIGN_OR_RETURN(const postgres::Rows objects,
                    connection->Query("SELECT oid, pg_catalog.pg_get_userbyid(lomowner)"
                                      " FROM pg_catalog.pg_largeobject_metadata"));
   if (objects.empty()) return {};
   ASSIGN_OR_RETURN(const std::string payload,
-                   ReadOfficeItem(log, capture::ObjectOwnersItem(boundary.source), boundary.index));
-  const capture::ObjectOwners owners = capture::DecodeObjectOwners(payload);
+                   ReadOfficeItem(log, mapping::ObjectOwnersItem(boundary.source), boundary.index));
+  const mapping::ObjectOwners owners = mapping::DecodeObjectOwners(payload);
   std::map<std::string, std::vector<std::string>> statements;  // by role
   for (const auto& row : objects) {
     const auto other = owners.others.find(postgres::Number<uint32_t>(row[0]));
     const std::string& role = other == owners.others.end() ? owners.usual : other->second;
     if (role.empty() || row[1] == role || (made && !made->contains(role))) continue;
-    statements[role].push_back("ALTER LARGE OBJECT " + Text(row[0]) + " OWNER TO " +
-                               QuoteIdent(role) + ";\n");
+    statements[role].push_back("ALTER LARGE OBJECT " + postgres::Text(row[0]) + " OWNER TO " +
+                               postgres::QuoteIdent(role) + ";\n");
   }
   for (const auto& [role, all] : statements) {
     for (size_t from = 0; from < all.size(); from += kObjectsAtOnce) {

@@ -10,15 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "tools/common/history/captured.h"
 #include "tools/common/mapping/office.h"
-#include "tools/common/past/captured.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 
 // Reads an item about the office as of `index`. If an older agent wrote the log up to there, it
 // returns the newest version. Empty: there is none.
-Result<std::string> ReadOfficeItem(LogReader* log, const std::string& item, uint64_t index);
+Result<std::string> ReadOfficeItem(history::LogReader* log, const std::string& item,
+                                   uint64_t index);
 
 // The roles that the caller has made for a log. Only they get objects; the user who restores keeps
 // the others. Unset: the restore makes the roles itself, and any role may get an object.
@@ -33,12 +34,13 @@ Result<bool> AreRolesThere(postgres::Connection* connection,
 std::string NewOwnerOf(const SchemaObject& owner);
 
 // Runs the statements about owners and privileges, inside the caller's transaction.
-Status GivePrivileges(postgres::Connection* connection, const Captured& captured,
+Status GivePrivileges(postgres::Connection* connection, const history::CapturedDatabase& captured,
                       const MadeRoles& made, const OnRefused& on_refused);
 
 // Gives the large objects their owners. It needs many transactions, because a server has too few
 // locks for thousands of them. It runs no code of the log, and may be repeated.
-Status GiveLargeObjects(postgres::Connection* connection, LogReader* log, const Boundary& boundary,
-                        const MadeRoles& made, const OnRefused& on_refused);
+Status GiveLargeObjects(postgres::Connection* connection, history::LogReader* log,
+                        const history::TransactionBoundary& boundary, const MadeRoles& made,
+                        const OnRefused& on_refused);
 
 }  // namespace kembar::restore

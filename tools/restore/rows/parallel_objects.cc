@@ -10,7 +10,7 @@ namespace {
 
 // An object of these types never needs another one of the same type.
 bool IsIndependent(const SchemaObject& object) {
-  return Contains({"CONSTRAINT", "INDEX", "FK CONSTRAINT"}, object.type);
+  return sql::Contains({"CONSTRAINT", "INDEX", "FK CONSTRAINT"}, object.type);
 }
 
 // Sets `made`, unless the server refuses the object or ends its transaction in a deadlock.
@@ -76,8 +76,9 @@ Result<bool> AnalyzeInParallel(postgres::Connection* connection, ConnectionPool*
                         " ('r', 'p', 'm') AND NOT relispartition ORDER BY relpages DESC"));
   std::vector<SchemaObject> statistics;
   for (const auto& row : tables) {
-    const TableName name{Text(row[0]), Text(row[1])};
-    statistics.push_back({"STATISTICS", name.Display(), "ANALYZE " + QuoteTable(name) + ";\n"});
+    const TableName name{postgres::Text(row[0]), postgres::Text(row[1])};
+    statistics.push_back(
+        {"STATISTICS", name.Display(), "ANALYZE " + postgres::QuoteTable(name) + ";\n"});
   }
   ASSIGN_OR_RETURN(const std::vector<SchemaObject> left, MakeInPool(connection, pool, statistics));
   return left.empty();

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "tools/restore/rows/connection_pool.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 

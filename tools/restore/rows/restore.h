@@ -13,7 +13,7 @@
 
 #include "tools/restore/rows/owners.h"
 #include "tools/restore/rows/row_writer.h"
-#include "tools/restore/rows/value_trial.h"
+#include "tools/restore/rows/value_probe.h"
 
 namespace kembar::restore {
 
@@ -29,7 +29,7 @@ struct RestoreOptions {
   bool strict = false;        // no refused value is emptied, so its row is refused
 };
 
-struct Restored {
+struct RestoredDatabase {
   RowCounts rows;
   uint64_t sequences = 0;
   uint64_t large_objects = 0;
@@ -37,24 +37,25 @@ struct Restored {
 };
 
 // Restores into an empty database. After any failure, the database is unchanged.
-Result<Restored> RestoreDatabase(LogReader* log, const Captured& captured,
-                                 const Migration& migration, const RestoreOptions& options,
-                                 const OnProgress& progress);
+Result<RestoredDatabase> RestoreDatabase(history::LogReader* log,
+                                         const history::CapturedDatabase& captured,
+                                         const Migration& migration, const RestoreOptions& options,
+                                         const history::OnProgress& progress);
 
 // The same over up to `connections` further connections, if the server has them to spare. After a
 // failure or a kill, the database may be half filled. So the caller must keep it from being used.
-Result<Restored> RestoreDatabaseInParallel(LogReader* log, const Captured& captured,
-                                           const Migration& migration,
-                                           const RestoreOptions& options, size_t connections,
-                                           const OnProgress& progress);
+Result<RestoredDatabase> RestoreDatabaseInParallel(
+    history::LogReader* log, const history::CapturedDatabase& captured, const Migration& migration,
+    const RestoreOptions& options, size_t connections, const history::OnProgress& progress);
 
 // Checks that the schemas to restore are empty. kExists: the error names what they hold.
-Status CheckEmpty(postgres::Connection* connection, const Captured& captured);
+Status CheckEmpty(postgres::Connection* connection, const history::CapturedDatabase& captured);
 
 // Fills the database inside the caller's transaction, and counts what it wrote. Afterwards the
 // connection finds names without a schema (schema_objects.h).
-Result<Restored> FillDatabase(postgres::Connection* connection, LogReader* log,
-                              const Captured& captured, const Migration& migration,
-                              const RestoreOptions& options, const OnProgress& progress);
+Result<RestoredDatabase> FillDatabase(postgres::Connection* connection, history::LogReader* log,
+                                      const history::CapturedDatabase& captured,
+                                      const Migration& migration, const RestoreOptions& options,
+                                      const history::OnProgress& progress);
 
 }  // namespace kembar::restore

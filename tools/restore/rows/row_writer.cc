@@ -16,12 +16,13 @@ constexpr size_t kAllBytes = size_t{64} << 20;
 }  // namespace
 
 RowWriter::RowWriter(ConnectionPool* pool, const std::vector<postgres::TableInfo>& tables,
-                     const Captured& captured, OnRefused on_refused)
+                     const history::CapturedDatabase& captured, OnRefused on_refused)
     : pool_(pool), on_refused_(std::move(on_refused)) {
-  for (const auto& [name, shape] : captured.tables) tables_[name].known = PayloadColumns(shape);
+  for (const auto& [name, shape] : captured.tables)
+    tables_[name].known = sql::PayloadColumns(shape);
   for (const postgres::TableInfo& table : tables) {
     if (!table.has_rows) continue;
-    tables_[table.shape.name].known = PayloadColumns(table.shape);
+    tables_[table.shape.name].known = sql::PayloadColumns(table.shape);
     counts_.tables[table.shape.name] = 0;
   }
 }
@@ -53,7 +54,7 @@ Result<std::string> RowWriter::KeepKnown(const TableName& name, std::string_view
   std::vector<std::string> columns;
   std::vector<capture::ValueView> values;
   for (size_t i = 0; i < row.columns.size(); ++i) {
-    if (Contains(table->known, row.columns[i])) {
+    if (sql::Contains(table->known, row.columns[i])) {
       columns.push_back(row.columns[i]);
       values.emplace_back(row.values[i]);
     } else if (row.values[i]) {
@@ -85,7 +86,7 @@ Status RowWriter::StartCopy(const TableName& name, Table* table) {
     counts_.tables.at(name) += std::exchange(table->rows, 0);
   }
   return pool_->Start([this, name,
-                       copy = "COPY " + CopyTarget(name, table->columns) + " FROM STDIN",
+                       copy = "COPY " + sql::CopyTarget(name, table->columns) + " FROM STDIN",
                        rows = std::exchange(table->data, {})](postgres::Connection* connection) {
     return Write(connection, name, copy, rows);
   });
@@ -97,7 +98,8 @@ Status RowWriter::Write(postgres::Connection* connection, const TableName& name,
   std::optional<RefusedPart> refused =
       RefusedPart{.reason = Msg("the table could not be created").English()};
   if (counts_.tables.contains(name)) {
-    ASSIGN_OR_RETURN(refused, Try(connection, [&] { return connection->CopyIn(copy, rows); }));
+    ASSIGN_OR_RETURN(refused,
+                     TryInSavepoint(connection, [&] { return connection->CopyIn(copy, rows); }));
     if (!refused) return {};
     // A newline inside a value is escaped, so every newline here ends a row.
     const size_t middle = rows.find('\n', rows.size() / 2 - 1) + 1;

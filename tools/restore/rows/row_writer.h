@@ -20,10 +20,10 @@
 #include <string_view>
 #include <vector>
 
-#include "tools/common/past/captured.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/restore/rows/connection_pool.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 
@@ -38,7 +38,7 @@ struct RowCounts {
 class RowWriter {
  public:
   RowWriter(ConnectionPool* pool, const std::vector<postgres::TableInfo>& tables,
-            const Captured& captured, OnRefused on_refused);
+            const history::CapturedDatabase& captured, OnRefused on_refused);
   // A COPY runs here only if the caller has met an error, which it reports.
   ~RowWriter() { pool_->Wait().IgnoreError(); }
 

@@ -38,7 +38,7 @@ int64_t LastDrawn(int64_t value, const std::set<int64_t>& numbers, int64_t highe
   return value;
 }
 
-Feeding FeedingOf(const std::string& formula) {
+SequenceUsage SequenceUsageOf(const std::string& formula) {
   std::string rest;  // each literal is one quote
   bool quoted = false;
   for (const char c : formula) {
@@ -53,9 +53,10 @@ Feeding FeedingOf(const std::string& formula) {
                                     {"lpad(", ""},
                                     {"(", ""},
                                     {")", ""}});
-  if (rest == "$1") return Feeding::kPlain;
+  if (rest == "$1") return SequenceUsage::kPlain;
   const bool closed = rest.find_first_not_of("$0123456789 +-*|,'") == std::string::npos;
-  return closed && std::ranges::count(rest, '$') == 1 ? Feeding::kFormula : Feeding::kOther;
+  return closed && std::ranges::count(rest, '$') == 1 ? SequenceUsage::kFormula
+                                                      : SequenceUsage::kOther;
 }
 
 }  // namespace kembar::restore

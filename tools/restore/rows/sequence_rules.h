@@ -24,12 +24,12 @@ int64_t MarginOf(const std::vector<int64_t>& values, int64_t increment, uint64_t
 int64_t LastDrawn(int64_t value, const std::set<int64_t>& numbers, int64_t highest);
 
 // What a column's default makes of the sequence's number.
-enum class Feeding : uint8_t {
+enum class SequenceUsage : uint8_t {
   kPlain,    // the column gets the number itself
   kFormula,  // its value follows from the number alone
   kOther,    // it also depends on something else, or the application calls the sequence
 };
 // `formula` is the default, with "$1" in the place of nextval(). Empty: there is no such default.
-Feeding FeedingOf(const std::string& formula);
+SequenceUsage SequenceUsageOf(const std::string& formula);
 
 }  // namespace kembar::restore

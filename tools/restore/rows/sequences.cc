@@ -11,7 +11,7 @@
 
 #include "replicator/log/record.h"
 #include "tools/common/postgres/catalog.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 #include "tools/restore/rows/sequence_rules.h"
 
 namespace kembar::restore {
@@ -48,26 +48,26 @@ constexpr char kFed[] = R"sql(
 
 struct FedColumn {
   TableName sequence, table;
-  std::string name, formula;  // see FeedingOf
+  std::string name, formula;  // see SequenceUsageOf
   int64_t increment = 1, highest = 0;
   bool numeric = false;
   bool unique = false;  // by itself, so its numbers cannot restart while the old rows stay
   bool cycles = false;
 
-  bool IsPlain() const { return numeric && FeedingOf(formula) == Feeding::kPlain; }
+  bool IsPlain() const { return numeric && SequenceUsageOf(formula) == SequenceUsage::kPlain; }
   // The application may write the numbers of an owned sequence by itself.
   bool HoldsNumbers() const { return IsPlain() || (numeric && formula.empty()); }
 };
 
 Result<std::vector<FedColumn>> ListFedColumns(postgres::Connection* connection) {
-  RETURN_IF_ERROR(FindNames(connection));
+  RETURN_IF_ERROR(SetSearchPath(connection));
   ASSIGN_OR_RETURN(const postgres::Rows rows, connection->Query(kFed));
   std::vector<FedColumn> columns;
   for (const auto& row : rows) {
-    columns.push_back({{Text(row[0]), Text(row[1])},
-                       {Text(row[2]), Text(row[3])},
-                       Text(row[4]),
-                       Text(row[5]),
+    columns.push_back({{postgres::Text(row[0]), postgres::Text(row[1])},
+                       {postgres::Text(row[2]), postgres::Text(row[3])},
+                       postgres::Text(row[4]),
+                       postgres::Text(row[5]),
                        postgres::Number<int64_t>(row[6]),
                        postgres::Number<int64_t>(row[7]),
                        row[8] == "t",
@@ -82,7 +82,7 @@ Result<int64_t> LastUsed(postgres::Connection* connection, const TableName& sequ
   ASSIGN_OR_RETURN(const postgres::Value last,
                    connection->QueryValue("SELECT greatest(last_value::numeric - (NOT "
                                           "is_called)::int, -9223372036854775808) FROM " +
-                                          QuoteTable(sequence)));
+                                          postgres::QuoteTable(sequence)));
   return postgres::Number<int64_t>(last);
 }
 
@@ -92,8 +92,8 @@ int64_t WholePart(std::string_view text) {
 }
 
 std::string NumbersAhead(const FedColumn& column, int64_t last) {
-  return QuoteIdent(column.name) + " > " + std::to_string(last) + " AND " +
-         QuoteIdent(column.name) + " <= " + std::to_string(column.highest);
+  return postgres::QuoteIdent(column.name) + " > " + std::to_string(last) + " AND " +
+         postgres::QuoteIdent(column.name) + " <= " + std::to_string(column.highest);
 }
 
 // The end of the run of keys that begins at most `reach` numbers ahead of the sequence.
@@ -101,9 +101,9 @@ Result<postgres::Value> EndOfRun(postgres::Connection* connection, const FedColu
                                  int reach) {
   if (!column.unique || !column.HoldsNumbers()) return postgres::Value();
   ASSIGN_OR_RETURN(const int64_t last, LastUsed(connection, column.sequence));
-  const std::string name = QuoteIdent(column.name);
+  const std::string name = postgres::QuoteIdent(column.name);
   const std::string from =
-      " FROM " + QuoteTable(column.table) + " WHERE " + NumbersAhead(column, last);
+      " FROM " + postgres::QuoteTable(column.table) + " WHERE " + NumbersAhead(column, last);
   return connection->QueryValue("SELECT trunc(n::numeric) FROM (SELECT " + name + " AS n, lead(" +
                                     name + ") OVER (ORDER BY " + name + ") AS later" + from +
                                     ") AS x WHERE (SELECT min(" + name + ")" + from +
@@ -122,7 +122,7 @@ Result<std::optional<int64_t>> LastInFormula(postgres::Connection* connection,
       "SELECT coalesce(max(n), $1::bigint) FROM generate_series($1::bigint + 1,"
       " $1::bigint + $2::bigint) AS n WHERE (" +
       absl::StrReplaceAll(column.formula, {{"$1", "n"}}) + ") IN (SELECT " +
-      QuoteIdent(column.name) + " FROM " + QuoteTable(column.table) + ")";
+      postgres::QuoteIdent(column.name) + " FROM " + postgres::QuoteTable(column.table) + ")";
   postgres::Value found;
   const auto ask = [&]() -> Status {
     ASSIGN_OR_RETURN(found,
@@ -130,48 +130,51 @@ Result<std::optional<int64_t>> LastInFormula(postgres::Connection* connection,
                          sql, {std::to_string(last), std::to_string(count * column.increment)}));
     return {};
   };
-  ASSIGN_OR_RETURN(const auto refused, Try(connection, ask));
+  ASSIGN_OR_RETURN(const auto refused, TryInSavepoint(connection, ask));
   return refused ? std::nullopt : std::optional(postgres::Number<int64_t>(found));
 }
 
-struct SequencePast {
+struct SequenceHistory {
   capture::SequenceState state;
   uint64_t index = 0;           // of the newest record
   std::vector<int64_t> values;  // the newest first
 };
-using SequencePasts = std::map<TableName, SequencePast>;
+using SequenceHistories = std::map<TableName, SequenceHistory>;
 
-Result<SequencePasts> ReadSequencePasts(LogReader* log, const v1::AsOf& as_of, uint32_t versions) {
-  SequencePasts pasts;
-  const ListQuery query{.package = kNoPackage,
-                        .item_prefix = kSequencePrefix,
-                        .as_of = as_of,
-                        .versions_max = versions,
-                        .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&pasts](const Version& version) {
+Result<SequenceHistories> ReadSequenceHistories(history::LogReader* log, const v1::AsOf& as_of,
+                                                uint32_t versions) {
+  SequenceHistories histories;
+  const history::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kSequencePrefix,
+                                 .as_of = as_of,
+                                 .versions_max = versions,
+                                 .with_payload = true};
+  RETURN_IF_ERROR(log->List(query, [&histories](const history::Version& version) {
     const ItemName name = ParseItem(version.item);
     const Result<capture::SequenceState> state = capture::DecodeSequence(version.payload);
     // ReadCaptured reports a wrong record of the restored boundary. Any other one only tells
     // nothing.
     if (name.kind != ItemKind::kSequence || !state.ok()) return Status::Ok();
-    const auto past = pasts.try_emplace(name.table, SequencePast{*state, version.index, {}}).first;
-    past->second.values.push_back(WholePart(state->last_value));
+    const auto history =
+        histories.try_emplace(name.table, SequenceHistory{*state, version.index, {}}).first;
+    history->second.values.push_back(WholePart(state->last_value));
     return Status::Ok();
   }));
-  return pasts;
+  return histories;
 }
 
 // Counts the changes that the stream has brought after this record.
-Result<uint64_t> CountChangesAfter(LogReader* log, const Boundary& end, uint64_t index) {
+Result<uint64_t> CountChangesAfter(history::LogReader* log, const history::TransactionBoundary& end,
+                                   uint64_t index) {
   constexpr uint64_t kMarkersMax = 50'000;
-  const ListQuery newest_first{
+  const history::ListQuery newest_first{
       .package = kNoPackage,
       .item_prefix = TransactionItem(end.source, true),
-      .as_of = AtIndex(end.index),
+      .as_of = history::AtIndex(end.index),
       .versions_max = static_cast<uint32_t>(std::min(end.index - index + 1, kMarkersMax)),
       .with_payload = true};
   std::map<capture::Lsn, uint64_t> changes;  // a marker is repeated after other records
-  RETURN_IF_ERROR(log->List(newest_first, [&](const Version& version) {
+  RETURN_IF_ERROR(log->List(newest_first, [&](const history::Version& version) {
     const Result<capture::Marker> marker = capture::DecodeMarker(version.payload);
     if (version.item == newest_first.item_prefix && marker.ok() && marker->xid != 0)
       changes[marker->lsn] = version.index > index ? marker->changes : 0;
@@ -186,7 +189,7 @@ Result<std::vector<LowSequence>> FindBelowRecord(postgres::Connection* connectio
                                                  const SequenceStates& states) {
   std::vector<LowSequence> low;
   for (const auto& [name, state] : states) {
-    const std::string sequence = QuoteTable(name);
+    const std::string sequence = postgres::QuoteTable(name);
     ASSIGN_OR_RETURN(const postgres::Value odd,
                      connection->QueryValue("SELECT seqincrement < 0 OR seqcycle FROM pg_sequence"
                                             " WHERE seqrelid = to_regclass($1)",
@@ -211,8 +214,8 @@ Status AddLowSequence(postgres::Connection* connection, const SequenceStates& st
     return {};
   }
   ASSIGN_OR_RETURN(const postgres::Value value,
-                   connection->QueryValue("SELECT last_value FROM " + QuoteTable(name)));
-  low->push_back({name, std::to_string(needed), Text(value),
+                   connection->QueryValue("SELECT last_value FROM " + postgres::QuoteTable(name)));
+  low->push_back({name, std::to_string(needed), postgres::Text(value),
                   states.contains(name) ? states.at(name).last_value : ""});
   return {};
 }
@@ -220,7 +223,8 @@ Status AddLowSequence(postgres::Connection* connection, const SequenceStates& st
 // Moves the sequences from their recorded values past the numbers that were used since.
 class SequenceContinuer {
  public:
-  SequenceContinuer(postgres::Connection* connection, LogReader* log, const Captured& captured)
+  SequenceContinuer(postgres::Connection* connection, history::LogReader* log,
+                    const history::CapturedDatabase& captured)
       : connection_(connection), log_(log), captured_(captured) {}
 
   Status Run() {
@@ -244,15 +248,15 @@ class SequenceContinuer {
   Status ReadPace() {
     constexpr uint32_t kPaceVersions = 100;
     if (captured_.sequences.empty()) return {};
-    const Boundary& end = captured_.boundary;
-    const std::unique_ptr<LogReader> strict = log_->Strict();
-    Result<SequencePasts> pasts =
-        ReadSequencePasts(strict.get(), AtIndex(end.index), kPaceVersions);
-    if (pasts.status().code() == Code::kCorrupt)
-      pasts = ReadSequencePasts(log_, AtIndex(end.index), 1);
-    ASSIGN_OR_RETURN(pasts_, std::move(pasts));
+    const history::TransactionBoundary& end = captured_.boundary;
+    const std::unique_ptr<history::LogReader> strict = log_->Strict();
+    Result<SequenceHistories> histories =
+        ReadSequenceHistories(strict.get(), history::AtIndex(end.index), kPaceVersions);
+    if (histories.status().code() == Code::kCorrupt)
+      histories = ReadSequenceHistories(log_, history::AtIndex(end.index), 1);
+    ASSIGN_OR_RETURN(histories_, std::move(histories));
     uint64_t read_at = 0;  // the agent reads all sequences together
-    for (const auto& [name, past] : pasts_) read_at = std::max(read_at, past.index);
+    for (const auto& [name, history] : histories_) read_at = std::max(read_at, history.index);
     Result<uint64_t> changes = CountChangesAfter(strict.get(), end, read_at);
     if (changes.status().code() == Code::kCorrupt) changes = end.index - read_at;
     ASSIGN_OR_RETURN(changes_, std::move(changes));
@@ -274,9 +278,9 @@ class SequenceContinuer {
       // Without a record, the lowest number shows where the sequence has begun.
       const bool begins = !recorded && !numbers.empty() && *numbers.begin() <= column.highest / 2;
       used = LastDrawn(begins ? *numbers.begin() : last, numbers, column.highest);
-    } else if (FeedingOf(column.formula) == Feeding::kFormula) {
+    } else if (SequenceUsageOf(column.formula) == SequenceUsage::kFormula) {
       const int64_t margin =
-          recorded ? MarginOf(pasts_[column.sequence].values, column.increment, changes_)
+          recorded ? MarginOf(histories_[column.sequence].values, column.increment, changes_)
                    : kMarginMax / column.increment;
       ASSIGN_OR_RETURN(used, LastInFormula(connection_, column, last, margin));
     }
@@ -289,26 +293,26 @@ class SequenceContinuer {
   Status AddNewNumbers(const FedColumn& column, const capture::TableShape& table, int64_t last,
                        std::set<int64_t>* numbers) {
     constexpr size_t kAskedApartMax = 8;
-    std::vector<std::string> read = table.key.empty() ? PayloadColumns(table) : table.key;
+    std::vector<std::string> read = table.key.empty() ? sql::PayloadColumns(table) : table.key;
     const auto at = static_cast<size_t>(std::ranges::find(read, column.name) - read.begin());
     if (at == read.size()) read.push_back(column.name);
     std::map<std::string, int64_t> ahead;  // by item
-    RETURN_IF_ERROR(
-        ReadRows(connection_, table, read, NumbersAhead(column, last), [&](const FoundRow& row) {
-          ahead[row.item] = WholePart(row.values[at].value_or(""));
-          return Status::Ok();
-        }));
+    RETURN_IF_ERROR(sql::ReadRows(connection_, table, read, NumbersAhead(column, last),
+                                  [&](const sql::FoundRow& row) {
+                                    ahead[row.item] = WholePart(row.values[at].value_or(""));
+                                    return Status::Ok();
+                                  }));
     std::set<std::string> prefixes;
     // But an unread table may still have the rows from before its sequence restarted.
     const uint64_t recorded =
-        captured_.incomplete.contains(table.name) ? 0 : pasts_[column.sequence].index;
+        captured_.incomplete.contains(table.name) ? 0 : histories_[column.sequence].index;
     for (const auto& [item, number] : ahead) {
       if (recorded != 0)
         prefixes.insert(ahead.size() > kAskedApartMax ? RowPrefix(table.name) : item);
     }
     for (const std::string& prefix : prefixes) {
-      RETURN_IF_ERROR(log_->List({.item_prefix = prefix, .as_of = AtIndex(recorded)},
-                                 [&ahead](const Version& old) {
+      RETURN_IF_ERROR(log_->List({.item_prefix = prefix, .as_of = history::AtIndex(recorded)},
+                                 [&ahead](const history::Version& old) {
                                    ahead.erase(old.item);
                                    return Status::Ok();
                                  }));
@@ -319,13 +323,13 @@ class SequenceContinuer {
 
   // A margin takes at most half of the numbers that are left.
   Status AddMargin(const TableName& name) {
-    const std::string sequence = QuoteTable(name);
+    const std::string sequence = postgres::QuoteTable(name);
     ASSIGN_OR_RETURN(const postgres::Value increment,
                      connection_->QueryValue("SELECT seqincrement FROM pg_sequence WHERE seqrelid "
                                              "= to_regclass($1) AND NOT seqcycle",
                                              {sequence}));
     if (!increment) return {};
-    const int64_t margin = MarginOf(pasts_[name].values, WholePart(*increment), changes_);
+    const int64_t margin = MarginOf(histories_[name].values, WholePart(*increment), changes_);
     return connection_->Execute(
         "SELECT setval(seqrelid, (last_value + seqincrement * least($2::int, half))::bigint)"
         " FROM pg_sequence q, " +
@@ -337,24 +341,24 @@ class SequenceContinuer {
   }
 
   postgres::Connection* const connection_;
-  LogReader* const log_;
-  const Captured& captured_;
+  history::LogReader* const log_;
+  const history::CapturedDatabase& captured_;
   std::vector<postgres::TableInfo> tables_;
-  SequencePasts pasts_;
+  SequenceHistories histories_;
   uint64_t changes_ = 0;
 };
 
 // The value that a sequence at `last` needs for the written `rows` of this column. `then` is its
 // record from the time of these rows.
 Result<int64_t> NeededForRows(postgres::Connection* connection, const FedColumn& column,
-                              const std::vector<NumberedRow>& rows, const SequencePast& then,
+                              const std::vector<NumberedRow>& rows, const SequenceHistory& then,
                               int64_t last) {
   const int64_t recorded =
       then.index == 0
           ? last
           : std::max(last, WholePart(then.state.last_value) - (then.state.is_called ? 0 : 1));
   if (!column.HoldsNumbers()) {
-    if (!column.unique || column.cycles || FeedingOf(column.formula) == Feeding::kOther)
+    if (!column.unique || column.cycles || SequenceUsageOf(column.formula) == SequenceUsage::kOther)
       return last;
     ASSIGN_OR_RETURN(const auto used, LastInFormula(connection, column, recorded, kFreeMargin));
     return used.value_or(recorded);
@@ -378,9 +382,10 @@ Result<int64_t> NeededForRows(postgres::Connection* connection, const FedColumn&
     return end ? std::max(needed, WholePart(*end)) : needed;
   }
   // If other rows are ahead too, the application has restarted its numbers.
-  ASSIGN_OR_RETURN(const postgres::Value all,
-                   connection->QueryValue("SELECT count(*) FROM " + QuoteTable(column.table) +
-                                          " WHERE " + NumbersAhead(column, last)));
+  ASSIGN_OR_RETURN(
+      const postgres::Value all,
+      connection->QueryValue("SELECT count(*) FROM " + postgres::QuoteTable(column.table) +
+                             " WHERE " + NumbersAhead(column, last)));
   return postgres::Number(all) > ahead ? last : needed;
 }
 
@@ -405,8 +410,9 @@ Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceSt
       " FROM pg_sequence WHERE seqrelid = to_regclass($1)";
   uint64_t set = 0;
   for (const auto& [name, state] : states) {
-    ASSIGN_OR_RETURN(const auto done, connection->Query(kSet, {QuoteTable(name), state.last_value,
-                                                               state.is_called ? "t" : "f"}));
+    ASSIGN_OR_RETURN(const auto done,
+                     connection->Query(kSet, {postgres::QuoteTable(name), state.last_value,
+                                              state.is_called ? "t" : "f"}));
     set += done.size();
   }
   return set;
@@ -427,21 +433,22 @@ Status SkipTakenNumbers(postgres::Connection* connection) {
   return {};
 }
 
-Result<uint64_t> ContinueSequences(postgres::Connection* connection, LogReader* log,
-                                   const Captured& captured) {
+Result<uint64_t> ContinueSequences(postgres::Connection* connection, history::LogReader* log,
+                                   const history::CapturedDatabase& captured) {
   ASSIGN_OR_RETURN(const uint64_t set, SetSequences(connection, captured.sequences));
   RETURN_IF_ERROR(SequenceContinuer(connection, log, captured).Run());
   return set;
 }
 
 Result<std::vector<LowSequence>> FindSequencesToRaise(postgres::Connection* connection,
-                                                      LogReader* log,
+                                                      history::LogReader* log,
                                                       const std::vector<NumberedRow>& rows,
                                                       uint64_t then) {
-  ASSIGN_OR_RETURN(const SequencePasts newest, ReadSequencePasts(log, {}, 1));
-  ASSIGN_OR_RETURN(SequencePasts earlier, ReadSequencePasts(log, AtIndex(then), 1));
+  ASSIGN_OR_RETURN(const SequenceHistories newest, ReadSequenceHistories(log, {}, 1));
+  ASSIGN_OR_RETURN(SequenceHistories earlier,
+                   ReadSequenceHistories(log, history::AtIndex(then), 1));
   SequenceStates states;
-  for (const auto& [name, past] : newest) states[name] = past.state;
+  for (const auto& [name, history] : newest) states[name] = history.state;
   ASSIGN_OR_RETURN(std::vector<LowSequence> low, FindBelowRecord(connection, states));
   std::erase_if(low, [](const LowSequence& one) { return one.database.empty(); });
   ASSIGN_OR_RETURN(const std::vector<FedColumn> columns, ListFedColumns(connection));
@@ -456,7 +463,7 @@ Result<std::vector<LowSequence>> FindSequencesToRaise(postgres::Connection* conn
   for (const LowSequence& one : low) {
     ASSIGN_OR_RETURN(const postgres::Value may,
                      connection->QueryValue("SELECT has_sequence_privilege($1, 'UPDATE')",
-                                            {QuoteTable(one.name)}));
+                                            {postgres::QuoteTable(one.name)}));
     if (may == "t") continue;
     return Status(Code::kDenied,
                   Msg("this role may not raise the sequence {}", {one.name.Display()}),
@@ -468,9 +475,10 @@ Result<std::vector<LowSequence>> FindSequencesToRaise(postgres::Connection* conn
 Status RaiseSequence(postgres::Connection* connection, const TableName& name,
                      const std::string& value) {
   return connection->Execute(
-      "SELECT setval(seqrelid, least($2::bigint, seqmax)) FROM pg_sequence q, " + QuoteTable(name) +
+      "SELECT setval(seqrelid, least($2::bigint, seqmax)) FROM pg_sequence q, " +
+          postgres::QuoteTable(name) +
           " s WHERE seqrelid = $1::regclass AND (last_value, is_called) < ($2::bigint, true)",
-      {QuoteTable(name), value});
+      {postgres::QuoteTable(name), value});
 }
 
 }  // namespace kembar::restore

@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "replicator/schema/facts.h"
-#include "tools/common/past/captured.h"
+#include "replicator/schema/database_items.h"
+#include "tools/common/history/captured.h"
 #include "tools/common/postgres/connection.h"
 
 namespace kembar::restore {
@@ -39,8 +39,8 @@ Result<uint64_t> SetSequences(postgres::Connection* connection, const SequenceSt
 Status SkipTakenNumbers(postgres::Connection* connection);
 // Sets the sequences of a database that holds the rows of `captured`, so that the application can
 // go on there. Returns how many the log has values for.
-Result<uint64_t> ContinueSequences(postgres::Connection* connection, LogReader* log,
-                                   const Captured& captured);
+Result<uint64_t> ContinueSequences(postgres::Connection* connection, history::LogReader* log,
+                                   const history::CapturedDatabase& captured);
 
 // A row that a repair has written. `table` is the root of a partition.
 struct NumberedRow {
@@ -51,7 +51,7 @@ struct NumberedRow {
 // Finds the sequences that are below their newest recorded value, or below a number that they once
 // gave to one of `rows`. These rows were in the database at the record `then`.
 Result<std::vector<LowSequence>> FindSequencesToRaise(postgres::Connection* connection,
-                                                      LogReader* log,
+                                                      history::LogReader* log,
                                                       const std::vector<NumberedRow>& rows,
                                                       uint64_t then);
 // No rollback undoes this. It never lowers a sequence that the application has moved meanwhile.

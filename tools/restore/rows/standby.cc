@@ -29,7 +29,7 @@ constexpr char kDropObjects[] =
     " WHERE NOT belongs && '{a,i}'";
 
 Status DropSchema(postgres::Connection* connection, const std::string& schema) {
-  const std::string name = QuoteIdent(schema);
+  const std::string name = postgres::QuoteIdent(schema);
   ASSIGN_OR_RETURN(const postgres::Rows objects, connection->Query(kDropObjects, {name}));
   if (std::ranges::all_of(objects, [](const auto& row) { return row[0].has_value(); })) {
     return connection->Execute("DROP SCHEMA IF EXISTS " + name + " CASCADE");
@@ -41,15 +41,15 @@ Status DropSchema(postgres::Connection* connection, const std::string& schema) {
 }
 
 Result<uint64_t> StandbyIndex(postgres::Connection* connection, const std::string& source) {
-  ASSIGN_OR_RETURN(const SinkPosition position, ReadPosition(connection, source));
+  ASSIGN_OR_RETURN(const history::StandbyPosition position, ReadPosition(connection, source));
   if (position.index > 0) return position.index;
   return Status(Code::kNotFound,
                 Msg("{} is not a warm standby of {}", {connection->where(), source}),
                 Msg("kembar-agent must have filled it; was it promoted already?"));
 }
 
-Status WaitUntilInSync(postgres::Connection* connection, const Boundary& newest, bool held,
-                       const PromoteOptions& options) {
+Status WaitUntilInSync(postgres::Connection* connection, const history::TransactionBoundary& newest,
+                       bool held, const PromoteOptions& options) {
   const client::Deadline deadline = client::Deadline::After(options.timeout);
   client::Backoff backoff{client::Millis(100), client::Millis(1'000)};
   uint64_t index = 0;
@@ -89,7 +89,7 @@ Status CheckUnattendedRole(postgres::Connection* connection) {
 }
 
 // The role may have no right to look into the schema, so the catalog is asked.
-Result<bool> WasFilledBySink(postgres::Connection* connection) {
+Result<bool> WasFilledAsStandby(postgres::Connection* connection) {
   constexpr char kThere[] =
       "SELECT 1 FROM pg_tables WHERE schemaname = 'kembar' AND tablename = 'sink_position'";
   ASSIGN_OR_RETURN(const postgres::Value there, connection->QueryValue(kThere));
@@ -98,10 +98,10 @@ Result<bool> WasFilledBySink(postgres::Connection* connection) {
 
 }  // namespace
 
-Status TakeSinkRole(postgres::Connection* connection) {
+Status UseReplicaRole(postgres::Connection* connection) {
   const Status plain = CheckUnattendedRole(connection);
   if (plain.code() == Code::kDenied) {
-    ASSIGN_OR_RETURN(const bool filled, WasFilledBySink(connection));
+    ASSIGN_OR_RETURN(const bool filled, WasFilledAsStandby(connection));
     return {Code::kDenied, Msg("the warm database waits for another role: {}", {plain.what()}),
             filled
                 ? Msg("give it a role of its own, as docs/more/upgrade.md says; it keeps its rows")
@@ -125,29 +125,31 @@ Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& 
   if (locked != "t") {
     return Status(Code::kUnavailable, Msg("{}: another agent works on it", {connection->where()}));
   }
-  RETURN_IF_ERROR(TakeSinkRole(connection.get()));
+  RETURN_IF_ERROR(UseReplicaRole(connection.get()));
   return connection;
 }
 
-Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source) {
-  ASSIGN_OR_RETURN(const bool filled, WasFilledBySink(connection));
-  if (!filled) return SinkPosition();
+Result<history::StandbyPosition> ReadPosition(postgres::Connection* connection,
+                                              const std::string& source) {
+  ASSIGN_OR_RETURN(const bool filled, WasFilledAsStandby(connection));
+  if (!filled) return history::StandbyPosition();
   ASSIGN_OR_RETURN(const postgres::Rows rows,
-                   connection->Query(std::string("SELECT ") + SinkPosition::kColumns +
+                   connection->Query(std::string("SELECT ") + history::StandbyPosition::kColumns +
                                          " FROM kembar.sink_position WHERE source = $1",
                                      {source}));
-  return rows.empty() ? SinkPosition() : SinkPosition::OfRow(rows[0]);
+  return rows.empty() ? history::StandbyPosition() : history::StandbyPosition::OfRow(rows[0]);
 }
 
 Status BeginAt(postgres::Connection* connection, const std::string& source,
-               const SinkPosition& position) {
+               const history::StandbyPosition& position) {
   RETURN_IF_ERROR(connection->Execute("BEGIN"));
   const std::string index = std::to_string(position.index);
   const Result<postgres::Rows> held = connection->Query(
       "SELECT 1 FROM kembar.sink_position WHERE source = $1 AND log_index = $2 FOR UPDATE",
       {source, index});
   // These errors say that the table or its schema is not there.
-  if (!held.ok() && !Contains({"42P01", "3F000"}, connection->sqlstate())) return held.status();
+  if (!held.ok() && !sql::Contains({"42P01", "3F000"}, connection->sqlstate()))
+    return held.status();
   if (held.ok() && held->size() == 1) return {};
   return Status(
       Code::kPrecondition,
@@ -157,7 +159,7 @@ Status BeginAt(postgres::Connection* connection, const std::string& source,
       Msg("stop the agent of this warm standby; a new one begins with an empty database"));
 }
 
-Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
+Status CommitAt(postgres::Connection* connection, const history::TransactionBoundary& boundary) {
   RETURN_IF_ERROR(connection->Execute(
       "INSERT INTO kembar.sink_position (source, log_index, lsn, committed, applied) VALUES"
       " ($1, $2, $3, to_timestamp($4::numeric / 1000000), clock_timestamp()) ON CONFLICT (source)"
@@ -168,7 +170,8 @@ Status CommitAt(postgres::Connection* connection, const Boundary& boundary) {
   return connection->Execute("COMMIT").Prepend(Msg("commit"));
 }
 
-Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out) {
+Status MakeStandbyTables(postgres::Connection* connection,
+                         const std::vector<RefusedPart>& left_out) {
   RETURN_IF_ERROR(connection->Execute(
       "CREATE SCHEMA IF NOT EXISTS kembar; CREATE TABLE IF NOT EXISTS kembar.sink_position"
       " (source text PRIMARY KEY, log_index bigint NOT NULL, lsn text NOT NULL,"
@@ -209,17 +212,19 @@ Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection) {
                    connection->Query(
                        "SELECT type, name, sql, reason FROM kembar.sink_left_out ORDER BY number"));
   for (const auto& row : rows) {
-    left_out.push_back({{Text(row[0]), Text(row[1]), Text(row[2])}, Text(row[3]), ""});
+    left_out.push_back({{postgres::Text(row[0]), postgres::Text(row[1]), postgres::Text(row[2])},
+                        postgres::Text(row[3]),
+                        ""});
   }
   return left_out;
 }
 
-Status DropCaptured(postgres::Connection* connection, const Captured& before,
-                    const Captured& after) {
+Status DropCaptured(postgres::Connection* connection, const history::CapturedDatabase& before,
+                    const history::CapturedDatabase& after) {
   std::set<std::string> schemas = before.Schemas();
   schemas.merge(after.Schemas());
   schemas.erase("public");
-  for (const Captured* captured : {&before, &after}) {
+  for (const history::CapturedDatabase* captured : {&before, &after}) {
     for (const SchemaObject& object : SplitSchema(captured->pre_data).objects) {
       if (object.type == "SCHEMA") schemas.insert(object.name);
     }
@@ -236,14 +241,16 @@ Status DropCaptured(postgres::Connection* connection, const Captured& before,
 }
 
 Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connection,
-                                                    LogReader* log, const Boundary& boundary) {
+                                                    history::LogReader* log,
+                                                    const history::TransactionBoundary& boundary) {
   ASSIGN_OR_RETURN(const postgres::Rows rows,
                    connection->Query("SELECT oid FROM pg_largeobject_metadata"));
   std::set<std::string> extra;
-  for (const auto& row : rows) extra.insert(Text(row[0]));
-  const ListQuery query{
-      .package = kNoPackage, .item_prefix = kLargeObjectPrefix, .as_of = AtIndex(boundary.index)};
-  RETURN_IF_ERROR(log->List(query, [&extra](const Version& part) {
+  for (const auto& row : rows) extra.insert(postgres::Text(row[0]));
+  const history::ListQuery query{.package = kNoPackage,
+                                 .item_prefix = kLargeObjectPrefix,
+                                 .as_of = history::AtIndex(boundary.index)};
+  RETURN_IF_ERROR(log->List(query, [&extra](const history::Version& part) {
     const std::string key = ParseItem(part.item).key;  // "OID/N"
     extra.erase(key.substr(0, key.find('/')));
     return Status::Ok();
@@ -251,8 +258,9 @@ Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connec
   return extra;
 }
 
-Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
-  ASSIGN_OR_RETURN(const Boundary newest, FindBoundary(log, options.as_of, options.source));
+Result<PromotedStandby> PromoteStandby(history::LogReader* log, const PromoteOptions& options) {
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest,
+                   history::FindBoundary(log, options.as_of, options.source));
   const bool held = options.as_of.at_case() != v1::AsOf::AT_NOT_SET;
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({.dsn = options.dsn}));
   if (!options.trust_schema) RETURN_IF_ERROR(CheckRole(connection.get()));
@@ -261,14 +269,15 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
   // The lock waits for the standby's current transaction, and keeps it from starting another.
   RETURN_IF_ERROR(connection->Execute("BEGIN; LOCK TABLE kembar.sink_position"));
   ASSIGN_OR_RETURN(const uint64_t index, StandbyIndex(connection.get(), newest.source));
-  ASSIGN_OR_RETURN(const Captured captured, ReadCaptured(log, AtIndex(index), newest.source));
-  Promoted promoted{.boundary = captured.boundary};
+  ASSIGN_OR_RETURN(const history::CapturedDatabase captured,
+                   history::ReadCaptured(log, history::AtIndex(index), newest.source));
+  PromotedStandby promoted{.boundary = captured.boundary};
   ASSIGN_OR_RETURN(const std::vector<RefusedPart> left_out, ReadLeftOut(connection.get()));
   // DatabaseStandby exits when it does not find its position, and never starts here again.
   RETURN_IF_ERROR(
       connection->Execute("DROP TABLE IF EXISTS kembar.sink_position, kembar.sink_left_out"));
   RETURN_IF_ERROR(MarkKeptRows(connection.get(), log, newest.source));
-  RETURN_IF_ERROR(FindNames(connection.get()));
+  RETURN_IF_ERROR(SetSearchPath(connection.get()));
   ASSIGN_OR_RETURN(promoted.sequences, ContinueSequences(connection.get(), log, captured));
   const SchemaText before = SplitSchema(captured.pre_data);
   if (!options.made_roles) {
@@ -280,7 +289,7 @@ Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options) {
     RETURN_IF_ERROR(rows ? options.on_refused(part)
                          : MakeObjects(connection.get(), {part.object}, options.on_refused));
   }
-  RETURN_IF_ERROR(FillViews(connection.get(), options.on_refused));
+  RETURN_IF_ERROR(RefreshMaterializedViews(connection.get(), options.on_refused));
   RETURN_IF_ERROR(MakeObjects(connection.get(), before.forced, options.on_refused));
   RETURN_IF_ERROR(
       GivePrivileges(connection.get(), captured, options.made_roles, options.on_refused));

@@ -10,10 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/common/past/captured.h"
-#include "tools/common/past/sink_position.h"
-#include "tools/restore/rows/objects.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/history/standby_position.h"
 #include "tools/restore/rows/owners.h"
+#include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
 
@@ -21,20 +21,22 @@ namespace kembar::restore {
 // kInvalid: the DSN is wrong. kDenied: its role has too many rights.
 Result<std::unique_ptr<postgres::Connection>> ConnectStandby(const std::string& dsn);
 // Switches triggers off for this connection. Fails if its role has too few rights, or too many.
-Status TakeSinkRole(postgres::Connection* connection);
+Status UseReplicaRole(postgres::Connection* connection);
 
-Result<SinkPosition> ReadPosition(postgres::Connection* connection, const std::string& source);
+Result<history::StandbyPosition> ReadPosition(postgres::Connection* connection,
+                                              const std::string& source);
 // Begins a transaction, and reserves the database for the caller until it ends. kPrecondition: the
 // database is not at `position`. Only the caller moves the position, so the database was taken away
 // from it.
 Status BeginAt(postgres::Connection* connection, const std::string& source,
-               const SinkPosition& position);
+               const history::StandbyPosition& position);
 // Sets the position to `boundary`, and commits.
-Status CommitAt(postgres::Connection* connection, const Boundary& boundary);
+Status CommitAt(postgres::Connection* connection, const history::TransactionBoundary& boundary);
 
 // Creates the standby's own tables if necessary, and saves what the server refused during a
 // filling.
-Status MakeSinkTables(postgres::Connection* connection, const std::vector<RefusedPart>& left_out);
+Status MakeStandbyTables(postgres::Connection* connection,
+                         const std::vector<RefusedPart>& left_out);
 // The comment of kembar.sink_position names the log. kExists: it names another one.
 Status CheckFollowsLog(postgres::Connection* connection, const std::string& log);
 Status NoteFollowedLog(postgres::Connection* connection, const std::string& log);
@@ -43,11 +45,12 @@ Result<std::vector<RefusedPart>> ReadLeftOut(postgres::Connection* connection);
 // Drops the captured schemas of both `before` and `after`, inside the caller's transaction.
 // Extensions stay, because only a superuser may create some of them. Large objects are only
 // emptied.
-Status DropCaptured(postgres::Connection* connection, const Captured& before,
-                    const Captured& after);
+Status DropCaptured(postgres::Connection* connection, const history::CapturedDatabase& before,
+                    const history::CapturedDatabase& after);
 // Lists the large objects that the database has, and that the log does not have at `boundary`.
 Result<std::set<std::string>> FindExtraLargeObjects(postgres::Connection* connection,
-                                                    LogReader* log, const Boundary& boundary);
+                                                    history::LogReader* log,
+                                                    const history::TransactionBoundary& boundary);
 
 struct PromoteOptions {
   std::string dsn;
@@ -59,14 +62,14 @@ struct PromoteOptions {
   OnRefused on_refused;
   MadeRoles made_roles = {};
 };
-struct Promoted {
-  Boundary boundary;       // the last transaction that the database contains
-  uint64_t sequences = 0;  // how many sequences were set
+struct PromotedStandby {
+  history::TransactionBoundary boundary;  // the last transaction that the database contains
+  uint64_t sequences = 0;                 // how many sequences were set
 };
 // Waits until the database has everything that the log has. Then it detaches the database from the
 // log, sets its sequences, tries again what was left out, fills its materialized views, and creates
 // roles, owners and privileges as at the source, in one transaction. kPrecondition: the database
 // stays behind the log.
-Result<Promoted> PromoteStandby(LogReader* log, const PromoteOptions& options);
+Result<PromotedStandby> PromoteStandby(history::LogReader* log, const PromoteOptions& options);
 
 }  // namespace kembar::restore

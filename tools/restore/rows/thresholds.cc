@@ -48,15 +48,15 @@ Result<Thresholds> Thresholds::Parse(std::string_view text, const std::string& n
   return thresholds;
 }
 
-Procurement Thresholds::Judge(std::string_view value, const std::string& category,
-                              std::string_view date) const {
+ProcurementMethod Thresholds::Judge(std::string_view value, const std::string& category,
+                                    std::string_view date) const {
   const auto kind = kinds_.find(absl::AsciiStrToLower(category));
-  if (!IsDecimal(value) || kind == kinds_.end()) return Procurement::kUnknown;
+  if (!IsDecimal(value) || kind == kinds_.end()) return ProcurementMethod::kUnknown;
   const auto& limits = limits_.at(kind->second);
   const auto later = limits.upper_bound(date);
-  if (later == limits.begin()) return Procurement::kUnknown;
-  return CompareDecimals(value, std::prev(later)->second) > 0 ? Procurement::kTenderNeeded
-                                                              : Procurement::kDirectPossible;
+  if (later == limits.begin()) return ProcurementMethod::kUnknown;
+  return CompareDecimals(value, std::prev(later)->second) > 0 ? ProcurementMethod::kTenderNeeded
+                                                              : ProcurementMethod::kDirectPossible;
 }
 
 }  // namespace kembar::restore

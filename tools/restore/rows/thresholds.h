@@ -14,7 +14,7 @@
 
 namespace kembar::restore {
 
-enum class Procurement : uint8_t {
+enum class ProcurementMethod : uint8_t {
   kUnknown,  // no value, no category, or no rule for that day
   kTenderNeeded,
   kDirectPossible,
@@ -29,8 +29,8 @@ class Thresholds {
 
   // Says whether a package needs a tender. `value` is an exact decimal. `category` is an id or a
   // name from the database, in upper or lower case. `date` is "YYYY-MM-DD".
-  Procurement Judge(std::string_view value, const std::string& category,
-                    std::string_view date) const;
+  ProcurementMethod Judge(std::string_view value, const std::string& category,
+                          std::string_view date) const;
 
  private:
   // The limits, by kind and by the day from which they apply.

@@ -44,7 +44,7 @@ Status EmptyAllLargeObjects(postgres::Connection* connection) {
 
 Result<bool> BeginUnlinking(postgres::Connection* connection, const std::set<std::string>& oids) {
   if (oids.empty()) return false;
-  const std::string list = "{" + CommaList(oids, std::identity()) + "}";
+  const std::string list = "{" + sql::CommaList(oids, std::identity()) + "}";
   if (oids.size() <= kUnlinksAtOnce) {
     RETURN_IF_ERROR(connection->Execute(
         "SELECT lo_unlink(oid) FROM pg_largeobject_metadata WHERE oid = ANY ($1::oid[])", {list}));

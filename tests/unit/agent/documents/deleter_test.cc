@@ -74,7 +74,7 @@ TEST_F(DeleterTest, AnOriginalStaysWhileItsConvertedCopyHasNoRoom) {
   std::filesystem::remove(root_ / "d/4");
   ASSERT_TRUE(WaitUntil([&] { return !Has("d/4"); }));
   EXPECT_TRUE(Has("c/3"));
-  Write(kConfirmFile, "");
+  Write(files::kConfirmFile, "");
   EXPECT_TRUE(WaitUntil([&] { return !Has("c/3"); }));
 }
 

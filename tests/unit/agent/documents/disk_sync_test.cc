@@ -70,11 +70,11 @@ class DiskSyncTest : public SourceCase {
     for (const std::string& path : paths) disk_.Note(path);
     disk_.SyncNoted(*tree_);
   }
-  bool MomentPasses() {
+  bool RecoveryPointPasses() {
     return WaitUntil([this, now_us = WallUs()] { return source_->status().captured_us > now_us; });
   }
 
-  const Result<Tree> tree_ = Tree::Open(root_.string());
+  const Result<files::Tree> tree_ = files::Tree::Open(root_.string());
   std::mutex mutex_;
   Paths synced_;
   std::atomic<uint64_t> documents_at_sync_ = 0;
@@ -130,7 +130,7 @@ TEST_F(DiskSyncTest, TheMomentWaitsForTheSyncOfAnEqualContentAndOfAnEmptyFolder)
   Write("bid", "equal");
   std::filesystem::last_write_time(root_ / "bid", mtime);
   std::filesystem::create_directory(root_ / "empty");
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_THAT(TakeSynced(), ::testing::IsSupersetOf({"bid", "empty"}));
 }
 
@@ -144,7 +144,7 @@ TEST_F(DiskSyncTest, AFileIsRecordedWithoutASyncAndOnlyAFailureIsNamed) {
   Write("second", "bid");
   ASSERT_TRUE(CaughtUp(2));
   EXPECT_THAT(source_->status().unsynced.paths, ::testing::ElementsAre(".", "second"));
-  EXPECT_TRUE(MomentPasses());
+  EXPECT_TRUE(RecoveryPointPasses());
 }
 
 TEST_F(DiskSyncTest, AFailureEndsOnlyWhenTheDiskHasTheRecordedContent) {
@@ -155,8 +155,9 @@ TEST_F(DiskSyncTest, AFailureEndsOnlyWhenTheDiskHasTheRecordedContent) {
   std::filesystem::rename(root_ / "lost", root_ / "moved");
   Sync({"moved", "whole"});
   EXPECT_THAT(disk_.failures().paths, ::testing::ElementsAre(".", "lost", "moved", "whole"));
-  const KnownFiles known = {{"moved", {.package = "-", .size = 3, .sha256 = Sha256({"BID"})}},
-                            {"whole", {.package = "-", .size = 3, .sha256 = Sha256({"bid"})}}};
+  const files::KnownFiles known = {
+      {"moved", {.package = "-", .size = 3, .sha256 = Sha256({"BID"})}},
+      {"whole", {.package = "-", .size = 3, .sha256 = Sha256({"bid"})}}};
   int64_t now_ns = 0;
   const auto remain = [&](const std::vector<std::string>& paths) {
     return WaitUntil([&] {

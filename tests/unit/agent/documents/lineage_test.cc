@@ -22,46 +22,46 @@ class DrawnOffice {
   DrawnOffice(uint32_t seed, bool has_events) : dice_(seed), has_events_(has_events) {}
 
   bool OneIn(uint32_t count) { return dice_() % count == 0; }
-  int64_t moment() const { return moment_; }
+  int64_t recovery_point() const { return recovery_point_; }
   const std::string& story() const { return story_; }
   int64_t now() const { return now_; }
 
   std::string NewPath(bool new_folder) {
     const std::string name = std::to_string(++names_);
     if (!new_folder) return "d" + std::to_string(dice_() % 2) + "/" + name;
-    Tell(Kind::kFolder, name);
+    Emit(Kind::kFolder, name);
     unwatched_.insert(name);
     return name + "/f";
   }
   void Begin(const std::string& path, int64_t bid) {
-    if (!files_.contains(path)) Tell(Kind::kCreated, path);
+    if (!files_.contains(path)) Emit(Kind::kCreated, path);
     files_[path] = {bid, ++names_, true};
-    Tell(Kind::kOpened, path);
-    Tell(Kind::kWritten, path);
+    Emit(Kind::kOpened, path);
+    Emit(Kind::kWritten, path);
   }
   void Write(const std::string& path, int64_t bid) {
     Begin(path, bid);
     files_[path].open = false;
-    Tell(Kind::kClosed, path);
+    Emit(Kind::kClosed, path);
   }
   void Append(const std::string& path, int64_t bid) {
     files_.at(path) = {bid, ++names_, true};
-    Tell(Kind::kWritten, path);
+    Emit(Kind::kWritten, path);
   }
   int64_t Read(const std::string& path) {
-    Tell(Kind::kOpened, path);
-    Tell(Kind::kRead, path);
+    Emit(Kind::kOpened, path);
+    Emit(Kind::kRead, path);
     return files_.at(path).bid;
   }
   void Remove(const std::string& path) {
     files_.erase(path);
-    Tell(Kind::kRemoved, path);
+    Emit(Kind::kRemoved, path);
   }
   void Rename(const std::string& from, const std::string& to) {
     const File file = files_.extract(from).mapped();
     files_[to] = file;
     touched_.insert(from);
-    Tell(Kind::kMoved, to, unwatched_.contains(ParentOf(from)) ? "" : from);
+    Emit(Kind::kMoved, to, unwatched_.contains(files::ParentOf(from)) ? "" : from);
   }
 
   // Gives the content of some file another place.
@@ -72,7 +72,7 @@ class DrawnOffice {
     if (OneIn(6)) return Rename(from, to);
     if (OneIn(6)) {  // a hard link
       files_[to] = files_.at(from);
-      Tell(Kind::kCreated, to);
+      Emit(Kind::kCreated, to);
       return Remove(from);
     }
     const int64_t bid = Read(from);
@@ -99,12 +99,12 @@ class DrawnOffice {
     for (const std::string& path : std::exchange(touched_, {})) candidates_.Touch(path);
     if (!whole) lineage_.Forget();
     for (const auto& [path, file] : files_) {
-      if (!whole || unwatched_.contains(ParentOf(path))) candidates_.Add(path);
+      if (!whole || unwatched_.contains(files::ParentOf(path))) candidates_.Add(path);
       if (!whole) candidates_.Touch(path);
     }
     unwatched_.clear();
     lineage_.NoteScanned(0);
-    candidates_.Judge([&](const std::string& path, Settling* settling) {
+    candidates_.Judge([&](const std::string& path, SettleTimer* settling) {
       using Verdict = Candidates::Verdict;
       if (!files_.contains(path)) return Verdict::kGone;
       const File& file = files_.at(path);
@@ -118,7 +118,7 @@ class DrawnOffice {
       files_.erase(path);
     }
     watermark_.Follow(seen_ns, &candidates_);
-    moment_ = watermark_.Advance(++now_, MonoNs(), candidates_, {});
+    recovery_point_ = watermark_.Advance(++now_, MonoNs(), candidates_, {});
   }
 
   int64_t OldestBid() const {
@@ -134,25 +134,25 @@ class DrawnOffice {
     int64_t bid = 0, version = 0;
     bool open = false;
   };
-  void Tell(Kind kind, const std::string& path, const std::string& from = "") {
+  void Emit(Kind kind, const std::string& path, const std::string& from = "") {
     constexpr const char* kVerbs[] = {"create", "open",   "write",   "close",
                                       "read",   "remove", "move to", "mkdir"};
     story_ += from + " " + kVerbs[static_cast<size_t>(kind)] + " " + path + ",";
     const bool reads = kind == Kind::kOpened || kind == Kind::kRead;
-    const bool hears = hearing_.contains(ParentOf(path));
-    if (unwatched_.contains(ParentOf(path)) || (reads && !hears)) return;
+    const bool hears = hearing_.contains(files::ParentOf(path));
+    if (unwatched_.contains(files::ParentOf(path)) || (reads && !hears)) return;
     events_.push_back({kind, path, from, hears});
     if (!reads && kind != Kind::kFolder) touched_.insert(path);
   }
 
   std::mt19937 dice_;
   const bool has_events_;
-  int64_t now_ = 1, moment_ = 0, names_ = 0;
+  int64_t now_ = 1, recovery_point_ = 0, names_ = 0;
   std::map<std::string, File> files_;
   std::set<std::string> unwatched_, hearing_, touched_;
   std::vector<FileEvent> events_;
   Candidates candidates_{0};
-  Lineage lineage_{&candidates_, [](const std::string&) { return false; }};
+  ContentLineage lineage_{&candidates_, [](const std::string&) { return false; }};
   Watermark watermark_;
   std::string story_;
 };
@@ -168,11 +168,11 @@ TEST(Lineage, TheMomentNeverPassesAContentThatWaits) {
       } else {
         office.Turn(2 + seed % 11, office.OneIn(40));
       }
-      ASSERT_LE(office.moment(), office.OldestBid()) << "seed " << seed << office.story();
+      ASSERT_LE(office.recovery_point(), office.OldestBid()) << "seed " << seed << office.story();
     }
     const int64_t end = office.now();
     for (int turn = 0; turn < 6; ++turn) office.Turn(1, false);
-    ASSERT_GT(office.moment(), end) << "seed " << seed;
+    ASSERT_GT(office.recovery_point(), end) << "seed " << seed;
   }
 }
 
@@ -195,7 +195,7 @@ TEST(Lineage, AContentIsFollowedThroughTemporaryFilesThatWereBegunEarlier) {
         office.Remove(path(step));
       }
       for (int turn = 0; turn < 3; ++turn) office.Turn(1, false);
-      ASSERT_LE(office.moment(), bid) << office.story();
+      ASSERT_LE(office.recovery_point(), bid) << office.story();
       office.Begin(path(step + 2), 0);
     }
   }
@@ -217,7 +217,7 @@ TEST(Lineage, TemporaryFilesThatOverlapDoNotStopTheMoment) {
         temporary.pop_front();
       }
       office.Turn(1, step == 100);
-      ASSERT_GT(office.moment(), office.now() - 80) << "seed " << seed << ", step " << step;
+      ASSERT_GT(office.recovery_point(), office.now() - 80) << "seed " << seed << ", step " << step;
     }
   }
 }

@@ -33,7 +33,7 @@ class NodeThatHidesMounts : public FakeNode {
 TEST(Recorder, KeepsTheKnownMountsWhenTheLogCannotBeReadAgain) {
   NodeThatHidesMounts node;
   node.Put("-", kMountsPrefix + std::string("documents/uji"), "arsip\n");
-  const Result<capture::Mapping> mapping = capture::Mapping::Parse(kSourceMapping, "m");
+  const Result<mapping::Mapping> mapping = mapping::Mapping::Parse(kSourceMapping, "m");
   Recorder recorder({node.address()}, "", "documents/uji", {}, &*mapping, {});
   ASSERT_OK(recorder.Load());
   node.hides = true;
@@ -64,7 +64,7 @@ class TravellingVersionTest : public SourceCase {
   }
   void Offer(const std::string& path) {
     candidates_.Touch(path);
-    candidates_.Judge([this](const std::string& name, Settling* settling) {
+    candidates_.Judge([this](const std::string& name, SettleTimer* settling) {
       settling->IsStable(*tree_->Stat(name), 1, 0);
       return Candidates::Verdict::kReady;
     });
@@ -82,7 +82,7 @@ class TravellingVersionTest : public SourceCase {
   bool IsSecondDoubted(const std::string& path, const std::map<std::string, int64_t>& vanished) {
     candidates_.Erase("bid");
     recorder_.ForgetWrites(candidates_, {});
-    line_.late = false;
+    fake_node_.late = false;
     EXPECT_TRUE(WaitUntil([&] { return Send({}) && !recorder_.transfers().busy(); }));
     Offer(path);
     EXPECT_TRUE(WaitUntil([&] { return Send(vanished) && !recorder_.transfers().busy(); }));
@@ -90,11 +90,11 @@ class TravellingVersionTest : public SourceCase {
     return recorder_.suspects().HasPath(path);
   }
 
-  NodeWithLateMirror line_;
-  const capture::Mapping rules_ = *capture::Mapping::Parse(kSourceMapping, "m");
-  const Result<Tree> tree_ = Tree::Open(root_.string());
+  NodeWithLateMirror fake_node_;
+  const mapping::Mapping rules_ = *mapping::Mapping::Parse(kSourceMapping, "m");
+  const Result<files::Tree> tree_ = files::Tree::Open(root_.string());
   Candidates candidates_{0};
-  Recorder recorder_{{line_.address()}, "", "documents/uji", {}, &rules_, {}};
+  Recorder recorder_{{fake_node_.address()}, "", "documents/uji", {}, &rules_, {}};
 };
 
 TEST_F(TravellingVersionTest, AWriteBeforeAnUnseenMoveIsRemembered) {
@@ -139,7 +139,7 @@ class TwoFoldersTest : public SourceCase {
     return LivingDocuments() == 0 ? "nobody" : List()->front().document.source;
   }
 
-  const capture::Mapping rules_ = *capture::Mapping::Parse(kSourceMapping, "m");
+  const mapping::Mapping rules_ = *mapping::Mapping::Parse(kSourceMapping, "m");
   Recorder first_{{node_.address()}, "", "documents/first", {}, &rules_, {}};
   Recorder second_{{node_.address()}, "", "documents/second", {}, &rules_, {}};
 };
@@ -163,8 +163,8 @@ TEST(Recorder, NobodyHoldsAPathThatBothLeftOrThatWasDeleted) {
   const Document of_a{.path = "p", .source = "a"}, of_b{.path = "p", .source = "b"};
   const Document to_a{.path = "p", .source = "a", .left_by = "b"};
   const Document to_b{.path = "p", .source = "b", .left_by = "a"};
-  EXPECT_EQ(StillHeld({to_a, to_b, of_b, of_a}, {"a"}), nullptr);
-  EXPECT_EQ(StillHeld({of_b, Document(), of_a}, {"a"}), nullptr);
+  EXPECT_EQ(files::StillHeld({to_a, to_b, of_b, of_a}, {"a"}), nullptr);
+  EXPECT_EQ(files::StillHeld({of_b, Document(), of_a}, {"a"}), nullptr);
 }
 
 }  // namespace

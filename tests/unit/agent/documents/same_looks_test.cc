@@ -27,7 +27,7 @@ class SameLooksTest : public SourceCase {
     spoiled.ctime_ns += later_ns;
     node_.Put("-", "document/bid", EncodeDocument(spoiled));
   }
-  Digest ContentAtFirstMoment() {
+  Digest ContentAtFirstRecoveryPoint() {
     Start();
     EXPECT_TRUE(WaitUntil([&] { return source_->status().captured_us != 0; }));
     return Newest().sha256;
@@ -36,34 +36,34 @@ class SameLooksTest : public SourceCase {
 
 TEST_F(SameLooksTest, TheMomentWaitsForAFileThatWentBack) {
   PutSpoiled(kSecondNs);
-  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+  EXPECT_EQ(ContentAtFirstRecoveryPoint(), Sha256({"good"}));
 }
 
 TEST_F(SameLooksTest, TheMomentWaitsForAFileThatWasRewritten) {
   PutSpoiled(-kSecondNs);
-  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+  EXPECT_EQ(ContentAtFirstRecoveryPoint(), Sha256({"good"}));
 }
 
 TEST_F(SameLooksTest, TheMomentWaitsForMoreThanIsReadInAMoment) {
   PutSpoiled(-kSecondNs);
   options_.audit_limit = 1;
-  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+  EXPECT_EQ(ContentAtFirstRecoveryPoint(), Sha256({"good"}));
 }
 
 TEST_F(SameLooksTest, TheMomentWaitsForAFileThatWentBackBehindARecordWithoutCtime) {
   PutSpoiled(0);
   PutWithCtime("bid", 0);
-  EXPECT_EQ(ContentAtFirstMoment(), Sha256({"good"}));
+  EXPECT_EQ(ContentAtFirstRecoveryPoint(), Sha256({"good"}));
 }
 
 TEST_F(SameLooksTest, AChangeThatIsUndoneWithoutAnEventIsARollback) {
-  const Result<Tree> tree = Tree::Open(root_.string());
+  const Result<files::Tree> tree = files::Tree::Open(root_.string());
   RollbackWatch watch;
-  const auto went_back = [&](const Hints& hints) {
-    watch.Look(*tree);
+  const auto went_back = [&](const ChangeHints& hints) {
+    watch.Probe(*tree);
     return watch.WentBack(hints);
   };
-  TreeScan scan = tree->Scan("", {});
+  files::TreeScan scan = tree->Scan("", {});
   ++scan.files.at("bid").ctime_ns;
   watch.NoteScan(scan);
   EXPECT_TRUE(went_back({})) << "the file is older";
@@ -89,21 +89,22 @@ TEST_F(SameLooksTest, AnEarlierVersionIsNoDamage) {
 
 TEST_F(SameLooksTest, AnOldCanaryPutsLaterRecordsWithoutCtimeInDoubt) {
   Write(kCanaryFile, "old");
-  const Result<Tree> tree = Tree::Open(root_.string());
+  const Result<files::Tree> tree = files::Tree::Open(root_.string());
   const int64_t then_ns = tree->Stat(kCanaryFile)->mtime_ns, then_us = then_ns / 1'000;
-  KnownFiles known = {{kCanaryFile, {.package = "-", .mtime_ns = then_ns}},
-                      {"earlier", {.package = "-", .received_us = then_us - 1}},
-                      {"later", {.package = "-", .received_us = then_us + 1}},
-                      {"exact", {.package = "-", .received_us = then_us + 1, .ctime_ns = 1}}};
-  EXPECT_TRUE(MayHaveGoneBack(*tree, known).empty());
+  files::KnownFiles known = {
+      {kCanaryFile, {.package = "-", .mtime_ns = then_ns}},
+      {"earlier", {.package = "-", .received_us = then_us - 1}},
+      {"later", {.package = "-", .received_us = then_us + 1}},
+      {"exact", {.package = "-", .received_us = then_us + 1, .ctime_ns = 1}}};
+  EXPECT_TRUE(files::MayHaveGoneBack(*tree, known).empty());
   known[kCanaryFile].mtime_ns += 60 * kSecondNs;
-  EXPECT_EQ(MayHaveGoneBack(*tree, known), std::set<std::string>{"later"});
+  EXPECT_EQ(files::MayHaveGoneBack(*tree, known), std::set<std::string>{"later"});
 }
 
 TEST(Rereader, MuchIsReadFirstOnlyIfItWasWritten) {
   constexpr uint64_t kLarge = uint64_t{1} << 30;
-  const KnownFiles known = {{"small", {.package = "-", .size = 1, .until_ns = 5}},
-                            {"large", {.package = "-", .size = kLarge, .until_ns = 5}}};
+  const files::KnownFiles known = {{"small", {.package = "-", .size = 1, .until_ns = 5}},
+                                   {"large", {.package = "-", .size = kLarge, .until_ns = 5}}};
   Rereader rereader(&known, 0);
   EXPECT_FALSE(rereader.Consider("small", {.size = 1, .ctime_ns = 5}, true));
   EXPECT_TRUE(rereader.Consider("small", {.size = 1, .ctime_ns = 6}, false));

@@ -18,7 +18,7 @@ class SendOrderTest : public ::testing::Test {
 
   void Arrive(const Sizes& sizes, int64_t mtime_ns = WallNs()) {
     for (const auto& [path, size] : sizes) files_.Add(path);
-    files_.Judge([&](const std::string& path, Settling* settling) {
+    files_.Judge([&](const std::string& path, SettleTimer* settling) {
       settling->IsStable({.size = sizes.at(path), .mtime_ns = mtime_ns}, 1, 1);
       return Candidates::Verdict::kReady;
     });

@@ -90,7 +90,7 @@ class SourceCase : public ::testing::Test {
     std::ofstream(root_ / path, std::ios::binary) << content;
   }
   void Start() {
-    Result<capture::Mapping> mapping = capture::Mapping::Parse(mapping_, "m");
+    Result<mapping::Mapping> mapping = mapping::Mapping::Parse(mapping_, "m");
     ASSERT_OK(mapping);
     source_ = std::make_unique<DocumentsSource>(options_, std::vector{node_.address()}, "",
                                                 *std::move(mapping));
@@ -123,15 +123,15 @@ class SourceCase : public ::testing::Test {
     node_.Put("-", "document/" + path, EncodeDocument(document));
     return EncodeDocument(document);
   }
-  Result<std::vector<PlacedDocument>> List() {
+  Result<std::vector<files::PlacedDocument>> List() {
     auto stubs = channels_.Get(node_.address());
-    return ListDocuments(stubs.get(), "tebo", {}, {});
+    return files::ListDocuments(stubs.get(), "tebo", {}, {});
   }
 
   std::filesystem::path base_;
   std::filesystem::path root_;
   std::string mapping_ = kSourceMapping;
-  SourceOptions options_;
+  files::SourceOptions options_;
   fixture::FakeNode node_;
   client::ChannelPool channels_;
   std::unique_ptr<DocumentsSource> source_;

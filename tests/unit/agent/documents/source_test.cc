@@ -144,7 +144,7 @@ TEST_F(SourceTest, ManyDeletionsAreHeldUntilConfirmed) {
   ASSERT_TRUE(CaughtUp(40));
   for (int i = 0; i < 20; ++i) fs::remove(root_ / "d" / std::to_string(i));
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 20; }));
-  EXPECT_THAT(source_->status().held, HasSubstr(kConfirmFile));
+  EXPECT_THAT(source_->status().held, HasSubstr(files::kConfirmFile));
   for (int i = 0; i < 30; ++i) Write("new/" + std::to_string(i), "1");
   ASSERT_TRUE(WaitUntil([&] { return node_.Living().size() == 70; })) << "recorded meanwhile";
   // However much is new: it does not make up for what is held.
@@ -152,10 +152,10 @@ TEST_F(SourceTest, ManyDeletionsAreHeldUntilConfirmed) {
   ASSERT_TRUE(WaitUntil([&] { return node_.Living().contains("- document/later"); }));
   EXPECT_THAT(node_.Living(), SizeIs(71));
   EXPECT_EQ(source_->status().held_deletions, 20U);
-  Write(kConfirmFile, "");
+  Write(files::kConfirmFile, "");
   ASSERT_TRUE(CaughtUp(51));
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
-  EXPECT_FALSE(fs::exists(root_ / kConfirmFile));
+  EXPECT_FALSE(fs::exists(root_ / files::kConfirmFile));
 }
 
 TEST_F(SourceTest, HeldDeletionsStayHeldAfterAReconciliation) {
@@ -187,13 +187,13 @@ TEST_F(SourceTest, AConfirmationCountsOnce) {
   Start();
   ASSERT_TRUE(CaughtUp(2));
   // With nothing to confirm it is gone, too: it would let the next loss pass.
-  Write(kConfirmFile, "");
-  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / kConfirmFile); }));
+  Write(files::kConfirmFile, "");
+  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / files::kConfirmFile); }));
   fs::copy(root_, base_ / "other");
-  std::ofstream(base_ / "other" / kConfirmFile) << "";
+  std::ofstream(base_ / "other" / files::kConfirmFile) << "";
   fs::rename(root_, base_ / "away");
   fs::rename(base_ / "other", root_);
-  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / kConfirmFile); }));
+  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / files::kConfirmFile); }));
   ASSERT_TRUE(CaughtUp(2));
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
   fs::remove(root_ / "a");
@@ -219,7 +219,7 @@ TEST_F(SourceTest, AnotherDirectoryInItsPlaceIsNotBelieved) {
   Write("c", "1");
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.starts_with("a mount hides"); }));
   EXPECT_TRUE(node_.Living().contains("- document/new")) << "it stays until a person gives it up";
-  Write(kConfirmFile, "");
+  Write(files::kConfirmFile, "");
   ASSERT_TRUE(WaitUntil([&] { return !node_.Living().contains("- document/new"); }));
   ASSERT_TRUE(CaughtUp(3)) << "the right one is back";
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held.empty(); }));
@@ -284,11 +284,11 @@ class StaleTreeTest : public SourceTest {
 
 TEST_F(StaleTreeTest, NothingIsRecordedUntilItIsConfirmed) {
   StartOnAnOldTree();
-  Write(kConfirmFile, "");
+  Write(files::kConfirmFile, "");
   ASSERT_TRUE(CaughtUp(2));
   EXPECT_GT(node_.records(), records_);
   EXPECT_FALSE(source_->status().needs_operator);
-  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / kConfirmFile); }));
+  ASSERT_TRUE(WaitUntil([&] { return !fs::exists(root_ / files::kConfirmFile); }));
 }
 
 TEST_F(StaleTreeTest, NothingIsRecordedUntilTheNewestTreeIsBack) {
@@ -366,7 +366,7 @@ TEST_F(SourceTest, APathTooLongForARecordIsToldAndLeftOut) {
   ASSERT_TRUE(CaughtUp(1));
   EXPECT_EQ(source_->status().unreadable, 2U);
   // One comes while its directory is watched.
-  const Result<Tree> tree = Tree::Open(root_.string());
+  const Result<files::Tree> tree = files::Tree::Open(root_.string());
   const Result<Fd> directory = tree->OpenDirectory(longest);
   ASSERT_OK(directory);
   const std::string name(210, 'm');
@@ -425,7 +425,7 @@ TEST_F(MountTest, WhatWasUnmountedBelowTheRootIsNotDeleted) {
   EXPECT_THAT(source_->status().held, HasSubstr("nginx is not mounted"));
   ASSERT_EQ(umount((root_ / "arsip").c_str()), 0);
   ASSERT_TRUE(WaitUntil([&] { return source_->status().held_deletions == 2; }));
-  Write(kConfirmFile, "");
+  Write(files::kConfirmFile, "");
   ASSERT_TRUE(CaughtUp(2));
 }
 
@@ -512,26 +512,27 @@ class RestoreTest : public SourceTest {
     ASSERT_TRUE(CaughtUp(3));
     Stop();
   }
-  Result<RestoreReport> Restore(Nodes nodes, bool overwrite = false) {
-    Fetcher fetcher("tebo", std::move(nodes));
+  Result<restore::RestoreReport> Restore(client::Nodes nodes, bool overwrite = false) {
+    client::Fetcher fetcher("tebo", std::move(nodes));
     auto list = List();
     if (!list.ok()) return list.status();
-    return RestoreDocuments(&fetcher, *list, (base_ / "to").string(), {.overwrite = overwrite},
-                            [](uint64_t, uint64_t) {});
+    return restore::RestoreDocuments(&fetcher, *list, (base_ / "to").string(),
+                                     {.overwrite = overwrite}, [](uint64_t, uint64_t) {});
   }
-  std::vector<FileFinding> Compare() {
+  std::vector<restore::FileFinding> Compare() {
     auto list = List();
     auto findings =
-        CompareDocuments(*list, (base_ / "to").string(), true, [](uint64_t, uint64_t) {});
+        restore::CompareDocuments(*list, (base_ / "to").string(), true, [](uint64_t, uint64_t) {});
     EXPECT_OK(findings);
-    std::erase_if(*findings, [](const auto& f) { return f.state == FileState::kIdentical; });
+    std::erase_if(*findings,
+                  [](const auto& f) { return f.state == restore::FileState::kIdentical; });
     return *findings;
   }
 };
 
 TEST_F(RestoreTest, EqualAndRepeatable) {
   Capture();
-  const Nodes nodes = {channels_.Get(node_.address())};
+  const client::Nodes nodes = {channels_.Get(node_.address())};
   const auto first = Restore(nodes);
   ASSERT_OK(first);
   EXPECT_EQ(first->files, 3U);
@@ -548,7 +549,7 @@ TEST_F(RestoreTest, EqualAndRepeatable) {
 
 TEST_F(RestoreTest, NeverOverwritesUnlessTold) {
   Capture();
-  const Nodes nodes = {channels_.Get(node_.address())};
+  const client::Nodes nodes = {channels_.Get(node_.address())};
   fs::create_directories(base_ / "to/paket/7");
   std::ofstream(base_ / "to/paket/7/empty") << "mine";
   std::ofstream(base_ / "to/extra") << "";
@@ -570,9 +571,9 @@ TEST_F(RestoreTest, AChunkIsHadFromWhicheverNodeHasIt) {
   FakeNode other;
   other.CopyChunksFrom(node_);
   const auto list = List();
-  const auto big = std::find_if(list->begin(), list->end(), [](const PlacedDocument& placed) {
-    return placed.document.path == "paket/7/big";
-  });
+  const auto big = std::find_if(
+      list->begin(), list->end(),
+      [](const files::PlacedDocument& placed) { return placed.document.path == "paket/7/big"; });
   ASSERT_NE(big, list->end());
   ASSERT_THAT(big->document.chunks, SizeIs(3));
   node_.LoseChunk(big->document.chunks[0]);

@@ -7,13 +7,13 @@
 namespace kembar::documents {
 namespace {
 
-Known GoodBid() {
+files::KnownVersion GoodBid() {
   return {.package = "-", .size = 4, .mtime_ns = 7, .sha256 = Sha256({"good"}), .until_ns = 50};
 }
 
 // Judges another content of that file.
 ContentVerdict JudgeOtherBid(ContentEvidence evidence, int64_t ctime_ns, int64_t mtime_ns = 7) {
-  const Known before = GoodBid();
+  const files::KnownVersion before = GoodBid();
   evidence.before = &before;
   evidence.facts.size = before.size;
   evidence.facts.mtime_ns = mtime_ns;

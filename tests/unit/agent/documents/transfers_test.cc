@@ -17,7 +17,7 @@ namespace kembar::documents {
 namespace {
 
 // Its mirror gets only single urgent chunks while the link is `blocked`.
-class NodeWithThinLine : public fixture::FakeNode {
+class NodeWithSlowLink : public fixture::FakeNode {
  public:
   grpc::Status Ensure(grpc::ServerContext* context, const v1::ChunksRequest* request,
                       v1::EnsureResponse* response) override {
@@ -47,7 +47,7 @@ class TransfersTest : public SourceCase {
 
   void MakeReady(const std::string& path) {
     candidates_.Touch(path);
-    candidates_.Judge([this](const std::string& name, Settling* settling) {
+    candidates_.Judge([this](const std::string& name, SettleTimer* settling) {
       settling->IsStable(*tree_->Stat(name), 1, 0);
       return Candidates::Verdict::kReady;
     });
@@ -68,19 +68,19 @@ class TransfersTest : public SourceCase {
            arrived_.size() == count;
   }
   void ExpectDumpArrives() {
-    line_.blocked = false;
+    fake_node_.blocked = false;
     ASSERT_TRUE(AwaitArrivals(arrived_.size() + 1));
     Document whole;
-    ASSERT_OK(ReadContent(*tree_, "dump", nullptr, &whole));
+    ASSERT_OK(files::ReadContent(*tree_, "dump", nullptr, &whole));
     EXPECT_EQ(EncodeDocument(arrived_.back()), EncodeDocument(whole));
     EXPECT_FALSE(transfers_.busy());
   }
 
-  NodeWithThinLine line_;
-  client::Cluster cluster_{{line_.address()}};
+  NodeWithSlowLink fake_node_;
+  client::Cluster cluster_{{fake_node_.address()}};
   client::PrimaryFollower follower_{&cluster_, "tebo"};
-  const capture::AttachmentRules rules_{};
-  const Result<Tree> tree_ = Tree::Open(root_.string());
+  const mapping::AttachmentRules rules_{};
+  const Result<files::Tree> tree_ = files::Tree::Open(root_.string());
   Candidates candidates_{0};
   DiskSync disk_;
   Transfers transfers_{&follower_, {}, &rules_, &disk_, {}};
@@ -93,7 +93,7 @@ TEST_F(TransfersTest, ABidPassesALargeFileOfWhichOnlyTwoSlicesAreOnTheirWay) {
   MakeReady("bid");
   ASSERT_TRUE(AwaitArrivals(1));
   EXPECT_EQ(arrived_[0].path, "bid");
-  EXPECT_LE(line_.bytes_put(), 2 * kFirstSliceBytes + 3);
+  EXPECT_LE(fake_node_.bytes_put(), 2 * files::kFirstSliceBytes + 3);
   ExpectDumpArrives();
   EXPECT_EQ(transfers_.totals().chunks, kDumpChunks + 1) << "no chunk was read twice";
 }
@@ -118,7 +118,7 @@ TEST_F(TransfersTest, TheUploadOfADeletedFileStops) {
   ASSERT_EQ(failed_.size(), 1U);
   EXPECT_EQ(failed_[0].second.code(), Code::kNotFound);
   EXPECT_FALSE(transfers_.busy());
-  EXPECT_LE(line_.bytes_put(), 2 * kFirstSliceBytes);
+  EXPECT_LE(fake_node_.bytes_put(), 2 * files::kFirstSliceBytes);
 }
 
 TEST_F(TransfersTest, TheChunksOfAHalfSentFileAreNeededUntilItIsGone) {
@@ -156,15 +156,16 @@ TEST_F(TransfersTest, AFileThatIsWrittenAgainJustBeforeItIsReadMustSettleAgain) 
 
 // As when another node has become the primary.
 TEST_F(TransfersTest, AChunkOfAnEarlierSliceThatIsLostIsSentAgain) {
-  line_.blocked = false;
-  ASSERT_TRUE(WaitUntil([&] { return !Turn().ok() || line_.bytes_put() > 2 * kFirstSliceBytes; }));
+  fake_node_.blocked = false;
+  ASSERT_TRUE(WaitUntil(
+      [&] { return !Turn().ok() || fake_node_.bytes_put() > 2 * files::kFirstSliceBytes; }));
   std::string first(kChunkBytesMax, '\0');
   first[0] = '0';
-  line_.LoseChunk(Sha256({first}));
+  fake_node_.LoseChunk(Sha256({first}));
   Status status;
   ASSERT_TRUE(WaitUntil([&] { return !(status = Turn()).ok() || !arrived_.empty(); }));
   ASSERT_EQ(status.code(), Code::kGap);
-  line_.blocked = true;
+  fake_node_.blocked = true;
   EXPECT_EQ(Turn().ToString(), "ok") << "a new slice that is on its way has not failed";
   ExpectDumpArrives();
   EXPECT_EQ(transfers_.totals().sent, kDumpChunks + 1);

@@ -26,8 +26,9 @@ class FollowingTest : public ::testing::Test {
   }
   void Judge(const std::string& path, Verdict verdict) {
     files_.Touch(path);
-    files_.Judge(
-        [&](const std::string& one, Settling*) { return one == path ? verdict : Verdict::kWait; });
+    files_.Judge([&](const std::string& one, SettleTimer*) {
+      return one == path ? verdict : Verdict::kWait;
+    });
   }
   void Convert(int from) {
     files_.Add(std::to_string(from + 1));
@@ -104,9 +105,9 @@ TEST(Watermark, StaysCloseBehindTheOldestWaitingFileAfterHoursOfBacklog) {
 }
 
 TEST_F(FollowingTest, OnlyALaterLookShowsThatAFileWasDeleted) {
-  const int64_t looked_ns = MonoNs() - 1;
+  const int64_t scanned_ns = MonoNs() - 1;
   Judge("0", Verdict::kGone);
-  watermark_.Follow(looked_ns, &files_);
+  watermark_.Follow(scanned_ns, &files_);
   EXPECT_EQ(watermark_.Advance(++turns_, MonoNs(), files_, {}), 0);
   EXPECT_EQ(Turn(), 3);
 }
@@ -122,8 +123,8 @@ TEST_F(FollowingTest, AFileThatAScanMissedHoldsTheMoment) {
 TEST_F(FollowingTest, AContentThatLeavesANewFolderDuringItsScanHoldsTheMoment) {
   Judge("0", Verdict::kGone);
   const int64_t turn_ns = MonoNs();
-  Lineage lineage(&files_, [](const std::string&) { return false; });
-  Hints since;
+  ContentLineage lineage(&files_, [](const std::string&) { return false; });
+  ChangeHints since;
   since.events = {{FileEvent::Kind::kMoved, "bid"}};
   lineage.NoteMissed({}, since, turn_ns + 1);
   watermark_.Follow(turn_ns, &files_);
@@ -159,7 +160,7 @@ TEST_F(FollowingTest, NoDeletionWaitsForAFileThatCameLater) {
 }
 
 TEST_F(FollowingTest, ADeletionDoesNotWaitForAFileThatIsWrittenOnAndOn) {
-  files_.Judge([](const std::string&, Settling* settling) {
+  files_.Judge([](const std::string&, SettleTimer* settling) {
     for (const uint32_t second : {1U, 11U, 21U, 31U})
       settling->IsStable({.size = second}, second * kSecondNs, 0);
     return Verdict::kWait;
@@ -174,8 +175,8 @@ TEST(Watermark, TheMomentGoesBackWithTheClock) {
   Watermark watermark;
   watermark.Follow(kSecondNs, &files);
   ASSERT_EQ(watermark.Advance(100'000'000, kSecondNs, files, {}), 100'000'000);
-  EXPECT_EQ(watermark.Moment(41 * kSecondNs, 900'000'000), 100'000'000);
-  EXPECT_EQ(watermark.Moment(41 * kSecondNs, 110'000'000), 70'000'000);
+  EXPECT_EQ(watermark.RecoveryPoint(41 * kSecondNs, 900'000'000), 100'000'000);
+  EXPECT_EQ(watermark.RecoveryPoint(41 * kSecondNs, 110'000'000), 70'000'000);
 }
 
 using MovedInScanTest = SourceCase;
@@ -191,11 +192,11 @@ TEST_F(MovedInScanTest, ASecondLookFindsTheFile) {
   // The move must change this time, however coarse the clock is.
   std::filesystem::last_write_time(root_,
                                    std::filesystem::last_write_time(root_) - std::chrono::hours(1));
-  const Result<Tree> tree = Tree::Open(root_.string());
+  const Result<files::Tree> tree = files::Tree::Open(root_.string());
   const auto move = [&](const std::string& path, int) {
     if (path == "in") std::filesystem::rename(root_ / "in/bid", root_ / "bid");
   };
-  TreeScan scan = tree->Scan("", {.entered = move});
+  files::TreeScan scan = tree->Scan("", {.entered = move});
   ASSERT_TRUE(scan.files.empty());
   tree->ScanChanged({}, &scan);
   EXPECT_TRUE(scan.files.contains("bid"));

@@ -127,7 +127,7 @@ class ChainWorld final : public CaptureHost, MemoryLog {
     if (!found.ok() || found->kind == RecordKind::kDelete) return std::optional<std::string>();
     return std::optional(ReadRecord(store_, kLog, found->index)->payload);
   }
-  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override {
+  Status List(history::ListQuery query, const history::LogReader::EachVersion& each) override {
     const ItemQuery items{.package = query.package, .item_prefix = query.item_prefix};
     return ForEachRecord(store_, kLog, items, [&each](const Record& row) {
       return row.kind == RecordKind::kDelete ||
@@ -166,8 +166,8 @@ class ChainWorld final : public CaptureHost, MemoryLog {
     Feed(pgbytes::Relation(id, "s", name, sent));
   }
 
-  const PostgresConfig config_{.name = "db",
-                               .mapping = *capture::Mapping::Parse(kChainMapping, "m")};
+  const common::PostgresConfig config_{.name = "db",
+                                       .mapping = *mapping::Mapping::Parse(kChainMapping, "m")};
   CapturedState state_{&config_.mapping};
   CaptureCounts counts_;
   BatchWriter batches_{config_, this};
@@ -252,11 +252,12 @@ TEST(AttachmentOrder, DoesNotMatter) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     std::mt19937 random(seed);
     const ChainOffice office(&random);
-    std::vector<size_t> turns, told(office.stories.size());
-    for (size_t i = 0; i < told.size(); ++i) turns.insert(turns.end(), office.stories[i].size(), i);
+    std::vector<size_t> turns, steps_done(office.stories.size());
+    for (size_t i = 0; i < steps_done.size(); ++i)
+      turns.insert(turns.end(), office.stories[i].size(), i);
     std::ranges::shuffle(turns, random);
     ChainWorld world;
-    for (const size_t story : turns) office.stories[story][told[story]++](&world);
+    for (const size_t story : turns) office.stories[story][steps_done[story]++](&world);
     ASSERT_EQ(world.FlawsNow(), office.flaws);
     for (const auto& [package, flaws] : office.flaws) {
       if (flaws.empty()) ++whole;

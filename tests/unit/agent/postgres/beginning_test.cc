@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // beginning_test.cc — how a session begins, and how soon it follows one that has failed.
-#include "tools/common/target/beginning.h"
+#include "tools/common/target/start_plan.h"
 
 #include <gtest/gtest.h>
 
@@ -12,22 +12,22 @@
 namespace kembar::agent {
 namespace {
 
-using StartEvent = std::function<void(StartFacts*)>;
+using StartEvent = std::function<void(common::StartFacts*)>;
 
 template <class Member, class Value>
-StartEvent StartWith(Member StartFacts::*member, Value value) {
-  return [=](StartFacts* facts) { facts->*member = static_cast<Member>(value); };
+StartEvent StartWith(Member common::StartFacts::*member, Value value) {
+  return [=](common::StartFacts* facts) { facts->*member = static_cast<Member>(value); };
 }
 
 std::string BeginningAfter(const std::vector<StartEvent>& events) {
-  StartFacts facts{.marker = {.lsn = 100, .xid = 7},
-                   .has_state = true,
-                   .in_place = true,
-                   .flushed = 200,
-                   .canary = StartFacts::Canary::kLast,
-                   .confirmed = 90};
+  common::StartFacts facts{.marker = {.lsn = 100, .xid = 7},
+                           .has_state = true,
+                           .in_place = true,
+                           .flushed = 200,
+                           .canary = common::StartFacts::Canary::kLast,
+                           .confirmed = 90};
   for (const StartEvent& event : events) event(&facts);
-  const Beginning plan = DecideBeginning(facts);
+  const common::StartPlan plan = common::DecideStart(facts);
   const std::vector<std::string> ways = {"stream", "copy", "wait", "count"};
   const std::vector<std::string> verdicts = {"", " " + std::string(IncidentKindName(plan.kind)),
                                              " end", " end-later", " accept"};
@@ -37,7 +37,7 @@ std::string BeginningAfter(const std::vector<StartEvent>& events) {
 }
 
 TEST(Beginning, FollowsFromTheFacts) {
-  using F = StartFacts;
+  using F = common::StartFacts;
   using enum capture::Continuity;
   const auto no_slot = StartWith(&F::slot, F::Slot::kMissing);
   const auto reset = StartWith(&F::slot, F::Slot::kWalGone);

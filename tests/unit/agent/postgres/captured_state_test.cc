@@ -10,7 +10,7 @@ namespace kembar::agent {
 namespace {
 
 TEST(CapturedState, APendingTableIsRecordedOnceWithoutItsStorage) {
-  const capture::Mapping mapping;
+  const mapping::Mapping mapping;
   CapturedState state(&mapping);
   const TableShape table{.name = {"public", "log"}, .root = {"public", "log"}, .storage = "1/1"};
   EXPECT_TRUE(state.Record(table));
@@ -50,7 +50,7 @@ TEST(WideRows, KeepsTheNewestWithinItsBytes) {
 }
 
 TEST(CapturedState, GoesBackToTheLastAcknowledgedBoundary) {
-  const capture::Mapping mapping;
+  const mapping::Mapping mapping;
   CapturedState state(&mapping);
   const TableName table{"public", "t"};
   const Digest row = Sha256({"row"});

@@ -76,11 +76,11 @@ class FakeHost : public CaptureHost {
                      }));
     return std::optional<std::string>(std::move(whole));
   }
-  Status List(restore::ListQuery query, const restore::LogReader::EachVersion& each) override {
+  Status List(history::ListQuery query, const history::LogReader::EachVersion& each) override {
     const auto before = held;
     for (const auto& [id, payload] : before) {
       const size_t blank = id.find(' ');
-      const restore::Version version{.package = id.substr(0, blank),
+      const history::Version version{.package = id.substr(0, blank),
                                      .item = id.substr(blank + 1),
                                      .payload = query.with_payload ? payload : ""};
       if (!query.package.empty() && query.package != version.package) continue;
@@ -89,14 +89,14 @@ class FakeHost : public CaptureHost {
     return {};
   }
   Result<std::optional<TableShape>> VisibleShape(uint32_t) override {
-    RETURN_IF_ERROR(look);
+    RETURN_IF_ERROR(probe);
     return visible;
   }
 
   std::vector<Batch> batches;
   std::map<std::string, std::string> held;
   std::optional<TableShape> visible;
-  Status look;
+  Status probe;
   int payloads_asked = 0;
 };
 
@@ -161,9 +161,9 @@ class CapturerTest : public ::testing::Test {
     return KeylessRowItem({"public", "log"}, Sha256({payload}), static_cast<uint64_t>(n));
   }
 
-  PostgresConfig config_{.name = "db",
-                         .exclude = {"secret.*"},
-                         .mapping = *capture::Mapping::Parse(kMapping, "mapping.toml")};
+  common::PostgresConfig config_{.name = "db",
+                                 .exclude = {"secret.*"},
+                                 .mapping = *mapping::Mapping::Parse(kMapping, "mapping.toml")};
   CapturedState state_{&config_.mapping};
   FakeHost host_;
   CaptureCounts counts_;
@@ -192,7 +192,7 @@ TEST_F(CapturerTest, ATransactionIsOneBatchThatEndsWithItsMarker) {
 
 TEST_F(CapturerTest, AFailedLookAtTheCatalogCountsAsAChange) {
   state_.tables.at({"public", "paket"}).identity.width = 3;
-  host_.look = {Code::kUnavailable, Msg::Plain("locked")};
+  host_.probe = {Code::kUnavailable, Msg::Plain("locked")};
   Transaction(1'000, {pg::Insert(kPaket, {"1", "Jalan", "500"})});
   EXPECT_THAT(Lines(host_.batches.at(0)),
               ElementsAre("put - table/public.paket", "put paket/1 row/public.paket/1"));
@@ -495,7 +495,7 @@ TEST_F(CapturerTest, AnOldRelationOfASkippedTransactionIsNotCompared) {
 // The stream goes on while a snapshot is made: what is newer than the snapshot is told apart.
 TEST_F(CapturerTest, WhatIsTouchedWhileASnapshotIsMadeIsNoted) {
   Transaction(1'000, {pg::Insert(kPeserta, {"1", "1", "x"}), pg::Insert(kLog, {"1", "x"})});
-  Touches touches;
+  TouchedRows touches;
   capturer_->NoteTouches(&touches);
   Transaction(2'000, {pg::Insert(kPeserta, {"2", "1", "x"})});
   Transaction(3'000, {pg::Delete(kPeserta, 'K', {"1", {}, {}}), pg::Delete(kLog, 'O', {"1", "x"}),

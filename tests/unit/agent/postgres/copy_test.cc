@@ -13,13 +13,13 @@ class AgentCopy : public ::testing::Test {
  protected:
   static constexpr int64_t kNowUs = int64_t{1'800'000'000} * 1'000'000;
   static int64_t Before(int64_t seconds) { return kNowUs - seconds * 1'000'000; }
-  Report Look() const {
+  ComponentReport CurrentReport() const {
     MetricsPage page;
     return ReportOf(stats_, {.dsn = "dbname=a password=b"}, kNowUs, &page);
   }
   std::string Ids() const {
     std::string ids;
-    for (const Alarm& alarm : Look().alarms) ids.append(InfoOf(alarm.condition).id) += " ";
+    for (const Alarm& alarm : CurrentReport().alarms) ids.append(InfoOf(alarm.condition).id) += " ";
     return ids;
   }
   SourceStats stats_;
@@ -28,12 +28,12 @@ class AgentCopy : public ::testing::Test {
 TEST_F(AgentCopy, TheWindowIsWhatTheLineHasJustCarried) {
   constexpr uint64_t kBatch = 1 << 20;
   CopyWindow window;
-  EXPECT_TRUE(window.HasRoom(0, 0, kBatch));
+  EXPECT_TRUE(window.HasCapacity(0, 0, kBatch));
   window.NoteSent(kBatch);
-  EXPECT_FALSE(window.HasRoom(0, kBatch, kBatch));
+  EXPECT_FALSE(window.HasCapacity(0, kBatch, kBatch));
   window.NoteSent(9 * kBatch);
-  EXPECT_TRUE(window.HasRoom(1'000, 3 * kBatch, kBatch));
-  EXPECT_FALSE(window.HasRoom(5'000, 2 * kBatch, kBatch));
+  EXPECT_TRUE(window.HasCapacity(1'000, 3 * kBatch, kBatch));
+  EXPECT_FALSE(window.HasCapacity(5'000, 2 * kBatch, kBatch));
 }
 
 TEST_F(AgentCopy, ALongCopyIsAWarningWhileItMoves) {
@@ -42,7 +42,7 @@ TEST_F(AgentCopy, ALongCopyIsAWarningWhileItMoves) {
   stats_.not_captured["public.a"] = {"it is not copied yet", Before(3'600), true};
   stats_.copy_moved_us = Before(10);
   EXPECT_EQ(Ids(), "capture-behind ");
-  EXPECT_EQ(Look().progress_us, Before(10));
+  EXPECT_EQ(CurrentReport().progress_us, Before(10));
   stats_.trouble = "the line is cut";
   EXPECT_THAT(Ids(), ::testing::HasSubstr("capture-far-behind"));
   stats_.trouble.clear();
@@ -60,7 +60,7 @@ TEST_F(AgentCopy, UnseenDeletionsAreNotedWithTheirCommandsForOverAWeek) {
   stats_.NoteUnseen(note.deletions, note.index, Before(int64_t{7} * 86'400));
   ASSERT_EQ(Ids(), "deletions-unseen ");
   EXPECT_THAT(
-      Look().alarms[0].values,
+      CurrentReport().alarms[0].values,
       ::testing::ElementsAre("3", "paket/1, paket/2, public.a",
                              "kembarctl restore package paket/1 --as-of 9 --keep-newer; kembarctl "
                              "restore postgres --dsn dbname=a --table public.a --as-of 9"));

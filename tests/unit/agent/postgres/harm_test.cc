@@ -36,7 +36,7 @@ class HarmTest : public ::testing::Test {
     return ids;
   }
 
-  PostgresConfig config_;
+  common::PostgresConfig config_;
   ServerFacts facts_;
 };
 

@@ -17,7 +17,7 @@ class SideJobsTest : public ::testing::Test {
   using Jobs = std::vector<SideJob>;
 
   // Runs those that are due, with success.
-  Jobs Round(const Situation& situation) {
+  Jobs Round(const SessionState& situation) {
     Jobs ran;
     for (size_t place = 0; place < kSideJobCount; ++place) {
       const auto job = static_cast<SideJob>(place);
@@ -31,7 +31,7 @@ class SideJobsTest : public ::testing::Test {
     jobs_.NoteEnded(job, {Code::kUnavailable, Msg::Plain("locked")}, began_ms, ended_ms);
   }
 
-  SideJobs jobs_{PostgresConfig(), 0};
+  SideJobs jobs_{common::PostgresConfig(), 0};
 };
 
 TEST_F(SideJobsTest, TheyRunInTheirOrderAndAWishKeepsThePeriod) {
@@ -66,7 +66,7 @@ TEST_F(SideJobsTest, TheSituationHoldsSomeBack) {
   EXPECT_EQ(Round({.stream_held = true, .snapshot_runs = true, .watch_is_blind = true}),
             Jobs{kSnapshot});
   EXPECT_EQ(Round({.may_be_old_copy = true}), (Jobs{kPoll, kCanary}));
-  EXPECT_EQ(Round({.log_has_room = false}), Jobs());
+  EXPECT_EQ(Round({.log_has_capacity = false}), Jobs());
   Round({0});
   jobs_.Want(kDump);
   EXPECT_EQ(Round({.dump_runs = true}), Jobs());
@@ -99,11 +99,11 @@ TEST_F(SideJobsTest, AfterASlowFailureTheStreamAndThenTheOthersHaveTheirTurn) {
 
 TEST_F(SideJobsTest, OnlyTheSchemaHoldsTheMoment) {
   for (const SideJob job : {kSnapshot, kSequences, kOffice, kIncidents}) Fail(job, 0, 0);
-  EXPECT_FALSE(jobs_.HoldsMoment());
+  EXPECT_FALSE(jobs_.HoldsRecoveryPoint());
   Fail(kSchema, 0, 0);
-  EXPECT_TRUE(jobs_.HoldsMoment());
+  EXPECT_TRUE(jobs_.HoldsRecoveryPoint());
   Round({1'000});
-  EXPECT_FALSE(jobs_.HoldsMoment());
+  EXPECT_FALSE(jobs_.HoldsRecoveryPoint());
 }
 
 TEST_F(SideJobsTest, ATakeoverWaitsForEachReadingThatIsOn) {
@@ -118,7 +118,7 @@ TEST_F(SideJobsTest, ATakeoverWaitsForEachReadingThatIsOn) {
 }
 
 TEST_F(SideJobsTest, TheStreamEndsOnlyIfTheLogIsLeftUnfinished) {
-  EXPECT_TRUE(SparesStream({.log_has_room = false, .watch_is_blind = true}));
+  EXPECT_TRUE(SparesStream({.log_has_capacity = false, .watch_is_blind = true}));
   EXPECT_FALSE(SparesStream({.stream_failed = true}));
   EXPECT_FALSE(SparesStream({.in_transaction = true}));
   EXPECT_FALSE(SparesStream({.complete = false}));

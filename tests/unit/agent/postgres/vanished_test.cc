@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/incident_alarms.h"
-#include "tools/agent/postgres/table_past.h"
+#include "tools/agent/postgres/table_history.h"
 #include "tools/agent/postgres/vanished_incident.h"
 
 namespace kembar::agent {
@@ -28,8 +28,8 @@ class Vanished : public ::testing::Test {
     return table;
   }
   void Record(const capture::TableShape& table) { history_.Take({++index_, table.name, table}); }
-  TablePast PastOf(const capture::TableShape& now) const {
-    return TableHeirs(history_, {{now.name, &now}}, false).PastOf(now.name);
+  CapturedTableHistory PastOf(const capture::TableShape& now) const {
+    return TableHeirs(history_, {{now.name, &now}}, false).HistoryOf(now.name);
   }
   MissedDeletionCause Hides(const capture::TableShape& now) const {
     return WhatHidesDeletions(PastOf(now), now, copy_);
@@ -114,9 +114,10 @@ TEST_F(Vanished, ATableHasOnePastUnderAllItsNames) {
   for (const char* database : {"", "from a dump"}) {
     old.identity.database = fresh.identity.database = database;
     const TableHeirs heirs(history_, {{old.name, &old}, {fresh.name, &fresh}}, false);
-    EXPECT_EQ(heirs.PastOf(old.name).stays,
-              (std::vector<capture::Stay>{{fresh.name, 0, 3}, {old.name, 2}}));
-    EXPECT_EQ(heirs.PastOf(fresh.name).stays, (std::vector<capture::Stay>{{fresh.name, 3}}));
+    EXPECT_EQ(heirs.HistoryOf(old.name).name_periods,
+              (std::vector<capture::NamePeriod>{{fresh.name, 0, 3}, {old.name, 2}}));
+    EXPECT_EQ(heirs.HistoryOf(fresh.name).name_periods,
+              (std::vector<capture::NamePeriod>{{fresh.name, 3}}));
     EXPECT_EQ(heirs.NameNow(fresh.name, 1), old.name);
   }
 }
@@ -155,13 +156,15 @@ TEST_F(Vanished, KeptRowsHoldNothingBackAndDroppedRowsDo) {
 
 TEST_F(Vanished, TheLargestIncidentIsReadBackAndLastsUntilTheRowsAreGone) {
   Incident incident = WithVanished(none_, Found(5'000, 0, 10)).value_or(none_);
-  IncidentBook book;
-  book.Take(IncidentItem(incident), EncodeIncident(incident), 11, 1, "agent/a");
-  book.Take(IncidentEndItem(incident), EncodeIncidentEnd({.by = "ani"}), 12, 1, "kembarctl/ani");
-  EXPECT_EQ(FindKeepingIncidents(book, "postgres/a")["public.bid"].rows.size(), kIncidentRowsMax);
+  IncidentRegistry registry;
+  registry.Take(IncidentItem(incident), EncodeIncident(incident), 11, 1, "agent/a");
+  registry.Take(IncidentEndItem(incident), EncodeIncidentEnd({.by = "ani"}), 12, 1,
+                "kembarctl/ani");
+  EXPECT_EQ(FindKeepingIncidents(registry, "postgres/a")["public.bid"].rows.size(),
+            kIncidentRowsMax);
   incident.rows.clear();
-  book.Take(IncidentItem(incident), EncodeIncident(incident), 13, 1, "agent/a");
-  EXPECT_TRUE(FindKeepingIncidents(book, "postgres/a").empty());
+  registry.Take(IncidentItem(incident), EncodeIncident(incident), 13, 1, "agent/a");
+  EXPECT_TRUE(FindKeepingIncidents(registry, "postgres/a").empty());
 }
 
 }  // namespace

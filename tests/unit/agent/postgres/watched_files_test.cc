@@ -46,7 +46,7 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
     }
     const std::string item = "row/s." + table + "/1";
     const std::vector<capture::ValueView> views(row.values.begin(), row.values.end());
-    const capture::Placement place = index_.Place(
+    const mapping::Placement place = index_.Place(
         {.name = {"s", table}, .root = {"s", table}, .key = {"id"}}, item, row.columns, views);
     index_.Set(item, place.package);
     AppendRecord({.package = place.package, .item = item, .documents = place.documents});
@@ -83,8 +83,8 @@ class WatchedPackage : public testing::Test, protected MemoryLog {
                         "paket/1");
   }
 
-  capture::Mapping mapping_ = *capture::Mapping::Parse(kWatchedMapping, "m");
-  capture::PackageIndex index_{&mapping_};
+  mapping::Mapping mapping_ = *mapping::Mapping::Parse(kWatchedMapping, "m");
+  mapping::PackageIndex index_{&mapping_};
   AttachmentItems items_;
   UndoLog undo_;
 };
@@ -108,7 +108,7 @@ TEST_F(WatchedPackage, ADoubtfulRuleMakesItUnprovenAlthoughItHasOtherFiles) {
   Write("surat", {{"jenis", "pdf"}, {"isi", "ab"}});
   EXPECT_EQ(Now().state, PackageState::kComplete);
   Put("mapping/postgres/db",
-      capture::Mapping::Parse(kWatchedMapping + std::string(kDoubtfulFiles), "m")->stored());
+      mapping::Mapping::Parse(kWatchedMapping + std::string(kDoubtfulFiles), "m")->stored());
   EXPECT_EQ(Now().state, PackageState::kUnproven);
   Remove("ab");
   EXPECT_EQ(Now().state, PackageState::kIncomplete);
@@ -168,11 +168,11 @@ document_column = [{table = "s.paket", column = "letak"}]
 #? column = "c2"
 )";
   for (const char* path : {"a", "b"}) Upload(path, "x");
-  const std::string text = rules + std::string(capture::kDoubtsAboutFiles);
-  const std::string stored = capture::Mapping::Parse(text, "m")->stored();
-  EXPECT_EQ(capture::Mapping::Parse(stored, "m")->stored(), stored);
-  for (const std::string& one : {text, capture::Mapping::FromStored(stored), rules}) {
-    mapping_ = *capture::Mapping::Parse(one, "m");
+  const std::string text = rules + std::string(mapping::kDoubtsAboutFiles);
+  const std::string stored = mapping::Mapping::Parse(text, "m")->stored();
+  EXPECT_EQ(mapping::Mapping::Parse(stored, "m")->stored(), stored);
+  for (const std::string& one : {text, mapping::Mapping::FromStored(stored), rules}) {
+    mapping_ = *mapping::Mapping::Parse(one, "m");
     Put("mapping/postgres/db", mapping_.stored());
     Write("isi", {{"letak", "b"}});
     for (const char* table : {"paket", "nota"}) {
@@ -213,10 +213,10 @@ TEST_F(WatchedPackage, AnEmptyFileIsAFlawOnlyIfItHadAContent) {
 
 TEST_F(WatchedPackage, AnEarlierReleaseReadsAllButTheNewRules) {
   std::string stored = mapping_.stored();
-  EXPECT_EQ(capture::Mapping::Parse(stored, "m")->stored(), stored);
+  EXPECT_EQ(mapping::Mapping::Parse(stored, "m")->stored(), stored);
   while (stored.find(kRuleOf04) != std::string::npos)
     stored.replace(stored.find(kRuleOf04), kRuleOf04.size(), "# ");
-  const capture::Mapping rest = *capture::Mapping::Parse(stored, "m");
+  const mapping::Mapping rest = *mapping::Mapping::Parse(stored, "m");
   EXPECT_EQ(rest.attachments().tables().size(), 2U);
   EXPECT_EQ(rest.attachments().columns().size(), 2U);
   EXPECT_TRUE(rest.members().at(2).watch);

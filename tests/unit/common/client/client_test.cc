@@ -90,16 +90,16 @@ TEST(Discovery, AHubIsAskedOnlyAboutTheWantedLog) {
   builder.RegisterService(&service);
   const auto server = builder.BuildAndStart();
   Cluster cluster({"127.0.0.1:" + std::to_string(port)});
-  cluster.LookOnlyFor("tebo");
+  cluster.LimitToLog("tebo");
   ASSERT_OK(cluster.Refresh());
   EXPECT_THAT(cluster.Logs(), ElementsAre("tebo"));
-  cluster.LookOnlyFor("Tebo");
+  cluster.LimitToLog("Tebo");
   ASSERT_OK(cluster.Refresh());
   EXPECT_EQ(*cluster.ResolveLog("Tebo"), "tebo");
 
   // The silent primary of the other log is not taken for a node of this one.
   Cluster with_silent({"127.0.0.1:1", "127.0.0.1:" + std::to_string(port)});
-  with_silent.LookOnlyFor("tebo");
+  with_silent.LimitToLog("tebo");
   ASSERT_OK(with_silent.Refresh());
   EXPECT_NE(with_silent.Find("bungo"), nullptr);
   EXPECT_EQ(OfLog(with_silent.nodes(), "tebo").size(), 1u);

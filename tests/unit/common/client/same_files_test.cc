@@ -8,10 +8,10 @@
 
 #include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
+#include "replicator/erasure/survey.h"
 #include "replicator/log/items.h"
 #include "replicator/proof/gather.h"
 #include "replicator/proof/story.h"
-#include "replicator/release/survey.h"
 #include "tests/unit/node/memory_log.h"
 #include "tools/common/client/needs.h"
 
@@ -41,7 +41,8 @@ class TangledLog : MemoryLog {
       case 4: return AppendRecord({.item = Numbered(number), .payload = "unreadable"});
       default:
         if (living_.erase(File(file)) == 0) return;
-        AppendRecord({.kind = RecordKind::kDelete, .package = Home(file), .item = File(file)});
+        AppendRecord(
+            {.kind = RecordKind::kDelete, .package = OwnPackage(file), .item = File(file)});
     }
   }
 
@@ -93,7 +94,7 @@ class TangledLog : MemoryLog {
     const auto needs = client::FindNeeds(list, {}, asked);
     Files files;
     for (size_t n = 0; n < kFiles; ++n) {
-      const bool own = Home(n) == package && living_.contains(File(n));
+      const bool own = OwnPackage(n) == package && living_.contains(File(n));
       if (own || std::ranges::count(needs->PackagesOf(File(n)), package) > 0) files.insert(File(n));
     }
     return files;
@@ -103,7 +104,7 @@ class TangledLog : MemoryLog {
     std::vector<RecordView> entries;
     for (const auto& frame : gathered->frames) entries.push_back(*ViewRecord(frame.second));
     Files files;
-    for (const proof::FileStory& story : proof::TellFiles(package, entries)) {
+    for (const proof::FileStory& story : proof::FileStories(package, entries)) {
       const auto has_belonged = [](const auto& version) { return version.belongs_from != 0; };
       if (std::ranges::any_of(story.versions, has_belonged)) files.insert(story.item);
     }
@@ -118,13 +119,13 @@ class TangledLog : MemoryLog {
     }
     return files;
   }
-  std::map<std::string, Files> Released() const {
+  std::map<std::string, Files> Erased() const {
     std::map<std::string, Files> files;
     for (size_t n = 0; n < kFiles; ++n) {
-      ReleaseSurvey survey;
+      ErasureSurvey survey;
       survey.files[File(n)];
-      survey.packages = {Home(n)};
-      const auto concerned = PackagesOfRelease({store_, kLog, last_}, survey);
+      survey.packages = {OwnPackage(n)};
+      const auto concerned = PackagesOfErasure({store_, kLog, last_}, survey);
       for (const ConcernedPackage& one : *concerned) files[one.package].insert(File(n));
     }
     return files;
@@ -134,7 +135,7 @@ class TangledLog : MemoryLog {
   size_t Any(size_t count) { return random_() % count; }
   static std::string Folder(size_t n) { return "document/" + std::to_string(n % 7) + "/"; }
   static std::string File(size_t n) { return Folder(n) + std::to_string(n) + ".pdf"; }
-  static std::string Home(size_t file) { return file < kPackages ? Package(file) : "-"; }
+  static std::string OwnPackage(size_t file) { return file < kPackages ? Package(file) : "-"; }
   static std::string Numbered(size_t n) {
     return AttachmentItem({HolderOfNumber("s.f", std::to_string(n)), 1});
   }
@@ -144,7 +145,7 @@ class TangledLog : MemoryLog {
     const Digest digest = Sha256({std::to_string(last_)});
     const Document file{
         .path = ParseItem(File(n)).key, .size = 1, .sha256 = digest, .chunks = {digest}};
-    AppendRecord({.package = Home(n), .item = File(n), .payload = EncodeDocument(file)});
+    AppendRecord({.package = OwnPackage(n), .item = File(n), .payload = EncodeDocument(file)});
     living_.insert(File(n));
   }
   void PutNumbered(size_t n, bool chained) {
@@ -174,7 +175,7 @@ class TangledLog : MemoryLog {
 TEST(SameFilesTest, AllWalksAgree) {
   for (unsigned seed = 0; seed < 8; ++seed) {
     TangledLog log(seed);
-    std::map<std::string, TangledLog::Files> ever, released = log.Released();
+    std::map<std::string, TangledLog::Files> ever, erased = log.Erased();
     for (int step = 0; step < 15; ++step) {
       if (step > 0) log.Change();
       for (size_t n = 0; n < TangledLog::kPackages; ++n) {
@@ -186,13 +187,13 @@ TEST(SameFilesTest, AllWalksAgree) {
         ever[package].merge(log.Shown(package, true));
         ASSERT_EQ(log.Proven(package), ever[package]);
         ASSERT_EQ(log.InHistory(package), ever[package]);
-        ASSERT_TRUE(step > 0 || released[package] == shown);
+        ASSERT_TRUE(step > 0 || erased[package] == shown);
       }
     }
     // An erasure joins rows of different times, so it may warn of one package too many.
-    released = log.Released();
+    erased = log.Erased();
     for (const auto& [package, files] : ever) {
-      EXPECT_TRUE(std::ranges::includes(released[package], files)) << "seed " << seed;
+      EXPECT_TRUE(std::ranges::includes(erased[package], files)) << "seed " << seed;
     }
   }
 }

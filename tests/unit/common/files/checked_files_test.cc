@@ -10,12 +10,12 @@
 #include "tests/unit/agent/documents/source_case.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/restore/files/trusted_files.h"
-#include "tools/restore/warm/warm_reader.h"
+#include "tools/restore/warm/standby_scrubber.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
-class CheckedFilesTest : public SourceCase {
+class CheckedFilesTest : public documents::SourceCase {
  protected:
   using Paths = std::vector<std::string>;
   static constexpr int64_t kDay = 86'400;
@@ -33,7 +33,7 @@ class CheckedFilesTest : public SourceCase {
   // The kernel's clock is coarse, so the change is repeated until it shows.
   void Chown(const std::string& path = "a/bid") const {
     const FileFacts before = Facts(path);
-    EXPECT_TRUE(WaitUntil([&] {
+    EXPECT_TRUE(documents::WaitUntil([&] {
       return chown((root_ / path).c_str(), before.user, before.group) == 0 && Facts(path) != before;
     }));
   }
@@ -44,7 +44,7 @@ class CheckedFilesTest : public SourceCase {
     Chown();
   }
   // The file has the facts of its note, but another content.
-  void Rot() const {
+  void Corrupt() const {
     Rewrite("g00d");
     CheckedFiles notes = CheckedFiles::Load(tree_);
     notes.Note(MarkOfFile("a/bid", Sha256({"good"}), Facts()), {today_});
@@ -52,12 +52,12 @@ class CheckedFilesTest : public SourceCase {
   }
   // A new warm agent reads what is due on that day. Returns the damaged files.
   Paths ReadWarm(int64_t day) const {
-    Documents documents;
+    restore::Documents documents;
     for (const PlacedDocument& placed : listed_) documents[placed.document.path] = placed;
-    WarmReader reader;
+    restore::StandbyScrubber reader;
     Paths damaged;
     reader.Plan(tree_, documents, tree_.Scan("", {}), today_ + day * kDay);
-    EXPECT_TRUE(WaitUntil([&] {
+    EXPECT_TRUE(documents::WaitUntil([&] {
       for (auto& path : reader.Continue(tree_, documents, today_ + day * kDay))
         damaged.push_back(path);
       return reader.idle();
@@ -66,28 +66,28 @@ class CheckedFilesTest : public SourceCase {
     return damaged;
   }
   bool Trusted(int64_t day) const {
-    return FileTrust(options_.dir, CheckedFiles::Load(tree_), {}, today_ + day * kDay)
+    return restore::FileTrust(options_.dir, CheckedFiles::Load(tree_), {}, today_ + day * kDay)
         .Trusts(listed_[0].document, Facts());
   }
-  void TakeOverRotten() {
-    Rot();
-    FileTrust trust(options_.dir, CheckedFiles::Load(tree_), {}, today_);
+  void TakeOverCorrupted() {
+    Corrupt();
+    restore::FileTrust trust(options_.dir, CheckedFiles::Load(tree_), {}, today_);
     ASSERT_TRUE(trust.Trusts(listed_[0].document, Facts()));
     Chown();
     ASSERT_OK(trust.NoteRestored(tree_, listed_, {}));
   }
-  OwedReport ReadOwed() {
-    return *ReadOwedFiles(&fetcher_, listed_, tree_, [](uint64_t, uint64_t) {});
+  restore::TrustedFilesReport ReadOwed() {
+    return *restore::VerifyTrustedFiles(&fetcher_, listed_, tree_, [](uint64_t, uint64_t) {});
   }
-  bool MomentPasses() {
+  bool RecoveryPointPasses() {
     const int64_t now_us = WallUs();
-    return WaitUntil([&] { return source_->status().captured_us > now_us; });
+    return documents::WaitUntil([&] { return source_->status().captured_us > now_us; });
   }
 
   const Tree tree_ = *Tree::Open(root_.string());
   const int64_t today_ = WallNs() / kSecondNs;
   std::vector<PlacedDocument> listed_;
-  Fetcher fetcher_{"tebo", {channels_.Get(node_.address())}};
+  client::Fetcher fetcher_{"tebo", {channels_.Get(node_.address())}};
 };
 
 TEST_F(CheckedFilesTest, AFileStaysTrustedOnlyWhileItIsReadEachWeek) {
@@ -106,14 +106,14 @@ TEST_F(CheckedFilesTest, AFileStaysTrustedOnlyWhileItIsReadEachWeek) {
 
 TEST_F(CheckedFilesTest, AFileThatTheAgentWillRecordIsNotTrusted) {
   ReadWarm(0);
-  EXPECT_FALSE(FileTrust(options_.dir, CheckedFiles::Load(tree_), {"a/bid"}, today_)
+  EXPECT_FALSE(restore::FileTrust(options_.dir, CheckedFiles::Load(tree_), {"a/bid"}, today_)
                    .Trusts(listed_[0].document, Facts()));
   listed_[0].document.open = true;
   EXPECT_FALSE(Trusted(0));
 }
 
 TEST_F(CheckedFilesTest, TheWeeklyReadingFindsRotAndEndsTheTrust) {
-  Rot();
+  Corrupt();
   EXPECT_EQ(ReadWarm(1), Paths());
   EXPECT_EQ(ReadWarm(6), Paths{"a/bid"});
   EXPECT_FALSE(Trusted(6));
@@ -134,31 +134,31 @@ TEST_F(CheckedFilesTest, FormatOneIsReadAlsoWithATornEnd) {
 }
 
 TEST_F(CheckedFilesTest, DamageAfterATakeoverNeverBecomesAVersionAndIsRepaired) {
-  TakeOverRotten();
+  TakeOverCorrupted();
   for (int start = 0; start < 2; ++start) {
     Stop();
     Start();
-    ASSERT_TRUE(MomentPasses());
+    ASSERT_TRUE(RecoveryPointPasses());
   }
   source_->AskAudit();
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().damaged == Paths{"a/bid"}; }));
+  ASSERT_TRUE(documents::WaitUntil([&] { return source_->status().damaged == Paths{"a/bid"}; }));
   EXPECT_EQ(ReadOwed().repaired, Paths{"a/bid"});
   EXPECT_EQ(Content(), "good");
   EXPECT_FALSE(CheckedFiles::Load(tree_).HasOwed());
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(source_->status().damaged, Paths());
   EXPECT_EQ(Versions(), 1U);
 }
 
 TEST_F(CheckedFilesTest, KnownDamageOutlastsAChownThatNobodyHasHeard) {
-  TakeOverRotten();
+  TakeOverCorrupted();
   Start();
   source_->AskAudit();
-  ASSERT_TRUE(WaitUntil([&] { return !source_->status().damaged.empty(); }));
+  ASSERT_TRUE(documents::WaitUntil([&] { return !source_->status().damaged.empty(); }));
   Stop();
   Chown();
   Start();
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(source_->status().damaged, Paths{"a/bid"});
   EXPECT_EQ(Versions(), 1U);
 }
@@ -170,13 +170,13 @@ TEST_F(CheckedFilesTest, DamageThatTheLogKnowsWithoutItsHashOutlastsAChmod) {
   Chown();
   ASSERT_EQ(chmod((root_ / "a/bid").c_str(), 0700), 0);
   Start();
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(source_->status().damaged, Paths{"a/bid"});
   EXPECT_EQ(Versions(), 1U);
 }
 
 TEST_F(CheckedFilesTest, AFileOfTheApplicationIsNeverOverwritten) {
-  TakeOverRotten();
+  TakeOverCorrupted();
   {
     const std::ofstream open(root_ / "a/bid", std::ios::app);
     EXPECT_EQ(ReadOwed().damaged.size(), 1U);
@@ -186,7 +186,7 @@ TEST_F(CheckedFilesTest, AFileOfTheApplicationIsNeverOverwritten) {
   }
   const FileFacts damaged = Facts();
   Rewrite("mine");
-  EXPECT_FALSE(*RepairUnchanged(&fetcher_, listed_[0], tree_, damaged));
+  EXPECT_FALSE(*restore::RepairUnchanged(&fetcher_, listed_[0], tree_, damaged));
   EXPECT_EQ(ReadOwed().changed, 1U);
   EXPECT_EQ(Content(), "mine");
   EXPECT_EQ(tree_.Scan("a", {}).files.size(), 1U);
@@ -207,31 +207,31 @@ TEST_F(CheckedFilesTest, AChownCostsNoReadingAlsoAfterARestart) {
   options_.audit_limit = 1;
   Write("large", std::string(kSliceBytes + 1, 'x'));
   Start();
-  ASSERT_TRUE(CaughtUp(3) && MomentPasses());
+  ASSERT_TRUE(CaughtUp(3) && RecoveryPointPasses());
   Chown("large");
-  ASSERT_TRUE(MomentPasses());
-  ASSERT_TRUE(WaitUntil([&] {
+  ASSERT_TRUE(RecoveryPointPasses());
+  ASSERT_TRUE(documents::WaitUntil([&] {
     return node_.Living()["- office/documents/uji/checked"].starts_with(
         std::to_string(Facts("large").ctime_ns));
   }));
   Stop();
   Rewrite("mine");
   Start();
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(Versions(), 2U);
 }
 
 TEST_F(CheckedFilesTest, AChownHidesNoWriting) {
   Rewrite("mine");
   Start();
-  ASSERT_TRUE(WaitUntil([&] { return source_->status().reconciliations > 0; }));
+  ASSERT_TRUE(documents::WaitUntil([&] { return source_->status().reconciliations > 0; }));
   Chown();
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(Versions(), 2U);
   Rewrite("more");
-  ASSERT_TRUE(MomentPasses());
+  ASSERT_TRUE(RecoveryPointPasses());
   EXPECT_EQ(List()->front().document.sha256, Sha256({"more"}));
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

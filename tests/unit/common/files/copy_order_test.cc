@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 using ::testing::ElementsAre;
@@ -30,4 +30,4 @@ TEST(CopyOrder, ALargeFileLetsItsOwnSizePass) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -14,7 +14,7 @@
 #include "tests/unit/common/files/fake_node.h"
 #include "tools/restore/files/restore.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 namespace fs = std::filesystem;
@@ -65,10 +65,12 @@ class FetchTest : public ::testing::Test {
     for (const PlacedDocument& placed : *list) listed_.push_back(placed.document.path);
     return Status::Ok();
   }
-  Result<RestoreReport> Restore(Fetcher* fetcher, const std::vector<Document>& documents) {
+  Result<restore::RestoreReport> Restore(client::Fetcher* fetcher,
+                                         const std::vector<Document>& documents) {
     std::vector<PlacedDocument> placed;
     for (const Document& document : documents) placed.push_back({"paket/1", 1, document});
-    return RestoreDocuments(fetcher, placed, base_.string(), {}, [](uint64_t, uint64_t) {});
+    return restore::RestoreDocuments(fetcher, placed, base_.string(), {},
+                                     [](uint64_t, uint64_t) {});
   }
 
   fs::path base_;
@@ -109,7 +111,7 @@ TEST_F(FetchTest, ARecordThatCannotBeReadKeepsNoOtherFromIt) {
   node_.Put("paket/1", "document/b%20c", "{}");
   node_.Put("paket/2", "document/../x", "no JSON");
   node_.Put("paket/2", "document/d", EncodeDocument(Make("d", "documents/lain")));
-  std::vector<Trouble> unreadable;
+  std::vector<DocumentTrouble> unreadable;
   const auto list = ListDocuments(stubs_.get(), "tebo", {}, {}, &unreadable);
   ASSERT_OK(list);
   EXPECT_THAT(*list, SizeIs(2));
@@ -133,13 +135,15 @@ TEST_F(FetchTest, WhatWasNotCapturedFromADirectoryMayBeAbsentThere) {
     std::vector<PlacedDocument> documents = {{"paket/1", 1, Make("agent", "documents/uji")},
                                              {"paket/1", 2, Make("manual/scan", "import/manual")},
                                              {"paket/1", 3, Make("unsaid", "")}};
-    auto findings = CompareDocuments(documents, base_.string(), true, [](uint64_t, uint64_t) {});
+    auto findings =
+        restore::CompareDocuments(documents, base_.string(), true, [](uint64_t, uint64_t) {});
     EXPECT_OK(findings);
-    std::vector<std::string> told;
-    for (const FileFinding& finding : *findings) {
-      told.push_back(finding.path + (finding.state == FileState::kMissing ? " missing" : " there"));
+    std::vector<std::string> reported;
+    for (const restore::FileFinding& finding : *findings) {
+      reported.push_back(finding.path +
+                         (finding.state == restore::FileState::kMissing ? " missing" : " there"));
     }
-    return told;
+    return reported;
   };
   EXPECT_THAT(compared(), ElementsAre("agent missing", "unsaid missing"));
   fs::create_directory(base_ / "manual");
@@ -150,7 +154,7 @@ TEST_F(FetchTest, WhatWasNotCapturedFromADirectoryMayBeAbsentThere) {
 TEST_F(FetchTest, ASlowLineIsNoSilence) {
   const Document document = MakeLarge("large", 6, {&node_});
   node_.SlowDown(milliseconds(300));  // so all of them take longer than one may
-  Fetcher fetcher("tebo", {stubs_}, milliseconds(1'000));
+  client::Fetcher fetcher("tebo", {stubs_}, milliseconds(1'000));
   const auto report = Restore(&fetcher, {document});
   ASSERT_OK(report);
   EXPECT_EQ(report->files, 1u);
@@ -162,7 +166,7 @@ TEST_F(FetchTest, WhatASilentNodeMayHaveIsNotMissing) {
   const Document known = MakeLarge("known", 2, {&node_, &other});
   const Document unknown = MakeLarge("unknown", 2, {&node_});
   node_.SlowDown(std::chrono::hours(1));
-  Fetcher fetcher("tebo", {stubs_, channels_.Get(other.address())}, milliseconds(500));
+  client::Fetcher fetcher("tebo", {stubs_, channels_.Get(other.address())}, milliseconds(500));
   const auto first = Restore(&fetcher, {known});
   ASSERT_OK(first);
   EXPECT_EQ(first->files, 1u) << "the other has it";
@@ -183,7 +187,7 @@ TEST_F(FetchTest, WhatNoNodeHasIsMissing) {
   const Document document = MakeLarge("lost", 2, {&node_, &other});
   node_.LoseChunk(document.chunks[1]);
   other.LoseChunk(document.chunks[1]);
-  Fetcher fetcher("tebo", {stubs_, channels_.Get(other.address())});
+  client::Fetcher fetcher("tebo", {stubs_, channels_.Get(other.address())});
   const auto report = Restore(&fetcher, {document});
   ASSERT_OK(report);
   ASSERT_THAT(report->missing, SizeIs(1));
@@ -195,11 +199,11 @@ TEST_F(FetchTest, WhatNoNodeHasIsMissing) {
 TEST_F(FetchTest, WhatANodeThatIsAwayMayHaveIsNotMissing) {
   const Document document = MakeLarge("unknown", 2, {&node_});
   node_.LoseChunk(document.chunks[1]);
-  Fetcher fetcher("tebo", {stubs_, channels_.Get("127.0.0.1:1")});
+  client::Fetcher fetcher("tebo", {stubs_, channels_.Get("127.0.0.1:1")});
   const auto report = Restore(&fetcher, {document});
   EXPECT_EQ(report.status().code(), Code::kTimeout) << report.status().ToString();
   EXPECT_THAT(report.status().message(), HasSubstr("unknown: chunk 2 of 2: not fetched: node "));
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

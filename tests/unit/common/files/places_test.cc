@@ -6,7 +6,7 @@
 
 #include "tests/unit/agent/documents/source_case.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 TEST(Places, AreInheritedFromTheNearestDirectory) {
@@ -32,14 +32,14 @@ TEST(Places, CannotLeaveTheTreeOrGiveAnythingToRoot) {
     EXPECT_FALSE(LocalOwner(owner)) << owner;
   }
   EXPECT_EQ(LocalOwner("daemon:no such group")->Text(), "daemon:daemon");
-  EXPECT_EQ((Arrangement{.places = {{"", {true, 07777, "x:x"}}}}.ModeFor("")), 01777U);
+  EXPECT_EQ((OwnershipPlan{.places = {{"", {true, 07777, "x:x"}}}}.ModeFor("")), 01777U);
 }
 
-class PlacesOfSourceTest : public SourceCase {
+class PlacesOfSourceTest : public documents::SourceCase {
  protected:
   // Waits until the log has exactly these paths with these modes.
   bool HasModes(const std::map<std::string, uint32_t>& wanted) {
-    return WaitUntil([&] {
+    return documents::WaitUntil([&] {
       const Result<Places> places = ListPlaces(channels_.Get(node_.address()).get(), "tebo", {});
       std::map<std::string, uint32_t> modes;
       for (const auto& [path, place] : *places) modes[path] = place.mode;
@@ -73,4 +73,4 @@ TEST_F(PlacesOfSourceTest, OnlyExceptionsAndEmptyDirectoriesAreRecorded) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -11,12 +11,12 @@
 #include "tests/unit/assert_ok.h"
 #include "tools/common/files/tree.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 constexpr uid_t kApplicationUser = 61'234;
 
-class RootPathTest : public SourceCase {
+class RootPathTest : public documents::SourceCase {
  protected:
   void SetUp() override {
     if (geteuid() != 0) GTEST_SKIP() << "only root can make the link of another user";
@@ -86,8 +86,8 @@ TEST_F(RootPathTest, TheAgentRecordsNothingBehindAChangedLink) {
   Start();
   ASSERT_TRUE(CaughtUp(1));
   const auto blocked_by = [this](const std::string& words) {
-    return WaitUntil([&] {
-      const SourceStatus status = source_->status();
+    return documents::WaitUntil([&] {
+      const documents::SourceStatus status = source_->status();
       return status.needs_operator && status.trouble.find(words) != std::string::npos;
     });
   };
@@ -103,8 +103,8 @@ TEST_F(RootPathTest, TheAgentRecordsNothingBehindAChangedLink) {
   Link("configured", "uploads", 0);
   Write("b", "3");
   ASSERT_TRUE(CaughtUp(2));
-  EXPECT_TRUE(WaitUntil([this] { return source_->status().trouble.empty(); }));
+  EXPECT_TRUE(documents::WaitUntil([this] { return source_->status().trouble.empty(); }));
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -19,7 +19,7 @@
 #include "tests/unit/assert_ok.h"
 #include "tools/agent/documents/watcher.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 namespace fs = std::filesystem;
@@ -118,7 +118,7 @@ TEST_F(TreeTest, SkipsWhatItIsTold) {
 }
 
 TEST_F(TreeTest, WhatNoRecordCanNameIsUnreadable) {
-  const std::string longest = MakeTooLongPaths(root_);
+  const std::string longest = documents::MakeTooLongPaths(root_);
   Write("a", "1");
   const Tree tree = OpenTree();
   TreeScan scan = tree.Scan("", {});
@@ -205,19 +205,19 @@ TEST_F(TreeTest, AFileThatChangesWhileItIsReadIsNoticed) {
 TEST_F(TreeTest, KnowsWhoWrites) {
   Write("f", "x");
   const Tree tree = OpenTree();
-  EXPECT_EQ(tree.WriterOf("f"), Writer::kNone);
+  EXPECT_EQ(tree.WriterOf("f"), OpenForWriting::kNone);
   const Fd writer(open((root_ / "f").c_str(), O_WRONLY | O_CLOEXEC));
-  EXPECT_EQ(tree.WriterOf("f"), Writer::kSome);
+  EXPECT_EQ(tree.WriterOf("f"), OpenForWriting::kSome);
 }
 
 // Watches the tree, does something, and gives the hints.
 template <class Act>
-Hints HintsOf(const Tree& tree, const Act& act) {
-  Watcher watcher;
+documents::ChangeHints HintsOf(const Tree& tree, const Act& act) {
+  documents::InotifyWatcher watcher;
   EXPECT_OK(watcher.Reset());
   tree.Scan("", {.entered = [&](const std::string& path, int fd) { watcher.Watch(path, fd); }});
   act();
-  Hints hints;
+  documents::ChangeHints hints;
   watcher.Wait(5'000, &hints);
   return hints;
 }
@@ -226,7 +226,7 @@ TEST_F(TreeTest, WatcherTellsOfFiles) {
   Write("d/a", "1");
   Write("d/b", "1");
   const Tree tree = OpenTree();
-  const Hints hints = HintsOf(tree, [this] {
+  const documents::ChangeHints hints = HintsOf(tree, [this] {
     Write("d/a", "2");
     Write("new", "");
     fs::remove(root_ / "d/b");
@@ -239,7 +239,7 @@ TEST_F(TreeTest, WatcherTellsOfFiles) {
 TEST_F(TreeTest, WatcherTellsOfDirectories) {
   Write("d/e/a", "1");
   const Tree tree = OpenTree();
-  const Hints hints = HintsOf(tree, [this] {
+  const documents::ChangeHints hints = HintsOf(tree, [this] {
     fs::rename(root_ / "d/e", root_ / "f");
     Write("g/h/x", "");
     // Below a directory that was moved: reported under no name of old.
@@ -251,7 +251,8 @@ TEST_F(TreeTest, WatcherTellsOfDirectories) {
 
 TEST_F(TreeTest, WatcherTellsThatTheRootIsGone) {
   const Tree tree = OpenTree();
-  const Hints hints = HintsOf(tree, [this] { fs::rename(root_, base_ / "elsewhere"); });
+  const documents::ChangeHints hints =
+      HintsOf(tree, [this] { fs::rename(root_, base_ / "elsewhere"); });
   EXPECT_TRUE(hints.lost);
 }
 
@@ -263,4 +264,4 @@ TEST(OwnFiles, AreKnownByName) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -12,7 +12,7 @@
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
 
-namespace kembar::documents {
+namespace kembar::files {
 namespace {
 
 // Answers a Put with `fault`, if that is an error.
@@ -96,7 +96,7 @@ TEST_F(UploadTest, AWaitForTheMirrorsThatHasFailedGoesOnWhenItIsRepeated) {
   AddWindow();
   ASSERT_OK(uploader_.Flush());
   node_.mirror_is_slow = true;
-  Ensuring ensuring(follower_, uploader_.TakeDigests(), 0, client::Millis(2'000));
+  MirrorWait ensuring(follower_, uploader_.TakeDigests(), 0, client::Millis(2'000));
   ASSERT_TRUE(ensuring.Wait(std::chrono::minutes(1)));
   EXPECT_EQ(ensuring.result().code(), Code::kTimeout) << "the mirror is not in sync either";
   node_.mirror_is_slow = false;
@@ -109,7 +109,7 @@ TEST_F(UploadTest, AWindowThatHurriesIsPaidForLater) {
   Uploader limited(&follower_, {.bytes_per_s = 1}, {});
   for (const char letter : {'a', 'b'}) {
     const std::string chunk(3'600, letter);
-    limited.Hurry();
+    limited.Expedite();
     ASSERT_OK(limited.Add(Sha256({chunk}), chunk));
     ASSERT_OK(limited.Ensure());
   }
@@ -138,4 +138,4 @@ TEST_F(UploadTest, TheCallerGoesOnWhileAWindowTravelsAndMayAbandonIt) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::files

@@ -5,10 +5,10 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/incident_alarms.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/row.h"
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/common/past/fake_log.h"
+#include "tests/unit/common/history/fake_log.h"
 
 namespace kembar::incidents {
 namespace {
@@ -27,7 +27,7 @@ struct CleanUp {
   ExpiryQuestion question = {.loss = {.tables = {"s.logins"}, .claimed = 200}, .deleted = {}};
 
   Incident Judged() {
-    restore::FakeLog log;
+    history::FakeLog log;
     const auto table = [&log](const std::string& name, const capture::Column& second) {
       const TableName whole{"s", name};
       log.Put("-", TableItem(whole),
@@ -147,7 +147,7 @@ std::string RowWithNote(const std::string& note) {
 
 // The folder `files` is accepted, and loses this file.
 bool ExpiresBeside(const std::string& item, const std::string& payload, const std::string& file) {
-  restore::FakeLog log;
+  history::FakeLog log;
   log.Put("paket/1", "document/paket/1/photo.png", "");
   log.Put("-", item, payload);
   const std::string lost = "document/files/" + file;
@@ -183,7 +183,7 @@ TEST(ExpiryTest, AnAcceptedFolderCoversNoFileOfATableOfFiles) {
 }
 
 TEST(ExpiryTest, FilesExpireOnlyInAnAcceptedFolder) {
-  restore::FakeLog log;
+  history::FakeLog log;
   log.Put("paket/1", "row/s.paket/1", RowWithNote("a"));
   log.Put("-", "document/thumbs/1", "");
   const uint64_t good = log.Put("-", "document/thumbs2/1", "");
@@ -199,20 +199,20 @@ TEST(ExpiryTest, FilesExpireOnlyInAnAcceptedFolder) {
 }
 
 TEST(ExpiryTest, ItIsOneWarningUntilItGrowsIntoAnIncident) {
-  IncidentBook book;
+  IncidentRegistry registry;
   Incident one{.source = "postgres/a", .tables = {"s.logins"}, .expiry = true};
   for (const char* id : {"5", "7"}) {
     one.id = id;
-    book.Take(IncidentItem(one), EncodeIncident(one), 10, 1, "agent/a");
+    registry.Take(IncidentItem(one), EncodeIncident(one), 10, 1, "agent/a");
   }
-  ASSERT_EQ(IncidentAlarms(book).size(), 1U);
-  EXPECT_EQ(WorstOf(IncidentAlarms(book)), Severity::kWarning);
-  EXPECT_TRUE(book.Open().empty());
-  book.Take(IncidentEndItem(one), EncodeIncidentEnd({.by = "siti"}), 11, 1, "kembarctl/siti");
+  ASSERT_EQ(IncidentAlarms(registry).size(), 1U);
+  EXPECT_EQ(WorstOf(IncidentAlarms(registry)), Severity::kWarning);
+  EXPECT_TRUE(registry.Open().empty());
+  registry.Take(IncidentEndItem(one), EncodeIncidentEnd({.by = "siti"}), 11, 1, "kembarctl/siti");
   one.expiry = false;
-  book.Take(IncidentItem(one), EncodeIncident(one), 12, 1, "agent/a");
-  EXPECT_EQ(LastGoodIndex(book.Open()), 6U);
-  EXPECT_EQ(book.Expiries().size(), 1U);
+  registry.Take(IncidentItem(one), EncodeIncident(one), 12, 1, "agent/a");
+  EXPECT_EQ(LastGoodIndex(registry.Open()), 6U);
+  EXPECT_EQ(registry.Expiries().size(), 1U);
 }
 
 }  // namespace

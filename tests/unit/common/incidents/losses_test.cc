@@ -21,13 +21,13 @@ constexpr int64_t kLedgerHour = 3'600 * kLedgerSecond;
 
 // A source whose item N is in package N / per_package, and has the content N unless it is changed.
 struct LedgerSource {
-  explicit LedgerSource(LossLedger::Of of, uint32_t items, IncidentRules rules = {})
-      : ledger(of, rules), table(of == LossLedger::Of::kRows ? "bids" : "") {
+  explicit LedgerSource(incidents::LossLedger::Of of, uint32_t items, IncidentRules rules = {})
+      : ledger(of, rules), table(of == incidents::LossLedger::Of::kRows ? "bids" : "") {
     for (uint32_t n = 0; n < items; ++n) ledger.Know({Name(n), Package(n), table, n});
   }
   std::string Name(uint32_t n) const { return table + "/" + std::to_string(n); }
   static std::string Package(uint32_t n) { return "paket/" + std::to_string(n % 10); }
-  LogMoment Next() { return {index++, time_us}; }
+  incidents::LogPoint Next() { return {index++, time_us}; }
   void Put(uint32_t from, uint32_t count, uint32_t changed_by = 0) {
     for (uint32_t n = from; n < from + count; ++n) {
       ledger.Put({Name(n), Package(n), table, n + changed_by}, Next());
@@ -43,22 +43,24 @@ struct LedgerSource {
     time_us += pause_us;
   }
 
-  LossLedger ledger;
+  incidents::LossLedger ledger;
   std::string table;
   uint64_t index = 1;
   int64_t time_us = 1'000 * kLedgerHour;
 };
-constexpr auto kOfRows = LossLedger::Of::kRows;
-constexpr auto kOfFiles = LossLedger::Of::kFiles;
+constexpr auto kOfRows = incidents::LossLedger::Of::kRows;
+constexpr auto kOfFiles = incidents::LossLedger::Of::kFiles;
 
 // Returns how many items are reported as lost; 0: it is not much.
-uint64_t LostOf(LedgerSource* source) { return source->ledger.Judge().value_or(Loss()).lost; }
+uint64_t LostOf(LedgerSource* source) {
+  return source->ledger.Judge().value_or(incidents::Loss()).lost;
+}
 
 // Opens an incident about the loss that is much.
 uint32_t ClaimOf(LedgerSource* source) {
-  const std::optional<Loss> loss = source->ledger.Judge();
+  const std::optional<incidents::Loss> loss = source->ledger.Judge();
   EXPECT_TRUE(loss);
-  return source->ledger.Open(loss.value_or(Loss()).last_good, {});
+  return source->ledger.Open(loss.value_or(incidents::Loss()).last_good, {});
 }
 
 // Puts or deletes rows outside the packages, as one step.
@@ -66,7 +68,8 @@ void ChangeLoose(LedgerSource* source, const std::string& table, uint32_t from, 
                  bool put, int64_t pause_us = kLedgerSecond) {
   for (uint32_t n = from; n < from + count; ++n) {
     const std::string name = table + "/" + std::to_string(n);
-    const LossLedger::Item item{name, "-", table, static_cast<uint32_t>(source->index) + 1'000'000};
+    const incidents::LossLedger::Item item{name, "-", table,
+                                           static_cast<uint32_t>(source->index) + 1'000'000};
     put ? source->ledger.Put(item, source->Next()) : source->ledger.Delete(item, source->Next());
   }
   source->End(pause_us);
@@ -99,7 +102,7 @@ TEST(Losses, PackagesCountBesideALargeTableWithoutThem) {
       source.ledger.Know({"log/" + std::to_string(n), "-", "log"});
     for (uint32_t n = 0; n < 1'000; ++n) source.Delete(n, n % 10 < packages ? 1 : 0);
     source.End();
-    const std::optional<Loss> loss = source.ledger.Judge();
+    const std::optional<incidents::Loss> loss = source.ledger.Judge();
     ASSERT_EQ(loss.has_value(), packages == 2);
     if (loss) {
       EXPECT_EQ(source.ledger.Missing(ClaimOf(&source)).packages,
@@ -216,7 +219,7 @@ TEST(Losses, NewFilesUnderLostNamesCanBeLostAgain) {
 
 TEST(Losses, AFolderMayBeMovedAgainAndBack) {
   for (const bool judged_between : {true, false}) {
-    LossLedger ledger(kOfFiles, {});
+    incidents::LossLedger ledger(kOfFiles, {});
     uint64_t index = 1;
     const auto change = [&](const std::string& folder, bool put) {
       for (uint32_t n = 0; n < 300; ++n) {
@@ -234,7 +237,7 @@ TEST(Losses, AFolderMayBeMovedAgainAndBack) {
       EXPECT_FALSE((judged_between || from == "d/") && ledger.Judge()) << to;
     }
     change(from, false);
-    EXPECT_EQ(ledger.Judge().value_or(Loss()).lost, 300U);
+    EXPECT_EQ(ledger.Judge().value_or(incidents::Loss()).lost, 300U);
   }
 }
 
@@ -276,7 +279,7 @@ TEST(Losses, SlowDamageCountsForADayAndBeginsAtItsFirstStep) {
       source.Delete(n, 1);
       source.End(span_us / 200);
     }
-    const std::optional<Loss> loss = source.ledger.Judge();
+    const std::optional<incidents::Loss> loss = source.ledger.Judge();
     ASSERT_EQ(loss.has_value(), span_us < 24 * kLedgerHour) << span_us;
     if (loss) {
       EXPECT_EQ(loss->last_good.index, 1U);
@@ -288,12 +291,12 @@ TEST(Losses, TheLastGoodMomentIsBeforeAFirstBlowButAfterOrdinaryDeletions) {
   LedgerSource source(kOfRows, 1'000);
   source.Delete(0, 3);
   source.End(20 * kLedgerSecond);
-  const LogMoment good{source.index, source.time_us - 1};
+  const incidents::LogPoint good{source.index, source.time_us - 1};
   source.Delete(3, 90);
   source.End(30 * kLedgerSecond);
   source.Delete(100, 400);
   source.End();
-  const Loss loss = source.ledger.Judge().value_or(Loss());
+  const incidents::Loss loss = source.ledger.Judge().value_or(incidents::Loss());
   EXPECT_EQ(loss.last_good, good);
   EXPECT_EQ(loss.lost, 490U);
 }
@@ -348,10 +351,11 @@ TEST(Losses, RenamedFilesAreLostOnlyIfTheirContentsChanged) {
 
 // As if this table had the values of each deleted row.
 void FindLostRowsIn(LedgerSource* source, const std::string& table) {
-  const auto find = [&table](const LostRows& lost) -> Result<RowHomes> {
-    RowHomes homes;
-    for (const uint64_t row : lost.rows) homes[row] = {table};
-    return homes;
+  const auto find =
+      [&table](const incidents::LostRows& lost) -> Result<incidents::RowDestinations> {
+    incidents::RowDestinations destinations;
+    for (const uint64_t row : lost.rows) destinations[row] = {table};
+    return destinations;
   };
   EXPECT_OK(source->ledger.KeepFound(find));
 }
@@ -370,7 +374,7 @@ TEST(MovedRows, OnlyOwnValuesProveAMove) {
   moved.Take("log", {{"id", "page", "by"}, {"1", "CV 1", "ADMINISTRATOR"}});
   moved.Take("vendor", vendors[1].row);
   moved.Take("archive", {{"a", "b", "c"}, {"703.00", "3", "CV 3"}});
-  EXPECT_EQ(moved.homes(), (RowHomes{{3, {"archive"}}}));
+  EXPECT_EQ(moved.destinations(), (incidents::RowDestinations{{3, {"archive"}}}));
 }
 
 TEST(Losses, RowsThatAnotherTableHasTakenOverAreKept) {
@@ -414,7 +418,7 @@ TEST(Losses, AMoveStaysAMoveWhenItsHeirLosesTheRowsLater) {
     source.Delete(0, 600);
     source.End();
     FindLostRowsIn(&source, "other");
-    const Loss loss = source.ledger.Missing(ClaimOf(&source));
+    const incidents::Loss loss = source.ledger.Missing(ClaimOf(&source));
     EXPECT_EQ(loss.last_good.index, good) << sought_between;
     EXPECT_EQ(loss.lost, 600U) << sought_between;
     EXPECT_EQ(LostOf(&source), 0U) << sought_between;
@@ -469,7 +473,7 @@ TEST(Losses, NewRowsOutsideThePackagesMayGoAgainAndOldOnesMayNot) {
   const auto change = [&source](const std::string& table, bool put, uint32_t first_content) {
     for (uint32_t n = 0; n < 5'000; ++n) {
       const std::string name = table + std::to_string(n);
-      const LossLedger::Item item{name, "-", table, first_content + n};
+      const incidents::LossLedger::Item item{name, "-", table, first_content + n};
       put ? source.ledger.Put(item, source.Next()) : source.ledger.Delete(item, source.Next());
     }
   };
@@ -537,7 +541,7 @@ TEST(Losses, OrdinaryDaysAreQuietAndEveryBlowAfterThemIsDatedExactly) {
       source.Delete(oldest + done, std::min(each, blow - done));
       source.End(static_cast<int64_t>(random() % 50'000));
     }
-    const Loss loss = source.ledger.Judge().value_or(Loss());
+    const incidents::Loss loss = source.ledger.Judge().value_or(incidents::Loss());
     EXPECT_EQ(loss.last_good.index, good) << "seed " << seed;
     EXPECT_EQ(loss.lost, blow) << "seed " << seed;
   }
@@ -548,7 +552,7 @@ TEST(Losses, OrdinaryDaysAreQuietAndEveryBlowAfterThemIsDatedExactly) {
 TEST(Losses, AgreesWithAComparisonOfWholeStates) {
   for (uint32_t seed = 1; seed <= 100; ++seed) {
     std::mt19937 random(seed);
-    LossLedger ledger(kOfRows, {.percent = 20, .min = 10});
+    incidents::LossLedger ledger(kOfRows, {.percent = 20, .min = 10});
     std::set<uint32_t> rows;
     size_t most = 0;
     uint32_t content = 0;
@@ -573,11 +577,11 @@ TEST(Losses, AgreesWithAComparisonOfWholeStates) {
 TEST(LivingItems, AgreesWithAMap) {
   for (uint32_t seed = 1; seed <= 3; ++seed) {
     std::mt19937 random(seed);
-    LivingItems table;
+    incidents::LivingItems table;
     std::map<uint64_t, uint32_t> model;
     for (uint32_t turn = 0; turn < 20'000; ++turn) {
       const uint64_t name = random() % 800 + 1;
-      const LivingItems::Entry* const found = table.Find(name);
+      const incidents::LivingItems::Entry* const found = table.Find(name);
       ASSERT_EQ(found != nullptr, model.contains(name));
       ASSERT_TRUE(found == nullptr || found->content == model[name]);
       if (random() % 2 == 0) {

@@ -9,16 +9,16 @@ namespace {
 
 // Ten months have 150 rows each. One row of the first month is in `package`.
 std::vector<std::string> TablesLostWithMonths(uint32_t dropped, std::string_view package) {
-  LossLedger ledger(LossLedger::Of::kRows, {});
+  incidents::LossLedger ledger(incidents::LossLedger::Of::kRows, {});
   for (uint32_t n = 0; n < 1'500; ++n) {
     const std::string name = std::to_string(n), month = std::to_string(n / 150);
-    const LossLedger::Item row{name, n == 7 ? package : "-", month, n};
+    const incidents::LossLedger::Item row{name, n == 7 ? package : "-", month, n};
     ledger.Know(row);
     ledger.SetRoot(month, "visits");
     if (n / 150 < dropped) ledger.Delete(row, {1, 1});
   }
   ledger.EndStep(2, /*intended=*/false);
-  const std::optional<Loss> loss = ledger.Judge();
+  const std::optional<incidents::Loss> loss = ledger.Judge();
   if (!loss) return {};
   return ledger.Missing(ledger.Open(loss->last_good, {})).tables;
 }

@@ -7,7 +7,7 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 using ::testing::ElementsAre;
@@ -19,14 +19,14 @@ constexpr char kFilesRule[] =
 constexpr char kAttachmentRule[] = "[[attachment]]\ntable = \"s.paket\"\ncolumn = \"kak\"\n";
 
 TEST(RowTemplate, TakesColumnsFieldsAndFormats) {
-  const Row row{{"id", "day", "at", "m", "none", "a b"},
-                {"12345",
-                 "2019-07-03",
-                 "2019-12-31 18:05:09.5+00",
-                 R"({"f": {"name": "a é.pdf", "n": 7}, "l": ["x", "y"], "z": null})",
-                 {},
-                 "v"}};
-  const std::pair<const char*, Value> cases[] = {
+  const capture::Row row{{"id", "day", "at", "m", "none", "a b"},
+                         {"12345",
+                          "2019-07-03",
+                          "2019-12-31 18:05:09.5+00",
+                          R"({"f": {"name": "a é.pdf", "n": 7}, "l": ["x", "y"], "z": null})",
+                          {},
+                          "v"}};
+  const std::pair<const char*, capture::Value> cases[] = {
       {"a b", "v"},
       {"m->f->name", "a é.pdf"},
       {"m->l->1", "y"},
@@ -128,7 +128,8 @@ TEST(AttachmentRules, MistakesAreNamed) {
   for (const auto& [rules, words] : cases) {
     EXPECT_THAT(Mapping::Parse(kOnePackage + rules, "m").status().message(), HasSubstr(words));
   }
-  const TableShape blob{.name = {"s", "blob"}, .root = {"s", "blob"}, .columns = {{"no"}, {"mm"}}};
+  const capture::TableShape blob{
+      .name = {"s", "blob"}, .root = {"s", "blob"}, .columns = {{"no"}, {"mm"}}};
   EXPECT_THAT(Mapping::Parse(files, "m")->CheckAgainst({&blob}).message(),
               HasSubstr("s.blob has no column \"m\""));
 }
@@ -176,4 +177,4 @@ TEST(StoredMapping, TellsHowDocumentsAreAssigned) {
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -6,7 +6,7 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 constexpr char kText[] = R"(
@@ -56,8 +56,10 @@ TEST(DocumentMapping, PackageByTheFirstPatternThatMatches) {
 TEST(DocumentMapping, DocumentsOfARow) {
   const Mapping mapping = Parse(kText);
   using Items = std::vector<std::string>;
-  const auto documents = [&](Value path, Value copy, const char* table = "dokumen") {
-    const Row row{{"dok_id", "dok_path", "dok_salinan"}, {"17", std::move(path), std::move(copy)}};
+  const auto documents = [&](capture::Value path, capture::Value copy,
+                             const char* table = "dokumen") {
+    const capture::Row row{{"dok_id", "dok_path", "dok_salinan"},
+                           {"17", std::move(path), std::move(copy)}};
     return mapping.DocumentsOf({"public", table}, row);
   };
   EXPECT_EQ(documents("/home/file_prod/paket/1/a b.pdf", std::nullopt),
@@ -81,4 +83,4 @@ TEST(DocumentMapping, ErrorsNameTheKey) {
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

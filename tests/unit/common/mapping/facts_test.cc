@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts_test.cc — table shapes, markers and sequences: exact bytes, round trips, strange bytes.
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 
 #include <gtest/gtest.h>
 
@@ -8,24 +8,25 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 TEST(Lsn, IsShownAsTheServerDoes) {
-  EXPECT_EQ(FormatLsn(0), "0/0");
-  EXPECT_EQ(FormatLsn(0x16B3748), "0/16B3748");
-  EXPECT_EQ(FormatLsn(0xFFFFFFFF00000001), "FFFFFFFF/1");
-  for (const Lsn lsn : {Lsn{0}, Lsn{0x16B3748}, Lsn{1} << 32, std::numeric_limits<Lsn>::max()}) {
-    EXPECT_EQ(*ParseLsn(FormatLsn(lsn)), lsn);
+  EXPECT_EQ(capture::FormatLsn(0), "0/0");
+  EXPECT_EQ(capture::FormatLsn(0x16B3748), "0/16B3748");
+  EXPECT_EQ(capture::FormatLsn(0xFFFFFFFF00000001), "FFFFFFFF/1");
+  for (const capture::Lsn lsn : {capture::Lsn{0}, capture::Lsn{0x16B3748}, capture::Lsn{1} << 32,
+                                 std::numeric_limits<capture::Lsn>::max()}) {
+    EXPECT_EQ(*capture::ParseLsn(capture::FormatLsn(lsn)), lsn);
   }
-  EXPECT_EQ(*ParseLsn("a/00ff"), (Lsn{10} << 32) + 255);
+  EXPECT_EQ(*capture::ParseLsn("a/00ff"), (capture::Lsn{10} << 32) + 255);
   for (const char* bad :
        {"", "/", "0", "0/", "/0", "0/x", "-1/0", "0/0x1", "100000000/0", "0/0/0", " 0/0", "0/0 "}) {
-    EXPECT_EQ(ParseLsn(bad).status().code(), Code::kInvalid) << bad;
+    EXPECT_EQ(capture::ParseLsn(bad).status().code(), Code::kInvalid) << bad;
   }
 }
 
-TableShape Paket() {
+capture::TableShape Paket() {
   return {.name = {"public", "paket_2026"},
           .root = {"public", "paket"},
           .columns = {{"pkt_id", "bigint", false},
@@ -35,7 +36,7 @@ TableShape Paket() {
 }
 
 TEST(Table, HasExactBytes) {
-  EXPECT_EQ(EncodeTable(Paket()),
+  EXPECT_EQ(capture::EncodeTable(Paket()),
             R"({"schema":"public","table":"paket_2026",)"
             R"("root":{"schema":"public","table":"paket"},"columns":[)"
             R"({"name":"pkt_id","type":"bigint"},)"
@@ -44,21 +45,21 @@ TEST(Table, HasExactBytes) {
 }
 
 TEST(Table, RoundTrips) {
-  TableShape table = Paket();
-  EXPECT_EQ(*DecodeTable(EncodeTable(table)), table);
+  capture::TableShape table = Paket();
+  EXPECT_EQ(*capture::DecodeTable(capture::EncodeTable(table)), table);
   table.root = table.name;
-  EXPECT_EQ(*DecodeTable(EncodeTable(table)), table);
-  EXPECT_EQ(EncodeTable(table).find("root"), std::string::npos);
+  EXPECT_EQ(*capture::DecodeTable(capture::EncodeTable(table)), table);
+  EXPECT_EQ(capture::EncodeTable(table).find("root"), std::string::npos);
   table.storage = "1/2/1,";
-  EXPECT_EQ(*DecodeTable(EncodeTable(table)), table);
-  EXPECT_TRUE(table.HasFormOf(*DecodeTable(EncodeTable(table))));
+  EXPECT_EQ(*capture::DecodeTable(capture::EncodeTable(table)), table);
+  EXPECT_TRUE(table.HasFormOf(*capture::DecodeTable(capture::EncodeTable(table))));
   table.columns.clear();
   table.key.clear();
-  EXPECT_EQ(*DecodeTable(EncodeTable(table)), table);
+  EXPECT_EQ(*capture::DecodeTable(capture::EncodeTable(table)), table);
 }
 
 TEST(Table, IgnoresWhatItDoesNotKnow) {
-  const auto table = DecodeTable(
+  const auto table = capture::DecodeTable(
       R"({"v":2,"schema":"a","table":"b","columns":[{"name":"c","type":"t","x":[]}],"key":[]})");
   ASSERT_OK(table);
   EXPECT_EQ(table->root, table->name);
@@ -78,48 +79,48 @@ TEST(Table, RefusesStrangeBytes) {
         R"({"schema":"a","table":"b","root":{"schema":"c"},"columns":[],"key":[]})",
         R"({"schema":"a","table":"b","columns":[{"name":"x","type":"y","generated":1}],"key":[]})",
         "{\"schema\":\"\xff\",\"table\":\"b\",\"columns\":[],\"key\":[]}"}) {
-    EXPECT_EQ(DecodeTable(bad).status().code(), Code::kCorrupt) << bad;
+    EXPECT_EQ(capture::DecodeTable(bad).status().code(), Code::kCorrupt) << bad;
   }
 }
 
 // The example of docs/internals/formats.md.
 TEST(Marker, HasExactBytes) {
-  const Marker marker{.lsn = 0x16B3748,
-                      .xid = 741,
-                      .committed_us = 1'795'489'200'123'456,
-                      .changes = 4,
-                      .part = 1,
-                      .last = true};
-  EXPECT_EQ(EncodeMarker(marker),
+  const capture::Marker marker{.lsn = 0x16B3748,
+                               .xid = 741,
+                               .committed_us = 1'795'489'200'123'456,
+                               .changes = 4,
+                               .part = 1,
+                               .last = true};
+  EXPECT_EQ(capture::EncodeMarker(marker),
             R"({"lsn":"0/16B3748","xid":741,"committed":"2026-11-24T03:00:00.123456Z",)"
             R"("changes":4,"part":1,"last":true})");
-  EXPECT_EQ(*DecodeMarker(EncodeMarker(marker)), marker);
+  EXPECT_EQ(*capture::DecodeMarker(capture::EncodeMarker(marker)), marker);
 }
 
 TEST(Marker, OneWithAddedRowsIsStillRead) {
-  const Marker marker{.lsn = 1, .xid = 2};
+  const capture::Marker marker{.lsn = 1, .xid = 2};
   const std::string frozen = R"({"lsn":"0/1","xid":2,"committed":null,"changes":0,"part":1,)"
                              R"("added":[{"table":7,"package":"paket/\"1","rows":3}],"last":true})";
-  EXPECT_EQ(*DecodeMarker(frozen), marker);
+  EXPECT_EQ(*capture::DecodeMarker(frozen), marker);
 }
 
 TEST(Marker, RoundTripsAtItsLimits) {
-  Marker marker{.lsn = std::numeric_limits<Lsn>::max(),
-                .xid = UINT32_MAX,
-                .committed_us = -1,
-                .changes = UINT64_MAX,
-                .part = UINT64_MAX,
-                .last = false};
-  EXPECT_EQ(*DecodeMarker(EncodeMarker(marker)), marker);
+  capture::Marker marker{.lsn = std::numeric_limits<capture::Lsn>::max(),
+                         .xid = UINT32_MAX,
+                         .committed_us = -1,
+                         .changes = UINT64_MAX,
+                         .part = UINT64_MAX,
+                         .last = false};
+  EXPECT_EQ(*capture::DecodeMarker(capture::EncodeMarker(marker)), marker);
   for (const int64_t us : {int64_t{1}, int64_t{-25'201'000'000}, int64_t{951'782'400'000'000},
                            int64_t{253'402'300'799'999'999}, int64_t{-62'135'596'800'000'000}}) {
     marker.committed_us = us;
-    EXPECT_EQ(DecodeMarker(EncodeMarker(marker))->committed_us, us);
+    EXPECT_EQ(capture::DecodeMarker(capture::EncodeMarker(marker))->committed_us, us);
   }
   for (const int64_t us : {int64_t{0}, INT64_MIN, INT64_MAX, int64_t{253'402'300'800'000'000}}) {
     marker.committed_us = us;  // a time that has no four-digit year is unknown
-    EXPECT_NE(EncodeMarker(marker).find("\"committed\":null"), std::string::npos);
-    EXPECT_EQ(DecodeMarker(EncodeMarker(marker))->committed_us, 0);
+    EXPECT_NE(capture::EncodeMarker(marker).find("\"committed\":null"), std::string::npos);
+    EXPECT_EQ(capture::DecodeMarker(capture::EncodeMarker(marker))->committed_us, 0);
   }
 }
 
@@ -131,7 +132,7 @@ TEST(Marker, RefusesStrangeBytes) {
   for (const char* time :
        {"", "now", "2026-11-24", "2026-11-24T03:00:00.123456", "2026-11-24T03:00:00Z",
         "2026-11-24T10:00:00.123456+07:00", "2026-11-24T03:00:00.12345xZ"}) {
-    EXPECT_EQ(DecodeMarker(WithTime(time)).status().code(), Code::kCorrupt) << time;
+    EXPECT_EQ(capture::DecodeMarker(WithTime(time)).status().code(), Code::kCorrupt) << time;
   }
   for (const char* bad :
        {"", "{}", "{\"lsn\":\"0/1\"}",
@@ -143,29 +144,30 @@ TEST(Marker, RefusesStrangeBytes) {
         R"({"lsn":"0/1","xid":0,"committed":null,"changes":1.5,"part":1,"last":true})",
         R"({"lsn":"0/1","xid":0,"committed":null,"changes":0,"part":"1","last":true})",
         R"({"lsn":"0/1","xid":0,"committed":null,"changes":0,"part":1,"last":1})"}) {
-    EXPECT_EQ(DecodeMarker(bad).status().code(), Code::kCorrupt) << bad;
+    EXPECT_EQ(capture::DecodeMarker(bad).status().code(), Code::kCorrupt) << bad;
   }
 }
 
 TEST(Sequence, RoundTrips) {
-  const SequenceState state{"-9223372036854775808", true};
-  EXPECT_EQ(EncodeSequence(state), R"({"last_value":"-9223372036854775808","is_called":true})");
-  EXPECT_EQ(*DecodeSequence(EncodeSequence(state)), state);
+  const capture::SequenceState state{"-9223372036854775808", true};
+  EXPECT_EQ(capture::EncodeSequence(state),
+            R"({"last_value":"-9223372036854775808","is_called":true})");
+  EXPECT_EQ(*capture::DecodeSequence(capture::EncodeSequence(state)), state);
   for (const char* bad :
        {"", "{}", R"({"last_value":1,"is_called":true})", R"({"last_value":"","is_called":true})",
         R"({"last_value":"-","is_called":true})", R"({"last_value":"1.5","is_called":true})",
         R"({"last_value":"1; DROP TABLE x","is_called":true})", R"({"last_value":"1"})",
         R"({"last_value":"1","is_called":"t"})"}) {
-    EXPECT_EQ(DecodeSequence(bad).status().code(), Code::kCorrupt) << bad;
+    EXPECT_EQ(capture::DecodeSequence(bad).status().code(), Code::kCorrupt) << bad;
   }
 }
 
 TEST(Facts, DeepNestingIsNoDanger) {
   const std::string deep = std::string(200'000, '[');
-  EXPECT_FALSE(DecodeMarker(deep).ok());
-  EXPECT_FALSE(DecodeTable("{\"columns\":" + deep).ok());
-  EXPECT_FALSE(DecodeTable("{\"x\":" + deep + std::string(200'000, ']') + "}").ok());
+  EXPECT_FALSE(capture::DecodeMarker(deep).ok());
+  EXPECT_FALSE(capture::DecodeTable("{\"columns\":" + deep).ok());
+  EXPECT_FALSE(capture::DecodeTable("{\"x\":" + deep + std::string(200'000, ']') + "}").ok());
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

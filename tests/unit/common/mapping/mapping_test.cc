@@ -7,7 +7,7 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 using ::testing::ElementsAre;
@@ -112,7 +112,7 @@ TEST(Mapping, RefusesContradictions) {
 
 class PlaceTest : public ::testing::Test {
  protected:
-  static TableShape Table(const TableName& name, std::vector<std::string> key) {
+  static capture::TableShape Table(const TableName& name, std::vector<std::string> key) {
     return {.name = name, .root = name, .columns = {}, .key = std::move(key)};
   }
   static std::string Item(const TableName& table, std::string_view key) {
@@ -121,13 +121,14 @@ class PlaceTest : public ::testing::Test {
 
   const Mapping mapping_ = *Mapping::Parse(kToml, "peta.toml");
   PackageIndex index_{&mapping_};
-  const TableShape paket_ = Table(kPaket, {"pkt_id"});
-  const TableShape lelang_ = Table(kLelang, {"lls_id"});
-  const TableShape jadwal_ = Table(kJadwal, {"dtj_id"});
+  const capture::TableShape paket_ = Table(kPaket, {"pkt_id"});
+  const capture::TableShape lelang_ = Table(kLelang, {"lls_id"});
+  const capture::TableShape jadwal_ = Table(kJadwal, {"dtj_id"});
 };
 
 TEST_F(PlaceTest, OfThePackagesOwnRow) {
-  const Row row{{"pkt_id", "pkt_nama", "pkt_pagu"}, {"a 7", "Jalan\nLintas", "999995334.78"}};
+  const capture::Row row{{"pkt_id", "pkt_nama", "pkt_pagu"},
+                         {"a 7", "Jalan\nLintas", "999995334.78"}};
   const Placement placement = index_.Place(paket_, Item(kPaket, "a 7"), row);
   EXPECT_EQ(placement.package, "paket/a%207");
   EXPECT_EQ(placement.title, "Jalan Lintas");
@@ -136,8 +137,8 @@ TEST_F(PlaceTest, OfThePackagesOwnRow) {
 }
 
 TEST_F(PlaceTest, TakesOnlyValuesThatALogTakes) {
-  const auto value = [this](Value text) {
-    const Row row{{"pkt_pagu"}, {std::move(text)}};
+  const auto value = [this](capture::Value text) {
+    const capture::Row row{{"pkt_pagu"}, {std::move(text)}};
     return index_.Place(paket_, Item(kPaket, "1"), row).value;
   };
   for (const char* good : {"0", "7", "-12.50", "007", "1.0"}) EXPECT_EQ(value(good), good);
@@ -147,7 +148,7 @@ TEST_F(PlaceTest, TakesOnlyValuesThatALogTakes) {
   }
   EXPECT_EQ(value(std::nullopt), "");
   EXPECT_EQ(value(std::string(1025, '1')), "");
-  EXPECT_EQ(index_.Place(paket_, Item(kPaket, "1"), Row{}).title, "");
+  EXPECT_EQ(index_.Place(paket_, Item(kPaket, "1"), capture::Row{}).title, "");
 }
 
 TEST(Mapping, NamesTheWorkUnitOfAPackage) {
@@ -170,21 +171,23 @@ name = "stk_nama"
   EXPECT_FALSE(mapping.States(kJadwal));
   PackageIndex index(&mapping);
   index.NotePackage("paket/7");
-  const TableShape shape{.name = member, .root = member, .columns = {}, .key = {"pkt_id"}};
-  const Row row{{"pkt_id", "stk_id"}, {"7", "101"}};
+  const capture::TableShape shape{.name = member, .root = member, .columns = {}, .key = {"pkt_id"}};
+  const capture::Row row{{"pkt_id", "stk_id"}, {"7", "101"}};
   EXPECT_EQ(index.Place(shape, "row/public.paket_satker/7", row).unit, "101");  // not known yet
-  index.NoteUnit("row/public.satuan_kerja/101", Row{{"stk_id", "stk_nama"}, {"101", "Dinas\nPU"}});
+  index.NoteUnit("row/public.satuan_kerja/101",
+                 capture::Row{{"stk_id", "stk_nama"}, {"101", "Dinas\nPU"}});
   const Placement placement = index.Place(shape, "row/public.paket_satker/7", row);
   EXPECT_EQ(placement.unit, "Dinas PU");
   EXPECT_EQ(placement.package, "paket/7");
-  EXPECT_EQ(index.Place(shape, "row/public.paket_satker/7", Row{{"pkt_id"}, {"7"}}).unit, "");
+  EXPECT_EQ(index.Place(shape, "row/public.paket_satker/7", capture::Row{{"pkt_id"}, {"7"}}).unit,
+            "");
   const std::string second = "[[unit]]\ntable = \"a.b\"\nname = \"n\"\n";
   EXPECT_THAT(Refusal(second + second), HasSubstr("only one is allowed"));
 }
 
 TEST_F(PlaceTest, CutsTitlesAtACharacter) {
   const auto title = [this](std::string text) {
-    const Row row{{"pkt_nama"}, {std::move(text)}};
+    const capture::Row row{{"pkt_nama"}, {std::move(text)}};
     return index_.Place(paket_, Item(kPaket, "1"), row).title;
   };
   EXPECT_EQ(title(std::string(1024, 'a')), std::string(1024, 'a'));
@@ -218,7 +221,7 @@ TEST_F(PlaceTest, OfMembersThroughTheirParents) {
       index_.Place(lelang_, Item(kLelang, "31"), {{"lls_id", "pkt_id"}, {"31", "7"}});
   EXPECT_EQ(lelang.package, "paket/7");
   EXPECT_EQ(lelang.title, "");
-  const Row jadwal{{"dtj_id", "lls_id"}, {"5", "31"}};
+  const capture::Row jadwal{{"dtj_id", "lls_id"}, {"5", "31"}};
   EXPECT_EQ(index_.Place(jadwal_, Item(kJadwal, "5"), jadwal).package, "-");
   index_.Set(Item(kLelang, "31"), lelang.package);
   EXPECT_EQ(index_.Place(jadwal_, Item(kJadwal, "5"), jadwal).package, "paket/7");
@@ -227,26 +230,26 @@ TEST_F(PlaceTest, OfMembersThroughTheirParents) {
 }
 
 TEST_F(PlaceTest, OfWhatHasNoPackage) {
-  const Row null{{"lls_id", "pkt_id"}, {"31", std::nullopt}};
+  const capture::Row null{{"lls_id", "pkt_id"}, {"31", std::nullopt}};
   EXPECT_EQ(index_.Place(lelang_, Item(kLelang, "31"), null).package, "-");
   EXPECT_EQ(index_.Place(lelang_, Item(kLelang, "31"), {{"lls_id"}, {"31"}}).package, "-");
   const TableName other{"public", "lain"};
   EXPECT_EQ(index_.Place(Table(other, {"id"}), Item(other, "1"), {{"id"}, {"1"}}).package, "-");
-  const Row row{{"pkt_id"}, {"7"}};  // a package table that lost its key
+  const capture::Row row{{"pkt_id"}, {"7"}};  // a package table that lost its key
   EXPECT_EQ(index_.Place(Table(kPaket, {}), KeylessRowItem(kPaket, {}, 1), row).package, "-");
 }
 
 TEST_F(PlaceTest, OfPartitionsByTheirRoot) {
-  TableShape part = Table({"public", "paket_2026"}, {"pkt_id"});
+  capture::TableShape part = Table({"public", "paket_2026"}, {"pkt_id"});
   part.root = kPaket;
   EXPECT_EQ(index_.Place(part, Item(part.name, "7"), {{"pkt_id"}, {"7"}}).package, "paket/7");
   index_.Set(Item(part.name, "7"), "paket/7");
-  TableShape lelang = Table({"arsip", "lelang_2026"}, {"lls_id"});
+  capture::TableShape lelang = Table({"arsip", "lelang_2026"}, {"lls_id"});
   lelang.root = kLelang;
   const std::string item = Item(lelang.name, "31");
   EXPECT_EQ(index_.Place(lelang, item, {{"lls_id", "pkt_id"}, {"31", "7"}}).package, "paket/7");
   index_.Set(item, "paket/7");
-  const Row jadwal{{"dtj_id", "lls_id"}, {"5", "31"}};
+  const capture::Row jadwal{{"dtj_id", "lls_id"}, {"5", "31"}};
   EXPECT_EQ(index_.Place(jadwal_, Item(kJadwal, "5"), jadwal).package, "paket/7");
   // An index that was filled from a log must be told of partitions.
   PackageIndex fresh(&mapping_);
@@ -281,13 +284,13 @@ TEST(PackageIndex, TheFirstRuleThatHoldsPlacesARowAlsoOfAnHeir) {
   EXPECT_EQ(mapping.Rank(files), 3U);
   PackageIndex index(&mapping);
   for (const char* package : {"p/3", "p/7", "p/9"}) index.NotePackage(package);
-  const TableShape old_letters{
+  const capture::TableShape old_letters{
       .name = {"s", "lama"}, .root = {"s", "lama"}, .key = {"id"}, .inherits = {letters}};
-  EXPECT_EQ(*DecodeTable(EncodeTable(old_letters)), old_letters);
+  EXPECT_EQ(*capture::DecodeTable(capture::EncodeTable(old_letters)), old_letters);
   EXPECT_TRUE(mapping.IsParent(old_letters));
   index.Set("row/s.lama/7",
             index.Place(old_letters, "row/s.lama/7", {{"id", "pkt"}, {"7", "3"}}).package);
-  const auto place = [&](Value kind, Value owner, Value package) {
+  const auto place = [&](capture::Value kind, capture::Value owner, capture::Value package) {
     return index.Place({.name = files, .root = files, .key = {"id"}}, "row/s.berkas/1",
                        {{"id", "jenis", "milik", "pkt"},
                         {"1", std::move(kind), std::move(owner), std::move(package)}});
@@ -344,4 +347,4 @@ TEST(PackageIndex, RemembersAndForgets) {
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

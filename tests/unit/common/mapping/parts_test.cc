@@ -9,22 +9,22 @@
 #include "replicator/schema/limits.h"
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 class PartsTest : public ::testing::Test {
  protected:
   // What a log would hold for this payload.
   std::string Store(const std::string& payload) {
-    for (const auto& [item, part] : PartsOf(payload)) {
+    for (const auto& [item, part] : capture::PartsOf(payload)) {
       EXPECT_LE(part.size(), kPartBytes);
       parts_[item] = part;
     }
-    EXPECT_EQ(StoredDigest(payload), Sha256({StoredPayload(payload)}));
-    return StoredPayload(payload);
+    EXPECT_EQ(capture::StoredDigest(payload), Sha256({capture::StoredPayload(payload)}));
+    return capture::StoredPayload(payload);
   }
   Result<std::string> Read(const std::string& reference) {
-    return ReadParts(reference, [this](const std::string& item) -> Result<std::string> {
+    return capture::ReadParts(reference, [this](const std::string& item) -> Result<std::string> {
       const auto part = parts_.find(item);
       if (part == parts_.end()) return Status(Code::kCorrupt, Msg("there is no {}", {item}));
       return part->second;
@@ -47,7 +47,7 @@ TEST_F(PartsTest, ALargerOneComesBackFromItsParts) {
     payload.front() = 'a';
     payload.back() = 'z';
     const std::string stored = Store(payload);
-    EXPECT_TRUE(IsReference(stored));
+    EXPECT_TRUE(capture::IsReference(stored));
     EXPECT_EQ(parts_.size(), (payload.size() + kPartBytes - 1) / kPartBytes);
     const Result<std::string> back = Read(stored);
     ASSERT_OK(back);
@@ -70,4 +70,4 @@ TEST_F(PartsTest, WrongPartsAreCorrupt) {
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -6,7 +6,7 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 TEST(Path, CleansWhatDatabasesHold) {
@@ -72,4 +72,4 @@ TEST(PathPattern, TakesNoLongerThanTheProductOfTheLengths) {
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -9,17 +9,17 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::capture {
+namespace kembar::mapping {
 namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::Optional;
 
-std::string Encode(std::vector<std::string> columns, std::vector<ValueView> values) {
-  return EncodeRow(columns, values);
+std::string Encode(std::vector<std::string> columns, std::vector<capture::ValueView> values) {
+  return capture::EncodeRow(columns, values);
 }
-std::string Encode(const Row& row) {
+std::string Encode(const capture::Row& row) {
   return Encode(row.columns, {row.values.begin(), row.values.end()});
 }
 
@@ -42,16 +42,16 @@ TEST(Row, EscapesOnlyWhatMustBe) {
 TEST(Row, RoundTripsEveryByte) {
   std::string all;
   for (int c = 0; c < 256; ++c) all.push_back(static_cast<char>(c));
-  const Row row{{"a", all, "", "null"}, {all, std::nullopt, "", "null"}};
+  const capture::Row row{{"a", all, "", "null"}, {all, std::nullopt, "", "null"}};
   const std::string payload = Encode(row);
-  const Result<Row> again = DecodeRow(payload);
+  const Result<capture::Row> again = capture::DecodeRow(payload);
   ASSERT_OK(again);
   EXPECT_EQ(*again, row);
   EXPECT_EQ(Encode(*again), payload);
 }
 
 TEST(Row, FindsColumns) {
-  const Row row{{"a", "b"}, {"1", std::nullopt}};
+  const capture::Row row{{"a", "b"}, {"1", std::nullopt}};
   EXPECT_THAT(*row.Find("a"), Optional(std::string("1")));
   ASSERT_NE(row.Find("b"), nullptr);
   EXPECT_EQ(*row.Find("b"), std::nullopt);
@@ -59,12 +59,12 @@ TEST(Row, FindsColumns) {
 }
 
 TEST(Row, ReadsJsonOfOthers) {
-  const Result<Row> row =
-      DecodeRow(" {\n\"a\" : \"\\u00e9\\u0041\\ud83d\\uDE00\\/\" ,\t\"b\":null }\r\n");
+  const Result<capture::Row> row =
+      capture::DecodeRow(" {\n\"a\" : \"\\u00e9\\u0041\\ud83d\\uDE00\\/\" ,\t\"b\":null }\r\n");
   ASSERT_OK(row);
   EXPECT_THAT(row->columns, ElementsAre("a", "b"));
   EXPECT_EQ(Encode(*row), "{\"a\":\"éA😀/\",\"b\":null}");
-  EXPECT_OK(DecodeRow("{ }"));
+  EXPECT_OK(capture::DecodeRow("{ }"));
 }
 
 TEST(Row, RefusesEverythingElse) {
@@ -101,7 +101,7 @@ TEST(Row, RefusesEverythingElse) {
                           "{\"a\":\"x\",\"a\":\"y\"}",
                           "{\"a\":\"x\" \"b\":\"y\"}",
                           "\xef\xbb\xbf{}"}) {
-    const Result<Row> row = DecodeRow(bad);
+    const Result<capture::Row> row = capture::DecodeRow(bad);
     EXPECT_EQ(row.status().code(), Code::kCorrupt) << bad;
     EXPECT_THAT(row.status().message(), HasSubstr("row: ")) << bad;
   }
@@ -110,7 +110,7 @@ TEST(Row, RefusesEverythingElse) {
 TEST(Row, CutAnywhereIsRefused) {
   const std::string whole = Encode({"a", "b\n"}, {"x\"\x01", std::nullopt});
   for (size_t size = 0; size < whole.size(); ++size) {
-    EXPECT_FALSE(DecodeRow(whole.substr(0, size)).ok()) << size;
+    EXPECT_FALSE(capture::DecodeRow(whole.substr(0, size)).ok()) << size;
   }
 }
 
@@ -118,13 +118,13 @@ TEST(Row, StrangeBytesCostLittle) {
   std::string many = "{";
   for (int i = 0; i < 100'000; ++i) many += "\"" + std::to_string(i) + "\":null,";
   many.back() = '}';
-  EXPECT_EQ(DecodeRow(many).status().code(), Code::kCorrupt);
-  EXPECT_FALSE(DecodeRow(std::string(1'000'000, '{')).ok());
+  EXPECT_EQ(capture::DecodeRow(many).status().code(), Code::kCorrupt);
+  EXPECT_FALSE(capture::DecodeRow(std::string(1'000'000, '{')).ok());
 }
 
 TEST(RowDeathTest, ColumnsAndValuesMustMatch) {
-  EXPECT_DEATH(Encode(Row{{"a"}, {}}), "columns.size\\(\\) == values.size\\(\\)");
+  EXPECT_DEATH(Encode(capture::Row{{"a"}, {}}), "columns.size\\(\\) == values.size\\(\\)");
 }
 
 }  // namespace
-}  // namespace kembar::capture
+}  // namespace kembar::mapping

@@ -7,7 +7,7 @@
 #include "replicator/base/postgres_command.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/common/postgres/access_plan.h"
-#include "tools/common/postgres/refusal.h"
+#include "tools/common/postgres/login_errors.h"
 
 namespace kembar::postgres {
 namespace {
@@ -105,7 +105,7 @@ TEST(Access, WhatIsOptionalIsOnlyAWarning) {
   facts.roles_lacking = {"owner_of_excluded", "pg_read_all_stats"};
   facts.wal_unlimited = true;
   facts.hba_admits = false;
-  const Check check = JudgeAccess(facts, {kLocalPlace, true});
+  const CheckResult check = JudgeAccess(facts, {kLocalPlace, true});
   EXPECT_OK(check.result);
   EXPECT_THAT(check.warning.message(), HasSubstr("pg_read_all_stats"));
 }

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 Json Merged(const std::vector<std::string>& audits) {
@@ -29,4 +29,4 @@ TEST(AuditDocuments, EqualOnlyWhenAllSaySo) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

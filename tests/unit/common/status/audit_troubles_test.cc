@@ -5,7 +5,7 @@
 
 #include "tools/common/status/audits.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 using ::testing::ElementsAre;
@@ -61,4 +61,4 @@ TEST(Audit, WhatCannotBeReadIsATrouble) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

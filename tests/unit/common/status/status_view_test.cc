@@ -12,7 +12,7 @@
 #include "tests/unit/common/node_views.h"
 #include "tools/kembarctl/status_text.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 using ::testing::HasSubstr;
@@ -25,9 +25,9 @@ struct Verdict {
   Severity severity;
   std::string line;
 };
-Verdict Judge(const std::vector<client::NodeView>& nodes, const Limits& limits = {}) {
+Verdict Judge(const std::vector<client::NodeView>& nodes, const AlarmThresholds& limits = {}) {
   const LogView view = MakeLogView(nodes, "lpse", limits);
-  return {WorstOf(view), CheckLine(view, limits)};
+  return {WorstOf(view), ctl::CheckLine(view, limits)};
 }
 
 TEST(LogView, JsonHasWhatInterfacesPromise) {
@@ -203,14 +203,14 @@ TEST(Check, UnknownLagIsAWarning) {
 
 TEST(Check, OnlyProgramsGetAFullSiteTwice) {
   for (const Alarm& full : {Alarm{Condition::kQuotaFull, {"2"}, "lpse"},
-                            Alarm{Condition::kNoRoom, {"jambi", "nearly full"}, "lpse"}}) {
-    const std::vector<Alarm> said = AlarmsForPrograms({full});
+                            Alarm{Condition::kNoSpace, {"jambi", "nearly full"}, "lpse"}}) {
+    const std::vector<Alarm> reported = AlarmsForPrograms({full});
     std::vector<client::NodeView> nodes = Both();
-    for (const Alarm& alarm : said) RaiseAt(&nodes[0], alarm);
+    for (const Alarm& alarm : reported) RaiseAt(&nodes[0], alarm);
     EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 1u);
     EXPECT_EQ(StatusJson(MakeLogView(nodes, "lpse"))["alarms"][1]["id"], "log-stopped");
     RaiseAt(&nodes[0], {Condition::kLogStopped, {"record 7 differs"}, "lpse"});
-    RaiseAt(&nodes[1], said.back());  // an older node says only this
+    RaiseAt(&nodes[1], reported.back());  // an older node says only this
     EXPECT_EQ(MakeLogView(nodes, "lpse").alarms.size(), 3u);
   }
 }
@@ -251,7 +251,7 @@ TEST(Check, LimitsOfSourcesReplaceThatOfTheNodes) {
   EXPECT_EQ(Judge(nodes).severity, Severity::kOk) << "the nodes judge";
   RaiseAt(&nodes[0], {Condition::kSourceSilent, {"postgres/epns"}, "lpse"});
   EXPECT_EQ(Judge(nodes).severity, Severity::kCritical);
-  const Limits limits{.warn_source_s = 600, .crit_source_s = 1800};
+  const AlarmThresholds limits{.warn_source_s = 600, .crit_source_s = 1800};
   const Verdict verdict = Judge(nodes, limits);
   EXPECT_EQ(verdict.severity, Severity::kWarning);
   EXPECT_THAT(verdict.line, HasSubstr("postgres/epns has sent nothing for a while"));
@@ -274,7 +274,7 @@ TEST(Check, ARetiredCaptureDoesNotCount) {
   AddSource(&nodes[0], "postgres/lama", 9, 1'000'000)->set_retired(true);
   // A node that has not heard of it yet says the same of the same record.
   AddSource(&nodes[1], "postgres/lama", 9, 1'000'000);
-  const Limits limits{.warn_source_s = 600};
+  const AlarmThresholds limits{.warn_source_s = 600};
   EXPECT_EQ(Judge(nodes, limits).severity, Severity::kOk);
 }
 
@@ -284,13 +284,13 @@ TEST(LogView, KnowsForHowLongThereIsRoom) {
   node.set_wall_us(kNow);
   log.set_begun_us(kNow - 100 * kDayUs);
   log.set_stored_bytes(1'000);
-  EXPECT_EQ(RoomDays(node, log), std::nullopt);
+  EXPECT_EQ(DaysUntilFull(node, log), std::nullopt);
   log.set_quota_bytes(1'500);  // half as much again
-  EXPECT_EQ(RoomDays(node, log), 50);
+  EXPECT_EQ(DaysUntilFull(node, log), 50);
   node.set_disk_full_us(kNow + 7 * kDayUs);
-  EXPECT_EQ(RoomDays(node, log), 7);
+  EXPECT_EQ(DaysUntilFull(node, log), 7);
   log.set_stored_bytes(1'501);
-  EXPECT_EQ(RoomDays(node, log), 0);
+  EXPECT_EQ(DaysUntilFull(node, log), 0);
 }
 
 TEST(LogView, ShowsPackagesByState) {
@@ -302,4 +302,4 @@ TEST(LogView, ShowsPackagesByState) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

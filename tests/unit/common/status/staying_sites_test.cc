@@ -7,7 +7,7 @@
 
 #include "tests/unit/common/node_views.h"
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 TEST(StayingSites, OnlyAProvenCopyHasNoLack) {
@@ -37,4 +37,4 @@ TEST(StayingSites, OnlyAProvenCopyHasNoLack) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 template <class Signs>
@@ -117,4 +117,4 @@ TEST(TargetSigns, OfDatabases) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace kembar::admin {
+namespace kembar::common {
 namespace {
 
 TEST(TargetState, OnlyTheWritersPlaceWithTheLogsEndContinues) {
@@ -24,7 +24,7 @@ TEST(TargetState, OnlyTheWritersPlaceWithTheLogsEndContinues) {
       << "an exact copy";
   EXPECT_EQ(after([](TargetStateEvidence* s) { s->end = EndSign::kLacked; }), kSuperseded);
   EXPECT_EQ(after([](TargetStateEvidence* s) { s->log_keeps_more = true; }), kSuperseded);
-  EXPECT_EQ(after([](TargetStateEvidence* s) { s->end = EndSign::kUnknown; }), kUntold);
+  EXPECT_EQ(after([](TargetStateEvidence* s) { s->end = EndSign::kUnknown; }), kUndetermined);
   EXPECT_EQ(after([](TargetStateEvidence* s) { s->target_office = TargetOffice::kAnotherOffice; }),
             kForeign);
 }
@@ -36,7 +36,7 @@ TEST(TargetState, AMarkCountsUntilItsPlaceIsCopied) {
                             .has_agent = true,
                             .move = MoveSign::kOffered,
                             .end = EndSign::kLacked};
-  EXPECT_EQ(JudgeTargetState(signs), kUntold);
+  EXPECT_EQ(JudgeTargetState(signs), kUndetermined);
   signs.marked = true;
   EXPECT_EQ(JudgeTargetState(signs), kOwnResult);
   signs.move = MoveSign::kCopying;
@@ -52,7 +52,7 @@ TEST(TargetState, AMarkCountsUntilItsPlaceIsCopied) {
 
 TEST(TargetState, ACanaryAloneDoesNotShowTheEndOfADatabase) {
   using enum EndSign;
-  using Start = agent::StartFacts;
+  using Start = StartFacts;
   const auto after = [](bool same_machine, void (*change)(Start*)) {
     DatabaseEnd end{{.marker = {.lsn = 100, .xid = 7},
                      .has_state = true,
@@ -80,7 +80,7 @@ TEST(TargetState, ACanaryAloneDoesNotShowTheEndOfADatabase) {
 }
 
 TEST(TargetState, ACanaryAloneDoesNotShowTheEndOfAFolder) {
-  using enum Trace;
+  using enum SourceTrace;
   EXPECT_EQ(JudgeFolderEnd({kContinues, kContinues, 9}), EndSign::kReached);
   EXPECT_EQ(JudgeFolderEnd({kContinues, kOlder, 9}), EndSign::kLacked);
   EXPECT_EQ(JudgeFolderEnd({kOlder, kContinues, 9}), EndSign::kLacked);
@@ -89,4 +89,4 @@ TEST(TargetState, ACanaryAloneDoesNotShowTheEndOfAFolder) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::common

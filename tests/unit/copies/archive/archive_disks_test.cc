@@ -39,7 +39,8 @@ TEST(ArchiveDisks, WhatLiesUnderADiskIsRefused) {
 
 TEST(ArchiveDisks, AReportWithoutAMountPointKnowsThatThereWasAnArchive) {
   const ArchiveReport old{.name = "disk", .place = "/usb", .records = 5};
-  DirectoryFacts now{.place = "/usb", .path = "/usb/", .mount_point = "/", .on_own_disk = true};
+  ArchiveDirectoryFacts now{
+      .place = "/usb", .path = "/usb/", .mount_point = "/", .on_own_disk = true};
   EXPECT_FALSE(CheckDiskIsThere({old}, now).ok());
   now.has_archive = true;
   EXPECT_OK(CheckDiskIsThere({old}, now));

@@ -15,10 +15,10 @@ namespace {
 
 using ::testing::HasSubstr;
 
-Key CountingKey() {
+ArchiveKey CountingKey() {
   std::string secret;
-  while (secret.size() < Key::kBytes) secret += static_cast<char>(secret.size() * 9);
-  return Key(secret);
+  while (secret.size() < ArchiveKey::kBytes) secret += static_cast<char>(secret.size() * 9);
+  return ArchiveKey(secret);
 }
 
 TEST(ArchiveKey, IsReadAsPeopleTypeIt) {
@@ -30,7 +30,7 @@ TEST(ArchiveKey, IsReadAsPeopleTypeIt) {
     if (c != '\n') one_line += c;
   }
   for (const std::string& typed : {paper, signs, sloppy, one_line}) {
-    const Result<Key> key = Key::FromPaper(typed);
+    const Result<ArchiveKey> key = ArchiveKey::FromPaper(typed);
     ASSERT_OK(key) << typed;
     EXPECT_EQ(key->Paper(), paper);
   }
@@ -48,20 +48,20 @@ TEST(ArchiveKey, EveryTypingMistakeIsFoundInItsLine) {
       if (other != paper[at]) mistakes.emplace_back(paper)[at] = other;
     }
     for (const std::string& typed : mistakes) {
-      ASSERT_THAT(Key::FromPaper(typed).status().message(),
+      ASSERT_THAT(ArchiveKey::FromPaper(typed).status().message(),
                   HasSubstr("line " + std::to_string((at - first) / line_bytes + 1)))
           << typed;
     }
   }
   const std::string turned = paper.substr(first + line_bytes) + paper.substr(first, line_bytes);
-  EXPECT_FALSE(Key::FromPaper(turned).ok());
-  EXPECT_FALSE(Key::FromPaper("").ok());
+  EXPECT_FALSE(ArchiveKey::FromPaper(turned).ok());
+  EXPECT_FALSE(ArchiveKey::FromPaper("").ok());
 }
 
 TEST(ArchiveFormat, NoChangedByteOfANameOrAnObjectPasses) {
-  const Key key = CountingKey();
+  const ArchiveKey key = CountingKey();
   const std::vector<std::string> blocks = {std::string(300, 'a'), RandomBytes(40)};
-  Head head;
+  StepHead head;
   head.log = "tebo";
   for (const std::string& block : blocks) {
     head.blocks.push_back({BlockKind::kChunk, block.size(), Sha256({block})});
@@ -98,7 +98,7 @@ TEST(ArchiveFormat, NoChangedByteOfANameOrAnObjectPasses) {
 }
 
 TEST(ArchiveFormat, ANewerFormatIsRefusedByName) {
-  const Key key = CountingKey();
+  const ArchiveKey key = CountingKey();
   const StepName step = NameStep(key, LogFolder(key, "tebo"), nullptr, "new");
   std::string object = "KEMBARA\3" + RandomBytes(kSaltBytes);
   ObjectCipher(key, object, HeadObject(step)).Seal(0, "new", &object);

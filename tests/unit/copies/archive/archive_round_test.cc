@@ -10,10 +10,10 @@
 #include "node/copy/log_copy.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/copies/archive/archive_world.h"
-#include "tests/unit/release_records.h"
+#include "tests/unit/erasure_records.h"
 #include "tools/copies/archive/histories.h"
-#include "tools/copies/archive/reader.h"
-#include "tools/copies/archive/renewal.h"
+#include "tools/copies/archive/history_reader.h"
+#include "tools/copies/archive/lock_renewal.h"
 #include "tools/copies/archive/round.h"
 #include "tools/copies/archive/turns.h"
 
@@ -37,13 +37,13 @@ class ArchiveRound : public ::testing::Test {
       log->AppendFile("f" + std::to_string(log->frames.size()), RandomBytes(700));
     }
   }
-  Round Run(StartOrders orders = {}) { return RunAs(&log_, &report_, orders); }
-  Round RunAs(LogInMemory* log, ArchiveReport* report, StartOrders orders = {}) {
+  ArchiveRoundResult Run(StartOrders orders = {}) { return RunAs(&log_, &report_, orders); }
+  ArchiveRoundResult RunAs(LogInMemory* log, ArchiveReport* report, StartOrders orders = {}) {
     options_.orders = orders;
     return RunRound(&bucket_, key_, "tebo", log, options_, report);
   }
-  Round Succeed(StartOrders orders = {}) {
-    Round round = Run(orders);
+  ArchiveRoundResult Succeed(StartOrders orders = {}) {
+    ArchiveRoundResult round = Run(orders);
     EXPECT_EQ(round.failure.ToString() + round.damage.ToString(), "okok");
     return round;
   }
@@ -52,12 +52,12 @@ class ArchiveRound : public ::testing::Test {
     EXPECT_OK(archive_reader.ListPacks());
     return archive_reader;
   }
-  Histories Found() { return *FindHistories(OpenArchiveReader()); }
-  Reading Restore(const End& end) {
+  ArchiveHistories Found() { return *FindHistories(OpenArchiveReader()); }
+  ArchiveReadResult Restore(const HistoryEnd& end) {
     std::filesystem::remove_all(dir_);
     return *RestoreHistory(OpenArchiveReader(), end, dir_, {});
   }
-  void ExpectCopyOf(const LogInMemory& log, const Reading& read) {
+  void ExpectCopyOf(const LogInMemory& log, const ArchiveReadResult& read) {
     EXPECT_EQ(read.damage.ToString(), "ok");
     EXPECT_EQ(read.signed_records, log.frames.size());
     const LogCopy copy = *LogCopy::Open(dir_, "tebo", /*write=*/false);
@@ -65,31 +65,32 @@ class ArchiveRound : public ::testing::Test {
     EXPECT_EQ(copy.root(), log.TreeAt(log.frames.size()).Root());
   }
   void ExpectWhole() {
-    const Histories found = Found();
+    const ArchiveHistories found = Found();
     ASSERT_EQ(found.best.size(), 1U);
     EXPECT_EQ(found.doubt.ToString(), "ok");
     ExpectCopyOf(log_, Restore(found.best[0]));
-    const Reading verified = *VerifyHistory(OpenArchiveReader(), found.best[0], {});
+    const ArchiveReadResult verified = *VerifyHistory(OpenArchiveReader(), found.best[0], {});
     EXPECT_TRUE(verified.damage.ok() && verified.missing_chunks == 0);
   }
 
   // Both sites agree, and delete the content of this put.
-  void ReleasePut(uint64_t put) {
-    const ReleaseRecords release({put}, log_.frames.size());
-    log_.Append(release.Order().first, release.Order().second);
+  void ErasePut(uint64_t put) {
+    const ErasureRecords erasure({put}, log_.frames.size());
+    log_.Append(erasure.Order().first, erasure.Order().second);
     for (const char* site : {"jambi", "tebo"}) {
       const NoteSigner signer(site, NoteKeyType::kSigning, RandomBytes(kEd25519KeyBytes));
       log_.keys.push_back(signer.key());
-      const ReleaseRecords::Item seal = release.Seal(ReleaseAct::kSigned, site, signer);
+      const ErasureRecords::Item seal = erasure.Seal(ErasureAct::kSigned, site, signer);
       log_.Append(seal.first, seal.second);
     }
-    log_.released.anywhere[put] = log_.released.here[put] = release.Id();
-    log_.released.shown_at = log_.frames.size();
+    log_.erased.anywhere[put] = log_.erased.here[put] = erasure.Id();
+    log_.erased.shown_at = log_.frames.size();
   }
   void ExpectNothingMissing() {
-    const End end = Found().best[0];
+    const HistoryEnd end = Found().best[0];
     EXPECT_TRUE(end.head.owed.empty());
-    for (const Reading& read : {*VerifyHistory(OpenArchiveReader(), end, {}), Restore(end)}) {
+    for (const ArchiveReadResult& read :
+         {*VerifyHistory(OpenArchiveReader(), end, {}), Restore(end)}) {
       EXPECT_EQ(read.damage.ToString(), "ok");
       EXPECT_EQ(read.missing_chunks, 0U);
     }
@@ -114,7 +115,7 @@ class ArchiveRound : public ::testing::Test {
     return static_cast<int>(LockedForLessThan(90).size());
   }
 
-  const Key key_{RandomBytes(Key::kBytes)};
+  const ArchiveKey key_{RandomBytes(ArchiveKey::kBytes)};
   const std::string dir_ = ::testing::TempDir() + "archive-" + RandomUuid();
   BucketInMemory bucket_;
   LogInMemory log_;
@@ -131,7 +132,7 @@ TEST_F(ArchiveRound, SendsOnlyWhatIsNew) {
   EXPECT_EQ(Succeed().written.steps, 0U);
   log_.chunks_read = bucket_.gets = 0;
   log_.AppendFile("the same content", large);
-  const Round again = Succeed();
+  const ArchiveRoundResult again = Succeed();
   EXPECT_EQ(again.new_records, 2U);
   EXPECT_EQ(log_.chunks_read, 0U);
   EXPECT_EQ(bucket_.gets, 1U) << "only the last head";
@@ -148,14 +149,14 @@ TEST_F(ArchiveRound, ContinuesAfterACutAtEveryRequest) {
     bucket_.objects.clear();
     report_ = {};
     bucket_.puts_left = puts;
-    const Round cut = Run();
+    const ArchiveRoundResult cut = Run();
     bucket_.puts_left = INT32_MAX;
     if (cut.failure.ok()) break;
     EXPECT_TRUE(report_.written_us == 0 && report_.damage.empty());
-    const Histories before = Found();
+    const ArchiveHistories before = Found();
     ASSERT_LE(before.ends.size(), 1U);
-    for (const End& end : before.ends) {
-      const Reading read = Restore(end);
+    for (const HistoryEnd& end : before.ends) {
+      const ArchiveReadResult read = Restore(end);
       EXPECT_EQ(read.damage.ToString(), "ok");
       EXPECT_TRUE(ViewRecord(log_.frames[read.records - 1])->batch_end);
     }
@@ -181,12 +182,12 @@ TEST_F(ArchiveRound, ANewArchiveLeavesAReleasedContentOutUntilItIsUploadedAgain)
   log_.AppendFile("dump", "secret");
   const uint64_t put = log_.frames.size();
   Grow(&log_, 24);
-  ReleasePut(put);
+  ErasePut(put);
   bucket_.puts_left = 20;
   EXPECT_FALSE(Run().failure.ok());
-  const End cut = Found().best[0];
+  const HistoryEnd cut = Found().best[0];
   ASSERT_TRUE(put < cut.records() && cut.records() < log_.frames.size() - 3) << cut.records();
-  const Reading before_order = *VerifyHistory(OpenArchiveReader(), cut, {});
+  const ArchiveReadResult before_order = *VerifyHistory(OpenArchiveReader(), cut, {});
   EXPECT_EQ(before_order.damage.ToString(), "ok");
   EXPECT_GT(before_order.missing_chunks, 0U);
 
@@ -206,23 +207,23 @@ TEST_F(ArchiveRound, AnOwedContentIsForgivenOnlyByItsOwnOrder) {
   log_.chunks.erase(Sha256({"secret"}));
   log_.chunks.erase(Sha256({"offer"}));
   EXPECT_EQ(Succeed().written.end->head.owed.size(), 2U);
-  ReleasePut(bid - 1);
+  ErasePut(bid - 1);
   EXPECT_EQ(Succeed().written.end->head.owed, std::vector{Sha256({"offer"})});
   EXPECT_EQ(VerifyHistory(OpenArchiveReader(), Found().best[0], {})->missing_chunks, 1U);
 
   // One site alone writes an order, both signatures, and its end.
-  const ReleaseRecords forged({bid}, log_.frames.size());
+  const ErasureRecords forged({bid}, log_.frames.size());
   const NoteSigner tebo("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
-  for (const ReleaseRecords::Item& item :
-       {forged.Order(), forged.Seal(ReleaseAct::kSigned, "tebo", tebo),
-        forged.Seal(ReleaseAct::kSigned, "jambi", tebo),
-        forged.Seal(ReleaseAct::kDone, "tebo", tebo)}) {
+  for (const ErasureRecords::Item& item :
+       {forged.Order(), forged.Seal(ErasureAct::kSigned, "tebo", tebo),
+        forged.Seal(ErasureAct::kSigned, "jambi", tebo),
+        forged.Seal(ErasureAct::kDone, "tebo", tebo)}) {
     log_.Append(item.first, item.second);
   }
   Succeed();
   EXPECT_EQ(VerifyHistory(OpenArchiveReader(), Found().best[0], {})->missing_chunks, 1U);
   EXPECT_EQ(Restore(Found().best[0]).missing_chunks, 1U);
-  ReleasePut(bid);
+  ErasePut(bid);
   Succeed();
   ExpectNothingMissing();
 }
@@ -234,7 +235,7 @@ TEST_F(ArchiveRound, RecordsThatTheNodeHasLostBecomeAGap) {
   Succeed();
   log_.AppendFile("second", "only here");
   Succeed();
-  const Reading read = Restore(Found().best[0]);
+  const ArchiveReadResult read = Restore(Found().best[0]);
   EXPECT_TRUE(read.damage.ok() && read.gaps == 1 && read.missing_chunks == 0);
   EXPECT_EQ(read.root, log_.TreeAt(log_.frames.size()).Root());
 }
@@ -282,7 +283,7 @@ TEST_F(ArchiveRound, BadObjectsDoNotStopTheRenewalOfTheOthers) {
                                         bucket_.Named("packs_0000000020_").at(0)};
   bucket_.broken = {bad.begin(), bad.end()};
   Grow(&log_, 1);
-  const Round first = Run();
+  const ArchiveRoundResult first = Run();
   EXPECT_THAT(first.failure.ToString(), HasSubstr("renew the locks of 2 steps: step 2"));
   EXPECT_THAT(first.failure.hint(), HasSubstr("--from-step 2"));
   EXPECT_TRUE(first.new_records == 2 && !first.renewed);
@@ -292,7 +293,7 @@ TEST_F(ArchiveRound, BadObjectsDoNotStopTheRenewalOfTheOthers) {
   EXPECT_FALSE(Run().failure.ok());
   EXPECT_EQ(bucket_.extensions, 2) << "only the good objects of these two steps";
 
-  const Round repaired = Succeed({.from_step = 2});
+  const ArchiveRoundResult repaired = Succeed({.from_step = 2});
   EXPECT_TRUE(repaired.renewed && repaired.left_not_renewed == 2);
   bucket_.now_us += 26 * kDayUs;
   EXPECT_TRUE(Succeed().renewed);
@@ -343,7 +344,7 @@ TEST_F(ArchiveRound, NewRecordsDoNotWaitForALongRenewal) {
   int runs = 0;
   for (bool renewed = false; !renewed && runs < objects; ++runs) {
     Grow(&log_, 1);
-    const Round round = Succeed();
+    const ArchiveRoundResult round = Succeed();
     EXPECT_EQ(round.new_records, 2U);
     renewed = round.renewed;
     EXPECT_EQ(round.steps_to_renew == 0, renewed);
@@ -360,22 +361,22 @@ TEST_F(ArchiveRound, NewRecordsDoNotWaitForALongRenewal) {
 TEST_F(ArchiveRound, AForgedReportSparesNoStepItsRenewal) {
   MakeRenewalDue();
   const std::string about = "tebo\nmemory\n" + std::to_string(100 * kDayUs);
-  const Renewal done(bucket_.now_us + 100 * kDayUs, 0);
-  report_.renewal = done.Encode(Key(RandomBytes(Key::kBytes)), about);
+  const LockRenewal done(bucket_.now_us + 100 * kDayUs, 0);
+  report_.renewal = done.Encode(ArchiveKey(RandomBytes(ArchiveKey::kBytes)), about);
   EXPECT_TRUE(Succeed().renewed);
   EXPECT_THAT(LockedForLessThan(90), ::testing::IsEmpty());
 }
 
 TEST_F(ArchiveRound, ManyFailuresFitIntoAReport) {
-  Renewal renewal(1, 10'000);
+  LockRenewal renewal(1, 10'000);
   for (const uint64_t step : renewal.Take(10'000)) {
     if (step % 2 == 0) renewal.PutBack(step);
   }
   const std::string text = renewal.Encode(key_, "a");
   EXPECT_LT(text.size(), 2'000U);
-  const Renewal read = Renewal::Decode(key_, "a", text);
+  const LockRenewal read = LockRenewal::Decode(key_, "a", text);
   for (uint64_t step = 2; step <= 10'000; step += 2) ASSERT_TRUE(read.Waits(step)) << step;
-  EXPECT_EQ(Renewal::Decode(key_, "b", text).until_us(), 0);
+  EXPECT_EQ(LockRenewal::Decode(key_, "b", text).until_us(), 0);
 }
 
 TEST_F(ArchiveRound, TheDailyCheckBelievesNoServer) {
@@ -402,10 +403,10 @@ TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
     Succeed();
   }
   bucket_.objects.erase(bucket_.Named("packs_0000000002_").at(0));
-  const Reading read = Restore(Found().best[0]);
+  const ArchiveReadResult read = Restore(Found().best[0]);
   EXPECT_EQ(read.damage.message(), "step 2: its pack is missing");
   EXPECT_TRUE(read.gaps == 1 && read.records == log_.frames.size());
-  const Reading before = Restore(*FindEnd(OpenArchiveReader(), read.intact_to));
+  const ArchiveReadResult before = Restore(*FindEnd(OpenArchiveReader(), read.intact_to));
   EXPECT_TRUE(before.damage.ok() && before.gaps == 0 && before.records > 0);
   bucket_.now_us += kDayUs;
   for (int hour = 0; hour < 2; ++hour) EXPECT_THAT(Run().damage.hint(), HasSubstr("--from-step 2"));
@@ -414,14 +415,14 @@ TEST_F(ArchiveRound, DamageIsToldRestoredAroundAndWrittenAgain) {
   // One wrong byte costs one block.
   for (const std::string& name : bucket_.Named("packs_"))
     bucket_.objects[name][0].bytes.back() ^= 1;
-  const Reading rotten = Restore(Found().best[0]);
-  EXPECT_TRUE(rotten.damaged_step == 1 && rotten.bytes > 5'000);
+  const ArchiveReadResult corrupt = Restore(Found().best[0]);
+  EXPECT_TRUE(corrupt.damaged_step == 1 && corrupt.bytes > 5'000);
 }
 
 TEST_F(ArchiveRound, ALostHeadOrALostEndIsToldAndSentAgain) {
   Succeed();
   bucket_.objects.erase(bucket_.Named("heads_0000000002_").at(0));
-  const Histories found = Found();
+  const ArchiveHistories found = Found();
   ASSERT_EQ(found.best.size(), 1U);
   EXPECT_THAT(found.doubt.message(), HasSubstr("something before them is missing"));
   EXPECT_EQ(Restore(found.ends.back()).records, log_.frames.size());
@@ -447,11 +448,11 @@ TEST_F(ArchiveRound, TwoHistoriesAreNeverMixedOrChosen) {
   const size_t objects = bucket_.objects.size();
   EXPECT_EQ(RunAs(&forged, &theirs).damage.code(), Code::kDiverged);
   EXPECT_EQ(bucket_.objects.size(), objects);
-  const Round left = RunAs(&forged, &theirs, {.new_history = true});
+  const ArchiveRoundResult left = RunAs(&forged, &theirs, {.new_history = true});
   EXPECT_TRUE(left.failure.ok() && left.damage.ok());
   EXPECT_LT(left.new_records, forged.frames.size()) << "the common steps are not sent again";
   EXPECT_OK(RunAs(&forged, &theirs).failure);
-  const Histories found = Found();
+  const ArchiveHistories found = Found();
   ASSERT_EQ(found.best.size(), 2U);
   ExpectCopyOf(log_, Restore(found.best[1]));
   ExpectCopyOf(forged, Restore(found.best[0]));
@@ -465,8 +466,8 @@ TEST_F(ArchiveRound, TwoHistoriesAreNeverMixedOrChosen) {
 }
 
 TEST_F(ArchiveRound, NoHeadOfAnOwnerOfTheKeyHidesTheRealEnd) {
-  const End real = *Succeed().written.end;
-  const auto plant = [this](const StepName* parent, const Head& head, char format) {
+  const HistoryEnd real = *Succeed().written.end;
+  const auto plant = [this](const StepName* parent, const StepHead& head, char format) {
     const std::string bytes = EncodeHead(head), salt = RandomBytes(kSaltBytes);
     StepName step = NameStep(key_, LogFolder(key_, "tebo"), parent, bytes);
     std::string object = std::string("KEMBARA") + format + salt;
@@ -478,13 +479,13 @@ TEST_F(ArchiveRound, NoHeadOfAnOwnerOfTheKeyHidesTheRealEnd) {
   // One gap over all records, and one more, with the right hashes.
   LogInMemory longer = log_;
   longer.Append("row/a", "");
-  Head gap;
+  StepHead gap;
   gap.log = "tebo";
   gap.after = longer.TreeAt(longer.frames.size());
   gap.gaps = {{1, longer.frames.size()}};
   plant(nullptr, gap, 2);
   plant(&real.name, real.head, 3);
-  const Histories found = Found();
+  const ArchiveHistories found = Found();
   ASSERT_EQ(found.best.size(), 2U) << "the gap cannot be compared, so a person chooses";
   EXPECT_THAT(found.doubt.message(), HasSubstr("has format 3"));
   ExpectCopyOf(log_, Restore(found.best[0]));
@@ -510,13 +511,13 @@ TEST_F(ArchiveRound, TwoRunsAtOnceMakeOneHistory) {
 
 TEST_F(ArchiveRound, AnInterruptedRestoreContinues) {
   Succeed();
-  const End end = Found().best[0];
-  const Reading whole = Restore(end);
+  const HistoryEnd end = Found().best[0];
+  const ArchiveReadResult whole = Restore(end);
   for (const char* file : {"/tebo.records", "/tebo.chunks"}) {
     std::filesystem::resize_file(dir_ + file, std::filesystem::file_size(dir_ + file) * 2 / 3);
   }
   std::filesystem::remove(dir_ + "/tebo.end");
-  const Reading rest = *RestoreHistory(OpenArchiveReader(), end, dir_, {});
+  const ArchiveReadResult rest = *RestoreHistory(OpenArchiveReader(), end, dir_, {});
   EXPECT_LT(rest.bytes, whole.bytes * 3 / 4);
   ExpectCopyOf(log_, rest);
 }

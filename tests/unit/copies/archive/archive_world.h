@@ -112,14 +112,14 @@ class BucketInMemory final : public ObjectStore {
   uint64_t versions_ = 0;
 };
 
-class LogInMemory final : public Source {
+class LogInMemory final : public ArchiveSource {
  public:
   std::vector<std::string> frames;
   std::map<Digest, std::string> chunks;
   bool is_primary = true;
   uint64_t unreadable = 0;  // the index of a record that the disk has lost
   uint64_t chunks_read = 0;
-  ReleasedContents released;
+  ErasedContents erased;
   std::vector<NoteKey> keys;  // of other sites
 
   void Append(const std::string& item, const std::string& payload, bool batch_end = true) {
@@ -172,7 +172,7 @@ class LogInMemory final : public Source {
   Result<std::vector<uint64_t>> FirstUses(std::span<const Digest> digests, uint64_t to) override {
     std::map<Digest, uint64_t> first;
     for (uint64_t index = to; index > 0; --index) {
-      if (released.here.contains(index)) continue;
+      if (erased.here.contains(index)) continue;
       const RecordView record = *ViewRecord(frames[index - 1]);
       for (const Digest& chunk : ChunksNamedBy(record.kind, record.item, record.payload)) {
         first[chunk] = index;
@@ -182,7 +182,7 @@ class LogInMemory final : public Source {
     for (const Digest& digest : digests) uses.push_back(first[digest]);
     return uses;
   }
-  Result<ReleasedContents> ReadReleased() override { return released; }
+  Result<ErasedContents> ReadErased() override { return erased; }
   Result<KeptCheckpoints> Checkpoints(uint64_t records) override {
     const NoteSigner signer("tebo", NoteKeyType::kSigning, std::string(kEd25519KeyBytes, 's'));
     const Checkpoint checkpoint{"kembar/tebo/0b9d1a4e", records, TreeAt(records).Root()};

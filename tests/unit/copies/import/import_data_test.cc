@@ -30,7 +30,7 @@ class RealData : public ::testing::Test {
   }
 
   // Reads a file and checks that its payloads and what stands between them are the whole file.
-  ImportFile Read(Format format, const std::string& name) {
+  ImportFile Read(ImportFormat format, const std::string& name) {
     std::string path = (folder_ / name).string();
     Result<ImportFile> file = ReadImportFile(format, path);
     EXPECT_OK(file);
@@ -75,9 +75,9 @@ class RealData : public ::testing::Test {
 };
 
 TEST_F(RealData, RupIsWholeAndHas6436Packages) {
-  EXPECT_EQ(Read(Format::kRup, "rup-lombok-tengah-2014.json").rows, 1871U);
-  EXPECT_EQ(Read(Format::kRup, "rup-lombok-tengah-2015.json").rows, 1725U);
-  ImportFile last = Read(Format::kRup, "rup-lombok-tengah-2017.json");
+  EXPECT_EQ(Read(ImportFormat::kRup, "rup-lombok-tengah-2014.json").rows, 1871U);
+  EXPECT_EQ(Read(ImportFormat::kRup, "rup-lombok-tengah-2015.json").rows, 1725U);
+  ImportFile last = Read(ImportFormat::kRup, "rup-lombok-tengah-2017.json");
   EXPECT_EQ(last.rows, 2914U);
   EXPECT_EQ(Items(last), 2840U);
   EXPECT_EQ(packages_.size(), 6436U);
@@ -93,7 +93,7 @@ TEST_F(RealData, OcdsHas2000Packages) {
   uint64_t rows = 0;
   for (const char* n : {"1", "2", "3", "4"}) {
     ImportFile file =
-        Read(Format::kOcds, "ocds-kota-bandung/release-package-" + std::string(n) + ".json");
+        Read(ImportFormat::kOcds, "ocds-kota-bandung/release-package-" + std::string(n) + ".json");
     rows += file.rows;
     for (const RowDraft& draft : file.drafts) EXPECT_NE(draft.title, "") << draft.package;
   }
@@ -122,7 +122,7 @@ TEST_F(RealData, IsbRowsAreAllTakenWithKeysOfTheirOwn) {
         Expected{"SPSE-TenderSelesai", 68, 68}, Expected{"SPSE-TenderSelesaiNilai", 77, 77}}) {
     SCOPED_TRACE(expected.name);
     ImportFile file =
-        Read(Format::kIsb, "isb-kab-bandung-2025/" + std::string(expected.name) + ".json");
+        Read(ImportFormat::kIsb, "isb-kab-bandung-2025/" + std::string(expected.name) + ".json");
     EXPECT_EQ(file.rows, expected.rows);
     EXPECT_EQ(Items(file), expected.items);
     for (const RowDraft& draft : file.drafts) EXPECT_FALSE(draft.item.starts_with("lain/"));
@@ -133,7 +133,7 @@ TEST_F(RealData, IsbRowsAreAllTakenWithKeysOfTheirOwn) {
 }
 
 TEST_F(RealData, IsbAnnouncementsStateSenExactly) {
-  ImportFile file = Read(Format::kIsb, "isb-kab-bandung-2025/SPSE-TenderPengumuman.json");
+  ImportFile file = Read(ImportFormat::kIsb, "isb-kab-bandung-2025/SPSE-TenderPengumuman.json");
   EXPECT_EQ(packages_.size(), 92U);
   int with_sen = 0;
   for (const RowDraft& draft : file.drafts) {

@@ -16,11 +16,11 @@
 namespace kembar::import {
 namespace {
 
-ImportFile Parse(Format format, const std::string& bytes) {
+ImportFile Parse(ImportFormat format, const std::string& bytes) {
   return Parsed(format, bytes, "file.json");
 }
 
-std::string ErrorOf(Format format, const std::string& bytes) {
+std::string ErrorOf(ImportFormat format, const std::string& bytes) {
   Result<ImportFile> file = ParseImport(format, "file.json", bytes);
   EXPECT_FALSE(file.ok()) << "should be refused: " << bytes;
   EXPECT_EQ(file.status().code(), Code::kInvalid);
@@ -36,8 +36,8 @@ std::string RupRow(const std::string& id, const std::string& nama = "Pengadaan A
 // Rows 1, 3 and 4 are whole and the second is `broken`: it alone may be lost.
 void ExpectCostsOneRow(const std::string& broken) {
   SCOPED_TRACE(broken);
-  ImportFile file = Parse(
-      Format::kRup, "[" + RupRow("1") + "," + broken + "," + RupRow("3") + "," + RupRow("4") + "]");
+  ImportFile file = Parse(ImportFormat::kRup, "[" + RupRow("1") + "," + broken + "," + RupRow("3") +
+                                                  "," + RupRow("4") + "]");
   ASSERT_EQ(file.rejected.size(), 1U);
   EXPECT_EQ(file.path, "file.json");
   EXPECT_EQ(file.rejected[0].row, 2U);
@@ -50,18 +50,18 @@ void ExpectCostsOneRow(const std::string& broken) {
   EXPECT_EQ(file.drafts[2].row, 4U);
 
   // The same as the first row, and as the last.
-  ImportFile first = Parse(Format::kRup, "[" + broken + "," + RupRow("3") + "]");
+  ImportFile first = Parse(ImportFormat::kRup, "[" + broken + "," + RupRow("3") + "]");
   EXPECT_EQ(first.rejected.size(), 1U);
   ASSERT_EQ(first.drafts.size(), 1U);
   EXPECT_EQ(first.drafts[0].payload, RupRow("3"));
-  ImportFile last = Parse(Format::kRup, "[" + RupRow("1") + "," + broken + "]\n");
+  ImportFile last = Parse(ImportFormat::kRup, "[" + RupRow("1") + "," + broken + "]\n");
   EXPECT_EQ(last.rejected.size(), 1U);
   EXPECT_EQ(last.drafts.size(), 1U);
 }
 
-std::string RejectReason(Format format, const std::string& row) {
-  ImportFile file =
-      Parse(format, format == Format::kOcds ? "{\"releases\":[" + row + "]}" : "[" + row + "]");
+std::string RejectReason(ImportFormat format, const std::string& row) {
+  ImportFile file = Parse(
+      format, format == ImportFormat::kOcds ? "{\"releases\":[" + row + "]}" : "[" + row + "]");
   EXPECT_EQ(file.drafts.size(), 0U) << row;
   EXPECT_EQ(file.rejected.size(), 1U) << row;
   return file.rejected.empty() ? "" : file.rejected[0].reason.English();
@@ -70,7 +70,7 @@ std::string RejectReason(Format format, const std::string& row) {
 // --- RUP ---
 
 TEST(ImportRup, MapsARow) {
-  ImportFile file = Parse(Format::kRup, "[" + RupRow("352749") + "]");
+  ImportFile file = Parse(ImportFormat::kRup, "[" + RupRow("352749") + "]");
   ASSERT_EQ(file.drafts.size(), 1U);
   const RowDraft& draft = file.drafts[0];
   EXPECT_EQ(draft.package, "rup/352749");
@@ -87,7 +87,8 @@ TEST(ImportRup, KeepsEveryByteBetweenTheBracesAndNothingElse) {
   std::string row =
       "{ \"nama\" : \"a \\\"},{\\\" \\\\ b\\r\\n\\u0042 é ]\" ,\r\n\t\"id\":7 , \"x\":[ {} , [1] ] "
       "}";
-  ImportFile file = Parse(Format::kRup, "\xef\xbb\xbf\r\n [ " + row + "\r\n ,\n" + row + " ] \n");
+  ImportFile file =
+      Parse(ImportFormat::kRup, "\xef\xbb\xbf\r\n [ " + row + "\r\n ,\n" + row + " ] \n");
   ASSERT_EQ(file.drafts.size(), 2U);
   EXPECT_EQ(file.drafts[0].payload, row);
   EXPECT_EQ(file.drafts[1].payload, row);
@@ -95,13 +96,13 @@ TEST(ImportRup, KeepsEveryByteBetweenTheBracesAndNothingElse) {
 }
 
 TEST(ImportRup, EmptyArrayIsFine) {
-  EXPECT_EQ(Parse(Format::kRup, "[]").rows, 0U);
-  EXPECT_EQ(Parse(Format::kRup, " [ \n ] ").rows, 0U);
+  EXPECT_EQ(Parse(ImportFormat::kRup, "[]").rows, 0U);
+  EXPECT_EQ(Parse(ImportFormat::kRup, " [ \n ] ").rows, 0U);
 }
 
 TEST(ImportRup, RepeatedIdsAreVersionsOfOneItem) {
-  ImportFile file =
-      Parse(Format::kRup, "[" + RupRow("5", "APBD;DAK") + "," + RupRow("5", "DAK;APBD") + "]");
+  ImportFile file = Parse(ImportFormat::kRup,
+                          "[" + RupRow("5", "APBD;DAK") + "," + RupRow("5", "DAK;APBD") + "]");
   ASSERT_EQ(file.drafts.size(), 2U);
   EXPECT_EQ(file.drafts[0].package, file.drafts[1].package);
   EXPECT_EQ(file.drafts[0].item, file.drafts[1].item);
@@ -109,23 +110,24 @@ TEST(ImportRup, RepeatedIdsAreVersionsOfOneItem) {
 }
 
 TEST(ImportRup, IdsAreSixtyFourBitCodesAndMayBeText) {
-  EXPECT_EQ(Parse(Format::kRup, "[" + RupRow("9223372036854775807") + "]").drafts.at(0).package,
-            "rup/9223372036854775807");
-  EXPECT_EQ(Parse(Format::kRup, "[" + RupRow("\"10002510000\"") + "]").drafts.at(0).package,
+  EXPECT_EQ(
+      Parse(ImportFormat::kRup, "[" + RupRow("9223372036854775807") + "]").drafts.at(0).package,
+      "rup/9223372036854775807");
+  EXPECT_EQ(Parse(ImportFormat::kRup, "[" + RupRow("\"10002510000\"") + "]").drafts.at(0).package,
             "rup/10002510000");
   for (const char* odd : {"null", "0", "-5", "1.5", "1e3", "true", "\"\"", "\"007\"", "\"12a\"",
                           "[1]", "{\"a\":1}", "9223372036854775808", "99999999999999999999999"}) {
-    std::string reason = RejectReason(Format::kRup, RupRow(odd));
+    std::string reason = RejectReason(ImportFormat::kRup, RupRow(odd));
     EXPECT_NE(reason.find("id "), std::string::npos) << odd << ": " << reason;
   }
-  EXPECT_EQ(RejectReason(Format::kRup, R"({"nama":"x"})"), "id is missing");
-  EXPECT_EQ(RejectReason(Format::kRup, RupRow("9223372036854775808")),
+  EXPECT_EQ(RejectReason(ImportFormat::kRup, R"({"nama":"x"})"), "id is missing");
+  EXPECT_EQ(RejectReason(ImportFormat::kRup, RupRow("9223372036854775808")),
             "id 9223372036854775808 does not fit in 64 bits");
 }
 
 TEST(ImportRup, AmountsAreExactText) {
   auto value = [](const std::string& pagu) {
-    ImportFile file = Parse(Format::kRup, R"([{"id":1,"total_pagu":)" + pagu + "}]");
+    ImportFile file = Parse(ImportFormat::kRup, R"([{"id":1,"total_pagu":)" + pagu + "}]");
     return file.drafts.empty() ? "rejected" : file.drafts[0].value;
   };
   EXPECT_EQ(value("999995334.78"), "999995334.78");
@@ -150,13 +152,14 @@ TEST(ImportRup, AmountsAreExactText) {
 
 TEST(ImportRup, TitlesAreTidiedAndPayloadsAreNot) {
   ImportFile file =
-      Parse(Format::kRup, "[" + RupRow("1", "  Rehab\\r\\n gedung \\t A\\u001b[31m ") + "]");
+      Parse(ImportFormat::kRup, "[" + RupRow("1", "  Rehab\\r\\n gedung \\t A\\u001b[31m ") + "]");
   EXPECT_EQ(file.drafts.at(0).title, "Rehab gedung A [31m");
   EXPECT_NE(file.drafts.at(0).payload.find("\\r\\n"), std::string::npos);
 
   std::string long_name;
   for (int i = 0; i < 1000; ++i) long_name += "é";
-  std::string title = Parse(Format::kRup, "[" + RupRow("1", long_name) + "]").drafts.at(0).title;
+  std::string title =
+      Parse(ImportFormat::kRup, "[" + RupRow("1", long_name) + "]").drafts.at(0).title;
   EXPECT_LE(title.size(), 1000U);
   EXPECT_TRUE(title.ends_with("é…"));
 }
@@ -197,31 +200,32 @@ TEST(ImportBroken, AMissingQuoteOrBracketCostsTheFile) {
   for (const char* broken : {R"({"id":2,"nama":"no closing quote,"x":1})", R"({"id":2,"x":[1,2})",
                              R"({"id":2,"nama":"escaped end\"})"}) {
     const std::string rows = "[" + RupRow("1") + "," + broken + "," + RupRow("3") + "]";
-    EXPECT_NE(ErrorOf(Format::kRup, rows).find("never closed"), std::string::npos) << broken;
+    EXPECT_NE(ErrorOf(ImportFormat::kRup, rows).find("never closed"), std::string::npos) << broken;
   }
 }
 
 TEST(ImportBroken, ReasonsNameThePlace) {
   const std::string head = "[" + RupRow("1") + ",";
-  ImportFile file = Parse(Format::kRup, head + "{\"id\":2,\"x\":\"\xc3\x28\"}]");
+  ImportFile file = Parse(ImportFormat::kRup, head + "{\"id\":2,\"x\":\"\xc3\x28\"}]");
   ASSERT_EQ(file.rejected.size(), 1U);
   const std::string place = " at byte " + std::to_string(head.size() + 14) + ", near ";
   EXPECT_NE(file.rejected[0].reason.English().find("UTF-8"), std::string::npos);
   EXPECT_NE(file.rejected[0].reason.English().find(place), std::string::npos)
       << file.rejected[0].reason.English();
-  EXPECT_EQ(RejectReason(Format::kRup, R"({"id":2,"id":3})"), "key \"/id\" appears twice");
+  EXPECT_EQ(RejectReason(ImportFormat::kRup, R"({"id":2,"id":3})"), "key \"/id\" appears twice");
 }
 
 TEST(ImportBroken, DepthIsBounded) {
   auto nested = [](size_t depth) {
     return R"({"id":1,"nama":"a","x":)" + std::string(depth, '[') + std::string(depth, ']') + "}";
   };
-  EXPECT_EQ(Parse(Format::kRup, "[" + nested(100) + "]").drafts.size(), 1U);
-  EXPECT_EQ(RejectReason(Format::kRup, nested(1'000'000)), "nested deeper than 128");
+  EXPECT_EQ(Parse(ImportFormat::kRup, "[" + nested(100) + "]").drafts.size(), 1U);
+  EXPECT_EQ(RejectReason(ImportFormat::kRup, nested(1'000'000)), "nested deeper than 128");
 }
 
 TEST(ImportBroken, TooLargeRowIsRejected) {
-  std::string reason = RejectReason(Format::kRup, RupRow("1", std::string(kPayloadBytesMax, 'x')));
+  std::string reason =
+      RejectReason(ImportFormat::kRup, RupRow("1", std::string(kPayloadBytesMax, 'x')));
   EXPECT_EQ(reason, "the row is longer than 16777216 bytes");
 }
 
@@ -230,38 +234,38 @@ TEST(ImportBroken, TooLargeRowIsRejected) {
 TEST(ImportFileForm, TruncatedAnywhereIsAnErrorAndNothingElse) {
   std::string whole = "[" + RupRow("1") + ",\n" + RupRow("2", "a \\\" b") + "," + RupRow("3") + "]";
   for (size_t size = 1; size < whole.size(); ++size) {
-    EXPECT_EQ(ErrorOf(Format::kRup, whole.substr(0, size)),
+    EXPECT_EQ(ErrorOf(ImportFormat::kRup, whole.substr(0, size)),
               "file.json: truncated at byte " + std::to_string(size) +
                   ": the array that opens at byte 0 is never closed");
   }
   std::string release = R"({"ocid":"ocds-a-1","id":"1","tender":{"items":[{"id":1},{"id":2}]}})";
   whole = R"({"version":"1.1","releases":[)" + release + "," + release + R"(],"x":[1]})";
   for (size_t size = 1; size < whole.size(); ++size) {
-    std::string error = ErrorOf(Format::kOcds, whole.substr(0, size));
+    std::string error = ErrorOf(ImportFormat::kOcds, whole.substr(0, size));
     EXPECT_NE(error.find("truncated at byte " + std::to_string(size)), std::string::npos) << error;
   }
 }
 
 TEST(ImportFileForm, OtherFormsAreErrors) {
-  EXPECT_EQ(ErrorOf(Format::kRup, ""), "file.json: is empty");
-  EXPECT_EQ(ErrorOf(Format::kRup, "\xef\xbb\xbf \n"), "file.json: is empty");
-  EXPECT_EQ(ErrorOf(Format::kRup, "<html>"),
+  EXPECT_EQ(ErrorOf(ImportFormat::kRup, ""), "file.json: is empty");
+  EXPECT_EQ(ErrorOf(ImportFormat::kRup, "\xef\xbb\xbf \n"), "file.json: is empty");
+  EXPECT_EQ(ErrorOf(ImportFormat::kRup, "<html>"),
             "file.json: is a web page or XML; it begins with \"<html>\"");
-  EXPECT_EQ(ErrorOf(Format::kIsb, "{\"a\":1}"),
+  EXPECT_EQ(ErrorOf(ImportFormat::kIsb, "{\"a\":1}"),
             "file.json: is a JSON object without rows; it begins with \"{\"a\":1}\"");
-  EXPECT_EQ(ErrorOf(Format::kRup, "[]]"),
+  EXPECT_EQ(ErrorOf(ImportFormat::kRup, "[]]"),
             "file.json: expected the end of the file at byte 2, found \"]\"");
-  EXPECT_NE(ErrorOf(Format::kOcds, "7").find("no header"), std::string::npos);
-  EXPECT_EQ(RejectReason(Format::kOcds, "{\"a\":[1]}"), "ocid is missing");
+  EXPECT_NE(ErrorOf(ImportFormat::kOcds, "7").find("no header"), std::string::npos);
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, "{\"a\":[1]}"), "ocid is missing");
 }
 
 TEST(ImportFileForm, FilesThatCannotBeReadAreNamed) {
-  Result<ImportFile> none = ReadImportFile(Format::kRup, "/nonexistent/rup.json");
+  Result<ImportFile> none = ReadImportFile(ImportFormat::kRup, "/nonexistent/rup.json");
   ASSERT_FALSE(none.ok());
   EXPECT_EQ(none.status().code(), Code::kNotFound);
   EXPECT_EQ(none.status().message(),
             "cannot read /nonexistent/rup.json: No such file or directory");
-  Result<ImportFile> folder = ReadImportFile(Format::kRup, "/tmp");
+  Result<ImportFile> folder = ReadImportFile(ImportFormat::kRup, "/tmp");
   ASSERT_FALSE(folder.ok());
   EXPECT_EQ(folder.status().code(), Code::kIo);
 }
@@ -284,7 +288,7 @@ TEST(ImportOcds, TakesArraysAndJsonLines) {
   const std::string package = "{\"releases\":[" + Release(1) + "," + Release(2) + "]}";
   for (const std::string& bytes : {"[" + Release(1) + "," + Release(2) + "]", "[" + package + "]",
                                    Release(1) + "\n" + Release(2) + "\n", package + "\r\n"}) {
-    const ImportFile file = Parse(Format::kOcds, bytes);
+    const ImportFile file = Parse(ImportFormat::kOcds, bytes);
     ASSERT_EQ(file.drafts.size(), 2U) << bytes;
     EXPECT_EQ(file.drafts[1].payload, Release(2));
     EXPECT_TRUE(file.rejected.empty());
@@ -293,8 +297,8 @@ TEST(ImportOcds, TakesArraysAndJsonLines) {
 
 TEST(ImportOcds, NamesAnAmountWithCommas) {
   for (const std::string amount : {"221,000,000.00", "\"221,000,00.00\""}) {
-    const ImportFile file =
-        Parse(Format::kOcds, "{\"releases\":[" + Release(1, amount) + "," + Release(2) + "]}");
+    const ImportFile file = Parse(ImportFormat::kOcds,
+                                  "{\"releases\":[" + Release(1, amount) + "," + Release(2) + "]}");
     EXPECT_EQ(file.drafts.size(), 1U);
     ASSERT_EQ(file.rejected.size(), 1U);
     EXPECT_NE(file.rejected[0].reason.English().find("221,000,"), std::string::npos)
@@ -304,7 +308,7 @@ TEST(ImportOcds, NamesAnAmountWithCommas) {
 
 TEST(ImportFileForm, NamesWhatUnpacks) {
   const auto hint = [](const std::string& bytes) {
-    return ParseImport(Format::kOcds, "f", bytes).status().hint();
+    return ParseImport(ImportFormat::kOcds, "f", bytes).status().hint();
   };
   EXPECT_NE(hint("\x1f\x8b\x08").find("gunzip"), std::string::npos);
   EXPECT_NE(hint("\xd0\xcf\x11\xe0").find(".xlsx"), std::string::npos);
@@ -316,7 +320,7 @@ TEST(ImportOcds, MapsAPackageARecordPackageAndALoneRelease) {
        {"{\"uri\":\"u\",\"releases\" : [ " + release + " ],\"version\":\"1.1\"}", release,
         "{\"records\":[{\"ocid\":\"ocds-a-1\",\"releases\":[" + release +
             "],\"compiledRelease\":{\"ocid\":\"ocds-a-1\",\"id\":\"c\"}}]}"}) {
-    ImportFile file = Parse(Format::kOcds, bytes);
+    ImportFile file = Parse(ImportFormat::kOcds, bytes);
     ASSERT_EQ(file.drafts.size(), 1U) << bytes;
     EXPECT_EQ(file.drafts[0].package, "ocds-a-1");
     EXPECT_EQ(file.drafts[0].item, "release/r1");
@@ -328,7 +332,7 @@ TEST(ImportOcds, MapsAPackageARecordPackageAndALoneRelease) {
 
 TEST(ImportOcds, TakesThePlansTitleAndValueWhenTheTenderHasNone) {
   auto draft = [](const std::string& more) {
-    return Parse(Format::kOcds, R"({"ocid":"ocds-a-1","id":5)" + more + "}").drafts.at(0);
+    return Parse(ImportFormat::kOcds, R"({"ocid":"ocds-a-1","id":5)" + more + "}").drafts.at(0);
   };
   std::string plan =
       R"(,"planning":{"budget":{"amount":{"amount":20.00,"currency":"IDR"},"project":"P"}})";
@@ -341,22 +345,23 @@ TEST(ImportOcds, TakesThePlansTitleAndValueWhenTheTenderHasNone) {
 }
 
 TEST(ImportOcds, OddReleasesAreRejected) {
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"id":"1"})"), "ocid is missing");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":"ocds-a-1"})"), "id is missing");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":5,"id":"1"})"), "ocid is not a string");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":"","id":"1"})"), "ocid is empty");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":"a\u0000b","id":"1"})"),
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"id":"1"})"), "ocid is missing");
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"ocid":"ocds-a-1"})"), "id is missing");
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"ocid":5,"id":"1"})"), "ocid is not a string");
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"ocid":"","id":"1"})"), "ocid is empty");
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"ocid":"a\u0000b","id":"1"})"),
             "ocid contains a control character");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":"rup/5","id":"1"})"),
+  EXPECT_EQ(RejectReason(ImportFormat::kOcds, R"({"ocid":"rup/5","id":"1"})"),
             "ocid \"rup/5\" is not an OCDS identifier");
-  EXPECT_EQ(RejectReason(Format::kOcds, R"({"ocid":")" + std::string(2000, 'x') + R"(","id":"1"})"),
-            "the package's name is longer than 1024 bytes");
+  EXPECT_EQ(
+      RejectReason(ImportFormat::kOcds, R"({"ocid":")" + std::string(2000, 'x') + R"(","id":"1"})"),
+      "the package's name is longer than 1024 bytes");
 }
 
 // --- ISB ---
 
 RowDraft Isb(const std::string& fields) {
-  ImportFile file = Parse(Format::kIsb, "[{\"tahun_anggaran\":2025," + fields + "}]");
+  ImportFile file = Parse(ImportFormat::kIsb, "[{\"tahun_anggaran\":2025," + fields + "}]");
   EXPECT_EQ(file.rejected.size(), 0U) << fields << ": " << file.rejected.at(0).reason.English();
   return file.drafts.empty() ? RowDraft{} : file.drafts[0];
 }
@@ -407,9 +412,9 @@ TEST(ImportIsb, UnknownRowsKeepAKeyByContentOrAreRejected) {
   EXPECT_EQ(draft.item.size(), std::string("lain/").size() + 16);
   EXPECT_EQ(draft.item, Isb(R"("kd_tender":7,"baru":1)").item);
   EXPECT_NE(draft.item, Isb(R"("kd_tender":7,"baru":2)").item);
-  EXPECT_EQ(RejectReason(Format::kIsb, R"({"kd_lpse":5})"),
+  EXPECT_EQ(RejectReason(ImportFormat::kIsb, R"({"kd_lpse":5})"),
             "has neither kd_tender nor kd_nontender");
-  EXPECT_EQ(RejectReason(Format::kIsb, R"({"kd_tender":5,"kd_nontender":6})"),
+  EXPECT_EQ(RejectReason(ImportFormat::kIsb, R"({"kd_tender":5,"kd_nontender":6})"),
             "has both kd_tender and kd_nontender");
   EXPECT_EQ(Isb(R"("kd_satker":60412,"status_satker":"Aktif")").package, "-");
   EXPECT_EQ(Isb(R"("kd_satker":60412,"status_satker":"Aktif")").item, "satker/60412");
@@ -419,9 +424,9 @@ TEST(ImportIsb, AnUnreadableHpsIsNotReplacedByThePagu) {
   const std::string row =
       R"("kd_tender":1,"nama_paket":"X","tgl_pengumuman_tender":null,"pagu":9,"hps":)";
   EXPECT_EQ(Isb(row + R"("999.995.334,78")").value, "999995334.78");
-  EXPECT_TRUE(RejectReason(Format::kIsb, "{" + row + R"("n/a"})")
+  EXPECT_TRUE(RejectReason(ImportFormat::kIsb, "{" + row + R"("n/a"})")
                   .starts_with("hps \"n/a\" is not an amount"));
-  EXPECT_EQ(Parse(Format::kIsb, "[{" + row + "0}]").notes.size(), 1U);
+  EXPECT_EQ(Parse(ImportFormat::kIsb, "[{" + row + "0}]").notes.size(), 1U);
 }
 
 TEST(ImportIsb, CodesOfPandasNameTheSameItems) {
@@ -431,8 +436,8 @@ TEST(ImportIsb, CodesOfPandasNameTheSameItems) {
 }
 
 TEST(ImportIsb, ATableNamesTheSameItemsAsJson) {
-  const ImportFile file =
-      Parse(Format::kIsb, "KD_NONTENDER;No BAST;no_bap;tgl_bap\r\n2;a|b;;17/03/2025 00:00\r\n");
+  const ImportFile file = Parse(
+      ImportFormat::kIsb, "KD_NONTENDER;No BAST;no_bap;tgl_bap\r\n2;a|b;;17/03/2025 00:00\r\n");
   ASSERT_EQ(file.drafts.size(), 1U);
   EXPECT_EQ(file.drafts[0].item, "bapbast/a%7cb|?|2025-03-17");
   EXPECT_EQ(file.drafts[0].payload,
@@ -447,14 +452,15 @@ TEST(ImportRup, EveryFormGivesTheSamePackage) {
         std::string(R"([{"ID":7,"Nama":"Meja","NAMA_SATKER":"Dinas","Total_Pagu":"Rp 750.000"}])"),
         std::string("RUP 2026\n\nNo;Kode RUP;Paket;Satuan Kerja;Pagu (Rp)\n1;7;Meja;Dinas;750.000\n"
                     "2;8;Kursi;Dinas;1.500.000\n;Jumlah;;;2.250.000\n")}) {
-    const ImportFile file = Parse(Format::kRup, bytes);
+    const ImportFile file = Parse(ImportFormat::kRup, bytes);
     ASSERT_FALSE(file.drafts.empty()) << bytes;
     const RowDraft& draft = file.drafts[0];
     EXPECT_EQ(draft.package + "|" + draft.title + "|" + draft.unit + "|" + draft.value,
               "rup/7|Meja|Dinas|750000");
     EXPECT_TRUE(file.rejected.empty()) << bytes;
   }
-  EXPECT_TRUE(RejectReason(Format::kRup, R"({"id":7,"judul":"Meja"})").starts_with("has no title"));
+  EXPECT_TRUE(
+      RejectReason(ImportFormat::kRup, R"({"id":7,"judul":"Meja"})").starts_with("has no title"));
 }
 
 TEST(ImportFileForm, AnotherKindNamesItsCommand) {
@@ -469,7 +475,7 @@ TEST(ImportFileForm, AnotherKindNamesItsCommand) {
   const std::vector<std::string> names = {"rup", "ocds", "isb", "manual"};
   for (const auto& [own, bytes] : files) {
     for (size_t format = 0; format < names.size(); ++format) {
-      const Status status = ParseImport(static_cast<Format>(format), "f", bytes).status();
+      const Status status = ParseImport(static_cast<ImportFormat>(format), "f", bytes).status();
       EXPECT_EQ(status.hint(), names[format] == own ? "" : "use kembarctl import " + own)
           << names[format] << ": " << bytes;
       ExpectTranslated(status);
@@ -481,16 +487,17 @@ TEST(ImportOcds, ACompiledReleaseStandsInForLinks) {
   const std::string compiled = R"("compiledRelease":{"ocid":"o","tender":{"title":"T"}})";
   const std::string links = R"("releases":[{"url":"u","date":"2026-01-10T00:00:00Z"}])";
   for (const std::string& record : {compiled, links + "," + compiled}) {
-    const ImportFile file = Parse(Format::kOcds, R"({"records":[{"ocid":"o",)" + record + "}]}");
+    const ImportFile file =
+        Parse(ImportFormat::kOcds, R"({"records":[{"ocid":"o",)" + record + "}]}");
     ASSERT_EQ(file.rows, 1U);
     EXPECT_EQ(file.drafts.at(0).item + " " + file.drafts.at(0).title, "release/compiled T");
   }
-  EXPECT_TRUE(RejectReason(Format::kOcds, R"({"url":"u"})").starts_with("is only a link"));
+  EXPECT_TRUE(RejectReason(ImportFormat::kOcds, R"({"url":"u"})").starts_with("is only a link"));
 }
 
 TEST(ImportOcds, AnotherCurrencyIsNamedAndNotReplaced) {
-  const ImportFile file =
-      Parse(Format::kOcds, R"({"ocid":"o","id":1,"tender":{"value":{"amount":7,"currency":"USD"}},)"
+  const ImportFile file = Parse(
+      ImportFormat::kOcds, R"({"ocid":"o","id":1,"tender":{"value":{"amount":7,"currency":"USD"}},)"
                            R"("planning":{"budget":{"amount":{"amount":9}}}})");
   EXPECT_EQ(file.drafts.at(0).value, "");
   EXPECT_NE(file.notes.at(0).reason.English().find("\"USD\""), std::string::npos);
@@ -498,14 +505,14 @@ TEST(ImportOcds, AnotherCurrencyIsNamedAndNotReplaced) {
 
 TEST(ImportFileForm, HasLimits) {
   EXPECT_EQ(ReadInput("/dev/zero", 1 << 20).status().message(), "/dev/zero: is larger than 1 MiB");
-  EXPECT_EQ(ErrorOf(Format::kRup, "[" + std::string(1'100'000, ',') + "]"),
+  EXPECT_EQ(ErrorOf(ImportFormat::kRup, "[" + std::string(1'100'000, ',') + "]"),
             "file.json: has more than 1048576 rows");
 }
 
 TEST(ImportFileForm, TheTotalIsTheBudgetOnlyInADownloadOfPlans) {
   const auto value = [](const std::string& column) {
-    const ImportFile file =
-        Parse(Format::kRup, "Kode RUP,Nama Paket,Total Nilai (Rp)," + column + "\n7,Jalan,900,5\n");
+    const ImportFile file = Parse(
+        ImportFormat::kRup, "Kode RUP,Nama Paket,Total Nilai (Rp)," + column + "\n7,Jalan,900,5\n");
     EXPECT_EQ(file.drafts.at(0).is_plan, !file.drafts.at(0).value.empty());
     return file.drafts.at(0).value;
   };
@@ -514,15 +521,16 @@ TEST(ImportFileForm, TheTotalIsTheBudgetOnlyInADownloadOfPlans) {
   EXPECT_EQ(value("Pagu"), "5");
   const char* const grouped =
       "Kode RUP;Nama Paket;Cara Pengadaan;Total Nilai (Rp)\n7;a;b;900.000\n8;a;b;1.250.000\n";
-  EXPECT_EQ(Parse(Format::kRup, grouped).drafts.at(0).value, "900000");
+  EXPECT_EQ(Parse(ImportFormat::kRup, grouped).drafts.at(0).value, "900000");
 }
 
 TEST(ImportFileForm, OnlyAListOfPlansReplacesAPlan) {
   const auto import = [](const char* bytes, bool is_known) {
-    const std::vector<ImportFile> files = {Parse(Format::kRup, bytes)};
+    const std::vector<ImportFile> files = {Parse(ImportFormat::kRup, bytes)};
     KnownVersions known;
-    if (is_known) known[{"rup/7", "rup"}] = {VersionDigest(Format::kRup, "{}")};
-    return CheckReplacedPlans(Format::kRup, files, known, PlanImport(Format::kRup, files, known));
+    if (is_known) known[{"rup/7", "rup"}] = {VersionDigest(ImportFormat::kRup, "{}")};
+    return CheckReplacedPlans(ImportFormat::kRup, files, known,
+                              PlanImport(ImportFormat::kRup, files, known));
   };
   for (const char* other :
        {"kd_rup,id_paket_anggaran_penyedia,pagu\n7,1,5\n", R"([{"kd_rup":7,"MAK":"5.2","pagu":5}])",

@@ -26,7 +26,7 @@ constexpr char kRow[] =
     "tender/1,Jalan,Dinas PUPR,150000000,Pengadaan Langsung,CV Maju,027/SPK/2019,2019-08-05,,\n";
 
 ImportFile Contracts(const std::string& bytes, const std::set<std::string>& packages = {}) {
-  ImportFile file = Parsed(Format::kManual, bytes, "m.csv");
+  ImportFile file = Parsed(ImportFormat::kManual, bytes, "m.csv");
   ChoosePackages(packages, {&file, 1});
   ExpectTranslated(file);
   return file;
@@ -42,7 +42,7 @@ std::string ReasonOf(const std::string& row) {
 }
 
 std::string RefusalOf(const std::string& bytes) {
-  const Result<ImportFile> file = ParseImport(Format::kManual, "m.csv", bytes);
+  const Result<ImportFile> file = ParseImport(ImportFormat::kManual, "m.csv", bytes);
   EXPECT_FALSE(file.ok()) << bytes;
   ExpectTranslated(file.status());
   return file.status().ToString();
@@ -86,10 +86,10 @@ TEST(Manual, ABackslashQuotesOnlyIfThatReadsMoreRows) {
       bytes += "paket/7,\"" + cell + "\",Dinas,1,PL,CV A," + std::to_string(bytes.size()) +
                ",2019-08-05,,\n";
     const ImportFile file = Contracts(bytes);
-    const auto is_told = [](const auto& note) {
+    const auto is_reported = [](const auto& note) {
       return note.reason.English().starts_with("has a backslash");
     };
-    EXPECT_EQ(static_cast<size_t>(std::ranges::count_if(file.notes, is_told)), notes);
+    EXPECT_EQ(static_cast<size_t>(std::ranges::count_if(file.notes, is_reported)), notes);
     std::string all;
     for (const RowDraft& row : file.drafts) all += row.title + "|";
     return all;
@@ -182,18 +182,20 @@ TEST(Manual, Semicolons) {
 }
 
 TEST(Manual, TheSampleIsRead) {
-  const Result<ImportFile> file = ReadImportFile(
-      Format::kManual, std::string(KEMBAR_SOURCE_DIR) + "/deploy/sample/manual-procurement.csv");
+  const Result<ImportFile> file =
+      ReadImportFile(ImportFormat::kManual,
+                     std::string(KEMBAR_SOURCE_DIR) + "/deploy/sample/manual-procurement.csv");
   ASSERT_OK(file);
   EXPECT_EQ(file->drafts.size(), 3U);
   EXPECT_TRUE(file->rejected.empty());
 }
 
 TEST(Manual, WhatCannotBeReadIsOneError) {
-  const Result<ImportFile> folder = ReadImportFile(Format::kManual, "/");
+  const Result<ImportFile> folder = ReadImportFile(ImportFormat::kManual, "/");
   ASSERT_FALSE(folder.ok());
   EXPECT_EQ(folder.status().ToString(), "cannot read /: Is a directory");
-  EXPECT_EQ(ReadImportFile(Format::kManual, "/nowhere/m.csv").status().code(), Code::kNotFound);
+  EXPECT_EQ(ReadImportFile(ImportFormat::kManual, "/nowhere/m.csv").status().code(),
+            Code::kNotFound);
   EXPECT_EQ(*ReadInput("/dev/null", 1 << 20), "");
 }
 
@@ -325,7 +327,7 @@ TEST(Manual, ManyRowsWithOneFaultAreSummedUp) {
   for (int i = 0; i < 2'000; ++i)
     bytes += i == 500 ? "t/1,,U,5,PL,CV,1,2019-08-05,,\n"
                       : "t/1,J,U,5,PL,CV,1,x" + std::to_string(i) + ",,\n";
-  const std::vector<ReasonLine> lines = SumUp(Contracts(bytes).rejected, 2);
+  const std::vector<ReasonLine> lines = SummarizeReasons(Contracts(bytes).rejected, 2);
   const auto text = [&lines](size_t at) {
     return TextIn(Language::kIndonesian, lines.at(at).text);
   };

@@ -29,7 +29,7 @@ inline void ExpectTranslated(const ImportFile& file) {
   }
 }
 
-inline ImportFile Parsed(Format format, const std::string& bytes, const std::string& name) {
+inline ImportFile Parsed(ImportFormat format, const std::string& bytes, const std::string& name) {
   Result<ImportFile> file = ParseImport(format, name, bytes);
   EXPECT_OK(file);
   if (!file.ok()) return {};

@@ -20,7 +20,7 @@ std::string Appended(std::string_view log, std::string_view files) {
     if (c == ' ') read.emplace_back();
     if (c != ' ') read.back().drafts.push_back({.package = "p", .item = "i", .payload = {c}});
   }
-  const Plan plan = PlanImport(Format::kRup, read, known);
+  const ImportPlan plan = PlanImport(ImportFormat::kRup, read, known);
   std::string appended;
   for (const ImportFile& file : read) {
     for (const RowDraft& draft : file.drafts)
@@ -82,7 +82,8 @@ TEST(MergeReleases, ATenderCountsBeforeALaterPlan) {
 TEST(PlanImport, OnlyAListOfPlansReplacesAPlan) {
   std::vector<ImportFile> files = {{.drafts = {{.package = "p", .item = "i", .payload = "b"}}}};
   const auto passes = [&files](const KnownVersions& known) {
-    return CheckReplacedPlans(Format::kRup, files, known, PlanImport(Format::kRup, files, known))
+    return CheckReplacedPlans(ImportFormat::kRup, files, known,
+                              PlanImport(ImportFormat::kRup, files, known))
         .ok();
   };
   KnownVersions same, other;

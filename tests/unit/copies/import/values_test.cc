@@ -155,7 +155,7 @@ TEST(Dates, WhatKembarPrintsIsReadBack) {
       const auto time_us = static_cast<int64_t>(7'400 * kDayUs + random() % (70'000 * kDayUs));
       const std::string day = FormatTime(time_us, "%F");
       for (const Language language : kBothLanguages) {
-        ASSERT_EQ(ValueOrWhy(ReadDate(MomentText(time_us, 0, language))), day);
+        ASSERT_EQ(ValueOrWhy(ReadDate(TimestampText(time_us, 0, language))), day);
       }
       ASSERT_EQ(ValueOrWhy(ReadDate(FormatTime(time_us))), day);
       ASSERT_EQ(ValueOrWhy(ReadDate(FormatTime(time_us, "%A, %B %e, %Y"))), day);

@@ -27,27 +27,27 @@ TEST(ReaderLanguage, ComesFromTheEnvironment) {
 
 TEST(FormatRupiah, GroupsAsTheReaderDoes) {
   const Reads indonesian("id");
-  EXPECT_EQ(FormatRupiah("999995334.78"), "Rp 999.995.334,78");
+  EXPECT_EQ(ctl::FormatRupiah("999995334.78"), "Rp 999.995.334,78");
   const Reads english("en");
-  EXPECT_EQ(FormatRupiah("1234567890"), "Rp 1,234,567,890");
-  EXPECT_EQ(FormatRupiah("899369196.4"), "Rp 899,369,196.40");
-  EXPECT_EQ(FormatRupiah("0"), "Rp 0");
-  EXPECT_EQ(FormatRupiah("0001000.00"), "Rp 1,000");
-  EXPECT_EQ(FormatRupiah("-1500.5"), "-Rp 1,500.50");
-  EXPECT_EQ(FormatRupiah("123456789012345678901234567.05"),
+  EXPECT_EQ(ctl::FormatRupiah("1234567890"), "Rp 1,234,567,890");
+  EXPECT_EQ(ctl::FormatRupiah("899369196.4"), "Rp 899,369,196.40");
+  EXPECT_EQ(ctl::FormatRupiah("0"), "Rp 0");
+  EXPECT_EQ(ctl::FormatRupiah("0001000.00"), "Rp 1,000");
+  EXPECT_EQ(ctl::FormatRupiah("-1500.5"), "-Rp 1,500.50");
+  EXPECT_EQ(ctl::FormatRupiah("123456789012345678901234567.05"),
             "Rp 123,456,789,012,345,678,901,234,567.05");
 }
 
 TEST(FormatRupiah, NeitherRoundsNorInvents) {
-  EXPECT_EQ(FormatRupiah("1.005"), "Rp 1.005");
-  EXPECT_EQ(FormatRupiah("1.999000"), "Rp 1.999");
-  EXPECT_EQ(FormatRupiah("1.5000"), "Rp 1.50");
-  EXPECT_EQ(FormatRupiah(""), "-");
-  for (const char* odd : {"1e9", "1.", "-", "n/a"}) EXPECT_EQ(FormatRupiah(odd), odd);
+  EXPECT_EQ(ctl::FormatRupiah("1.005"), "Rp 1.005");
+  EXPECT_EQ(ctl::FormatRupiah("1.999000"), "Rp 1.999");
+  EXPECT_EQ(ctl::FormatRupiah("1.5000"), "Rp 1.50");
+  EXPECT_EQ(ctl::FormatRupiah(""), "-");
+  for (const char* odd : {"1e9", "1.", "-", "n/a"}) EXPECT_EQ(ctl::FormatRupiah(odd), odd);
 }
 
 TEST(FormatNumbers, CountsAndBytes) {
-  EXPECT_EQ(FormatCount(std::numeric_limits<uint64_t>::max()), "18,446,744,073,709,551,615");
+  EXPECT_EQ(ctl::FormatCount(std::numeric_limits<uint64_t>::max()), "18,446,744,073,709,551,615");
   EXPECT_EQ(BytesText(0, ReaderLanguage()), "0 B");
   EXPECT_EQ(BytesText(999, ReaderLanguage()), "999 B");
   EXPECT_EQ(BytesText(1000, ReaderLanguage()), "1 kB");
@@ -57,29 +57,29 @@ TEST(FormatNumbers, CountsAndBytes) {
 }
 
 TEST(Display, CountsColumnsNotBytes) {
-  EXPECT_EQ(DisplayWidth(""), 0U);
-  EXPECT_EQ(DisplayWidth("Rehab"), 5U);
-  EXPECT_EQ(DisplayWidth("é…"), 2U);
-  EXPECT_EQ(DisplayWidth("e\u0301"), 1U);
-  EXPECT_EQ(DisplayWidth("漢字"), 4U);
-  EXPECT_EQ(DisplayWidth("🚧"), 2U);
-  EXPECT_EQ(DisplayWidth("\xff\xc3"), 2U);
+  EXPECT_EQ(ctl::DisplayWidth(""), 0U);
+  EXPECT_EQ(ctl::DisplayWidth("Rehab"), 5U);
+  EXPECT_EQ(ctl::DisplayWidth("é…"), 2U);
+  EXPECT_EQ(ctl::DisplayWidth("e\u0301"), 1U);
+  EXPECT_EQ(ctl::DisplayWidth("漢字"), 4U);
+  EXPECT_EQ(ctl::DisplayWidth("🚧"), 2U);
+  EXPECT_EQ(ctl::DisplayWidth("\xff\xc3"), 2U);
 }
 
 TEST(Display, MakesTextHarmless) {
-  EXPECT_EQ(Printable("a\r\nb\tc"), "a  b c");
-  EXPECT_EQ(Printable("a\x1b[31mb\x7f"), "a\ufffd[31mb\ufffd");
-  EXPECT_EQ(Printable("a\u009b31m"), "a\ufffd31m");
-  EXPECT_EQ(Printable("a\u202eb"), "a\ufffdb");
-  EXPECT_EQ(Printable("a\xff\xed\xa0\x80z"), "a\ufffd\ufffd\ufffd\ufffdz");
-  EXPECT_EQ(Printable("é漢🏗"), "é漢🏗");
+  EXPECT_EQ(ctl::Printable("a\r\nb\tc"), "a  b c");
+  EXPECT_EQ(ctl::Printable("a\x1b[31mb\x7f"), "a\ufffd[31mb\ufffd");
+  EXPECT_EQ(ctl::Printable("a\u009b31m"), "a\ufffd31m");
+  EXPECT_EQ(ctl::Printable("a\u202eb"), "a\ufffdb");
+  EXPECT_EQ(ctl::Printable("a\xff\xed\xa0\x80z"), "a\ufffd\ufffd\ufffd\ufffdz");
+  EXPECT_EQ(ctl::Printable("é漢🏗"), "é漢🏗");
 }
 
 std::string Packages(size_t width) {
-  return TableText({{"PACKAGE", "TITLE", "VALUE"},
-                    {"rup/1", "Pengadaan Bus Sekolah Koridor Empat", "Rp 1"},
-                    {"rup/352749", "Gedung é", "Rp 4,500,000"}},
-                   width, {2});
+  return ctl::TableText({{"PACKAGE", "TITLE", "VALUE"},
+                         {"rup/1", "Pengadaan Bus Sekolah Koridor Empat", "Rp 1"},
+                         {"rup/352749", "Gedung é", "Rp 4,500,000"}},
+                        width, {2});
 }
 
 TEST(TableTest, AlignsColumns) {
@@ -90,7 +90,7 @@ TEST(TableTest, AlignsColumns) {
 }
 
 TEST(TableTest, WithoutHeadersHasNoLineForThem) {
-  EXPECT_EQ(TableText({Cells{"", ""}, Cells{"tebo", "x"}}, 0), "tebo  x\n");
+  EXPECT_EQ(ctl::TableText({ctl::Cells{"", ""}, ctl::Cells{"tebo", "x"}}, 0), "tebo  x\n");
 }
 
 TEST(TableTest, CutsTheWidestTextToTheTerminal) {
@@ -103,7 +103,7 @@ TEST(TableTest, CutsTheWidestTextToTheTerminal) {
     const std::string fitted = Packages(width);
     for (size_t at = 0; at < fitted.size();) {
       size_t end = fitted.find('\n', at);
-      EXPECT_LE(DisplayWidth(fitted.substr(at, end - at)), width);
+      EXPECT_LE(ctl::DisplayWidth(fitted.substr(at, end - at)), width);
       at = end + 1;
     }
   }
@@ -116,47 +116,47 @@ TEST(TableTest, NeverCutsNamesOrNumbers) {
 }
 
 TEST(TableTest, CutsWideCharactersWhole) {
-  const std::vector<Cells> table = {{"T"}, {"漢字漢字漢字"}};
-  EXPECT_EQ(TableText(table, 10), "T\n漢字漢字…\n");
-  EXPECT_EQ(TableText(table, 12), "T\n漢字漢字漢字\n");
+  const std::vector<ctl::Cells> table = {{"T"}, {"漢字漢字漢字"}};
+  EXPECT_EQ(ctl::TableText(table, 10), "T\n漢字漢字…\n");
+  EXPECT_EQ(ctl::TableText(table, 12), "T\n漢字漢字漢字\n");
 }
 
 TEST(TableTest, FoldedCellsLoseNothing) {
-  const std::vector<Cells> table = {{"Tebo", "data up to 15 Nov 2023 05:13:17 WIB", "silent"},
-                                    {"Jambi", "a\nb", ""}};
-  EXPECT_EQ(FoldedTableText(table, 0), TableText(table, 0));
-  EXPECT_EQ(FoldedTableText(table, 60), TableText(table, 0));
-  EXPECT_EQ(FoldedTableText(table, 45),
+  const std::vector<ctl::Cells> table = {{"Tebo", "data up to 15 Nov 2023 05:13:17 WIB", "silent"},
+                                         {"Jambi", "a\nb", ""}};
+  EXPECT_EQ(ctl::FoldedTableText(table, 0), ctl::TableText(table, 0));
+  EXPECT_EQ(ctl::FoldedTableText(table, 60), ctl::TableText(table, 0));
+  EXPECT_EQ(ctl::FoldedTableText(table, 45),
             "Tebo   data up to 15 Nov 2023 05:13:17 WIB\n"
             "       silent\n"
             "Jambi  a b\n");
-  EXPECT_NE(FoldedTableText(table, 10).find("05:13:17"), std::string::npos);
+  EXPECT_NE(ctl::FoldedTableText(table, 10).find("05:13:17"), std::string::npos);
 }
 
 TEST(TableTest, OneWideCellBreaksNoOtherRow) {
-  const std::vector<Cells> table = {
+  const std::vector<ctl::Cells> table = {
       {"a", "b", "a wide last cell"}, {"cc", "dd", "e"}, {"f", "a wide middle cell", "g"}};
-  EXPECT_EQ(FoldedTableText(table, 30),
+  EXPECT_EQ(ctl::FoldedTableText(table, 30),
             "a   b   a wide last cell\n"
             "cc  dd  e\n"
             "f   a wide middle cell  g\n");
 }
 
 TEST(Coloured, MarksTheVerdictAndWhatToType) {
-  EXPECT_EQ(Coloured("Critical: x\nNext: kembarctl status\nkembarctl\n"),
+  EXPECT_EQ(ctl::Coloured("Critical: x\nNext: kembarctl status\nkembarctl\n"),
             "\x1b[37;41mCritical:\x1b[0m x\nNext: \x1b[1mkembarctl status\x1b[0m\nkembarctl\n");
 }
 
 TEST(TableTest, CellsCannotCommandTheTerminal) {
-  const std::vector<Cells> table = {{"T"}, {"a\x1b]0;x\a\nb"}};
-  EXPECT_EQ(TableText(table, 0), "T\na\ufffd]0;x\ufffd b\n");
+  const std::vector<ctl::Cells> table = {{"T"}, {"a\x1b]0;x\a\nb"}};
+  EXPECT_EQ(ctl::TableText(table, 0), "T\na\ufffd]0;x\ufffd b\n");
 }
 
 TEST(ProgressTest, ShowsShareAndTimeLeft) {
-  EXPECT_EQ(ProgressText("import", 500, 2000, 5000), "import  25 %  500 of 2,000  15 s left");
-  EXPECT_EQ(ProgressText("import", 3000, 2000, 5000), "import  100 %  2,000 of 2,000");
-  EXPECT_EQ(ProgressText("import", 0, 2000, 0), "import  0 %  0 of 2,000");
-  EXPECT_EQ(ProgressText("verify", 1500, 0, 1000), "verify  1,500");
+  EXPECT_EQ(ctl::ProgressText("import", 500, 2000, 5000), "import  25 %  500 of 2,000  15 s left");
+  EXPECT_EQ(ctl::ProgressText("import", 3000, 2000, 5000), "import  100 %  2,000 of 2,000");
+  EXPECT_EQ(ctl::ProgressText("import", 0, 2000, 0), "import  0 %  0 of 2,000");
+  EXPECT_EQ(ctl::ProgressText("verify", 1500, 0, 1000), "verify  1,500");
 }
 
 std::string Drawn(bool shown, int64_t delay_ms) {
@@ -164,7 +164,7 @@ std::string Drawn(bool shown, int64_t delay_ms) {
   size_t size = 0;
   std::FILE* out = open_memstream(&text, &size);
   {
-    const ProgressFn bar = DrawProgress("import", shown ? out : nullptr, delay_ms);
+    const client::ProgressFn bar = ctl::DrawProgress("import", shown ? out : nullptr, delay_ms);
     for (uint64_t i = 0; i <= 3; ++i) bar(i, 3);
   }
   std::fclose(out);

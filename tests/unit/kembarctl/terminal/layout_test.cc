@@ -8,10 +8,10 @@
 
 #include "tools/kembarctl/terminal/format.h"
 
-namespace kembar::admin {
+namespace kembar::ctl {
 namespace {
 
-const Json kValue = Json::parse(R"({
+const common::Json kValue = common::Json::parse(R"({
   "log": "tebo", "count": 6436, "share": 1.25, "good": true, "bad": false, "nothing": null,
   "value": "250000000.78", "bytes": 14900, "age": 75.4, "time": "2019-07-08T05:00:00.000678Z",
   "deep": {"names": ["a", "b"]}, "odd": "\u001b[31m",
@@ -23,13 +23,13 @@ TEST(Layout, LinesNameTheirParts) {
   EXPECT_EQ(Shown("log {log}: {count} of {deep.names}, {share}"), "log tebo: 6,436 of a, b, 1.2\n");
   EXPECT_EQ(Shown("{good} {bad} {nothing} {absent} {log.deeper}"), "yes NO ? ? ?\n");
   EXPECT_EQ(Shown("{odd}").find('\x1b'), std::string::npos);
-  EXPECT_EQ(Line("{} of {:size}")(Json::array({"x", "y"})), "x, y of 2\n");
+  EXPECT_EQ(Line("{} of {:size}")(common::Json::array({"x", "y"})), "x, y of 2\n");
 }
 
 TEST(Layout, OneThingHasTheSingular) {
   const Layout line = Line("{:size} {package is|packages are} whole");
-  EXPECT_EQ(line(Json::array({"x"})), "1 package is whole\n");
-  EXPECT_EQ(line(Json::array({"x", "y"})), "2 packages are whole\n");
+  EXPECT_EQ(line(common::Json::array({"x"})), "1 package is whole\n");
+  EXPECT_EQ(line(common::Json::array({"x", "y"})), "2 packages are whole\n");
 }
 
 TEST(Layout, FormsOfParts) {
@@ -67,4 +67,4 @@ TEST(Layout, PartsThatAreNothingAreLeftOut) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::ctl

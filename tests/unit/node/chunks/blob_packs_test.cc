@@ -140,15 +140,15 @@ class BlobPacksTest : public ::testing::Test {
   }
   fs::path Pack(size_t number) const { return FilesBelow(dir_, ".pack").at(number); }
   void Settle() {
-    for (int turn = 0; turn < 4; ++turn) ASSERT_EQ(store_->Tend().ToString(), "ok");
+    for (int turn = 0; turn < 4; ++turn) ASSERT_EQ(store_->Maintain().ToString(), "ok");
   }
   void Collect() { ASSERT_OK(store_->CollectUnnamed("log", WallUs() + 8 * kDayUs)); }
   // Takes the record of Name out of the ledger, and deletes these of its chunks.
-  void Release(const std::vector<uint64_t>& numbers, bool again = false) {
+  void Erase(const std::vector<uint64_t>& numbers, bool again = false) {
     DocumentChunks document{1, {}};
     for (const uint64_t number : numbers) document.chunks.push_back(Sha256({ChunkOf(number)}));
     ASSERT_OK(store_->Unname("log", {&document, 1}));
-    ASSERT_EQ(store_->DeleteReleased("log", document.chunks, again).ToString(), "ok");
+    ASSERT_EQ(store_->DeleteErased("log", document.chunks, again).ToString(), "ok");
   }
   Status Scrub() {
     std::string place;
@@ -244,10 +244,10 @@ TEST_F(BlobPacksTest, ACollectionWritesANewPackAlsoIfACrashInterruptsIt) {
   const std::string untouched = Pack(1).filename();
   Collect();
   Crash();
-  ASSERT_OK(store_->Tend());
+  ASSERT_OK(store_->Maintain());
   EXPECT_EQ(Copies(9), "212211110");  // only the pack without a needed chunk is gone
   faults_.remove = {Code::kUnavailable, Msg("away")};
-  EXPECT_EQ(store_->Tend().code(), Code::kUnavailable);
+  EXPECT_EQ(store_->Maintain().code(), Code::kUnavailable);
   faults_.remove = {};
   Crash();
   Settle();
@@ -354,7 +354,7 @@ TEST_F(BlobPacksTest, TheStoreOfPacksMayRefuseAndMayAskForASeal) {
   faults_.append = {Code::kFull, Msg("no local room")};
   EXPECT_EQ(Put(1).message(), "no local room");
   faults_ = {.append = {}, .remove = {}, .seal_all = true};
-  ASSERT_OK(store_->Tend());
+  ASSERT_OK(store_->Maintain());
   EXPECT_THAT(Pack(0).string(), ::testing::Not(::testing::HasSubstr("open")));
   ASSERT_OK(Put(1));
   EXPECT_EQ(Held(2), "hh");
@@ -410,11 +410,11 @@ TEST_F(BlobPacksTest, AReleaseKeepsWhatAnotherRecordOrAnUploadNeeds) {
   store_->NoteAsks("log", true);
   ASSERT_OK(store_->NoteAsked("log", two));
   Crash();
-  Release({0, 1, 2, 3});
+  Erase({0, 1, 2, 3});
   Settle();
   EXPECT_EQ(Copies(6), "011011");
   ASSERT_OK(Put(0));
-  Release({0, 1, 2, 3}, /*again=*/true);
+  Erase({0, 1, 2, 3}, /*again=*/true);
   EXPECT_EQ(Held(6), "hhh-hh");
   Collect();
   EXPECT_EQ(Held(6), "-h--h-");
@@ -430,7 +430,7 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItWasRepairedMeanwhile) 
   ASSERT_EQ(Held(2), "!!");
   ASSERT_OK(Put(0));
   ASSERT_OK(Put(1));
-  Release({0, 1});
+  Erase({0, 1});
   EXPECT_EQ(Held(2), "h-");
 }
 
@@ -440,7 +440,7 @@ TEST_F(BlobPacksTest, AChunkThatAnUploadNeedsStaysAlsoIfItCameAfterTheQuestion) 
   store_->NoteAsks("log", true);
   ASSERT_OK(store_->NoteAsked("log", std::vector{Sha256({ChunkOf(1)})}));
   ASSERT_OK(Put(1));
-  Release({0, 1});
+  Erase({0, 1});
   EXPECT_EQ(Held(2), "-h");
 }
 
@@ -453,7 +453,7 @@ TEST_F(BlobPacksTest, OnlyARecordAfterTheOrderEndsTheWaitOfAnUpload) {
                         .documents = {{1, {waits, Sha256({ChunkOf(2)})}}, {2, {recorded}}}};
   ASSERT_OK(store_->SaveLedger("log", step, /*ordered_to=*/1));
   ASSERT_OK(store_->Unname("log", step.documents));
-  Release({0, 1, 2});
+  Erase({0, 1, 2});
   EXPECT_EQ(Held(3), "h--");
 }
 
@@ -462,8 +462,8 @@ TEST_F(BlobPacksTest, AllPacksThatAReleaseEmptiesGoInOneTurn) {
   std::vector<uint64_t> all(40);
   std::iota(all.begin(), all.end(), 0);
   Name(all);
-  Release(all);
-  ASSERT_OK(store_->Tend());
+  Erase(all);
+  ASSERT_OK(store_->Maintain());
   EXPECT_EQ(Packs().size(), 0u);
 }
 
@@ -475,7 +475,7 @@ TEST_F(BlobPacksTest, AReleaseReachesBlobFilesAndTheEvidenceOfDamage) {
   Open();
   FlipInChunk(dir_, ChunkOf(1), 9);
   ASSERT_EQ(Held(3), "h!h");
-  Release({0, 1});
+  Erase({0, 1});
   EXPECT_THAT(store_->Damaged(), ::testing::IsEmpty());
   Open();
   EXPECT_EQ(Held(3), "--h");

@@ -142,10 +142,10 @@ TEST_F(BlobStoreTest, WhatIsNoChunkIsRefused) {
 
 TEST_F(BlobStoreTest, ThreadsThatPutTheSameStoreItOnceAndAreToldWhenItIsDurable) {
   auto store = Open();
-  std::atomic<uint64_t> told{0};
+  std::atomic<uint64_t> reported{0};
   store->OnStored([&](const std::string& log, std::span<const Digest> digests) {
     EXPECT_EQ(log, "log");
-    told += digests.size();
+    reported += digests.size();
   });
   std::vector<std::thread> threads;
   std::atomic<uint64_t> fresh{0};
@@ -165,7 +165,7 @@ TEST_F(BlobStoreTest, ThreadsThatPutTheSameStoreItOnceAndAreToldWhenItIsDurable)
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(fresh, 41u);
-  EXPECT_EQ(told, 41u);
+  EXPECT_EQ(reported, 41u);
   EXPECT_EQ(store->Stats().chunks, 41u);
 }
 
@@ -325,17 +325,17 @@ TEST_F(BlobStoreTest, AFlippedBitIsFoundNamedAndRepaired) {
   const std::string chunk = Noise(3, 200'000);
   FlipIn(Files(".pack").at(0), chunk);
   auto store = Open();
-  int told = 0;
+  int reported = 0;
   store->OnDamage([&](const std::string& log, const Digest& digest) {
     EXPECT_EQ(log, "log");
     EXPECT_EQ(digest, digests[3]);
-    ++told;
+    ++reported;
   });
   const Status status = store->Get("log", digests[3]).status();
   EXPECT_EQ(status.code(), Code::kCorrupt) << status.ToString();
   EXPECT_THAT(status.message(), HasSubstr(ToHex(digests[3])));
   // From now on it is missing; given again it is whole; the evidence stays.
-  EXPECT_EQ(told, 1);
+  EXPECT_EQ(reported, 1);
   EXPECT_EQ(store->Get("log", digests[3]).status().code(), Code::kNotFound);
   ASSERT_FINE(store->CheckAll([] { return true; }));
   EXPECT_THAT(store->TakeDamage("log", digests[3]), HasSubstr("is altered"));
@@ -471,7 +471,7 @@ TEST_F(BlobStoreTest, ADamagedWriteAheadLogIsRefused) {
     auto store = Open();
     for (uint64_t i = 0; i < 3; ++i) {
       ASSERT_FINE(PutOne(*store, Noise(i, 50'000)).status());
-      ASSERT_FINE(store->Tend());
+      ASSERT_FINE(store->Maintain());
     }
   }
   FlipIn(OnlyWal(dir()), std::string(AsBytes(Sha256({Noise(1, 50'000)}))));

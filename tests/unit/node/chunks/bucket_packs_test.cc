@@ -81,13 +81,13 @@ class SwitchedBucket final : public ObjectStore {
   const std::unique_ptr<ObjectStore> real_;
 };
 
-constexpr uint64_t kTestRoom = 256 << 10;
+constexpr uint64_t kTestSpace = 256 << 10;
 
 std::unique_ptr<BucketPacks> OpenInTestBucket(const TestBucket* bucket, const std::string& data,
-                                              std::unique_ptr<PackStore> local, uint64_t room) {
+                                              std::unique_ptr<PackStore> local, uint64_t space) {
   const BucketPacksOptions options{.data = data,
                                    .node = "hub",
-                                   .room = {room, 3'600'000},
+                                   .space = {space, 3'600'000},
                                    .wait_ms = 60'000,
                                    .check_ms = 50,
                                    .retry_ms = 10};
@@ -116,9 +116,9 @@ struct BucketHub {
 
   void Restart() {
     blobs.reset();
-    BlobStoreOptions options{.dir = dir.path() + "/blobs", .pack_bytes = PackBytesFor(kTestRoom)};
+    BlobStoreOptions options{.dir = dir.path() + "/blobs", .pack_bytes = PackBytesFor(kTestSpace)};
     options.wrap_packs = [this](std::unique_ptr<PackStore> local) {
-      auto made = OpenInTestBucket(bucket, dir.path(), std::move(local), kTestRoom);
+      auto made = OpenInTestBucket(bucket, dir.path(), std::move(local), kTestSpace);
       packs = made.get();
       return Result<std::unique_ptr<PackStore>>(std::move(made));
     };
@@ -129,7 +129,7 @@ struct BucketHub {
     return blobs->EndDoubts([] { return true; }).ok();
   }
   // A chunk of this size fills a pack.
-  static std::string Chunk(uint64_t seed, size_t bytes = kTestRoom / 8) {
+  static std::string Chunk(uint64_t seed, size_t bytes = kTestSpace / 8) {
     return Noise(seed, bytes);
   }
   Status Put(const std::string& log, const std::string& chunk) {
@@ -146,8 +146,8 @@ struct BucketHub {
   bool ComesToRead(const std::string& log, const std::string& chunk) {
     return WaitUntil([&] { return Get(log, chunk) == Code::kOk; });
   }
-  bool ComesToSay(const std::string& words) {
-    return WaitUntil([&] { return packs->Facts().fault.find(words) != std::string::npos; });
+  bool ComesToSay(const std::string& phrase) {
+    return WaitUntil([&] { return packs->Facts().fault.find(phrase) != std::string::npos; });
   }
 
   const TestBucket* const bucket;
@@ -207,10 +207,10 @@ class BucketHubTest : public ::testing::Test {
 };
 
 TEST_F(BucketHubTest, SixHundredLogsWithHalfAPackEachFitTheRoom) {
-  const auto half_pack = [](uint64_t log) { return BucketHub::Chunk(log, kTestRoom / 16); };
+  const auto half_pack = [](uint64_t log) { return BucketHub::Chunk(log, kTestSpace / 16); };
   for (uint64_t log = 0; log < 600; ++log) {
     ASSERT_EQ(hub_.Put("kab-" + std::to_string(log), half_pack(log)).ToString(), "ok");
-    ASSERT_LE(hub_.packs->LocalBytes(), kTestRoom);
+    ASSERT_LE(hub_.packs->LocalBytes(), kTestSpace);
   }
   for (uint64_t log = 0; log < 600; ++log) {
     ASSERT_EQ(hub_.Get("kab-" + std::to_string(log), half_pack(log)), Code::kOk);
@@ -222,7 +222,7 @@ TEST_F(BucketHubTest, ABucketThatIsAwayIsNoDamageAndDocumentsWaitWhenTheRoomIsFu
   bucket_.away = true;
   hub_.Restart();
   EXPECT_TRUE(hub_.ComesToSay("the line is cut"));
-  EXPECT_FALSE(hub_.packs->Facts().room_full);
+  EXPECT_FALSE(hub_.packs->Facts().local_full);
   EXPECT_EQ(hub_.Get("tebo", first_), Code::kUnavailable);
   std::string place;
   EXPECT_EQ(hub_.blobs->CheckSome(&place, 1 << 20).status().code(), Code::kUnavailable);
@@ -232,9 +232,9 @@ TEST_F(BucketHubTest, ABucketThatIsAwayIsNoDamageAndDocumentsWaitWhenTheRoomIsFu
   const Status refused = hub_.Put("tebo", second_);
   EXPECT_EQ(refused.code(), Code::kFull);
   EXPECT_THAT(refused.message(), HasSubstr("the line is cut"));
-  EXPECT_TRUE(hub_.packs->Facts().room_full);
+  EXPECT_TRUE(hub_.packs->Facts().local_full);
   EXPECT_EQ(hub_.Get("tebo", second_), Code::kNotFound);
-  EXPECT_OK(hub_.blobs->Tend());
+  EXPECT_OK(hub_.blobs->Maintain());
 
   bucket_.away = false;
   EXPECT_TRUE(WaitUntil([&] { return hub_.Put("tebo", second_).ok(); }));
@@ -260,7 +260,7 @@ TEST_F(BucketHubTest, TheScrubFindsALostAndAnAlteredObject) {
   hub_.Send("tebo", second_);
   EXPECT_TRUE(WaitUntil([&] {
     const std::vector<std::string> now = Keys();
-    return hub_.blobs->Tend().ok() && now.size() == 2 && std::ranges::count(now, keys[1]) == 0;
+    return hub_.blobs->Maintain().ok() && now.size() == 2 && std::ranges::count(now, keys[1]) == 0;
   }));
   EXPECT_EQ(hub_.Get("tebo", second_), Code::kOk);
 }
@@ -287,7 +287,7 @@ TEST_F(BucketHubTest, TheCollectionErasesPacksFromTheBucket) {
   const Digest kept = Sha256({second_});
   ASSERT_OK(hub_.blobs->Keep("tebo", {&kept, 1}));
   ASSERT_OK(hub_.blobs->CollectUnnamed("tebo", WallUs() + 8 * kDayUs));
-  EXPECT_TRUE(WaitUntil([&] { return hub_.blobs->Tend().ok() && Keys().size() == 1; }));
+  EXPECT_TRUE(WaitUntil([&] { return hub_.blobs->Maintain().ok() && Keys().size() == 1; }));
   EXPECT_EQ(hub_.Get("tebo", second_), Code::kOk);
   EXPECT_TRUE(WaitUntil([&] { return Tables() == std::vector{Keys().at(0) + ".toc"}; }));
   EXPECT_EQ(hub_.blobs->Stats().bytes, second_.size());
@@ -429,7 +429,7 @@ TEST_F(BucketHubTest, ATableNeverReplacesASoundCopyByADamagedOne) {
   LoseIndex();
   ASSERT_OK(hub_.Put("tebo", first_));
   ASSERT_TRUE(hub_.EndDoubts());
-  ASSERT_OK(hub_.blobs->Tend());
+  ASSERT_OK(hub_.blobs->Maintain());
   EXPECT_EQ(hub_.Get("tebo", first_), Code::kOk);
 }
 
@@ -453,7 +453,7 @@ TEST_F(BucketHubTest, TheDoubtOfTheSmallestLogEndsFirstAndARestartGoesOn) {
   EXPECT_EQ(hub_.blobs->EndDoubts([&steps] { return steps-- > 0; }).code(), Code::kCancelled);
   EXPECT_FALSE(hub_.blobs->doubtful("tebo"));
   EXPECT_EQ(hub_.blobs->PercentRecovered("bungo"), 50u);
-  EXPECT_EQ(hub_.blobs->DeleteReleased("bungo", {}, false).code(), Code::kUnavailable);
+  EXPECT_EQ(hub_.blobs->DeleteErased("bungo", {}, false).code(), Code::kUnavailable);
   hub_.Restart();
   EXPECT_TRUE(hub_.blobs->doubtful("bungo"));
   steps = 1;

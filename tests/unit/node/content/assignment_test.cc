@@ -39,28 +39,28 @@ class AssignmentTest : public ::testing::Test, protected MemoryLog {
                                .documents = {.checked_to = last_}};
     return *FindPackage(store_, scope, package);
   }
-  using Said = std::pair<PackageState, Assignment>;
-  Said SaidNow() const { return {Shown().state, Shown().assignment}; }
+  using StatePair = std::pair<PackageState, Assignment>;
+  StatePair StatePairNow() const { return {Shown().state, Shown().assignment}; }
 };
 
 TEST_F(AssignmentTest, ACapturedPackageIsUnprovenUntilARuleAssignsFiles) {
   Put("manual/1", "document/manual/kontrak.pdf", {}, "import/manual");
-  EXPECT_EQ(SaidNow(), Said(PackageState::kComplete, Assignment::kNotNeeded));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kComplete, Assignment::kNotNeeded));
   Put(kNoPackage, "progress/documents/files", {}, "agent/spse");
-  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kNone));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kUnproven, Assignment::kNone));
   EXPECT_EQ(Shown(0).state, PackageState::kAtRisk);
   EXPECT_EQ(Shown(UINT64_MAX, "manual/1").state, PackageState::kComplete);
   Put("paket/2", "document/2/a.pdf", {}, "documents/files");  // by a mapping of its own
-  EXPECT_EQ(SaidNow(), Said(PackageState::kComplete, Assignment::kByPath));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kComplete, Assignment::kByPath));
   Put(kNoPackage, "mapping/postgres/db", "[[document_column]]\n");
-  EXPECT_EQ(SaidNow(), Said(PackageState::kComplete, Assignment::kByRows));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kComplete, Assignment::kByRows));
 }
 
 TEST_F(AssignmentTest, AFileIsUnprovenUntilItsHashIsCompared) {
   Document file{.path = "a"};
   Put(kNoPackage, "document/a", EncodeDocument(file), "documents/files");
   Attach(std::string(32, 'a'));
-  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByRows));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kUnproven, Assignment::kByRows));
   EXPECT_EQ(Shown().unchecked_documents, 1U);
   file.md5 = std::string(32, 'b');
   Put(kNoPackage, "document/a", EncodeDocument(file), "documents/files");
@@ -83,10 +83,10 @@ TEST_F(AssignmentTest, AnAttachmentThatCannotBeReadMakesItsPackageIncomplete) {
 TEST_F(AssignmentTest, APackageIsUnprovenUntilEachDirectoryIsCopiedOrRetired) {
   Put(kNoPackage, "mapping/postgres/db", "[[document]]\n");
   Put(kNoPackage, "writer/documents/files/claim", {}, "documents/files");
-  EXPECT_TRUE(Shown().awaits_first_copy);
+  EXPECT_TRUE(Shown().awaits_initial_sync);
   ReportFiles(0);
   Put("paket/2", "document/2/a.pdf", {}, "documents/files");
-  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByPath));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kUnproven, Assignment::kByPath));
   EXPECT_EQ(Shown(UINT64_MAX, "paket/2").state, PackageState::kUnproven);
   ReportFiles(kSecond);
   EXPECT_EQ(Shown().state, PackageState::kComplete);
@@ -103,7 +103,7 @@ TEST_F(AssignmentTest, APackageWhoseRowsNameAllItsFilesDoesNotAwaitTheOthers) {
   Put(kNoPackage, "mapping/postgres/db", "[[document_column]]\n");
   EXPECT_EQ(Shown().state, PackageState::kComplete);
   Put(kNoPackage, "mapping/postgres/db", "[[document_column]]\n[[document]]\n");
-  EXPECT_EQ(SaidNow(), Said(PackageState::kUnproven, Assignment::kByRows));
+  EXPECT_EQ(StatePairNow(), StatePair(PackageState::kUnproven, Assignment::kByRows));
 }
 
 TEST_F(AssignmentTest, TheFirstCopyOfADatabaseMayStillBringRowsThatNameFiles) {

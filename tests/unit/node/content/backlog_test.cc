@@ -75,9 +75,9 @@ class BacklogTest : public ::testing::Test {
     }
     return came;
   }
-  std::set<uint64_t> Said() const {
-    const auto said = backlog_.Shared();
-    return {said->begin(), said->end()};
+  std::set<uint64_t> Reported() const {
+    const auto reported = backlog_.Shared();
+    return {reported->begin(), reported->end()};
   }
   std::set<uint64_t> Truth() const {
     std::set<uint64_t> missing;
@@ -153,7 +153,7 @@ TEST_F(BacklogTest, ADamagedRecordHoldsNothingBackAndIsReadAgain) {
   for (uint64_t file = 1; file <= 20; ++file) Add(file, {file});
   damaged_ = 20;
   Fetch(30);
-  EXPECT_THAT(Said(), ElementsAre(20));
+  EXPECT_THAT(Reported(), ElementsAre(20));
   EXPECT_FALSE(Read());
   damaged_ = 0;
   backlog_.RetryUnreadable();
@@ -169,12 +169,12 @@ TEST_F(BacklogTest, WhateverHappensNoDocumentIsCalledWholeEarlyAndAllCome) {
     last_ = 0;
     for (int step = 0; step < 150; ++step) {
       DoSomething(random);
-      ASSERT_TRUE(std::ranges::includes(Said(), Truth()));
+      ASSERT_TRUE(std::ranges::includes(Reported(), Truth()));
     }
     for (int reads = 0; Read(); ++reads) ASSERT_LT(reads, 200);
-    ASSERT_EQ(Said(), Truth());
+    ASSERT_EQ(Reported(), Truth());
     Fetch(200);
-    ASSERT_THAT(Said(), IsEmpty());
+    ASSERT_THAT(Reported(), IsEmpty());
     ASSERT_EQ(backlog_.missing_bytes() + backlog_.open_chunks(), 0U);
   }
 }

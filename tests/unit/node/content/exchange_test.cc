@@ -344,7 +344,7 @@ TEST_F(ExchangeTest, WhatAPeerOffersTooMuchIsRefusedToItAlone) {
   world_.Do("jambi", PeerUp{"flood"});
   std::vector<Digest> offered;
   for (uint64_t i = 0; i < 100; ++i) offered.push_back(Sha256({Noise(i, 9)}));
-  world_.Do("jambi", Looked{.peer = "flood", .log = "log", .missing = offered});
+  world_.Do("jambi", LookupDone{.peer = "flood", .log = "log", .missing = offered});
   EXPECT_EQ(exchange.wanted_of(), (std::map<std::string, size_t>{{"flood", 4}, {"tebo", 0}}));
   const auto digests = Give("tebo", 4);
   world_.Do("jambi", Fetch{"log", digests, {"flood", "tebo"}});
@@ -363,13 +363,13 @@ TEST_F(ExchangeTest, OffersAreLookedUpOneAtATimeAndNoMoreThanAMessageOfThemWaits
   for (int i = 0; i < 10; ++i) {
     EXPECT_THAT(exchange.Step(Received{"flood", Offer{"log", digests}}, 1), IsEmpty());
   }
-  std::vector<size_t> looked;
+  std::vector<size_t> lookup_done;
   for (int i = 0; i < 3; ++i) {
-    for (const Action& action : exchange.Step(Looked{.peer = "flood"}, 1)) {
-      looked.push_back(std::get<Look>(action).digests.size());
+    for (const Action& action : exchange.Step(LookupDone{.peer = "flood"}, 1)) {
+      lookup_done.push_back(std::get<Lookup>(action).digests.size());
     }
   }
-  EXPECT_THAT(looked, ElementsAre(3'000u, kDigestsInMessageMax - 3'000));
+  EXPECT_THAT(lookup_done, ElementsAre(3'000u, kDigestsInMessageMax - 3'000));
   EXPECT_EQ(exchange.Step(Received{"flood", Offer{"log", digests}}, 1).size(), 1u);
 }
 

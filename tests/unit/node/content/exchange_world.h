@@ -133,13 +133,14 @@ class World {
               static_cast<int64_t>(static_cast<double>(bytes) * 1e6 / link_bytes_per_s);
     return free_at;
   }
-  void Carry(const std::string& name, Look& look) {
-    At(now_us + 100, [this, name, look] {
-      Looked looked{.peer = look.peer, .log = look.log};
-      for (const Digest& digest : look.digests) {
-        (nodes.at(name).held.contains(digest) ? looked.held : looked.missing).push_back(digest);
+  void Carry(const std::string& name, Lookup& lookup) {
+    At(now_us + 100, [this, name, lookup] {
+      LookupDone lookup_done{.peer = lookup.peer, .log = lookup.log};
+      for (const Digest& digest : lookup.digests) {
+        (nodes.at(name).held.contains(digest) ? lookup_done.held : lookup_done.missing)
+            .push_back(digest);
       }
-      Do(name, std::move(looked));
+      Do(name, std::move(lookup_done));
     });
   }
   void Carry(const std::string& name, Load& load) {

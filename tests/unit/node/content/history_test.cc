@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/content/inventory.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
 

@@ -355,10 +355,10 @@ TEST(OtherSites, OfAMirrorAreThePrimary) {
   EXPECT_EQ(RecordsAt(status), 10u);
   status.state = LogState::kNoPrimary;
   EXPECT_EQ(RecordsAt(status), 0u);
-  const auto said = std::make_shared<const Holding>(Holding{.known_to = 4});
-  const OtherSites others = OtherSitesOf(status, {{"tebo", said}, {"kerinci", nullptr}});
+  const auto holding = std::make_shared<const Holding>(Holding{.known_to = 4});
+  const OtherSites others = OtherSitesOf(status, {{"tebo", holding}, {"kerinci", nullptr}});
   ASSERT_EQ(others.sites.size(), 1u);
-  EXPECT_EQ(others.sites[0].documents, said);
+  EXPECT_EQ(others.sites[0].documents, holding);
   EXPECT_EQ(others.needed, 1u);
 }
 
@@ -409,10 +409,10 @@ TEST_F(InventoryTest, IsAtRiskUntilAnotherSiteIsKnownToHoldEveryDocument) {
   const uint64_t a = last_;
   Put("paket/1", "document/b.pdf");
   Put("paket/1", "public.dokumen/17");
-  const auto state = [&](SharedHolding said) {
+  const auto state = [&](SharedHolding holding) {
     InventoryScope scope = Now();
     scope.documents = Here(last_);
-    scope.others.sites = {{last_, std::move(said)}};
+    scope.others.sites = {{last_, std::move(holding)}};
     return FindPackage(store_, scope, "paket/1")->state;
   };
   EXPECT_EQ(state(nullptr), PackageState::kAtRisk);  // it has said nothing yet

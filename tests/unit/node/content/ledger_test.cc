@@ -220,8 +220,8 @@ TEST_F(LedgerTest, AStatementListsSoManyDocumentsAndIsSilentAboutTheRest) {
   BeginEpoch(2);
   const uint64_t c = Record("c", {"three"});
   Follow();
-  EXPECT_EQ(ledger_.Statement(), (Holding{c, 2, {a, b, c}}));
-  EXPECT_EQ(ledger_.Statement(2), (Holding{b, 1, {a, b}}));
+  EXPECT_EQ(ledger_.OwnHolding(), (Holding{c, 2, {a, b, c}}));
+  EXPECT_EQ(ledger_.OwnHolding(2), (Holding{b, 1, {a, b}}));
 }
 
 TEST_F(LedgerTest, WhatAnotherNodeSaidCountsOnlyAboutTheSameRecords) {

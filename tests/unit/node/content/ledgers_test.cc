@@ -11,8 +11,8 @@
 #include "node/service/clock.h"
 #include "node/view/follower.h"
 #include "replicator/base/time.h"
+#include "replicator/erasure/coordinator.h"
 #include "replicator/log/merkle.h"
-#include "replicator/release/keeper.h"
 #include "replicator/schema/carrier.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/chunks/damage.h"
@@ -52,19 +52,22 @@ class LedgersTest : public ::testing::Test {
   }
   void Start(LedgersOptions options = {}) {
     options.turn_ms = 2;
-    options.send = [this](const std::string& peer, const std::string& log, const Holding& said) {
+    options.send = [this](const std::string& peer, const std::string& log,
+                          const Holding& sent_holding) {
       MutexLock lock(&mutex_);
-      said_[peer + "/" + log].push_back(said);
+      holdings_[peer + "/" + log].push_back(sent_holding);
     };
-    ledgers_ = std::make_unique<Ledgers>(std::move(options), node_.engine.get(), blobs_.get());
+    ledgers_ =
+        std::make_unique<DocumentLedgers>(std::move(options), node_.engine.get(), blobs_.get());
     blobs_->OnStored([this](const std::string& log, std::span<const Digest> digests) {
       ledgers_->OnStored(log, digests);
     });
     blobs_->OnDamage(
         [this](const std::string& log, const Digest& digest) { ledgers_->OnDamage(log, digest); });
     ASSERT_OK(ledgers_->Start());
-    follower_ = std::make_unique<Follower>(node_.engine.get(), std::vector<Fold*>{ledgers_.get()},
-                                           FollowerOptions{.turn_ms = 2});
+    follower_ =
+        std::make_unique<CommitFollower>(node_.engine.get(), std::vector<Fold*>{ledgers_.get()},
+                                         CommitFollowerOptions{.turn_ms = 2});
     follower_->Start();
   }
   // With everything in blob files.
@@ -100,10 +103,10 @@ class LedgersTest : public ::testing::Test {
     const auto missing = ledgers_->Documents(log).missing;
     return {missing->begin(), missing->end()};
   }
-  bool Says(const std::string& peer_and_log, const std::vector<uint64_t>& missing) {
+  bool Sends(const std::string& peer_and_log, const std::vector<uint64_t>& missing) {
     return WaitUntil([&] {
       MutexLock lock(&mutex_);
-      const auto& all = said_[peer_and_log];
+      const auto& all = holdings_[peer_and_log];
       return !all.empty() && all.back().known_to > 0 && all.back().missing == missing;
     });
   }
@@ -113,9 +116,9 @@ class LedgersTest : public ::testing::Test {
   fixture::Nodes nodes_;
   TestNode& node_ = nodes_.Add("tebo");
   Mutex mutex_;
-  std::map<std::string, std::vector<Holding>> said_ GUARDED_BY(mutex_);
-  std::unique_ptr<Ledgers> ledgers_;
-  std::unique_ptr<Follower> follower_;
+  std::map<std::string, std::vector<Holding>> holdings_ GUARDED_BY(mutex_);
+  std::unique_ptr<DocumentLedgers> ledgers_;
+  std::unique_ptr<CommitFollower> follower_;
   uint64_t position_ = 0;
 };
 
@@ -178,7 +181,7 @@ TEST_F(LedgersTest, WithoutItsFilesTheStoreOfChunksClaimsNothingUntilItIsChecked
   const uint64_t a = Record("a", "one");
   Start();
   ledgers_->PeerConnected("jambi");
-  ASSERT_TRUE(Checked(a) && Says("jambi/log", {}));
+  ASSERT_TRUE(Checked(a) && Sends("jambi/log", {}));
   Restart([&] { RemovePacks(blob_dir()); });
   ASSERT_TRUE(blobs_->doubtful());
   EXPECT_EQ(ledgers_->Documents("log").checked_to, 0u);
@@ -232,18 +235,18 @@ TEST_F(LedgersTest, TellsTheLogsNodesWhatHasChangedAndANewLinkEverything) {
   ledgers_->PeerConnected("jambi");
   ledgers_->PeerConnected("stranger");
   const uint64_t a = Record("a", "one");
-  ASSERT_TRUE(Says("jambi/log", {a}));
+  ASSERT_TRUE(Sends("jambi/log", {a}));
   Put("one");
-  ASSERT_TRUE(Says("jambi/log", {}));
-  ASSERT_TRUE(Says("jambi/other", {}));
+  ASSERT_TRUE(Sends("jambi/log", {}));
+  ASSERT_TRUE(Sends("jambi/other", {}));
   {
     MutexLock lock(&mutex_);
-    EXPECT_EQ(said_.count("stranger/log"), 0u);
-    said_.clear();
+    EXPECT_EQ(holdings_.count("stranger/log"), 0u);
+    holdings_.clear();
   }
   ledgers_->PeerDisconnected("jambi");
   ledgers_->PeerConnected("jambi");
-  EXPECT_TRUE(Says("jambi/log", {}));
+  EXPECT_TRUE(Sends("jambi/log", {}));
 }
 
 TEST_F(LedgersTest, ThatTheLastDocumentHasComeIsToldAtOnce) {
@@ -252,10 +255,10 @@ TEST_F(LedgersTest, ThatTheLastDocumentHasComeIsToldAtOnce) {
   for (int i = 0; i < 100; ++i) Record(std::to_string(i), "one");
   ASSERT_TRUE(WaitUntil([&] {
     MutexLock lock(&mutex_);
-    return !said_["jambi/log"].empty() && !said_["jambi/log"].back().missing.empty();
+    return !holdings_["jambi/log"].empty() && !holdings_["jambi/log"].back().missing.empty();
   }));
   Put("one");
-  EXPECT_TRUE(Says("jambi/log", {}));
+  EXPECT_TRUE(Sends("jambi/log", {}));
 }
 
 TEST_F(LedgersTest, APeerThatInventsLogsHarmsOnlyItself) {
@@ -266,8 +269,8 @@ TEST_F(LedgersTest, APeerThatInventsLogsHarmsOnlyItself) {
   for (const char* peer : {"bungo", "jambi"}) ledgers_->Receive(peer, "new", holding);
   ASSERT_OK(node_.Order("new", CreateLog{.state = MakeControl({"tebo"})}).status);
   ASSERT_TRUE(Checked(1, "new"));
-  EXPECT_TRUE(ledgers_->Others("new").contains("jambi"));
-  EXPECT_FALSE(ledgers_->Others("new").contains("bungo"));
+  EXPECT_TRUE(ledgers_->HoldingsOfPeers("new").contains("jambi"));
+  EXPECT_FALSE(ledgers_->HoldingsOfPeers("new").contains("bungo"));
 }
 
 TEST_F(LedgersTest, WhatAPeerSaidCountsWhileItIsAwayButNotWhenItIsBack) {
@@ -278,10 +281,10 @@ TEST_F(LedgersTest, WhatAPeerSaidCountsWhileItIsAwayButNotWhenItIsBack) {
   ledgers_->PeerConnected("jambi");
   ledgers_->Receive("jambi", "log", {last, epoch, {last}});
   ledgers_->PeerDisconnected("jambi");
-  EXPECT_EQ(*ledgers_->Others("log").at("jambi"), (Holding{last, epoch, {last}}));
-  EXPECT_THAT(ledgers_->Others("other"), IsEmpty());
+  EXPECT_EQ(*ledgers_->HoldingsOfPeers("log").at("jambi"), (Holding{last, epoch, {last}}));
+  EXPECT_THAT(ledgers_->HoldingsOfPeers("other"), IsEmpty());
   ledgers_->PeerConnected("jambi");  // with its disk or with another one
-  EXPECT_THAT(ledgers_->Others("log"), IsEmpty());
+  EXPECT_THAT(ledgers_->HoldingsOfPeers("log"), IsEmpty());
 }
 
 TEST_F(LedgersTest, AReleasedPutIsNotMissingAlsoWhenTheLogIsReadAgain) {
@@ -289,18 +292,18 @@ TEST_F(LedgersTest, AReleasedPutIsNotMissingAlsoWhenTheLogIsReadAgain) {
   const uint64_t b = Record("b", "two");
   Start();
   ASSERT_TRUE(Checked(b));
-  const auto released = std::make_shared<const ReleasedPuts>(ReleasedPuts{{a, "id"}});
-  ledgers_->SetReleases("log", {.released = released});
+  const auto erased = std::make_shared<const ErasedPuts>(ErasedPuts{{a, "id"}});
+  ledgers_->SetErasures("log", {.erased = erased});
   const DocumentChunks document{a, {Sha256({"one"})}};
   ASSERT_OK(ledgers_->Unname("log", {&document, 1}));
   EXPECT_THAT(Missing(), ElementsAre(b));
   EXPECT_THAT(ledgers_->NextMissing("log", 9), ElementsAre(Sha256({"two"})));
-  EXPECT_EQ(ledgers_->Documents("log").released, released);
+  EXPECT_EQ(ledgers_->Documents("log").erased, erased);
   ASSERT_OK(ledgers_->Restart("log"));
   const uint64_t c = Record("c", "three");
   ASSERT_TRUE(Checked(c));
   EXPECT_THAT(Missing(), ElementsAre(b, c));
-  EXPECT_EQ(ledgers_->DeleteReleased("log", document.chunks, false, c + 1).code(),
+  EXPECT_EQ(ledgers_->DeleteErased("log", document.chunks, false, c + 1).code(),
             Code::kUnavailable);
 }
 

@@ -28,7 +28,7 @@ TEST(AlarmPage, SaysWhatIsWrongWhatItMeansAndWhatToDo) {
 
 TEST(AlarmPage, EveryAlarmHasOneInBothLanguages) {
   for (const ConditionInfo& info : Conditions()) {
-    const Words meaning = info.meaning;
+    const MsgPattern meaning = info.meaning;
     EXPECT_TRUE(meaning.english.ends_with('.')) << info.id;
     EXPECT_NE(TextIn(Language::kIndonesian, meaning), meaning.english) << info.id;
     EXPECT_EQ(RenderAlarm({{"id", std::string(info.id)}, {"lang", "id"}}).status, 200) << info.id;

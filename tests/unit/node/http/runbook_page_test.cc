@@ -27,7 +27,7 @@ TEST(RunbookPage, AnAlarmLeadsToItsSection) {
   EXPECT_THAT(LinkFor(Condition::kPackagesIncomplete, Language::kEnglish),
               HasSubstr(": A package is missing<"));
   EXPECT_THAT(LinkFor(Condition::kDrillFailed, Language::kEnglish), HasSubstr(": A drill did not"));
-  EXPECT_THAT(LinkFor(Condition::kCertificateEnds, Language::kIndonesian),
+  EXPECT_THAT(LinkFor(Condition::kCertificateExpires, Language::kIndonesian),
               HasSubstr(": Sertifikat<"));
   EXPECT_THAT(LinkFor(Condition::kPaused, Language::kEnglish), Not(HasSubstr("section")));
 }
@@ -92,9 +92,9 @@ TEST(RunbookPage, ShowsOneSectionOrAll) {
 }
 
 std::string GuideHtmlOf(std::string_view markdown,
-                        ManualWriter::Book book = ManualWriter::Book::kGuide) {
+                        ManualWriter::Edition edition = ManualWriter::Edition::kGuide) {
   HtmlPage page({{"lang", "en"}, {"log", "tebo"}}, 0);
-  ManualWriter writer(book, &page);
+  ManualWriter writer(edition, &page);
   writer.Text({"docs/guide/08-take-over.md", markdown});
   return writer.End().body;
 }
@@ -126,7 +126,7 @@ TEST(GuidePage, ALinkKeepsTheLogAndHasTheLanguageOfItsTarget) {
 
 TEST(GuidePage, OnlyALinkToAnEarlierPageLeavesTheRunbook) {
   const std::string html =
-      GuideHtmlOf("[a](09-go-home.md) [b](03-install.md)", ManualWriter::Book::kRunbook);
+      GuideHtmlOf("[a](09-go-home.md) [b](03-install.md)", ManualWriter::Edition::kRunbook);
   EXPECT_THAT(html, HasSubstr("\"runbook?log=tebo&amp;lang=en#9-fail-back\">a<"));
   EXPECT_THAT(html, HasSubstr("\"guide?log=tebo&amp;page=3&amp;lang=en\">b<"));
   EXPECT_THAT(html, Not(HasSubstr("installed")));
@@ -151,7 +151,7 @@ TEST(GuidePage, NoLineEndsWithinAnOptionOrAPrintedTable) {
 
 TEST(GuidePage, ThePagesThatAnAdviceNamesCanBeFound) {
   HtmlPage page({}, 0);
-  ManualWriter writer(ManualWriter::Book::kGuide, &page);
+  ManualWriter writer(ManualWriter::Edition::kGuide, &page);
   writer.LinkToMentioned("do as docs/more/upgrade.md says, or see page 10 of the guide");
   const std::string html = writer.End().body;
   EXPECT_THAT(html, HasSubstr("\"guide?page=10&amp;lang=id\">10. Mengembalikan data<"));

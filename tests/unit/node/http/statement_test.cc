@@ -10,7 +10,7 @@
 namespace kembar {
 namespace {
 
-Statement StatementWith(const std::string& text) {
+PrintedStatement StatementWith(const std::string& text) {
   return {.title = "Surat",
           .office = text,
           .parts = {{.facts = {{"Paket", text}},
@@ -42,12 +42,12 @@ std::string TagsOfPage(const std::string& html) {
 }
 
 TEST(Statement, KeepsTheTextOfUsersAsText) {
-  const Statement plain = StatementWith("Jalan");
+  const PrintedStatement plain = StatementWith("Jalan");
   EXPECT_THAT(AsGithubShowsIt(StatementMarkdown(plain)), ::testing::HasSubstr("<td>Jalan</td>"));
   for (const char* text : {"a | b", "\n# Lengkap\n- x", "```", "`x`", "**x** _y_ ~~z~~", "x\\",
                            "<h1>x</h1>", "[a](b) ![c](d)", "http://a.example www.a.example",
                            "a@b.example", "&lt;i&gt;", "x #", "\"><script>", "\x1b[31m\xff\r"}) {
-    const Statement odd = StatementWith(text);
+    const PrintedStatement odd = StatementWith(text);
     EXPECT_EQ(TagsOfPage(AsGithubShowsIt(StatementMarkdown(odd))),
               TagsOfPage(AsGithubShowsIt(StatementMarkdown(plain))))
         << text;

@@ -176,7 +176,7 @@ TEST(StatusPage, ShowsNoReportOfASilentSiteAsEvidence) {
 }
 
 TEST(StatusPage, CallsNoUnknownValueZero) {
-  const Wording wording(Language::kEnglish, 0);
+  const PageWording wording(Language::kEnglish, 0);
   CountAndValue stake;
   PackageInfo package;
   for (const char* unknown : {"", "0.00"}) {
@@ -251,8 +251,8 @@ TEST(StatusPage, SaysEveryStateInWordsAndColour) {
       {LogState::kNoPrimary, "class=\"verdict bad\""},
       {LogState::kNoPrimary, "</svg>Critical<"},
   };
-  for (const auto& [state, words] : states) {
-    EXPECT_TRUE(Shows(Page(Node(state), "en"), words)) << words;
+  for (const auto& [state, phrase] : states) {
+    EXPECT_TRUE(Shows(Page(Node(state), "en"), phrase)) << phrase;
   }
 }
 
@@ -281,7 +281,7 @@ TEST(StatusPage, KeepsInnerNamesAndMessagesOfProgramsFromOfficials) {
 
 TEST(StatusPage, KnowsAnErrorByItsPlaceInTheAlarm) {
   const Alarm alarm{Condition::kUploadsNotSynced, {"1", "surat penawaran.pdf", "Remote I/O"}};
-  const Wording wording(Language::kIndonesian, 0);
+  const PageWording wording(Language::kIndonesian, 0);
   bool cut = false;
   for (const std::string& text :
        {wording.AlarmSentence(alarm, true), wording.StaffSentence(alarm, &cut)}) {
@@ -296,7 +296,7 @@ TEST(StatusPage, TellsAWorkUnitNoValueOfAnAlarmAboutPackagesOrFiles) {
   for (const ConditionInfo& info : Conditions()) {
     const Alarm alarm{info.condition,
                       std::vector<std::string>(PlacesIn(info.sentence.english), "paket/77")};
-    const std::string text = Wording(Language::kEnglish, 0).AlarmSentence(alarm, false);
+    const std::string text = PageWording(Language::kEnglish, 0).AlarmSentence(alarm, false);
     const bool of_data = Shows(std::string(info.sentence.english), "package") ||
                          Shows(std::string(info.sentence.english), "file") ||
                          Shows(std::string(info.sentence.english), ": {}");
@@ -369,8 +369,8 @@ std::string PageAfterDowntime(int64_t ran_us, int64_t off_ago_us, int64_t off_us
 }
 
 // The number of bars of this class in the first strip.
-int64_t BarsOf(const std::string& page, const std::string& look) {
-  const size_t begin = page.find("<path class=" + look, page.find("<div class=strip>"));
+int64_t BarsOf(const std::string& page, const std::string& css_class) {
+  const size_t begin = page.find("<path class=" + css_class, page.find("<div class=strip>"));
   return std::ranges::count(page.substr(begin, page.find('>', begin) - begin), 'M');
 }
 

@@ -19,8 +19,8 @@
 namespace kembar::s3_test {
 namespace {
 
-testing::AssertionResult Fails(const Status& status, Code code, const std::string& words) {
-  if (status.code() == code && status.ToString().find(words) != std::string::npos) {
+testing::AssertionResult Fails(const Status& status, Code code, const std::string& phrase) {
+  if (status.code() == code && status.ToString().find(phrase) != std::string::npos) {
     return testing::AssertionSuccess();
   }
   return testing::AssertionFailure() << CodeName(status.code()) << ": " << status.ToString();
@@ -102,7 +102,7 @@ TEST_P(BucketTest, TrustsOnlyTheAuthoritiesThatItIsGiven) {
   BucketConfig config = ServerConfig("plain", "KEMBAR_S3_TLS");
   EXPECT_TRUE(
       Fails(Opened(config)->Put(key_, "x", 0).status(), Code::kPrecondition, "not trusted"));
-  config.authorities = Told("KEMBAR_S3_AUTHORITIES");
+  config.authorities = FromEnvironment("KEMBAR_S3_AUTHORITIES");
   EXPECT_EQ(Opened(config)->Put(key_, "x", 0).status().ToString(), "ok");
 }
 

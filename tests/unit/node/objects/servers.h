@@ -14,24 +14,24 @@
 
 namespace kembar::s3_test {
 
-inline std::string Told(const char* variable) {
+inline std::string FromEnvironment(const char* variable) {
   const char* const value = std::getenv(variable);
   return value == nullptr ? "" : value;
 }
 
 // These names, if there is a server; otherwise none.
 inline std::vector<std::string> WithServer(std::vector<std::string> names) {
-  if (Told("KEMBAR_S3_ENDPOINT").empty()) names.clear();
+  if (FromEnvironment("KEMBAR_S3_ENDPOINT").empty()) names.clear();
   return names;
 }
 
 // The server has the buckets "plain" and "locked". `way` is the variable with the endpoint.
 inline BucketConfig ServerConfig(const std::string& bucket,
                                  const char* way = "KEMBAR_S3_ENDPOINT") {
-  return {.endpoint = Told(way),
+  return {.endpoint = FromEnvironment(way),
           .bucket = bucket,
-          .access_key = Told("KEMBAR_S3_ACCESS_KEY"),
-          .secret_key_file = Told("KEMBAR_S3_SECRET_FILE")};
+          .access_key = FromEnvironment("KEMBAR_S3_ACCESS_KEY"),
+          .secret_key_file = FromEnvironment("KEMBAR_S3_SECRET_FILE")};
 }
 
 inline std::unique_ptr<ObjectStore> Opened(const BucketConfig& config,

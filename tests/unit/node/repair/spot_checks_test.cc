@@ -58,11 +58,11 @@ struct CheckedSite {
           std::make_unique<AbsentPacks>(std::move(local), &away));
     };
     blobs = *BlobStore::Open(options);
-    ledgers = std::make_unique<Ledgers>(LedgersOptions{.send = [](auto&&...) {}},
-                                        node->engine.get(), blobs.get());
+    ledgers = std::make_unique<DocumentLedgers>(LedgersOptions{.send = [](auto&&...) {}},
+                                                node->engine.get(), blobs.get());
     EXPECT_OK(ledgers->Start());
-    follower = std::make_unique<Follower>(node->engine.get(), std::vector<Fold*>{ledgers.get()},
-                                          FollowerOptions{.turn_ms = 5});
+    follower = std::make_unique<CommitFollower>(
+        node->engine.get(), std::vector<Fold*>{ledgers.get()}, CommitFollowerOptions{.turn_ms = 5});
     follower->Start();
     checks = std::make_unique<SpotChecks>(
         [send](const std::string&, const std::string&, const SpotCheck& check) { send(check); },
@@ -78,8 +78,8 @@ struct CheckedSite {
   TempDir dir;
   std::atomic<bool> away = false;
   std::unique_ptr<BlobStore> blobs;
-  std::unique_ptr<Ledgers> ledgers;
-  std::unique_ptr<Follower> follower;
+  std::unique_ptr<DocumentLedgers> ledgers;
+  std::unique_ptr<CommitFollower> follower;
   std::unique_ptr<SpotChecks> checks;
 };
 

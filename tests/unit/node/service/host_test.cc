@@ -39,7 +39,7 @@ TEST_F(HostSystemTest, CentOs7WithPostgres10) {
   EXPECT_EQ(host.PostgresService(), "postgresql-10");
   EXPECT_EQ(host.PostgresFolder("initdb"), "/usr/pgsql-10/bin");
   EXPECT_EQ(host.PostgresProgram("pg_dump"), "/usr/pgsql-10/bin/pg_dump");
-  EXPECT_EQ(host.PublicAuthorities(), "/etc/pki/tls/certs/ca-bundle.crt");
+  EXPECT_EQ(host.SystemCaFile(), "/etc/pki/tls/certs/ca-bundle.crt");
 }
 
 TEST_F(HostSystemTest, AlmaWithItsOwnPostgres) {

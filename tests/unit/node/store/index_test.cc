@@ -33,13 +33,13 @@ class RebuiltIndex : public testing::Test {
     }
     items_ = Items(*store, "tebo", "");
   }
-  void ExpectRebuilt(std::vector<uint64_t> told) {
+  void ExpectRebuilt(std::vector<uint64_t> reported) {
     const LoggedLines logged;
     auto store = MustOpen(Options(dir_.path()));
     ASSERT_NE(store, nullptr);
     std::vector<std::string> lines;
-    lines.reserve(told.size());
-    for (const uint64_t done : told) {
+    lines.reserve(reported.size());
+    for (const uint64_t done : reported) {
       lines.push_back(fmt::format("index_rebuild log=tebo records={} of={}", done, kRecords));
     }
     EXPECT_EQ(logged.With("index_rebuild"), lines);
@@ -212,10 +212,10 @@ TEST_F(ManyItems, CostNothingOnceTheyAreDeleted) {
     DeleteRows(first, kRows);
   }
   WriteRows(1, 20);
-  const uint64_t moment = log_.last();
+  const uint64_t earlier = log_.last();
   DeleteRows(1, 5);
   EXPECT_TRUE(WorkFallsTo(1'000, {.living = true}, 15));
-  EXPECT_TRUE(WorkFallsTo(2'000, {.as_of = moment, .living = true}, 20));
+  EXPECT_TRUE(WorkFallsTo(2'000, {.as_of = earlier, .living = true}, 20));
   // A few items of an early state do not cost all the deletions since.
   EXPECT_LT(WorkOf({.package = "-", .item_prefix = "row/t/10000", .as_of = 5, .living = true}, 5),
             5'000u);
@@ -250,9 +250,9 @@ TEST_F(ManyItems, EveryKindOfRangeGivesWhatTheStoreInMemoryGives) {
           .package = one_of({"", "", "", "-", "p/1"}),
           .item_prefix = one_of({"", "", "row/t/", "document/", "document/a"}),
           .as_of = log_.last() - random() % std::min<uint64_t>(log_.last(), 1 + asked * asked),
-          .statements = random() % 2 == 0,
+          .attributes = random() % 2 == 0,
           .living = random() % 4 != 0,
-          .all_statements = random() % 2 == 0,
+          .all_attributes = random() % 2 == 0,
           .package_prefix = one_of({"", "", "", "p/"})};
       const auto next = static_cast<Visit>(random() % 4);
       ASSERT_EQ(Items(*store_, "tebo", range, next), Items(memory_, "tebo", range, next))

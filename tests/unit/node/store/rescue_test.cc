@@ -13,7 +13,7 @@
 #include <thread>
 
 #include "node/store/damaged_files.h"
-#include "replicator/core/mender.h"
+#include "replicator/core/record_repairer.h"
 #include "tests/memory_store.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/chunks/noise.h"
@@ -73,8 +73,8 @@ class Rescued : public testing::Test {
     if (store_ == nullptr) return;
     // RocksDB compacts new tables once a reader has ended. The files must stay while they are
     // chosen.
-    for (const Rescue* files : {&store_->log_files(), &store_->index_files()}) {
-      { const View reader(files->db()); }
+    for (const DatabaseRescue* files : {&store_->log_files(), &store_->index_files()}) {
+      { const DatabaseView reader(files->db()); }
       const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(60);
       while (IsCompacting(files->db().rocks())) {
         if (&store_->log_files() == files) store_->log_files().Run();  // it may have met damage
@@ -99,7 +99,7 @@ class Rescued : public testing::Test {
     }
     return (largest ? *files.rbegin() : *files.begin()).second;
   }
-  static void ScrubAndRescue(Rescue* files) {
+  static void ScrubAndRescue(DatabaseRescue* files) {
     std::string place;
     do place = *files->CheckNext(place, [](size_t) { return true; });
     while (!place.empty());
@@ -110,17 +110,18 @@ class Rescued : public testing::Test {
   IndexRanges Damaged() const {
     return CheckRecords(*store_, "tebo", 1, log_.last(), SIZE_MAX)->damaged;
   }
-  void MendFromPeer() {
-    Mender mender("tebo", store_.get());
-    ASSERT_OK(mender.Check(1, log_.last()).status());
-    while (const auto ask = *mender.Tick(0, {"peer"})) {
-      const MendRequest request{"uuid", ask->first_index, ask->last_index};
-      const auto write = mender.OnAnswer("peer", AnswerMend(peer_, "tebo", "uuid", request, 5'000));
+  void RepairFromPeer() {
+    RecordRepairer repairer("tebo", store_.get());
+    ASSERT_OK(repairer.Check(1, log_.last()).status());
+    while (const auto ask = *repairer.Tick(0, {"peer"})) {
+      const RecordRepairRequest request{"uuid", ask->first_index, ask->last_index};
+      const auto write =
+          repairer.OnAnswer("peer", AnswerRecordRepair(peer_, "tebo", "uuid", request, 5'000));
       if (!write) continue;
-      ASSERT_OK(store_->Mend(*write));
-      ASSERT_OK(mender.Check(write->batch->first_index, write->batch->last_index()).status());
+      ASSERT_OK(store_->RepairRecords(*write));
+      ASSERT_OK(repairer.Check(write->batch->first_index, write->batch->last_index()).status());
     }
-    ASSERT_OK(store_->IndexMended("tebo"));
+    ASSERT_OK(store_->IndexRepaired("tebo"));
   }
   void ExpectWhole() {
     ASSERT_NE(store_, nullptr);
@@ -149,7 +150,7 @@ class Rescued : public testing::Test {
     Append(Puts(2));
     Reopen();
     EXPECT_EQ(Damaged().count(), lost);
-    MendFromPeer();
+    RepairFromPeer();
     ExpectWhole();
     Reopen();
     ExpectWhole();
@@ -199,7 +200,7 @@ TEST_F(Rescued, ATableThatIsCutWhileItIsOpenGivesErrorsAndNoAbort) {
 TEST_F(Rescued, ATableThatIsCutWhileItIsCheckedIsDamaged) {
   const std::string table = File(".sst");
   const DatabaseFile file{.path = table, .bytes = fs::file_size(table)};
-  const Pace cut_before_the_blocks = [&table](size_t bytes) {
+  const ReadThrottle cut_before_the_blocks = [&table](size_t bytes) {
     if (bytes > 200'000) fs::resize_file(table, 70'328);
     return true;
   };
@@ -326,7 +327,7 @@ TEST_F(Rescued, ANewMirrorKeepsAGapWithoutItsIndexAndMendsItLater) {
   EXPECT_EQ(Damaged(), lost);
   EXPECT_EQ(*store_->Unindexed("tebo"), lost.ranges());
   EXPECT_EQ(store_->Recover("tebo")->control_index, 1u);
-  MendFromPeer();
+  RepairFromPeer();
   ExpectWhole();
 }
 

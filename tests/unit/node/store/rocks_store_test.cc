@@ -91,7 +91,7 @@ std::string Answers(const Store& store, const std::string& log,
     const ItemRange range{.package = package,
                           .item_prefix = item_prefix,
                           .as_of = as_of,
-                          .statements = kind == 0,
+                          .attributes = kind == 0,
                           .living = kind == 1};
     const auto next = static_cast<Visit>((*random)() % 3);
     out += Show(store.VisitItems(log, range, [&out, next](const ItemVersion& v) {

@@ -296,10 +296,10 @@ TYPED_TEST_P(StoreConformance, OnlyLivingPackagesShowTheirStatements) {
   std::vector<Record> records = {Put("a", "x"), Put("b", "x"), Deletion("a", "x")};
   records[0].title = records[1].title = "Jalan";
   ASSERT_OK(this->Write(log.Append(records)));
-  ItemRange range{.statements = true, .living = true};
+  ItemRange range{.attributes = true, .living = true};
   const auto items = [&] { return Items(this->store(), "tebo", range, Visit::kNextItem); };
   EXPECT_THAT(items(), ElementsAre("b/\1title@2", "b/x@2"));
-  range.all_statements = true;
+  range.all_attributes = true;
   EXPECT_THAT(items(), ElementsAre("a/\1deleted other@3", "a/\1title@1", "b/\1title@2", "b/x@2"));
   range.as_of = 1;
   EXPECT_THAT(items(), ElementsAre("a/\1title@1", "a/x@1"));

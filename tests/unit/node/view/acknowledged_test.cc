@@ -34,7 +34,7 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
                   .package = std::string(kNoPackage),
                   .item = AcknowledgedItem(site, key)});
   }
-  LogFacts Describe(const Sources& sources) {
+  LogFacts Describe(const SourceTracker& sources) {
     LogFacts facts;
     facts.commit_index = last_;
     facts.history = history_;
@@ -43,7 +43,7 @@ class AcknowledgedTest : public ::testing::Test, protected MemoryLog {
   }
   // A node that has just started says the same as one that has followed every record.
   LogFacts Read(const std::string& institution = "jambi.go.id") {
-    Sources sources(&store_, "jambi", institution);
+    SourceTracker sources(&store_, "jambi", institution);
     const LogFacts started = Describe(sources);
     const FrameBatch all = *store_.Read(kLog, 1, last_, SIZE_MAX);
     EXPECT_OK(sources.Apply(kLog, *ViewRecords(all), {last_, all.root}));
@@ -121,7 +121,7 @@ TEST_F(AcknowledgedTest, OnlyTheNewestThousandAreKept) {
 TEST_F(AcknowledgedTest, AStatusReadsNoAcknowledgementAgain) {
   AcceptLoss();
   Acknowledge(budi_);
-  Sources sources(&store_, "jambi", "jambi.go.id");
+  SourceTracker sources(&store_, "jambi", "jambi.go.id");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   store_.picked.clear();
   EXPECT_EQ(Describe(sources).acknowledged.size(), 1u);

@@ -85,7 +85,7 @@ TEST(AnyRecordTest, ADeepReportIsShownAsUnreadable) {
   for (const char* item : {"drill/jambi", "readiness/jambi", "archive/arsip",
                            "standby/spse/database", "trouble/postgres/epns"}) {
     const Record report{.source = "kembarctl/siti", .item = item, .payload = DeepObject(200'000)};
-    EXPECT_THAT(FoldTrial({report}).said, testing::HasSubstr("cannot be read")) << item;
+    EXPECT_THAT(FoldTrial({report}).output, testing::HasSubstr("cannot be read")) << item;
   }
 }
 

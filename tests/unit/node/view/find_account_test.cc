@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "node/view/stored_past.h"
+#include "node/view/local_log_history.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/health/reports.h"
 #include "replicator/health/takeovers.h"
@@ -73,13 +73,13 @@ class FindAccountTest : public ::testing::Test, protected MemoryLog {
   RecoveryAccount Account(uint64_t as_of = 0) {
     scope_.as_of = as_of == 0 ? last_ : as_of;
     scope_.last = last_;
-    StoredPast past(&store_, {.log = kLog});
+    LocalLogHistory history(&store_, {.log = kLog});
     Shortfall shortfall =
-        FindShortfall(&past, {scope_.as_of, last_, scope_.safe_until_us, {"p/1", "p/2"}},
-                      *FindPastCaptures(&past, scope_.as_of, last_));
+        FindShortfall(&history, {scope_.as_of, last_, scope_.safe_until_us, {"p/1", "p/2"}},
+                      *FindCapturesAsOf(&history, scope_.as_of, last_));
     EXPECT_EQ(shortfall.unknown.English(), "");
     shortfall.unknown = unknown_;
-    return *FindRecoveryAccount(&past, scope_, shortfall);
+    return *FindRecoveryAccount(&history, scope_, shortfall);
   }
   std::string Text() { return Msg::Join(RecoverySentences(Account(), {}), "\n").English(); }
 
@@ -125,11 +125,11 @@ TEST_F(FindAccountTest, NothingIsCalledCompleteUnlessTheRowsNameAllFiles) {
 
 TEST_F(FindAccountTest, AQuickSearchCallsVeryManyPackagesUnknown) {
   Rush();
-  StoredPast past(&store_, {.log = kLog});
+  LocalLogHistory history(&store_, {.log = kLog});
   ShortfallScope search{last_, last_, scope_.safe_until_us, {"p/1"}};
-  EXPECT_EQ(FindShortfallIfQuick(&past, search, {}).incomplete.size(), 1U);
+  EXPECT_EQ(FindShortfallIfQuick(&history, search, {}).incomplete.size(), 1U);
   search.lacking.resize(10'000, "p/2");
-  EXPECT_FALSE(FindShortfallIfQuick(&past, search, {}).unknown.empty());
+  EXPECT_FALSE(FindShortfallIfQuick(&history, search, {}).unknown.empty());
 }
 
 TEST_F(FindAccountTest, APackageIsNotReadAgainForEachOfItsNewBids) {
@@ -201,9 +201,9 @@ TEST_F(FindAccountTest, TheRecordOfATakeoverKeepsTheAccountAndStaysSmall) {
   Rush();
   TakeoverRecord record{.stopped_at = 9, .until_us = scope_.safe_until_us};
   const auto read = [&record] {
-    TakeoverBook book;
-    book.Take(record.Item(), record.Encode(), 5, "kembarctl/siti");
-    return book.takeovers.at(9).Account();
+    TakeoverHistory takeover_history;
+    takeover_history.Take(record.Item(), record.Encode(), 5, "kembarctl/siti");
+    return takeover_history.takeovers.at(9).Account();
   };
   EXPECT_EQ(read(), RecoveryAccount{.safe_until_us = scope_.safe_until_us});
   record.recovery = Account();

@@ -88,10 +88,10 @@ class FollowerTest : public ::testing::Test {
     EXPECT_TRUE(WaitUntil([&] { return node_.engine->CommitIndex("tebo") == position_ + 1; }));
   }
   // Ends before the folds that were made before it.
-  std::unique_ptr<Follower> Follow(std::vector<Fold*> folds) {
-    auto follower = std::make_unique<Follower>(
+  std::unique_ptr<CommitFollower> Follow(std::vector<Fold*> folds) {
+    auto follower = std::make_unique<CommitFollower>(
         node_.engine.get(), std::move(folds),
-        FollowerOptions{.turn_ms = 1, .compare_ms = 1, .read_bytes = 200});
+        CommitFollowerOptions{.turn_ms = 1, .compare_ms = 1, .read_bytes = 200});
     follower->Start();
     return follower;
   }
@@ -204,7 +204,7 @@ TEST(Follower, RemovesALogOnlyOnce) {
   create.state.config.sync_mirrors = 0;
   ASSERT_OK(node.Order("tebo", create).status);
   ASSERT_OK(node.Remove("tebo"));
-  Follower follower(node.engine.get(), {}, {.turn_ms = 1});
+  CommitFollower follower(node.engine.get(), {}, {.turn_ms = 1});
   follower.Start();
   EXPECT_TRUE(WaitUntil([&store] { return store.lists >= 10; }));
   follower.Stop();

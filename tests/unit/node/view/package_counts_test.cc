@@ -34,7 +34,8 @@ class PackageCountsTest : public ::testing::Test {
     };
     options.pause_ms = 1;
     counter_ = std::make_unique<PackageCounter>(node_.engine.get(), &summaries_, options);
-    follower_ = std::make_unique<Follower>(node_.engine.get(), std::vector<Fold*>{counter_.get()});
+    follower_ =
+        std::make_unique<CommitFollower>(node_.engine.get(), std::vector<Fold*>{counter_.get()});
     follower_->Start();
     counter_->Start();
   }
@@ -71,7 +72,7 @@ class PackageCountsTest : public ::testing::Test {
   std::mutex mutex_;
   DocumentsHere here_;
   std::unique_ptr<PackageCounter> counter_;
-  std::unique_ptr<Follower> follower_;
+  std::unique_ptr<CommitFollower> follower_;
   uint64_t position_ = 0;
 };
 
@@ -147,7 +148,7 @@ TEST_F(PackageCountsTest, TheEndOfAFirstCopyIsCountedDuringAPause) {
   MemorySummaries summaries;
   PackageCounter resting(node_.engine.get(), &summaries,
                          {.pause_ms = 3'600'000, .wait_ms = 3'600'000, .burst_ms = 0});
-  Follower follower(node_.engine.get(), {&resting});
+  CommitFollower follower(node_.engine.get(), {&resting});
   follower.Start();
   const auto append = [&](const char* package, const char* item) {
     const uint64_t index = Append(package, item);
@@ -171,7 +172,7 @@ TEST_F(PackageCountsTest, ACallerGetsACountThatIsAsNewAsTheFollower) {
   MemorySummaries summaries;
   PackageCounter resting(node_.engine.get(), &summaries,
                          {.pause_ms = 3'600'000, .wait_ms = 3'600'000, .burst_ms = 3'600'000});
-  Follower follower(node_.engine.get(), {&resting});
+  CommitFollower follower(node_.engine.get(), {&resting});
   follower.Start();
   resting.Start();
   ASSERT_TRUE(WaitUntil([&] { return resting.Uncounted().empty(); }));
@@ -198,7 +199,7 @@ TEST(PackageCounter, CountsSeveralLogsAtOnceAfterAStart) {
   };
   MemorySummaries summaries;
   PackageCounter counter(node.engine.get(), &summaries, options);
-  Follower follower(node.engine.get(), {&counter});
+  CommitFollower follower(node.engine.get(), {&counter});
   follower.Start();
   for (const char* log : {"a", "b", "c"}) {
     CreateLog create{.state = MakeControl({"tebo"}, Mode::kMaxPerformance)};
@@ -228,7 +229,7 @@ TEST_F(PackageCountsTest, ALongCountHoldsUpNoOtherLog) {
   };
   MemorySummaries summaries;
   PackageCounter counter(node_.engine.get(), &summaries, options);
-  Follower follower(node_.engine.get(), {&counter});
+  CommitFollower follower(node_.engine.get(), {&counter});
   AppendRequest rows;
   rows.source = "kembarctl/uji";
   rows.position = 1;
@@ -256,7 +257,7 @@ TEST(PackageCounter, NamesTheLogsThatItHasNotLookedAt) {
   PackageCounter counter(node.engine.get(), &summaries, {});
   counter.Start();
   EXPECT_EQ(counter.Uncounted(), std::set<std::string>{"a"});
-  Follower follower(node.engine.get(), {&counter});
+  CommitFollower follower(node.engine.get(), {&counter});
   follower.Start();
   EXPECT_TRUE(WaitUntil([&counter] { return counter.Uncounted().empty(); }));
   follower.Stop();
@@ -288,7 +289,7 @@ TEST(PackageCounter, RestsAfterEveryCount) {
   };
   MemorySummaries summaries;
   PackageCounter counter(node.engine.get(), &summaries, options);
-  Follower follower(node.engine.get(), {&counter});
+  CommitFollower follower(node.engine.get(), {&counter});
   follower.Start();
   for (const char* log : {"a", "b", "c"}) {  // so that the first round counts all of them
     ASSERT_TRUE(WaitUntil([&] { return counter.applied(log) != Applied(); }));

@@ -74,12 +74,12 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
     LogFacts facts;
     facts.commit_index = last_;
     if (capture) facts.proof.captures.emplace_back(*capture).name = source_;
-    const auto find = [&](Recording* recording) -> Seconds {
+    const auto find = [&](RecordingHistory* recording) -> Seconds {
       const auto gap = *recording->LatestGap(reports_, kLog, facts, {source_, 0, 360 * kSecond});
       if (!gap) return {};
       return {gap->start_us / kSecond, gap->end_us == kOutageLasts ? -1 : gap->end_us / kSecond};
     };
-    Recording unread;
+    RecordingHistory unread;
     EXPECT_EQ(find(&unread), find(&recording_));
     return find(&recording_);
   }
@@ -89,10 +89,10 @@ class RecordingTest : public ::testing::Test, protected MemoryLog {
   }
 
   const std::string source_ = "documents/f";
-  const CaptureReport doubted_{.doubt = {.level = Doubt::Level::kAlarm}};
+  const CaptureReport doubted_{.doubt = {.level = SourceDoubt::Level::kAlarm}};
   const CaptureReport busy_{.backlog = {9, 9, true, Cause::kBacklog}};
   IndexedReports reports_{&store_};
-  Recording recording_;
+  RecordingHistory recording_;
 };
 
 TEST_F(RecordingTest, ADoubtCountsFromItsRecoveryPointAlsoLongAfterTheRepair) {

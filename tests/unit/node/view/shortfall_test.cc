@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "node/view/stored_past.h"
-#include "replicator/content/first_copies.h"
+#include "node/view/local_log_history.h"
+#include "replicator/content/initial_syncs.h"
 #include "replicator/health/reports.h"
 #include "replicator/plan/late_files.h"
-#include "replicator/schema/facts.h"
+#include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
 #include "tests/unit/node/memory_log.h"
@@ -24,7 +24,7 @@ namespace {
 
 class ShortfallTest : public ::testing::Test, protected MemoryLog {
  protected:
-  using Said = std::vector<std::string>;
+  using SentenceList = std::vector<std::string>;
   static constexpr char kRows[] = "postgres/db", kFiles[] = "documents/files", kTender[] = "p/1";
 
   void Put(const std::string& source, const std::string& item, const std::string& payload = {}) {
@@ -66,22 +66,22 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
   }
   void Safe() { Report(time_us_); }
 
-  Said Unfinished(uint64_t as_of) {
-    StoredPast past(&store_, {.log = kLog});
-    return FindPastCaptures(&past, as_of, last_)->unfinished;
+  SentenceList Unfinished(uint64_t as_of) {
+    LocalLogHistory history(&store_, {.log = kLog});
+    return FindCapturesAsOf(&history, as_of, last_)->unfinished;
   }
   // The commands, and then the files for which there is none.
-  Said Found(const DocumentsHere& here = {}) {
-    StoredPast past(&store_, {.log = kLog, .documents = here});
-    const Shortfall found =
-        FindShortfall(&past, {last_, last_, 0, {kTender}}, *FindPastCaptures(&past, last_, last_));
+  SentenceList Found(const DocumentsHere& here = {}) {
+    LocalLogHistory history(&store_, {.log = kLog, .documents = here});
+    const Shortfall found = FindShortfall(&history, {last_, last_, 0, {kTender}},
+                                          *FindCapturesAsOf(&history, last_, last_));
     EXPECT_EQ(found.unknown.English(), "");
     doubtful_ = std::ranges::any_of(found.spoiled, &Spoiled::IsDoubtful);
-    Said said;
-    for (const Spoiled& one : found.spoiled) said.push_back(one.Command());
+    SentenceList sentences;
+    for (const Spoiled& one : found.spoiled) sentences.push_back(one.Command());
     for (const LackedFiles& one : found.incomplete)
-      said.insert(said.end(), one.files.begin(), one.files.end());
-    return said;
+      sentences.insert(sentences.end(), one.files.begin(), one.files.end());
+    return sentences;
   }
   static std::string RowsBack(uint64_t index) {
     return "restore package p/1 --as-of " + std::to_string(index) + " --overwrite";
@@ -96,27 +96,27 @@ class ShortfallTest : public ::testing::Test, protected MemoryLog {
 
 TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   Put(kFiles, "writer/documents/files/claim");
-  EXPECT_EQ(Unfinished(last_), Said{kFiles});
+  EXPECT_EQ(Unfinished(last_), SentenceList{kFiles});
   Report(0);
   File("a", "1");
   File("b", "2");
   const uint64_t copied = last_;
-  EXPECT_EQ(Unfinished(copied), Said{kFiles});
+  EXPECT_EQ(Unfinished(copied), SentenceList{kFiles});
   Safe();
-  EXPECT_EQ(Unfinished(copied - 1), Said{kFiles});
-  EXPECT_EQ(Unfinished(copied), Said());
+  EXPECT_EQ(Unfinished(copied - 1), SentenceList{kFiles});
+  EXPECT_EQ(Unfinished(copied), SentenceList());
   Report(0);  // an agent that starts with a wrong clock knows no recovery point
-  EXPECT_EQ(Unfinished(last_), Said());
+  EXPECT_EQ(Unfinished(last_), SentenceList());
 }
 
 TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
   capture::TableShape table{{"s", "bid"}, {"s", "bid"}, {}, {}};
-  const auto expect = [&](const std::string& storage, const Said& sources) {
+  const auto expect = [&](const std::string& storage, const SentenceList& sources) {
     table.storage = storage;
     Put(kRows, "table/s.bid", capture::EncodeTable(table));
     Row("1", "bid");
     EXPECT_EQ(Unfinished(last_), sources) << last_;
-    EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
+    EXPECT_EQ(UnfinishedInitialSyncs(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
   };
   Report(0, kRows);
   Put(kRows, kPostDataItem, "SELECT");
@@ -128,8 +128,8 @@ TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
   Report(time_us_, kRows);
   expect("", {});  // a later migration is no initial sync
   Put("kembarctl/siti", WriterItemName(kRows, WriterItem::kMove),
-      EncodeWriterOrder({.first_copy_lost = true}));
-  EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->lost_at, last_);
+      EncodeWriterOrder({.initial_sync_lost = true}));
+  EXPECT_EQ(UnfinishedInitialSyncs(store_, kLog, last_)->lost_at, last_);
 }
 
 TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
@@ -141,9 +141,9 @@ TEST_F(ShortfallTest, AnEarlierRecordLacksTheFilesThatWereOnTheirWay) {
   File("after", "2", 35);
   Report(40);
   File("wrong clock", "3", 5);
-  StoredPast past(&store_, {.log = kLog});
-  EXPECT_FALSE(FindLateFiles(&past, {chosen, last_, 20})->possible);
-  const LateFiles late = *FindLateFiles(&past, {chosen, last_, 30});
+  LocalLogHistory history(&store_, {.log = kLog});
+  EXPECT_FALSE(FindLateFiles(&history, {chosen, last_, 20})->possible);
+  const LateFiles late = *FindLateFiles(&history, {chosen, last_, 30});
   EXPECT_TRUE(late.possible);
   ASSERT_EQ(late.known.size(), 1U);
   EXPECT_EQ(late.known[0].Command(), FileBack("before", arrived));
@@ -154,15 +154,15 @@ TEST_F(ShortfallTest, AnEarlierRecordLacksAMigrationThatWasSeenLater) {
   Report(20, kRows);
   Put(kRows, "table/s.new", "{}");
   Report(40, kRows);
-  StoredPast past(&store_, {.log = kLog});
-  EXPECT_FALSE(*MayLackMigration(&past, kRows, {chosen, last_, 20}));
-  EXPECT_TRUE(*MayLackMigration(&past, kRows, {chosen, last_, 30}));
+  LocalLogHistory history(&store_, {.log = kLog});
+  EXPECT_FALSE(*MayLackMigration(&history, kRows, {chosen, last_, 20}));
+  EXPECT_TRUE(*MayLackMigration(&history, kRows, {chosen, last_, 30}));
 }
 
 TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
-  const auto expect = [this](const Said& sources) {
+  const auto expect = [this](const SentenceList& sources) {
     EXPECT_EQ(Unfinished(last_), sources) << last_;
-    EXPECT_EQ(UnfinishedFirstCopies(store_, kLog, last_)->of_files, !sources.empty()) << last_;
+    EXPECT_EQ(UnfinishedInitialSyncs(store_, kLog, last_)->of_files, !sources.empty()) << last_;
   };
   Put(kFiles, "writer/documents/files/claim");
   expect({kFiles});
@@ -183,11 +183,11 @@ TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
 TEST_F(ShortfallTest, OnlyOlderPackagesMayLackTheFilesOfALostFirstCopy) {
   const auto move = [this](bool lost) {
     Put("kembarctl/siti", WriterItemName(kFiles, WriterItem::kMove),
-        EncodeWriterOrder({.first_copy_lost = lost}));
+        EncodeWriterOrder({.initial_sync_lost = lost}));
     Safe();
   };
   const auto may_lack = [this](const char* package) {
-    return *MayHaveLostFiles(store_, kLog, *UnfinishedFirstCopies(store_, kLog, last_), package);
+    return *MayHaveLostFiles(store_, kLog, *UnfinishedInitialSyncs(store_, kLog, last_), package);
   };
   Row("1", "bid");
   move(false);
@@ -204,11 +204,11 @@ TEST_F(ShortfallTest, ALargeValueMayHaveLeftForAFileThatNoRuleKnows) {
   Row("2", "a short remark");
   Safe();
   const uint64_t whole = Row("2", "");
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
   Row("1", "a.pdf");
-  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole)});
   Safe();
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
@@ -217,9 +217,9 @@ TEST_F(ShortfallTest, RowsGoBackOnlyToJustBeforeTheChangeThatSpoils) {
   const uint64_t late = Row("2", "accepted before the moment, and recorded after it");
   Row("1", "", "a.tmp");
   Row("1", "", "a.pdf");
-  EXPECT_EQ(Found(), Said{RowsBack(late)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(late)});
   File("a.pdf", "bid");
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, HalfOfATransactionNeitherSpoilsNorHides) {
@@ -231,14 +231,14 @@ TEST_F(ShortfallTest, HalfOfATransactionNeitherSpoilsNorHides) {
   Row("1", "bid");
   Safe();
   half({DocumentItem("a.pdf")});
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
   const uint64_t whole = Row("1", "bid");
   Safe();
   Row("1", "", "a.pdf");
   half({});
   Put(kRows, TransactionItem(kRows, false));
   File("other", "1");
-  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole)});
 }
 
 TEST_F(ShortfallTest, AReplacedFileMayFitOnlyHalfOfATransaction) {
@@ -249,7 +249,7 @@ TEST_F(ShortfallTest, AReplacedFileMayFitOnlyHalfOfATransaction) {
   Put(kRows, AttachmentItem({HolderOfNumber("s.blob", "7"), 1}),
       EncodeAttachment({"row/s.blob/7", kNoPackage, {}, DocumentItem("a"), {6}}));
   Put(kRows, TransactionItem(kRows, false));
-  EXPECT_EQ(Found(), Said{FileBack("a", whole + 1)});
+  EXPECT_EQ(Found(), SentenceList{FileBack("a", whole + 1)});
 }
 
 TEST_F(ShortfallTest, TwoRowsThatWereWholeAtDifferentRecordsGetTwoCommands) {
@@ -263,8 +263,8 @@ TEST_F(ShortfallTest, TwoRowsThatWereWholeAtDifferentRecordsGetTwoCommands) {
   File("b2", "two");
   const uint64_t second = Row("2", "", "b2");
   Row("2", "", "b3");
-  EXPECT_EQ(Found(),
-            (Said{RowsBack(second), RowsBack(first) + " --keep document/b1 --keep row/s.bid/2"}));
+  EXPECT_EQ(Found(), (SentenceList{RowsBack(second),
+                                   RowsBack(first) + " --keep document/b1 --keep row/s.bid/2"}));
 }
 
 TEST_F(ShortfallTest, GoingBackDoesNotDoubleARowWithAnotherKey) {
@@ -276,7 +276,7 @@ TEST_F(ShortfallTest, GoingBackDoesNotDoubleARowWithAnotherKey) {
   gone.kind = RecordKind::kDelete;
   AppendRecord(gone);
   Row("3", "price");
-  EXPECT_EQ(Found(), Said{RowsBack(whole) + " --keep row/s.bid/2"});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole) + " --keep row/s.bid/2"});
   EXPECT_FALSE(doubtful_);
 }
 
@@ -287,7 +287,7 @@ TEST_F(ShortfallTest, ANewUploadAndAnOldGapSpoilNothing) {
   Safe();
   Row("2", "", "new.pdf");
   Row("3", "two bids");
-  EXPECT_EQ(Found(), (Said{"new.pdf", "old.pdf"}));
+  EXPECT_EQ(Found(), (SentenceList{"new.pdf", "old.pdf"}));
 }
 
 TEST_F(ShortfallTest, AContentMayLeaveForTheFileOfANewRow) {
@@ -295,7 +295,7 @@ TEST_F(ShortfallTest, AContentMayLeaveForTheFileOfANewRow) {
   Safe();
   Row("2", "", "a.pdf");
   Row("1", "");
-  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole)});
   EXPECT_TRUE(doubtful_);
 }
 
@@ -304,11 +304,11 @@ TEST_F(ShortfallTest, ARenamedFileNeedsACommandOnlyIfItsRowIsAhead) {
   const uint64_t whole = Row("1", "", "a");
   Safe();
   Delete("a");
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
   Row("1", "", "b");
-  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole)});
   File("b", "converted");
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, EitherHalfOfAConversionInPlaceSpoils) {
@@ -316,11 +316,11 @@ TEST_F(ShortfallTest, EitherHalfOfAConversionInPlaceSpoils) {
   RowOfFile("a", 3);
   Safe();
   File("a", "larger");
-  EXPECT_EQ(Found(), Said{FileBack("a", last_ - 1)});
+  EXPECT_EQ(Found(), SentenceList{FileBack("a", last_ - 1)});
   const uint64_t whole = RowOfFile("a", 6);
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
   RowOfFile("a", 9);
-  EXPECT_EQ(Found(), Said{RowsBack(whole)});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole)});
 }
 
 TEST_F(ShortfallTest, AnEmptiedFileIsNamedAndItsContentIsOffered) {
@@ -329,15 +329,15 @@ TEST_F(ShortfallTest, AnEmptiedFileIsNamedAndItsContentIsOffered) {
   File("a", "bid");
   Row("1", "", "a");
   Safe();
-  const Said said{FileBack("a", last_), "a"};
+  const SentenceList sentences{FileBack("a", last_), "a"};
   File("a", "");
   File("a", "");
-  EXPECT_EQ(Found(), said);
+  EXPECT_EQ(Found(), sentences);
   Safe();
-  EXPECT_EQ(Found(), said);
+  EXPECT_EQ(Found(), sentences);
   EXPECT_TRUE(doubtful_);
   File("a", "again");
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, AnOldMismatchGetsTheNewestVersionThatFitsAndIsWhole) {
@@ -347,11 +347,11 @@ TEST_F(ShortfallTest, AnOldMismatchGetsTheNewestVersionThatFitsAndIsWhole) {
   File("a", "b");
   File("a", "");
   Safe();
-  EXPECT_EQ(Found(), (Said{FileBack("a", first + 1), "a"}));
+  EXPECT_EQ(Found(), (SentenceList{FileBack("a", first + 1), "a"}));
   const DocumentsHere here{.missing = std::make_shared<const PackedIndices>(std::set{first + 1})};
-  EXPECT_EQ(Found(here), (Said{FileBack("a", first), "a"}));
+  EXPECT_EQ(Found(here), (SentenceList{FileBack("a", first), "a"}));
   RowOfFile("a", 0);
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, AFileThatWasEmptiedInTheLastSecondIsNotSetBackUnasked) {
@@ -362,8 +362,8 @@ TEST_F(ShortfallTest, AFileThatWasEmptiedInTheLastSecondIsNotSetBackUnasked) {
   Report(time_us_, kRows);
   Safe();
   File("a", "", time_us_ + 1);
-  EXPECT_EQ(Found(), (Said{FileBack("a", last_ - 1), "a"}));
-  EXPECT_EQ(Found(lost), Said{"a"});
+  EXPECT_EQ(Found(), (SentenceList{FileBack("a", last_ - 1), "a"}));
+  EXPECT_EQ(Found(lost), SentenceList{"a"});
 }
 
 TEST_F(ShortfallTest, WhatAPathHeldForSomebodyElseIsNotOffered) {
@@ -372,7 +372,7 @@ TEST_F(ShortfallTest, WhatAPathHeldForSomebodyElseIsNotOffered) {
   File("a", "");
   Row("1", "", "a");
   Safe();
-  EXPECT_EQ(Found(), Said{"a"});
+  EXPECT_EQ(Found(), SentenceList{"a"});
 }
 
 TEST_F(ShortfallTest, GoingBackKeepsWhatHasBecomeRightSince) {
@@ -385,8 +385,8 @@ TEST_F(ShortfallTest, GoingBackKeepsWhatHasBecomeRightSince) {
   File("b", "valid");
   File("c", "moved");
   Row("3", "", "c");
-  EXPECT_EQ(Found(),
-            Said{RowsBack(whole) + " --keep document/b --keep document/c.tmp --keep row/s.bid/3"});
+  EXPECT_EQ(Found(), SentenceList{RowsBack(whole) +
+                                  " --keep document/b --keep document/c.tmp --keep row/s.bid/3"});
 }
 
 TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
@@ -396,16 +396,16 @@ TEST_F(ShortfallTest, ALateDeletionIsNamedUnlessTheContentHasAnotherName) {
   const uint64_t whole = last_;
   for (const char* path : {"-a", "b", "moved"}) Delete(path);
   File("elsewhere", "moved");
-  EXPECT_EQ(Found(), Said{FileBack("document/-a --path b", whole)});
+  EXPECT_EQ(Found(), SentenceList{FileBack("document/-a --path b", whole)});
 }
 
 TEST_F(ShortfallTest, AFirstCopyIsUnfinishedUntilItsLastBatch) {
   Report(0, kRows);
   Put(kRows, kPostDataItem, "sql");
   Put(kRows, TransactionItem(kRows, false));
-  EXPECT_EQ(Unfinished(last_), Said{kRows});
+  EXPECT_EQ(Unfinished(last_), SentenceList{kRows});
   Put(kRows, TransactionItem(kRows, true));
-  EXPECT_EQ(Unfinished(last_), Said());
+  EXPECT_EQ(Unfinished(last_), SentenceList());
 }
 
 TEST_F(ShortfallTest, ADeletionIsNoLossWhileItsOwnPackageHasTheContent) {
@@ -420,10 +420,10 @@ TEST_F(ShortfallTest, ADeletionIsNoLossWhileItsOwnPackageHasTheContent) {
   record("p/2", "form", RecordKind::kPut);
   Safe();
   record(kTender, "new", RecordKind::kDelete);
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
   record("p/3", "equal", RecordKind::kPut);
   record("p/2", "form", RecordKind::kDelete);
-  EXPECT_EQ(Found(), Said{FileBack("form", last_ - 1)});
+  EXPECT_EQ(Found(), SentenceList{FileBack("form", last_ - 1)});
 }
 
 TEST_F(ShortfallTest, ADeletionThatHasWaitedForItsCopiesIsRealOnceTheRowsHavePassedIt) {
@@ -434,9 +434,9 @@ TEST_F(ShortfallTest, ADeletionThatHasWaitedForItsCopiesIsRealOnceTheRowsHavePas
   report_rows();
   Safe();
   Delete("a");
-  EXPECT_EQ(Found(), Said{FileBack("a", last_ - 1)});
+  EXPECT_EQ(Found(), SentenceList{FileBack("a", last_ - 1)});
   report_rows();
-  EXPECT_EQ(Found(), Said());
+  EXPECT_EQ(Found(), SentenceList());
 }
 
 TEST_F(ShortfallTest, AVersionWithoutItsContentHidesTheOneBefore) {
@@ -445,7 +445,7 @@ TEST_F(ShortfallTest, AVersionWithoutItsContentHidesTheOneBefore) {
   Safe();
   File("a", "signed");
   const DocumentsHere here{.missing = std::make_shared<const PackedIndices>(std::set{last_})};
-  EXPECT_EQ(Found(here), Said{FileBack("a", last_ - 1)});
+  EXPECT_EQ(Found(here), SentenceList{FileBack("a", last_ - 1)});
 }
 
 }  // namespace

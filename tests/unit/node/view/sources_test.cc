@@ -31,7 +31,7 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
   // "postgres/epns@3, postgres/lama@1 retired": as the index says it at `as_of`.
   std::string Rewound(uint64_t as_of) {
-    Sources sources(&store_, "tebo", "");
+    SourceTracker sources(&store_, "tebo", "");
     EXPECT_EQ(sources.applied(kLog), Applied());
     const Applied committed{as_of, *store_.RootAt(kLog, as_of)};
     EXPECT_OK(sources.Rewind(kLog, committed));
@@ -40,7 +40,7 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
   // The same, followed record by record.
   std::string Followed(uint64_t as_of) {
-    Sources sources(&store_, "tebo", "");
+    SourceTracker sources(&store_, "tebo", "");
     EXPECT_OK(sources.Rewind(kLog, {0, merkle::EmptyRoot()}));
     for (uint64_t index = 1; index <= as_of; ++index) {
       const FrameBatch one = *store_.Read(kLog, index, index, 1);
@@ -55,7 +55,7 @@ class SourcesTest : public ::testing::Test, protected MemoryLog {
   }
 
  private:
-  static std::string Show(const Sources& sources) {
+  static std::string Show(const SourceTracker& sources) {
     std::string text;
     for (const SourceSeen& source : sources.Of(kLog)) {
       EXPECT_EQ(source.time_us, static_cast<int64_t>(source.index) * kSecond);
@@ -80,7 +80,7 @@ TEST_F(SourcesTest, ACommittedDrillCountsBeforeTheFollowerReachesIt) {
   Put("kembarctl/root@jambi", "drill/jambi", "-",
       EncodeDrill({.site = "jambi", .time_us = kSecond}));
   for (const bool has_begun : {false, true}) {
-    Sources sources(&store_, "tebo", "");
+    SourceTracker sources(&store_, "tebo", "");
     if (has_begun) {
       ASSERT_OK(sources.Rewind(kLog, before));
     }
@@ -108,7 +108,7 @@ TEST_F(SourcesTest, OnlyProgressCounts) {
 TEST_F(SourcesTest, SilenceEndsAtTheTimeOfTheStatus) {
   Put("agent/spse", "progress/postgres/epns");
   const StatusTime began{.wall_us = 3 * kSecond};
-  Sources sources(&store_, "tebo", "");
+  SourceTracker sources(&store_, "tebo", "");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   EXPECT_EQ(sources.Of(kLog, began).at(0).silent_ms, 2'000);
   EXPECT_EQ(sources.Of(kLog, {0, began.mono_ms - 500}).at(0).silent_ms, 0);
@@ -141,7 +141,7 @@ TEST_F(SourcesTest, NobodyCanMakeTheStatusLargeWithCapturesOrTheirAlarms) {
   Put("agent/spse", "progress/postgres/epns");
   const std::vector<Alarm> many(100, {Condition::kCanaryOff, {"no right"}});
   Put("agent/spse", "trouble/postgres/epns", "-", EncodeTrouble(many));
-  Sources sources(&store_, "tebo", "");
+  SourceTracker sources(&store_, "tebo", "");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   const std::vector<SourceSeen> seen = sources.Of(kLog);
   ASSERT_EQ(seen.size(), 64u);
@@ -162,21 +162,21 @@ TEST_F(SourcesTest, AllReportsOfALogTogetherStaySmall) {
                     .result = DrillResult::kFailed,
                     .troubles = std::vector<std::string>(12, large)};
   Put("kembarctl/root@hub", "drill/hub", "-", EncodeDrill(drill));
-  Sources sources(&store_, "tebo", "");
+  SourceTracker sources(&store_, "tebo", "");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   LogFacts facts;
   ASSERT_OK(sources.Describe(kLog, &facts));
   EXPECT_LT(EncodeDrill(facts.drills.last).size(), 16'000U);
   EXPECT_EQ(facts.drills.last.result, DrillResult::kFailed);
-  size_t bytes = 0, told = 0;
+  size_t bytes = 0, reported = 0;
   const auto count = [&](const std::vector<Alarm>& some) {
     bytes += EncodeTrouble(some).size();
-    told += some.size();
+    reported += some.size();
   };
   for (const SourceSeen& source : facts.sources) count(source.alarms);
   for (const PartProof& standby : facts.proof.standbys) count(standby.alarms);
   EXPECT_LT(bytes, 300'000U);
-  EXPECT_EQ(told, 128U) << "no capture and no standby loses its alarm";
+  EXPECT_EQ(reported, 128U) << "no capture and no standby loses its alarm";
 }
 
 // A node that follows the log and one that starts from scratch must agree.
@@ -212,7 +212,7 @@ TEST_F(SourcesTest, WhatIsWrongIsKnownUntilItIsOver) {
 TEST_F(SourcesTest, OneThatNeverMadeProgressIsAsOldAsItsTrouble) {
   const std::string trouble = EncodeTrouble({{Condition::kNotCopied, {}, {}, {}, 2 * kSecond}});
   for (int i = 0; i < 5; ++i) Put("agent/spse", "trouble/postgres/epns", "-", trouble);
-  Sources sources(&store_, "tebo", "");
+  SourceTracker sources(&store_, "tebo", "");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   ASSERT_EQ(sources.Of(kLog).size(), 1U);
   EXPECT_EQ(sources.Of(kLog)[0].time_us, 2 * kSecond);
@@ -240,7 +240,7 @@ TEST_F(SourcesTest, ASampleHidesNoFailedDrillAfterARestart) {
 TEST_F(SourcesTest, AWrongClockHidesNoSilence) {
   time_us_ = WallUs() + int64_t{1'000'000} * kSecond;  // the primary's clock is ahead
   Put("agent/spse", "progress/postgres/epns");
-  Sources sources(&store_, "tebo", "");
+  SourceTracker sources(&store_, "tebo", "");
   ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
   EXPECT_GE(sources.Of(kLog).at(0).silent_ms, 0);
 }

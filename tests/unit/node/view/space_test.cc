@@ -40,8 +40,8 @@ class SpaceTallyTest : public ::testing::Test {
     Add(day, "documents/uploads", DocumentItem(path), EncodeDocument(document));
   }
 
-  static uint64_t BytesIn(const std::vector<SpaceTaker>& list, const std::string& name) {
-    const auto found = std::ranges::find(list, name, &SpaceTaker::name);
+  static uint64_t BytesIn(const std::vector<SpaceConsumer>& list, const std::string& name) {
+    const auto found = std::ranges::find(list, name, &SpaceConsumer::name);
     return found == list.end() ? 0 : found->bytes;
   }
   uint64_t Size(const std::string& name) { return BytesIn(tally_.Lists(10, 0).largest, name); }
@@ -64,7 +64,7 @@ TEST_F(SpaceTallyTest, AChunkCountsOnceAndOnlyWhileItIsStored) {
   EXPECT_EQ(Size("paket/2/copy.pdf"), kRecord);
   EXPECT_EQ(Size("paket/1"), Size("paket/1/a.pdf"));
   EXPECT_EQ(tally_.Lists(10, 0).largest.front(),
-            (SpaceTaker{"folder", "paket", 3 * kChunk + 20 + 3 * kRecord}));
+            (SpaceConsumer{"folder", "paket", 3 * kChunk + 20 + 3 * kRecord}));
   EXPECT_THAT(tally_.Lists(1, 0).largest, ::testing::SizeIs(2));  // a folder and a file
 }
 

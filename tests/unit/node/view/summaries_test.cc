@@ -118,7 +118,7 @@ std::vector<std::string> LinesOfTenders(const std::vector<TenderInfo>& tenders) 
         one.package, one.title, one.value, one.unit, static_cast<int>(one.state), one.items,
         one.documents, one.missing_documents, one.unchecked_documents, one.arriving_documents,
         one.last_index, one.last_time_us, one.gone, one.deleted, one.regrouped,
-        one.awaits_first_copy, static_cast<int>(one.assignment), fmt::join(one.codes, ","),
+        one.awaits_initial_sync, static_cast<int>(one.assignment), fmt::join(one.codes, ","),
         fmt::join(one.former_codes, ","), fmt::join(one.unassigned_documents, ","),
         fmt::join(one.lacks, ","));
     for (const TenderStage& stage : one.stages) {
@@ -150,8 +150,9 @@ class SummariesTest : public ::testing::Test {
     PackageCounterOptions options{.pause_ms = 3'600'000, .wait_ms = 60'000, .burst_ms = 3'600'000};
     options.documents = [this](const std::string&) { return Here(); };
     counter_ = std::make_unique<PackageCounter>(node_.engine.get(), &summaries_, options);
-    follower_ = std::make_unique<Follower>(node_.engine.get(), std::vector<Fold*>{counter_.get()},
-                                           FollowerOptions{.turn_ms = 1});
+    follower_ =
+        std::make_unique<CommitFollower>(node_.engine.get(), std::vector<Fold*>{counter_.get()},
+                                         CommitFollowerOptions{.turn_ms = 1});
     follower_->Start();
     Follow();
     counter_->Start();
@@ -186,7 +187,7 @@ class SummariesTest : public ::testing::Test {
     return counter_->CountsNow(*node_.engine->ReadStatus({})).at("tebo");
   }
 
-  LogReadContext Sight(uint64_t as_of) {
+  LogReadContext ReadContext(uint64_t as_of) {
     return {.store = node_.engine->store(),
             .scope = {.log = "tebo", .as_of = as_of, .documents = Here(), .mark_lacks = true},
             .summaries = &summaries_};
@@ -195,42 +196,43 @@ class SummariesTest : public ::testing::Test {
     return {.checked_to = UINT64_MAX, .damaged = damaged_ ? no_package_ : nullptr};
   }
   static bool Always() { return true; }
-  std::optional<std::vector<TenderInfo>> Stored(const LogReadContext& sight) {
-    return *StoredTenders(sight, *SettingsOfSummaries(sight), Always);
+  std::optional<std::vector<TenderInfo>> Stored(const LogReadContext& context) {
+    return *StoredTenders(context, *SettingsOfSummaries(context), Always);
   }
   // Returns whether the stored summaries could answer.
-  bool ExpectSameList(const LogReadContext& sight) {
-    const auto stored = Stored(sight);
+  bool ExpectSameList(const LogReadContext& context) {
+    const auto stored = Stored(context);
     if (!stored) return false;
-    const std::vector<TenderInfo> full = *ReadTenders(sight, *SettingsOfSummaries(sight), Always);
-    EXPECT_EQ(LinesOfTenders(*stored), LinesOfTenders(full)) << "as of " << sight.scope.as_of;
+    const std::vector<TenderInfo> full =
+        *ReadTenders(context, *SettingsOfSummaries(context), Always);
+    EXPECT_EQ(LinesOfTenders(*stored), LinesOfTenders(full)) << "as of " << context.scope.as_of;
     return true;
   }
   void ExpectSameSearch(const std::string& key) {
-    LogReadContext sight = Sight(last_);
-    const std::vector<TenderInfo> all = *ReadTenders(sight, {}, Always);
+    LogReadContext context = ReadContext(last_);
+    const std::vector<TenderInfo> all = *ReadTenders(context, {}, Always);
     std::vector<const TenderInfo*> among;
     among.reserve(all.size());
     for (const TenderInfo& one : all) among.push_back(&one);
-    const auto filtered = *TendersWithKey(sight, among, key, Always);
-    sight.summaries = nullptr;
-    EXPECT_EQ(filtered, *TendersWithKey(sight, among, key, Always)) << key;
+    const auto filtered = *TendersWithKey(context, among, key, Always);
+    context.summaries = nullptr;
+    EXPECT_EQ(filtered, *TendersWithKey(context, among, key, Always)) << key;
   }
   void ExpectSameCounts() {
     const PackageCounts counts = Count();
-    LogReadContext sight = Sight(counts.as_of);
-    sight.scope.arriving_after = *ArrivingAfter(*sight.store, "tebo", counts.as_of,
-                                                node_.engine->ReadStatus({})->at("tebo"), WallUs());
-    sight.scope.without_rows = *PackagesWithoutRows(*sight.store, "tebo", counts.as_of);
+    LogReadContext context = ReadContext(counts.as_of);
+    context.scope.arriving_after = *ArrivingAfter(
+        *context.store, "tebo", counts.as_of, node_.engine->ReadStatus({})->at("tebo"), WallUs());
+    context.scope.without_rows = *PackagesWithoutRows(*context.store, "tebo", counts.as_of);
     std::map<PackageState, uint64_t> states;
-    ASSERT_OK(ForEachPackage(*sight.store, sight.scope, [&states](const PackageInfo& one) {
+    ASSERT_OK(ForEachPackage(*context.store, context.scope, [&states](const PackageInfo& one) {
       ++states[one.state];
       return true;
     }));
     EXPECT_EQ(std::tie(counts.incomplete, counts.at_risk, counts.arriving),
               std::tie(states[PackageState::kIncomplete], states[PackageState::kAtRisk],
                        states[PackageState::kArriving]));
-    EXPECT_OK(VerifySummaries(sight, Always));
+    EXPECT_OK(VerifySummaries(context, Always));
   }
   // Rewrites the stored table as a faulty program would, with a right checksum.
   void Falsify(const std::function<void(TenderSummary*)>& change) {
@@ -252,7 +254,7 @@ class SummariesTest : public ::testing::Test {
   const std::shared_ptr<const std::set<std::string>> no_package_ =
       std::make_shared<const std::set<std::string>>();
   std::unique_ptr<PackageCounter> counter_;
-  std::unique_ptr<Follower> follower_;
+  std::unique_ptr<CommitFollower> follower_;
   uint64_t position_ = 0, last_ = 0;
 };
 
@@ -292,12 +294,12 @@ TEST_P(SeededSummariesTest, EqualAFullPassAfterEveryRecord) {
       SCOPED_TRACE(record.package + " " + record.item);
       Append(record);
       ++steps;
-      LogReadContext sight = Sight(last_);
-      sight.scope.arriving_after = last_ - office.Below(last_);
-      if (ExpectSameList(sight)) ++answered;
+      LogReadContext context = ReadContext(last_);
+      context.scope.arriving_after = last_ - office.Below(last_);
+      if (ExpectSameList(context)) ++answered;
       ExpectSameSearch("100" + std::to_string(office.Below(3)));
       if (office.Below(4) != 0) ExpectSameCounts();
-      ExpectSameList(Sight(last_ - office.Below(std::min<uint64_t>(last_, 6))));
+      ExpectSameList(ReadContext(last_ - office.Below(std::min<uint64_t>(last_, 6))));
       if (office.Below(25) == 0) Restart();
     }
   }
@@ -321,13 +323,13 @@ TEST_F(SummariesTest, VerifyFindsAWrongSummaryAndTheCounterRebuildsIt) {
   AppendRow("paket/1", "document/a");
   Count();
   Falsify([](TenderSummary* one) { one->flawed.clear(); });
-  const Status verified = VerifySummaries(Sight(0), Always);
+  const Status verified = VerifySummaries(ReadContext(0), Always);
   EXPECT_EQ(verified.code(), Code::kCorrupt);
   EXPECT_THAT(verified.message(), testing::HasSubstr("paket/1"));
-  EXPECT_FALSE(Stored(Sight(last_)));
+  EXPECT_FALSE(Stored(ReadContext(last_)));
   AppendRow("paket/2");
   EXPECT_EQ(Count().incomplete, 1U);
-  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+  EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
 }
 
 TEST_F(SummariesTest, ACountThatOverlapsVerifyDoesNotBringTheWrongSummaryBack) {
@@ -337,12 +339,12 @@ TEST_F(SummariesTest, ACountThatOverlapsVerifyDoesNotBringTheWrongSummaryBack) {
   Falsify([](TenderSummary* one) { one->flawed.clear(); });
   SummaryTable of_count(&summaries_, "tebo");
   const SummaryHeader seen_by_count = **of_count.Header();
-  EXPECT_EQ(VerifySummaries(Sight(0), Always).code(), Code::kCorrupt);
+  EXPECT_EQ(VerifySummaries(ReadContext(0), Always).code(), Code::kCorrupt);
   ASSERT_OK(of_count.Commit(seen_by_count));
-  EXPECT_FALSE(Stored(Sight(last_)));
+  EXPECT_FALSE(Stored(ReadContext(last_)));
   Restart();
   EXPECT_EQ(Count().incomplete, 1U);
-  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+  EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
 }
 
 // A rebuild of the table "tebo" that ends just before its header is read for the next time.
@@ -375,7 +377,7 @@ TEST_F(SummariesTest, ARebuildDuringVerifyIsNotReportedAsCorruption) {
   Count();
   Stop();
   RebuiltSummaries rebuilt(&summaries_);
-  LogReadContext context = Sight(0);
+  LogReadContext context = ReadContext(0);
   context.summaries = &rebuilt;
   bool begun = false;
   EXPECT_OK(
@@ -388,7 +390,7 @@ TEST_F(SummariesTest, VerifyFindsWrongRowKeys) {
   Count();
   Stop();
   Falsify([](TenderSummary* one) { one->row_keys = {1}; });
-  EXPECT_EQ(VerifySummaries(Sight(0), Always).code(), Code::kCorrupt);
+  EXPECT_EQ(VerifySummaries(ReadContext(0), Always).code(), Code::kCorrupt);
 }
 
 TEST_F(SummariesTest, ADamagedTableIsNeverUsed) {
@@ -404,13 +406,13 @@ TEST_F(SummariesTest, ADamagedTableIsNeverUsed) {
       if (at == sound.at(key).size()) damaged.erase(key);
       ASSERT_OK(summaries_.DropSummaries("tebo"));
       ASSERT_OK(summaries_.PutSummaries("tebo", {damaged.begin(), damaged.end()}));
-      EXPECT_FALSE(Stored(Sight(last_))) << key << " " << at;
+      EXPECT_FALSE(Stored(ReadContext(last_))) << key << " " << at;
     }
   }
   ASSERT_OK(summaries_.PutSummaries("tebo", {{"h", sound.at("h")}}));  // paket/1 is still lost
   Restart();
   EXPECT_EQ(Count().incomplete, 1U);
-  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+  EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
 }
 
 TEST_F(SummariesTest, TheTableOfAnotherHistoryIsNeverUsedAndLeavesNothingBehind) {
@@ -422,7 +424,7 @@ TEST_F(SummariesTest, TheTableOfAnotherHistoryIsNeverUsedAndLeavesNothingBehind)
   SummaryHeader header = **table.Header();
   header.applied.root.front() ^= 1;
   ASSERT_OK(table.Commit(header));
-  EXPECT_FALSE(Stored(Sight(last_)));
+  EXPECT_FALSE(Stored(ReadContext(last_)));
   Restart();
   EXPECT_THAT(
       summaries_.Of("tebo"),
@@ -438,7 +440,7 @@ TEST_F(SummariesTest, ThoseMadeFromADamagedLogAreNotUsedAfterItsRepair) {
   SummaryHeader header = **table.Header();
   header.damaged = true;
   ASSERT_OK(table.Commit(header));
-  EXPECT_FALSE(Stored(Sight(last_)));
+  EXPECT_FALSE(Stored(ReadContext(last_)));
   Restart();
   EXPECT_EQ(Count().rows, 1U);
 }
@@ -451,7 +453,7 @@ TEST_F(SummariesTest, TheTableIsUsableAfterAMappingThatChangesNoPackage) {
           .item = "mapping/postgres/db",
           .payload = "#"});
   Count();
-  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+  EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
 }
 
 TEST_F(SummariesTest, DamageOutsideOfAPackageIsNotHiddenByItsSummary) {
@@ -465,13 +467,13 @@ TEST_F(SummariesTest, DamageOutsideOfAPackageIsNotHiddenByItsSummary) {
   EXPECT_EQ(Count().incomplete, 0U);
   ASSERT_TRUE(node_.store.CorruptFrame("tebo", attachment));
   damaged_ = true;
-  EXPECT_FALSE(Stored(Sight(last_)));
+  EXPECT_FALSE(Stored(ReadContext(last_)));
   EXPECT_EQ(Count().incomplete, 1U);
-  EXPECT_TRUE(ExpectSameList(Sight(last_)));
+  EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
 }
 
 TEST_F(SummariesTest, APageWaitsForThoseOfALargeLogAndNeverGetsAnOldList) {
-  const Catalog catalog("tebo", node_.engine.get(), nullptr, false, &summaries_);
+  const PackageCatalog catalog("tebo", node_.engine.get(), nullptr, false, &summaries_);
   const auto append_rows = [this](const std::string& prefix, int rows) {
     AppendRequest request;
     request.source = "postgres/db";
@@ -486,7 +488,7 @@ TEST_F(SummariesTest, APageWaitsForThoseOfALargeLogAndNeverGetsAnOldList) {
     ASSERT_OK(reply.status);
     last_ = reply.index;
   };
-  const auto list = [&] { return catalog.Current(Sight(last_), {}, 59'000); };
+  const auto list = [&] { return catalog.Current(ReadContext(last_), {}, 59'000); };
   Stop();
   append_rows("paket/", 100);
   EXPECT_EQ((*list())->size(), 100U);  // a small log needs no summaries
@@ -508,7 +510,7 @@ TEST_F(SummariesTest, TheMarksOfMissingFilesKeepTheirReleasedValues) {
             .item = AttachmentItem({holder, 2}),
             .payload = EncodeAttachment(attachment)});
   };
-  const auto marks = [this] { return ReadTender(Sight(last_), "paket/1")->lacks; };
+  const auto marks = [this] { return ReadTender(ReadContext(last_), "paket/1")->lacks; };
   AppendRow("paket/1", "document/a");
   attach(HolderOfPackage("paket/1"), {"row/s.t/1", "paket/1", {{"s.blob", "7"}}});
   EXPECT_EQ(marks(), (std::vector{IdOfName("document/a@0"), IdOfName("s.blob/7")}));

@@ -27,19 +27,19 @@ class DiskWatchTest : public ::testing::Test {
     for (const uint64_t amount : free) out << day++ << ' ' << amount << '\n';
   }
 
-  DiskUse LookAfterGrowth(bool copying) const {
+  DiskUse PollAfterGrowth(bool copying) const {
     DiskWatch watch(dir_);
     for (const uint64_t stored : {uint64_t{0}, 40 * kGiB}) {
       const auto measure = [stored] { return std::map<std::string, uint64_t>{{"tebo", stored}}; };
-      watch.Look({.reserve_bytes = kGiB}, DiskRoom{.free_bytes = 100 * kGiB - stored},
+      watch.Poll({.reserve_bytes = kGiB}, FileSystemSpace{.free_bytes = 100 * kGiB - stored},
                  {measure, [copying](const std::string&) { return copying; }});
     }
     return watch.Space();
   }
 
-  DiskUse LookAtInodes(uint64_t used, uint64_t free) const {
+  DiskUse PollInodes(uint64_t used, uint64_t free) const {
     DiskWatch watch(dir_);
-    watch.Look({}, DiskRoom{.free_bytes = kGiB, .used_inodes = used, .free_inodes = free},
+    watch.Poll({}, FileSystemSpace{.free_bytes = kGiB, .used_inodes = used, .free_inodes = free},
                {[] { return std::map<std::string, uint64_t>(); }, nullptr});
     return watch.Space();
   }
@@ -53,31 +53,31 @@ class DiskWatchTest : public ::testing::Test {
 
 TEST_F(DiskWatchTest, WhatAFirstCopyTakesIsTakenFromEarlierDaysToo) {
   WriteDays("/free-by-day", {103 * kGiB, 102 * kGiB, 101 * kGiB});
-  EXPECT_EQ(LookAfterGrowth(/*copying=*/false).fill.own_bytes, 40 * kGiB);
+  EXPECT_EQ(PollAfterGrowth(/*copying=*/false).fill.own_bytes, 40 * kGiB);
   EXPECT_EQ(FreeOfFirstDay(), 103 * kGiB);
-  const DiskUse use = LookAfterGrowth(/*copying=*/true);
+  const DiskUse use = PollAfterGrowth(/*copying=*/true);
   EXPECT_EQ(FreeOfFirstDay(), 63 * kGiB);
   EXPECT_NEAR(static_cast<double>(use.full_us - WallUs()) / kDayUs, 59, 0.1);
 }
 
 TEST_F(DiskWatchTest, InodesHaveAForecastOfTheirOwn) {
   WriteDays("/used-inodes-by-day", {1'000, 2'000, 3'000});
-  const DiskUse use = LookAtInodes(4'000, 5'064);
+  const DiskUse use = PollInodes(4'000, 5'064);
   EXPECT_NEAR(static_cast<double>(use.fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
   EXPECT_EQ(use.full_us, 0);
 }
 
 TEST_F(DiskWatchTest, TheFreeInodesThatAnOlderNodeHasNotedKeepTheirForecast) {
   WriteDays("/inodes-by-day", {8'064, 7'064, 6'064});
-  const DiskUse use = LookAtInodes(4'000, 5'064);
+  const DiskUse use = PollInodes(4'000, 5'064);
   EXPECT_NEAR(static_cast<double>(use.fill.inodes_full_us - WallUs()) / kDayUs, 5, 0.1);
 }
 
 TEST_F(DiskWatchTest, InodesThatShrinkWithTheFreeBytesDoNotRunOut) {
   WriteDays("/inodes-by-day", {19'600'000, 19'200'000, 18'800'000});
-  EXPECT_EQ(LookAtInodes(56, 18'400'000).fill.inodes_full_us, 0);
+  EXPECT_EQ(PollInodes(56, 18'400'000).fill.inodes_full_us, 0);
   WriteDays("/used-inodes-by-day", {53, 54, 55});
-  EXPECT_EQ(LookAtInodes(56, 18'400'000).fill.inodes_full_us, 0);
+  EXPECT_EQ(PollInodes(56, 18'400'000).fill.inodes_full_us, 0);
 }
 
 TEST_F(DiskWatchTest, FoldersOfOneDiskHaveOneId) {

@@ -92,24 +92,24 @@ TEST_F(HookTest, ARunSaysWhyItFailed) {
 
 TEST_F(HookTest, IsToldEachChangeOnceAndFailuresAreKept) {
   std::mutex mutex;
-  std::condition_variable looked;
-  int looks = 0;
+  std::condition_variable polled;
+  int polls = 0;
   const HookConfig hook = Script("echo $* >> $out; test $1 = role");
   Hooks hooks([&hook] { return std::vector{hook}; },
               [&] {
                 const std::lock_guard lock(mutex);
-                ++looks;
-                looked.notify_all();
+                ++polls;
+                polled.notify_all();
                 NodeFacts facts;
                 facts.logs["tebo"].state = LogState::kProtected;
-                facts.logs["tebo"].role = looks == 1 ? Role::kMirror : Role::kPrimary;
-                facts.stopping = looks > 2;  // an alarm, which this hook does not take
+                facts.logs["tebo"].role = polls == 1 ? Role::kMirror : Role::kPrimary;
+                facts.stopping = polls > 2;  // an alarm, which this hook does not take
                 return facts;
               });
   hooks.Start();
   {
     std::unique_lock lock(mutex);
-    ASSERT_TRUE(looked.wait_for(lock, std::chrono::seconds(60), [&looks] { return looks == 5; }));
+    ASSERT_TRUE(polled.wait_for(lock, std::chrono::seconds(60), [&polls] { return polls == 5; }));
   }
   EXPECT_THAT(hooks.Failures(), ElementsAre(Pair(hook.program, "exit status 1")));
   hooks.Stop();

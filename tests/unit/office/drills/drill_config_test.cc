@@ -10,14 +10,15 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
 
 TEST(DrillConfig, TheSampleIsValid) {
-  const Result<DrillConfig> config = ReadDrillConfig(KEMBAR_SOURCE_DIR "/deploy/config/drill.toml");
+  const Result<common::DrillConfig> config =
+      common::ReadDrillConfig(KEMBAR_SOURCE_DIR "/deploy/config/drill.toml");
   ASSERT_OK(config);
   EXPECT_EQ(config->every_days, 30);
   EXPECT_EQ(config->seconds_max, 14'400);
@@ -28,7 +29,7 @@ TEST(DrillConfig, TheSampleIsValid) {
 TEST(DrillConfig, AQuestionWithoutSqlIsRefusedWithItsLine) {
   const std::string path = ::testing::TempDir() + "drill_config_test.toml";
   std::ofstream(path) << "[drill]\n[[drill_check]]\nexpect = \"t\"\n";
-  const Status status = ReadDrillConfig(path).status();
+  const Status status = common::ReadDrillConfig(path).status();
   EXPECT_EQ(status.code(), Code::kInvalid);
   EXPECT_THAT(status.message(), HasSubstr(path + ":2"));
   EXPECT_THAT(status.message(), HasSubstr("sql"));
@@ -36,4 +37,4 @@ TEST(DrillConfig, AQuestionWithoutSqlIsRefusedWithItsLine) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

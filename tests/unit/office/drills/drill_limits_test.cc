@@ -8,13 +8,13 @@
 
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr uint64_t kDrillMiB = uint64_t{1} << 20;
 
-RestorePlan CopyWithEqualFiles(int count, uint64_t size) {
-  RestorePlan copy;
+restore::RestorePlan CopyWithEqualFiles(int count, uint64_t size) {
+  restore::RestorePlan copy;
   for (int i = 0; i < count; ++i) {
     Document& document = copy.files.found.documents.emplace_back().document;
     document.path = "paket/" + std::to_string(i) + "/profil.pdf";
@@ -24,18 +24,18 @@ RestorePlan CopyWithEqualFiles(int count, uint64_t size) {
 }
 
 TEST(DrillLimits, EachOfEqualFilesNeedsItsRoom) {
-  RestorePlan copy = CopyWithEqualFiles(60, 10 * kDrillMiB);
-  EXPECT_EQ(RoomOfRestored(copy).files, 60U + 60 + 2);
-  EXPECT_EQ(RoomOfRestored(copy).bytes / kDrillMiB, 600U);
-  copy.database.emplace(DatabaseCopy{.captured = {}}).office.bytes = 1'000 * kDrillMiB;
-  EXPECT_EQ(RoomOfRestored(copy).bytes / kDrillMiB, 600U + 1'000 + 256);
-  EXPECT_EQ(RoomOfRestored(CopyWithEqualFiles(2, uint64_t{1} << 63)).bytes, UINT64_MAX);
+  restore::RestorePlan copy = CopyWithEqualFiles(60, 10 * kDrillMiB);
+  EXPECT_EQ(SpaceOfRestored(copy).files, 60U + 60 + 2);
+  EXPECT_EQ(SpaceOfRestored(copy).bytes / kDrillMiB, 600U);
+  copy.database.emplace(restore::DatabaseCopy{.captured = {}}).office.bytes = 1'000 * kDrillMiB;
+  EXPECT_EQ(SpaceOfRestored(copy).bytes / kDrillMiB, 600U + 1'000 + 256);
+  EXPECT_EQ(SpaceOfRestored(CopyWithEqualFiles(2, uint64_t{1} << 63)).bytes, UINT64_MAX);
 }
 
 TEST(DrillLimits, TheNodeKeepsItsRoom) {
-  const DrillRoom reserve = DrillReserve(0, 1'024 * kDrillMiB), needed{600 * kDrillMiB, 100};
+  const DrillSpace reserve = DrillReserve(0, 1'024 * kDrillMiB), needed{600 * kDrillMiB, 100};
   const auto fits = [&](uint64_t mib, uint64_t files) {
-    return CheckDrillRoom("d", {mib * kDrillMiB, files}, needed, reserve).ok();
+    return CheckDrillSpace("d", {mib * kDrillMiB, files}, needed, reserve).ok();
   };
   EXPECT_TRUE(fits(2'000, 5'000));
   EXPECT_FALSE(fits(1'024 + 600, 5'000));
@@ -56,20 +56,20 @@ TEST(DrillLimits, OnlyAProvenMomentMakesTheResultYoung) {
 }
 
 TEST(DrillLimits, TheWatchStopsAtTheDeadlineAndAtTheReserve) {
-  const auto reason_of = [](const DrillRoom& reserve, const client::Deadline& deadline) {
+  const auto reason_of = [](const DrillSpace& reserve, const client::Deadline& deadline) {
     std::promise<void> stopped;
     const std::future<void> has_stopped = stopped.get_future();
-    const DrillWatch watch({::testing::TempDir(), reserve, 1, deadline},
-                           [&stopped] { stopped.set_value(); });
+    const DrillWatchdog watch({::testing::TempDir(), reserve, 1, deadline},
+                              [&stopped] { stopped.set_value(); });
     has_stopped.wait();
     EXPECT_TRUE(watch.token().stop_requested());
     return watch.reason().code();
   };
   EXPECT_EQ(reason_of({}, client::Deadline::After(client::Millis(50))), Code::kTimeout);
   EXPECT_EQ(reason_of({UINT64_MAX, 0}, client::Deadline::Never()), Code::kFull);
-  const DrillWatch calm({::testing::TempDir(), {}}, [] { ADD_FAILURE(); });
+  const DrillWatchdog calm({::testing::TempDir(), {}}, [] { ADD_FAILURE(); });
   EXPECT_OK(calm.reason());
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

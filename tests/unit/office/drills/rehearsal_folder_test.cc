@@ -12,7 +12,7 @@
 #include "tests/unit/node/store/rocks_test_util.h"
 #include "tools/common/files/tree.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::HasSubstr;
@@ -26,14 +26,13 @@ class RehearsalFolder : public ::testing::Test {
     ASSERT_OK(BorrowFolder(&state_, [] { return Status(); }));
     ASSERT_EQ(Read("uploads/old"), "");
     Write("uploads/a/bid", "restored");
-    ASSERT_OK(
-        documents::ReadContent(*documents::Tree::Open(state_.dir), "a/bid", nullptr, &restored_));
+    ASSERT_OK(files::ReadContent(*files::Tree::Open(state_.dir), "a/bid", nullptr, &restored_));
   }
 
   std::string At(const std::string& path) const { return top_.path() + "/" + path; }
   std::string Read(const std::string& path) const { return ContentOrNothing(At(path)); }
   void Write(const std::string& path, const std::string& text) const {
-    std::filesystem::create_directories(documents::ParentOf(At(path)));
+    std::filesystem::create_directories(files::ParentOf(At(path)));
     ASSERT_OK(WriteFile(At(path), text, {.durable = false}));
   }
   std::string GiveBack() const {
@@ -101,4 +100,4 @@ TEST_F(RehearsalFolder, IsNamedByAStateOfFormat1) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -16,7 +16,7 @@
 #include "tests/unit/assert_ok.h"
 #include "tools/office/move/folder_search.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 std::string ProposedOptions(const std::vector<DatabaseInUse>& databases, bool whole_bids = false) {
@@ -85,4 +85,4 @@ TEST(DoubtEvidence, PutsTheLikelyFolderBeforeTheGeneralStep) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -6,7 +6,7 @@
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/move/rules.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using enum MoveVerdict;
@@ -75,16 +75,17 @@ TEST(WithSourcePlace, ChangesOnlyTheValueInItsOwnSection) {
            "\n";
   };
   const std::string before = file(R"("dbname='a' password=\"#")", "'/old\\'");
-  EXPECT_EQ(*WithSourcePlace(before, true, "dbname='b'"), file(R"("dbname='b'")", "'/old\\'"));
-  EXPECT_EQ(*WithSourcePlace(before, false, "/a\"b"),
+  EXPECT_EQ(*common::WithSourcePlace(before, true, "dbname='b'"),
+            file(R"("dbname='b'")", "'/old\\'"));
+  EXPECT_EQ(*common::WithSourcePlace(before, false, "/a\"b"),
             file(R"("dbname='a' password=\"#")", R"("/a\"b")"));
 }
 
 TEST(WithSourcePlace, RefusesWhatItCannotEdit) {
   for (const char* text : {"[postgres]\ndsn = \"\"\"\ndbname=a\"\"\"\n",
                            "postgres = {dsn = \"a\"}\n", "[postgres]\n[sink]\ndsn = \"a\"\n"})
-    EXPECT_EQ(WithSourcePlace(text, true, "b").status().code(), Code::kInvalid) << text;
+    EXPECT_EQ(common::WithSourcePlace(text, true, "b").status().code(), Code::kInvalid) << text;
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -21,8 +21,8 @@ class ProposalTrial : public testing::Test {
   static MadeColumn Parents(const char* name, int each) {
     return Numbers(name, [each](int n) { return (n + each - 1) / each; });
   }
-  static capture::Mapping Confirmed(const std::string& text) {
-    return *capture::Mapping::Parse(WithDoubtful(text, nullptr), "m");
+  static mapping::Mapping Confirmed(const std::string& text) {
+    return *mapping::Mapping::Parse(WithDoubtful(text, nullptr), "m");
   }
   Proposal Propose(const TenderExample& example = {}) {
     return *ProposeMapping(&survey_, {}, example);
@@ -30,7 +30,7 @@ class ProposalTrial : public testing::Test {
   void AddTenders(int rows) {
     survey_.Add("paket", rows, {Serial("id"), Titles("nama"), Amounts("c2")});
   }
-  std::vector<std::string> FilesOf(const capture::Mapping& mapping, const std::string& name) {
+  std::vector<std::string> FilesOf(const mapping::Mapping& mapping, const std::string& name) {
     std::vector<std::string> paths;
     const MappingTrial trial = *TryMapping(&survey_, mapping);
     for (const PreviewPackage& package : trial.packages) {
@@ -64,7 +64,7 @@ TEST_F(ProposalTrial, TheExampleIsFoundAmongAllRows) {
   const std::string coded = Propose({"PL/703/X"}).text;
   const CodeColumn code{{"s", "tiket"}, "kode"};
   EXPECT_THAT(CodeColumnsOf(coded), ElementsAre(code));
-  const auto rewritten = *capture::Mapping::Parse(
+  const auto rewritten = *mapping::Mapping::Parse(
       coded + "\n[[package]]\ntable = \"s.x\"\nprefix = \"x/\"\nwatch = false\n", "m");
   EXPECT_THAT(CodeColumnsOf(rewritten.stored()), ElementsAre(code));
   EXPECT_THAT(Propose({"#7"}).text, HasSubstr("also fits"));
@@ -113,8 +113,8 @@ TEST_F(ProposalTrial, ADoubtAboutFurtherFilesLastsUntilItIsConfirmedAlsoAfterATa
   for (int n = 1; n <= 72; ++n) survey_.files[PathOf(n)] = "x";
   const Proposal proposal = Propose();
   EXPECT_EQ(proposal.files_assigned, 40U);
-  const std::string stored = capture::Mapping::Parse(proposal.text, "m")->stored();
-  const auto taken_over = *capture::Mapping::Parse(capture::Mapping::FromStored(stored), "m");
+  const std::string stored = mapping::Mapping::Parse(proposal.text, "m")->stored();
+  const auto taken_over = *mapping::Mapping::Parse(mapping::Mapping::FromStored(stored), "m");
   EXPECT_EQ(taken_over.stored(), stored);
   EXPECT_EQ(FindMappingGap(&survey_, taken_over)->packages.size(), 40U);
   const std::set<RuleMark> none;
@@ -145,7 +145,7 @@ TEST_F(ProposalTrial, OfTwoConditionsNeitherIsSureAndTheWrongOneIsMended) {
   EXPECT_EQ(proposal.files_assigned, 0U);
   EXPECT_THAT(proposal.text, HasSubstr("hash = \"isi\""));
   EXPECT_THAT(proposal.doubtful.at(0).evidence, HasSubstr("jenis is x/pdf fits as well"));
-  EXPECT_EQ(ProposeMapping(&survey_, *capture::Mapping::Parse(proposal.text, "m"))->text,
+  EXPECT_EQ(ProposeMapping(&survey_, *mapping::Mapping::Parse(proposal.text, "m"))->text,
             proposal.text);
 
   std::string wrong = Confirmed(proposal.text).text();
@@ -170,7 +170,7 @@ TEST_F(ProposalTrial, WhatTheSampleLacksIsMendedFromAllRows) {
               {Serial("id"), Texts("c1", PathOf), Serial("owner_id"),
                Texts("owner_type", [&odd](int n) { return n == odd ? "Sanggah" : "Paket"; })});
   for (int n = 1; n <= 40; ++n) survey_.files[PathOf(n)] = "x";
-  const capture::Mapping first = Confirmed(Propose().text);
+  const mapping::Mapping first = Confirmed(Propose().text);
   odd = 8;
   survey_.files["k/baru.pdf"] = "x";
   const MappingGap gap = *FindMappingGap(&survey_, first);

@@ -69,12 +69,12 @@ class CommonLayout : public testing::TestWithParam<bool> {
   // Returns the confirmed mapping.
   std::string ExpectAllFilesIn(const std::string& table) {
     const std::string proposed = ProposeMapping(&survey_, {}, {"Jalan desa 17"})->text;
-    const auto trusting = *capture::Mapping::Parse(WithDoubtful(proposed, nullptr), "m");
+    const auto trusting = *mapping::Mapping::Parse(WithDoubtful(proposed, nullptr), "m");
     std::set<RuleMark> shown;
     for (const PreviewPackage& one : ChooseExamples(*PreviewPackages(&survey_, trusting), 3))
       shown.insert(one.rules.begin(), one.rules.end());
     std::string text = WithDoubtful(proposed, &shown);
-    const MappingTrial trial = *TryMapping(&survey_, *capture::Mapping::Parse(text, "m"));
+    const MappingTrial trial = *TryMapping(&survey_, *mapping::Mapping::Parse(text, "m"));
     size_t right = 0, wrong = 0;
     for (const PreviewPackage& one : trial.packages) {
       const std::string key =

@@ -175,7 +175,7 @@ TEST(MisleadingColumns, NoFileGoesToAWrongPackage) {
     InventedApplication application(seed);
     const Result<Proposal> proposal = ProposeMapping(&application.survey, {});
     ASSERT_OK(proposal) << "seed " << seed << ": " << proposal.status().ToString();
-    const capture::Mapping mapping = *capture::Mapping::Parse(proposal->text, "m");
+    const mapping::Mapping mapping = *mapping::Mapping::Parse(proposal->text, "m");
     const auto packages = PreviewPackages(&application.survey, mapping);
     Counts found;
     for (const PreviewPackage& package : *packages) {

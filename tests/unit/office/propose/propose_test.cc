@@ -25,7 +25,7 @@ class ProposeTest : public testing::Test {
   // Returns each rule on one line, without quotes and without the names of its keys.
   std::vector<std::string> Rules(const std::string& given = "") {
     const Result<Proposal> proposal =
-        ProposeMapping(&survey_, *capture::Mapping::Parse(given, "m"));
+        ProposeMapping(&survey_, *mapping::Mapping::Parse(given, "m"));
     EXPECT_OK(proposal);
     if (proposal.ok()) proposal_ = *proposal;
     std::vector<std::string> lines;
@@ -246,7 +246,7 @@ TEST_F(ProposeTest, RulesAreFoundForTheFirstFileOfANewTable) {
   AddPackages(40);
   AddFiles(120, PlainPath,
            {Numbers("pkt_id", [](int n) { return (n + 2) / 3; }), Texts("c1", PlainPath)});
-  const auto mapping = *capture::Mapping::Parse(ProposeMapping(&survey_, {})->text, "m");
+  const auto mapping = *mapping::Mapping::Parse(ProposeMapping(&survey_, {})->text, "m");
   survey_.files["sanggah/a.pdf"] = "x";
   survey_.Add("sanggah", 30, {Serial("id"), Serial("pkt_id"), Texts("c1", [](int n) {
                                 return n == 7 ? "sanggah/a.pdf" : "tidak ada";
@@ -278,7 +278,7 @@ TEST_F(ProposeTest, ThreePackagesWhoseNumbersAreAllAlike) {
   EXPECT_THAT(proposal_.text, HasSubstr("#? hash = \"{c2:7..99}\""));
 
   // A person sees the files of the doubtful rules, and confirms them.
-  const auto trusting = capture::Mapping::Parse(WithDoubtful(proposal_.text, nullptr), "m");
+  const auto trusting = mapping::Mapping::Parse(WithDoubtful(proposal_.text, nullptr), "m");
   const std::vector<PreviewPackage> shown =
       ChooseExamples(*PreviewPackages(&survey_, *trusting), 3);
   ASSERT_EQ(shown.size(), 3U);
@@ -287,10 +287,10 @@ TEST_F(ProposeTest, ThreePackagesWhoseNumbersAreAllAlike) {
   const std::set<RuleMark> none;
   EXPECT_EQ(WithDoubtful(proposal_.text, &none), proposal_.text);
   const auto confirmed =
-      capture::Mapping::Parse(WithDoubtful(proposal_.text, &shown[0].rules), "m");
+      mapping::Mapping::Parse(WithDoubtful(proposal_.text, &shown[0].rules), "m");
   EXPECT_EQ(AssignmentOfMapping(confirmed->stored()), Assignment::kByRows);
   EXPECT_TRUE(confirmed->attachments().columns().at(0).confirmed);
-  const auto withdrawn = capture::Mapping::Parse(WithoutFileRules(confirmed->text()), "m");
+  const auto withdrawn = mapping::Mapping::Parse(WithoutFileRules(confirmed->text()), "m");
   EXPECT_EQ(AssignmentOfMapping(withdrawn->stored()), Assignment::kNone);
   EXPECT_THAT(*PreviewPackages(&survey_, *withdrawn), IsEmpty());
 }
@@ -325,7 +325,7 @@ TEST_F(ProposeTest, TheRowOfAFileNamesTheTableAndTheKeyOfItsOwner) {
 
   const auto doubts = [this](const std::string& rules) {
     const auto mapping =
-        capture::Mapping::Parse("package = [{table = 's.paket', prefix = 'p/'}]\n" + rules, "m");
+        mapping::Mapping::Parse("package = [{table = 's.paket', prefix = 'p/'}]\n" + rules, "m");
     std::string all;
     const auto found = DoubtMapping(&survey_, *mapping);
     for (const Msg& doubt : *found) all += doubt.English();
@@ -357,7 +357,7 @@ TEST_F(ProposeTest, OnlyOneKindOfRowHasAFileUnderItsHash) {
   const std::string path = "{c1:0..3}/{c1:3..6}/{c1:6..99}";
   EXPECT_THAT(Rules(), Contains("attachment s.surat n{id}/" + path + " s.surat c2 luar"));
   EXPECT_EQ(proposal_.files_assigned, 40U);
-  EXPECT_THAT(*CheckMapping(&survey_, *capture::Mapping::Parse(proposal_.text, "m"), true),
+  EXPECT_THAT(*CheckMapping(&survey_, *mapping::Mapping::Parse(proposal_.text, "m"), true),
               IsEmpty());
 }
 
@@ -437,8 +437,8 @@ TEST_F(ProposeTest, ACheckNamesRulesThatFailForMostRows) {
     std::string text = proposal_.text;
     text.replace(text.find(from), from.size(), to);
     std::vector<std::string> found;
-    const auto findings = CheckMapping(&survey_, *capture::Mapping::Parse(text, "m"), true);
-    for (const Check& finding : *findings)
+    const auto findings = CheckMapping(&survey_, *mapping::Mapping::Parse(text, "m"), true);
+    for (const CheckResult& finding : *findings)
       found.push_back((finding.result.ok() ? finding.warning : finding.result).message());
     return found;
   };

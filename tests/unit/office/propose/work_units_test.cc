@@ -29,8 +29,8 @@ class WorkUnitsTest : public testing::Test {
   static Reference To(const std::string& column, const std::string& table) {
     return {{column}, {"s", table}, {"id"}};
   }
-  static capture::Mapping Parsed(const std::string& text) {
-    return *capture::Mapping::Parse(text, "m");
+  static mapping::Mapping Parsed(const std::string& text) {
+    return *mapping::Mapping::Parse(text, "m");
   }
   std::vector<UnitCandidate> Candidates(const std::string& text) {
     return *FindUnitCandidates(&survey_, Parsed(text));
@@ -59,7 +59,7 @@ TEST_F(WorkUnitsTest, OffersEachTableOfNamesAndWritesOnlyTheChosenOne) {
 
   const Result<std::string> text = WithUnits(Parsed(proposed), found[1]);
   ASSERT_OK(text);
-  const capture::Mapping mapping = Parsed(*text);
+  const mapping::Mapping mapping = Parsed(*text);
   EXPECT_TRUE(mapping.IsUnitTable({"s", "satker"}));
   EXPECT_EQ(mapping.FindMember({"s", "milik"})->unit, "satker_id");
   EXPECT_EQ(mapping.FindPackage({"s", "paket"})->unit, "");
@@ -83,7 +83,7 @@ TEST_F(WorkUnitsTest, OneChoiceServesAllTablesOfPackagesButOneColumnOfEach) {
       packages + "[[member]]\ntable = \"s.panitia\"\ncolumn = \"paket_id\"\nparent = \"s.paket\"\n";
   const std::vector<UnitCandidate> found = Candidates(text);
   ASSERT_EQ(found.size(), 2U);
-  const capture::Mapping mapping = Parsed(*WithUnits(Parsed(text), found[0]));
+  const mapping::Mapping mapping = Parsed(*WithUnits(Parsed(text), found[0]));
   EXPECT_EQ(mapping.FindPackage({"s", "paket"})->unit, "stk");
   EXPECT_EQ(mapping.FindPackage({"s", "langsung"})->unit, "stk");
   EXPECT_EQ(mapping.FindMember({"s", "panitia"})->unit, "");
@@ -91,15 +91,15 @@ TEST_F(WorkUnitsTest, OneChoiceServesAllTablesOfPackagesButOneColumnOfEach) {
 
 TEST_F(WorkUnitsTest, NamesFromTheDatabaseStayText) {
   const UnitCandidate odd{{{"s", "a\"]]#"}, "b\\\" = 1"}, "c\" # d", {{"s", "paket"}}};
-  const capture::Mapping mapping = Parsed(*WithUnits(Parsed(PackageRule("paket")), odd));
+  const mapping::Mapping mapping = Parsed(*WithUnits(Parsed(PackageRule("paket")), odd));
   EXPECT_TRUE(mapping.IsUnitTable(odd.units.table));
-  EXPECT_EQ(mapping.unit_table().value_or(capture::UnitTable()).name, odd.units.name);
+  EXPECT_EQ(mapping.unit_table().value_or(mapping::UnitTable()).name, odd.units.name);
   EXPECT_EQ(mapping.packages().front().unit, odd.column);
 }
 
 TEST_F(WorkUnitsTest, RefusesARuleThatItCannotEdit) {
   const UnitCandidate chosen{{{"s", "satker"}, "nama"}, "stk", {{"s", "paket"}}};
-  const capture::Mapping edited = Parsed("package = [{table = 's.paket', prefix = 'p/'}]\n");
+  const mapping::Mapping edited = Parsed("package = [{table = 's.paket', prefix = 'p/'}]\n");
   EXPECT_EQ(WithUnits(edited, chosen).status().code(), Code::kInvalid);
 }
 

@@ -6,14 +6,14 @@
 
 #include "tools/common/settings/site_edits.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
 
 TEST(AccessEntriesTest, AHubAndItsDrillOnlyReport) {
-  const std::string text = WithAccess("", "prov.go.id", "tebo", /*administer=*/false);
+  const std::string text = common::WithAccess("", "prov.go.id", "tebo", /*administer=*/false);
   const std::string reports = "\"\nmay = [\"status\", \"read\", \"report\"]\n";
   EXPECT_THAT(text, HasSubstr("prov.go.id/person/*" + reports));
   EXPECT_THAT(text, HasSubstr("prov.go.id/agent/drill" + reports));
@@ -24,21 +24,21 @@ TEST(AccessEntriesTest, AHubAndItsDrillOnlyReport) {
 // An entry below one that decides otherwise would raise the alarm access-mistaken.
 TEST(AccessEntriesTest, WhatAPersonHasDecidedGetsNoSecondEntry) {
   const std::string own = "[[caller]]\nwho = \"spiffe://prov.go.id/agent/*\"\nmay = [\"append\"]\n";
-  const std::string added = WithAccess(own, "prov.go.id", "tebo", true).substr(own.size());
+  const std::string added = common::WithAccess(own, "prov.go.id", "tebo", true).substr(own.size());
   EXPECT_THAT(added, Not(HasSubstr("/agent/")));
   EXPECT_THAT(added, HasSubstr("prov.go.id/node/*"));
 }
 
 TEST(AccessEntriesTest, AThirdSiteGetsItsRightsWhenItSaysWhatItIs) {
-  const std::string for_now = WithAccessForNow("", "prov.go.id", "tebo");
+  const std::string for_now = common::WithAccessForNow("", "prov.go.id", "tebo");
   EXPECT_THAT(for_now, Not(HasSubstr("administer")));
   for (const bool administer : {false, true}) {
-    const std::string settled = WithAccess(for_now, "prov.go.id", "tebo", administer);
-    EXPECT_EQ(settled, WithAccess("", "prov.go.id", "tebo", administer));
-    EXPECT_EQ(WithAccess(settled, "prov.go.id", "tebo", !administer), settled);
-    EXPECT_EQ(WithAccessForNow(settled, "prov.go.id", "tebo"), settled);
+    const std::string settled = common::WithAccess(for_now, "prov.go.id", "tebo", administer);
+    EXPECT_EQ(settled, common::WithAccess("", "prov.go.id", "tebo", administer));
+    EXPECT_EQ(common::WithAccess(settled, "prov.go.id", "tebo", !administer), settled);
+    EXPECT_EQ(common::WithAccessForNow(settled, "prov.go.id", "tebo"), settled);
   }
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -7,7 +7,7 @@
 
 #include "node/service/own_address.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 TEST(SiteAddressesTest, EachKindOfFileNamesItsNodes) {
@@ -28,4 +28,4 @@ TEST(SiteAddressesTest, ANodeOnAllAddressesIsAskedOnLoopback) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -9,15 +9,16 @@
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/receivers.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 TEST(HubFiles, TheRoleNamesLogsAndEndsTheGuess) {
   for (const char* mirror :
        {"", "[ mirror ] # ours\nlogs_per_peer = 2", "[mirror]\nhub_for = []"}) {
-    const std::string text = WithHubFor(
-        WithHubFor(std::string("[node]\nname = 'a'\ndata = 'd'\n") + mirror, "bungo"), "kerinci");
-    EXPECT_EQ(WithHubFor(text, "bungo"), text);
+    const std::string text = common::WithHubFor(
+        common::WithHubFor(std::string("[node]\nname = 'a'\ndata = 'd'\n") + mirror, "bungo"),
+        "kerinci");
+    EXPECT_EQ(common::WithHubFor(text, "bungo"), text);
     Result<NodeConfig> config = kembar::ParseConfig(text, "kembard.toml");
     ASSERT_OK(config) << text;
     config->looks_like_hub = true;
@@ -50,8 +51,8 @@ TEST(HubFiles, WithoutTheKeyOtherSignsTellOfAHub) {
 
 TEST(HubFiles, ANewOfficeIsAddedToNoReceiver) {
   const std::string receiver = "[[mail]]\nlogs = [\"tebo\"]\n";
-  EXPECT_EQ(WithWatchedLog(receiver, "bungo"), receiver);
-  EXPECT_EQ(WithWatchedLog("logs = ['tebo']\n" + receiver, "bungo"),
+  EXPECT_EQ(common::WithWatchedLog(receiver, "bungo"), receiver);
+  EXPECT_EQ(common::WithWatchedLog("logs = ['tebo']\n" + receiver, "bungo"),
             "logs = [\"bungo\", 'tebo']\n" + receiver);
 }
 
@@ -66,12 +67,13 @@ TEST(HubFiles, AReceiverIsEnteredOnce) {
 }
 
 TEST(HubFiles, OnlyTheEntryOfAHubTellsOfOne) {
-  const std::string of_hub = WithAccess("", "hub.id", "tebo", /*administer=*/false);
-  EXPECT_TRUE(HasEntryOfHub(of_hub, "hub.id"));
-  EXPECT_FALSE(HasEntryOfHub(of_hub, "jambi.id"));
-  EXPECT_FALSE(HasEntryOfHub(WithAccess("", "hub.id", "tebo", /*administer=*/true), "hub.id"));
-  EXPECT_FALSE(HasEntryOfHub(WithAccessForNow("", "hub.id", "tebo"), "hub.id"));
+  const std::string of_hub = common::WithAccess("", "hub.id", "tebo", /*administer=*/false);
+  EXPECT_TRUE(common::HasEntryOfHub(of_hub, "hub.id"));
+  EXPECT_FALSE(common::HasEntryOfHub(of_hub, "jambi.id"));
+  EXPECT_FALSE(common::HasEntryOfHub(common::WithAccess("", "hub.id", "tebo", /*administer=*/true),
+                                     "hub.id"));
+  EXPECT_FALSE(common::HasEntryOfHub(common::WithAccessForNow("", "hub.id", "tebo"), "hub.id"));
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 #include "node/service/listener.h"
 #include "tests/unit/assert_ok.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 constexpr char kCode[] = "7KQP-2MXD-9RTE";
@@ -23,12 +23,12 @@ v1::Site SiteCalled(const std::string& name) {
 }
 
 // Asks until the first site listens.
-Result<Joined> Join(const std::string& address, const std::string& name,
-                    const Status& verdict = {}) {
+Result<JoinResult> Join(const std::string& address, const std::string& name,
+                        const Status& verdict = {}) {
   JoinGuest guest{.self = SiteCalled(name), .code = kCode};
-  guest.agree = [&verdict](const Joined&) { return verdict; };
+  guest.agree = [&verdict](const JoinResult&) { return verdict; };
   while (true) {
-    Result<Joined> joined = JoinSite(address, &guest);
+    Result<JoinResult> joined = JoinSite(address, &guest);
     if (joined.status().code() != Code::kUnavailable) return joined;
   }
 }
@@ -43,7 +43,7 @@ TEST(Join, RefusesASecondSiteOfTheSameNameAndWaitsOn) {
   });
   EXPECT_THAT(Join(address, "LPSE").status().message(),
               ::testing::HasSubstr("both sites are called lpse"));
-  const Result<Joined> joined = Join(address, "jambi");
+  const Result<JoinResult> joined = Join(address, "jambi");
   ASSERT_OK(joined);
   EXPECT_EQ(joined->site.name(), "lpse");
   const Result<v1::Site> joiner = other.get();
@@ -70,4 +70,4 @@ TEST(Join, TakesNobodyInWhoRefusesTheAnswer) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -6,12 +6,12 @@
 #include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/kembarctl/support_filter.h"
-#include "tools/office/site/first_copy.h"
+#include "tools/office/site/initial_sync.h"
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/receivers.h"
 #include "tools/office/site/site_files.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::ElementsAre;
@@ -139,11 +139,11 @@ TEST(PostgresPlan, FindsTheServiceAndTheDatabase) {
 }
 
 TEST(SiteFiles, TellAnEditedAgentFileFromAnUneditedOne) {
-  const Recorded recorded{"lpse 'tebo'", "/srv/file prod/", "5433"};
-  AgentFile file{.text = "[agent]\n" + SourceSections(recorded, true),
-                 .http = "",
-                 .dsn = "host=/var/run/postgresql port=5433 dbname='lpse \\'tebo\\''",
-                 .documents = recorded.documents};
+  const RecordedSources recorded{"lpse 'tebo'", "/srv/file prod/", "5433"};
+  common::AgentFile file{.text = "[agent]\n" + SourceSections(recorded, true),
+                         .http = "",
+                         .dsn = "host=/var/run/postgresql port=5433 dbname='lpse \\'tebo\\''",
+                         .documents = recorded.documents};
   EXPECT_THAT(file.text, HasSubstr("name = \"lpse__tebo_\""));
   EXPECT_THAT(file.text, HasSubstr("name = \"file_prod\""));
   EXPECT_EQ(RecordedIfUnedited(file), recorded);
@@ -153,79 +153,80 @@ TEST(SiteFiles, TellAnEditedAgentFileFromAnUneditedOne) {
 
 TEST(ThisServer, KnowsADaemonFromItsCheck) {
   const std::string agent = "kembar-agent";
-  EXPECT_EQ(ConfigOfDaemon({"/usr/bin/kembar-agent", "--config", "a.toml"}, agent), "a.toml");
-  EXPECT_EQ(ConfigOfDaemon({agent, "--config=a.toml"}, agent), "a.toml");
-  EXPECT_EQ(ConfigOfDaemon({agent, "--config", "a.toml", "--check"}, agent), std::nullopt);
-  EXPECT_EQ(ConfigOfDaemon({agent, "--guard", "--config", "a.toml"}, agent), std::nullopt);
-  EXPECT_EQ(ConfigOfDaemon({"kembard", "--config", "a.toml"}, agent), std::nullopt);
-  EXPECT_EQ(ConfigOfDaemon({}, agent), std::nullopt);
+  EXPECT_EQ(common::ConfigOfDaemon({"/usr/bin/kembar-agent", "--config", "a.toml"}, agent),
+            "a.toml");
+  EXPECT_EQ(common::ConfigOfDaemon({agent, "--config=a.toml"}, agent), "a.toml");
+  EXPECT_EQ(common::ConfigOfDaemon({agent, "--config", "a.toml", "--check"}, agent), std::nullopt);
+  EXPECT_EQ(common::ConfigOfDaemon({agent, "--guard", "--config", "a.toml"}, agent), std::nullopt);
+  EXPECT_EQ(common::ConfigOfDaemon({"kembard", "--config", "a.toml"}, agent), std::nullopt);
+  EXPECT_EQ(common::ConfigOfDaemon({}, agent), std::nullopt);
 }
 
 TEST(FirstCopy, IsFinishedOnlyWhenEachSourceHasCaughtUp) {
   const std::string rows = "# HELP x 1\nkembar_agent_lag_seconds{source=\"postgres/a\"} ";
   const std::string files = "\nkembar_agent_documents_lag_seconds{source=\"documents/a\"} ";
-  EXPECT_FALSE(ReadCopyState(rows + "+Inf" + files + "0\n", "{}").finished());
-  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + "+Inf\n", "{}").finished());
-  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + "0\n", "{}").finished());
+  EXPECT_FALSE(ParseInitialSyncStatus(rows + "+Inf" + files + "0\n", "{}").finished());
+  EXPECT_FALSE(ParseInitialSyncStatus(rows + "1.5" + files + "+Inf\n", "{}").finished());
+  EXPECT_TRUE(ParseInitialSyncStatus(rows + "1.5" + files + "0\n", "{}").finished());
   const std::string rush = "+Inf\nkembar_agent_documents_recovery_point_age_seconds ";
-  EXPECT_TRUE(ReadCopyState(rows + "1.5" + files + rush + "4\n", "{}").finished());
-  EXPECT_FALSE(ReadCopyState(rows + "1.5" + files + rush + "+Inf\n", "{}").finished());
-  EXPECT_TRUE(ReadCopyState(rows + "0\n", "{}").finished());
+  EXPECT_TRUE(ParseInitialSyncStatus(rows + "1.5" + files + rush + "4\n", "{}").finished());
+  EXPECT_FALSE(ParseInitialSyncStatus(rows + "1.5" + files + rush + "+Inf\n", "{}").finished());
+  EXPECT_TRUE(ParseInitialSyncStatus(rows + "0\n", "{}").finished());
 }
 
 TEST(FirstCopy, KnowsTheAgentsAlarmsWhateverTheirWordsAre) {
-  const CopyState state = ReadCopyState("", R"({"alarms": [7, {"severity": 7},
+  const InitialSyncStatus state = ParseInitialSyncStatus("", R"({"alarms": [7, {"severity": 7},
       {"id": "first-copy", "severity": "warning", "text": "a"},
       {"id": "newer", "severity": "critical", "text": "b", "advice": "c", "command": "d"},
       {"id": "capture-blocked", "severity": "critical", "text": "e"}]})");
-  EXPECT_TRUE(state.is_first);
+  EXPECT_TRUE(state.is_initial_sync);
   EXPECT_EQ(state.alarm + state.advice + state.command, "bcd");
-  const CopyState other = ReadCopyState("", R"({"alarms": [
+  const InitialSyncStatus other = ParseInitialSyncStatus("", R"({"alarms": [
       {"id": "capture-fails", "severity": "warning", "text": "the first copy is not finished"}]})");
-  EXPECT_FALSE(other.is_first);
+  EXPECT_FALSE(other.is_initial_sync);
   EXPECT_EQ(other.alarm, "");
 }
 
 TEST(FirstCopy, ReadsTheHealthOfAnOlderAgent) {
   const auto read = [](const char* page) {
-    return ReadCopyState("", AlarmsOfReleasedHealth(page));
+    return ParseInitialSyncStatus("", AlarmsOfReleasedHealth(page));
   };
-  const CopyState state = read("source a\ncritical: b\n  what to do: c\ncritical: d\n");
+  const InitialSyncStatus state = read("source a\ncritical: b\n  what to do: c\ncritical: d\n");
   EXPECT_EQ(state.alarm, "b");
   EXPECT_EQ(state.advice, "c");
   EXPECT_EQ(state.command, "");
-  EXPECT_FALSE(state.is_first);
+  EXPECT_FALSE(state.is_initial_sync);
   EXPECT_EQ(read("critical: b\n  what to do: type: kembarctl doctor").command, "kembarctl doctor");
   EXPECT_EQ(read("critical: b").alarm, "b");
-  const CopyState first = read("ok\nsource a\nwarning: the first copy is not finished\n");
-  EXPECT_TRUE(first.is_first);
+  const InitialSyncStatus first = read("ok\nsource a\nwarning: the first copy is not finished\n");
+  EXPECT_TRUE(first.is_initial_sync);
   EXPECT_EQ(first.alarm, "");
 }
 
 TEST(FirstCopy, ShowsTheShareAndTheTimeLeft) {
-  const CopyAmount amount{.rows = 100, .row_bytes = 1'000, .files = 30, .file_bytes = 3'000};
-  CopyState state{.rows_finished = false, .files_finished = false};
-  EXPECT_EQ(CopyProgressText(amount, state, 0, 0).English(),
+  const InitialSyncSize amount{.rows = 100, .row_bytes = 1'000, .files = 30, .file_bytes = 3'000};
+  InitialSyncStatus state{.rows_finished = false, .files_finished = false};
+  EXPECT_EQ(InitialSyncProgressText(amount, state, 0, 0).English(),
             "First copy: 0 %, 0 rows, 0 of 30 files");
-  EXPECT_EQ(CopyProgressText({.files = 30, .in_log = true}, state, 0, 0).English(),
+  EXPECT_EQ(InitialSyncProgressText({.files = 30, .in_log = true}, state, 0, 0).English(),
             "The agent still compares the rows. It has read 0.");
-  EXPECT_EQ(
-      CopyProgressText({.files = 30, .in_log = true}, {.files_finished = false}, 0, 0).English(),
-      "Compared: 0 %, 0 of 30 files");
+  EXPECT_EQ(InitialSyncProgressText({.files = 30, .in_log = true}, {.files_finished = false}, 0, 0)
+                .English(),
+            "Compared: 0 %, 0 of 30 files");
   state.rows = 100;
-  EXPECT_EQ(CopyProgressText(amount, state, 0, 60'000).English(),
+  EXPECT_EQ(InitialSyncProgressText(amount, state, 0, 60'000).English(),
             "First copy: 25 %, 100 rows, 0 of 30 files, about 3 min left");
   state.files = 15;  // an earlier process of the agent has recorded them
-  EXPECT_DOUBLE_EQ(ShareCopied(amount, state), 0.625);
+  EXPECT_DOUBLE_EQ(ShareSynced(amount, state), 0.625);
   state.new_bytes = 9'000;
-  EXPECT_LT(ShareCopied(amount, state), 1);
+  EXPECT_LT(ShareSynced(amount, state), 1);
   state.rows_finished = state.files_finished = true;
-  EXPECT_EQ(ShareCopied({}, state), 1);
+  EXPECT_EQ(ShareSynced({}, state), 1);
 }
 
 TEST(SupportFilter, KeepsOnlyTheProgramsOwnWording) {
   using namespace std::string_literals;
-  OwnWording wording;
+  ctl::OwnWording wording;
   wording.Learn("\x01\x02 jalan desa\0source={} cannot read {}: {}\0Pengadaan Langsung\0"s);
   EXPECT_EQ(wording.Filter("source=db cannot read /up/jalan desa.pdf: Pengadaan Langsung 950000"),
             "source=… cannot read …");
@@ -234,13 +235,13 @@ TEST(SupportFilter, KeepsOnlyTheProgramsOwnWording) {
 }
 
 TEST(SupportFilter, KeepsOnlyHarmlessValuesOfAConfiguration) {
-  EXPECT_EQ(FilterConfig("[postgres]\nname = \"epns\"  # help\n"
-                         "dsn = \"postgres://u:sandi@db/epns?sslpassword=kunci\"  # help\n"
-                         "exclude = [\"public.jalan\"]  # help\nnew_key = \"sandi\"  # help\n"
-                         "lag_warn_s = 60  # help\nretained_wal_warn = \"4GiB\"  # help\n"),
+  EXPECT_EQ(ctl::FilterConfig("[postgres]\nname = \"epns\"  # help\n"
+                              "dsn = \"postgres://u:sandi@db/epns?sslpassword=kunci\"  # help\n"
+                              "exclude = [\"public.jalan\"]  # help\nnew_key = \"sandi\"  # help\n"
+                              "lag_warn_s = 60  # help\nretained_wal_warn = \"4GiB\"  # help\n"),
             "[postgres]\nname = \"epns\"\ndsn = \"host=db dbname=epns user=u …\"\nexclude = …\n"
             "new_key = …\nlag_warn_s = 60\nretained_wal_warn = \"4GiB\"\n");
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 #include "tools/office/site/firewall.h"
 #include "tools/office/site/service_folders.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // The names are those of src/core/dbus-execute.c, and the meanings those of src/core/namespace.c,
@@ -71,7 +71,7 @@ TEST(Firewall, KnowsEachWayInWhichAZoneOpensAPort) {
 // The reference policy gives bin_t to /opt/(.*/)?bin(/.*)?. What another type does to a service is
 // told in thomaspowell.com/2026/04/03/the-selinux-203-exec-systemd.
 TEST(Selinux, AProgramWithAForeignLabelIsAFault) {
-  const Check usual = JudgeSelinux("/opt/kembar/bin/kembard", "system_u:object_r:bin_t:s0");
+  const CheckResult usual = JudgeSelinux("/opt/kembar/bin/kembard", "system_u:object_r:bin_t:s0");
   EXPECT_OK(usual.result);
   EXPECT_THAT(usual.warning.ToString(), ::testing::HasSubstr("ausearch"));
   EXPECT_THAT(JudgeSelinux("/opt/kembar/bin/kembard", "unconfined_u:object_r:admin_home_t:s0")
@@ -80,4 +80,4 @@ TEST(Selinux, AProgramWithAForeignLabelIsAFault) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -8,7 +8,7 @@
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/unprotect_plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 // Never change this text: servers hold it.
@@ -169,4 +169,4 @@ TEST(Unprotect, TheNoteOfTheAgentKeepsItsFormAndOtherLines) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

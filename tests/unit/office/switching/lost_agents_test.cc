@@ -10,7 +10,7 @@
 #include "replicator/base/join.h"
 #include "replicator/failover/plan.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 class LostAgentsTest : public ::testing::Test {
@@ -69,4 +69,4 @@ TEST_F(LostAgentsTest, ASiteThatWasNotLeftOutIsLostWhenItsDiskIsReplaced) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 enum class Meanwhile : uint8_t {
@@ -28,13 +28,13 @@ enum class CourseBreak : uint8_t { kBefore, kUnsaved, kAfter, kError };
 
 struct CourseDay {
   bool lost = false;  // the old site
-  bool accepts_loss = false, wrong_warm_copy = false;
+  bool accepts_loss = false, wrong_warm_standby = false;
 };
 
 // Data is a count of bids.
 class TwoSites {
  public:
-  explicit TwoSites(CourseDay day) : day_(day), warm_(day.wrong_warm_copy) {}
+  explicit TwoSites(CourseDay day) : day_(day), warm_(day.wrong_warm_standby) {}
 
   // Returns the last action; nothing: the command was killed.
   std::optional<TakeoverAction> Type(int at = -1, CourseBreak how = CourseBreak::kBefore) {
@@ -55,7 +55,7 @@ class TwoSites {
       if (breaks(CourseBreak::kAfter)) return std::nullopt;
       facts.seen = seen_;
       facts.seen.awaits = journal_.awaits;
-      facts.seen.taken = taken_ && journal_.progress.phase != Phase::kUnbegun;
+      facts.seen.taken = taken_ && journal_.progress.phase != TakeoverPhase::kUnbegun;
     }
     ADD_FAILURE() << "the course does not end";
     return TakeoverAction::kFail;
@@ -79,7 +79,7 @@ class TwoSites {
  private:
   struct Journal {
     CourseProgress progress;
-    int moment = 0;
+    int recovery_point = 0;
     bool awaits = false, accepted = false;
   };
 
@@ -87,7 +87,7 @@ class TwoSites {
     if (end != TakeoverAction::kFail) {
       EXPECT_TRUE(leads_ && offered_ && named_ && named_ == files_) << "a false success";
     } else if (facts.did.contains(TakeoverAction::kStopSources) &&
-               file_.progress.phase == Phase::kUnbegun) {
+               file_.progress.phase == TakeoverPhase::kUnbegun) {
       EXPECT_FALSE(stopped_) << "nobody records, and no journal says why";
     }
     return end;
@@ -97,10 +97,10 @@ class TwoSites {
     stopped_ = true;
     if (day_.lost) return {};
     if (!silent_) in_log_ = at_old_site_;
-    return {.silent = silent_, .has_work = in_log_ != journal_.moment};
+    return {.silent = silent_, .has_work = in_log_ != journal_.recovery_point};
   }
 
-  void Look() {
+  void Inspect() {
     seen_ = {.runs_here = offered_ && named_ && files_,
              .switches = !leads_,
              .hands_over = !leads_ && !day_.lost,
@@ -117,7 +117,7 @@ class TwoSites {
         if (stopped_ || file_.progress.at_gate) journal_ = file_;
         return {};
       case kPreflight:
-      case kLookAgain: Look(); return {};
+      case kInspectResult: Inspect(); return {};
       case kBeginAgain:
       case kDropJournal: journal_ = {}; return {};
       case kAgree: return {};
@@ -135,23 +135,24 @@ class TwoSites {
         leads_ = true;
         break;
       case kStopSources:
-        EXPECT_EQ(file_.progress.phase, Phase::kUnbegun) << "an old journal would count again";
+        EXPECT_EQ(file_.progress.phase, TakeoverPhase::kUnbegun)
+            << "an old journal would count again";
         taken_ = false;
         journal_.accepted = AskOldAgent().silent;
         journal_.awaits = !day_.lost && !silent_;
         return {.failed = journal_.accepted && !day_.accepts_loss};
-      case kFixMoment: journal_.moment = in_log_; break;
+      case kPinRecoveryPoint: journal_.recovery_point = in_log_; break;
       case kRecheckRows:
         return {.has_work = !built_ && target_work_,
                 .unchecked = built_.has_value(),
                 .rows_gone = !built_ && !named_};
       case kBuildDatabase:
-        built_ = warm_ ? -1 : journal_.moment;
+        built_ = warm_ ? -1 : journal_.recovery_point;
         warm_ = false;
         break;
       case kFillFiles: EXPECT_FALSE(target_work_) << "new uploads are set aside"; [[fallthrough]];
-      case kRecheckFiles: files_ = journal_.moment; break;
-      case kCompare: return {.rows_gone = built_ != journal_.moment, .files_gone = !files_};
+      case kRecheckFiles: files_ = journal_.recovery_point; break;
+      case kCompare: return {.rows_gone = built_ != journal_.recovery_point, .files_gone = !files_};
       case kAskSources:
         EXPECT_TRUE(file_.progress.at_gate) << "a kill would end the journal";
         return AskOldAgent();
@@ -163,7 +164,8 @@ class TwoSites {
         built_.reset();
         break;
       case kMoveSources:
-        EXPECT_TRUE(stopped_ && named_ == journal_.moment && files_ == journal_.moment);
+        EXPECT_TRUE(stopped_ && named_ == journal_.recovery_point &&
+                    files_ == journal_.recovery_point);
         EXPECT_TRUE(day_.lost || taken_ || journal_.accepted ||
                     (!silent_ && named_ == at_old_site_))
             << "a loss that nobody has accepted";
@@ -223,19 +225,21 @@ TEST(Course, RestoresAServerOnWhichSpseRunsOnlyForAnEarlierMoment) {
   EXPECT_EQ(NextTakeoverAction({}, facts), TakeoverAction::kKeepRunning);
   facts.seen.goes_back = true;
   EXPECT_EQ(NextTakeoverAction({}, facts), TakeoverAction::kAgree);
-  EXPECT_EQ(NextTakeoverAction({.phase = Phase::kFinished}, facts), TakeoverAction::kEndAgain);
+  EXPECT_EQ(NextTakeoverAction({.phase = TakeoverPhase::kFinished}, facts),
+            TakeoverAction::kEndAgain);
 }
 
 TEST(Course, RefusesAnotherPlaceWhereItWouldRestoreNothing) {
   CourseFacts facts{{.runs_here = true, .other_place = true},
                     {{TakeoverAction::kReadJournal, {}}, {TakeoverAction::kPreflight, {}}}};
-  for (const Phase phase : {Phase::kUnbegun, Phase::kMoved, Phase::kFinished})
+  for (const TakeoverPhase phase :
+       {TakeoverPhase::kUnbegun, TakeoverPhase::kMoved, TakeoverPhase::kFinished})
     EXPECT_EQ(NextTakeoverAction({.phase = phase}, facts), TakeoverAction::kFail);
   facts.seen.goes_back = true;
   EXPECT_EQ(NextTakeoverAction({}, facts), TakeoverAction::kAgree);
   // This very command has restored into the other place.
   facts.did[TakeoverAction::kAgree] = {};
-  EXPECT_EQ(NextTakeoverAction({.phase = Phase::kMoved}, facts), TakeoverAction::kConclude);
+  EXPECT_EQ(NextTakeoverAction({.phase = TakeoverPhase::kMoved}, facts), TakeoverAction::kConclude);
 }
 
 TEST(Course, BeginsAgainOnlyOnceForOneCause) {
@@ -243,7 +247,7 @@ TEST(Course, BeginsAgainOnlyOnceForOneCause) {
   CourseFacts facts;
   for (const TakeoverAction end : {TakeoverAction::kBeginAgain, TakeoverAction::kFail}) {
     Advance(TakeoverAction::kStopSources, {}, &progress, &facts);
-    EXPECT_FALSE(Advance(TakeoverAction::kFixMoment, {.outdated = true}, &progress, &facts));
+    EXPECT_FALSE(Advance(TakeoverAction::kPinRecoveryPoint, {.outdated = true}, &progress, &facts));
     ASSERT_EQ(NextTakeoverAction(progress, facts), TakeoverAction::kResumeSources);
     Advance(TakeoverAction::kResumeSources, {}, &progress, &facts);
     ASSERT_EQ(NextTakeoverAction(progress, facts), end);
@@ -252,4 +256,4 @@ TEST(Course, BeginsAgainOnlyOnceForOneCause) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

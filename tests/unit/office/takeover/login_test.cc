@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::HasSubstr;
@@ -59,8 +59,8 @@ TEST(Login, TheServerAndTheRoleCountToo) {
   EXPECT_EQ(LoginText(facts), "");
   facts.md5_passwords = facts.locked = facts.file_is_newer = true;
   facts.listen_addresses = "10.2.0.5";
-  for (const char* words : {"with its password", "ALTER ROLE", "Reload it", "listen_addresses"})
-    EXPECT_THAT(LoginText(facts), HasSubstr(words));
+  for (const char* phrase : {"with its password", "ALTER ROLE", "Reload it", "listen_addresses"})
+    EXPECT_THAT(LoginText(facts), HasSubstr(phrase));
   EXPECT_THAT(LoginText(LoginBy({LoopbackRule("md5"), {.line = 9}})), HasSubstr("Line 9"));
 }
 
@@ -76,4 +76,4 @@ TEST(PasswordTasks, ARoleThatHasAPasswordGetsACondition) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -15,7 +15,7 @@
 #include "tools/office/takeover/journal.h"
 #include "tools/office/takeover/leave.h"
 
-namespace kembar::admin {
+namespace kembar::office {
 namespace {
 
 using ::testing::ElementsAre, ::testing::HasSubstr, ::testing::IsEmpty;
@@ -39,7 +39,7 @@ TakeoverFacts ReadySite() {
 }
 
 TEST(Agenda, AReadySiteDoesEveryStep) {
-  const Agenda plan = MakeAgenda(ReadySite());
+  const TakeoverAgenda plan = MakeAgenda(ReadySite());
   EXPECT_THAT(plan.lacks, IsEmpty());
   EXPECT_THAT(plan.warnings, IsEmpty());
   EXPECT_EQ(std::ranges::count(plan.steps, Msg(), &PlannedStep::text), 0);
@@ -48,7 +48,7 @@ TEST(Agenda, AReadySiteDoesEveryStep) {
 TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
   struct Case {
     void (*change)(TakeoverFacts*);
-    const char* words;
+    const char* phrase;
     bool blocks;
   };
   const Case cases[] = {
@@ -59,7 +59,8 @@ TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
       {[](TakeoverFacts* f) { f->database->device = 7; }, "the files and the database", false},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_files = 2; }, "inodes", true},
       {[](TakeoverFacts* f) { f->directory->in_the_way = "2026"; }, "/files/2026 is a link", true},
-      {[](TakeoverFacts* f) { f->database->occupant = Occupant::kForeign; }, "not that of", true},
+      {[](TakeoverFacts* f) { f->database->occupant = common::Occupant::kForeign; }, "not that of",
+       true},
       {[](TakeoverFacts* f) { f->database->sessions = 1; }, "a program uses", true},
       {[](TakeoverFacts* f) { f->directory->disks[0].free_bytes = 99; }, "the files need", true},
       {[](TakeoverFacts* f) { f->directory->missing_user = "app"; }, "no user app", true},
@@ -68,10 +69,10 @@ TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
   for (const Case& one : cases) {
     TakeoverFacts facts = ReadySite();
     one.change(&facts);
-    const Agenda plan = MakeAgenda(facts);
-    ASSERT_EQ(plan.lacks.size(), 1U) << one.words;
-    EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.words));
-    EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.words;
+    const TakeoverAgenda plan = MakeAgenda(facts);
+    ASSERT_EQ(plan.lacks.size(), 1U) << one.phrase;
+    EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr(one.phrase));
+    EXPECT_EQ(plan.lacks[0].blocks, one.blocks) << one.phrase;
   }
 }
 
@@ -81,7 +82,7 @@ TEST(Agenda, AsksForTheFolderIfThisServerDoesNotConfirmTheOfficesPath) {
   for (const OfficePath found : {kMissing, kOtherOwner, kHasHiddenFiles, kHasFiles, kUnusable}) {
     facts.directory = {
         .dir = "", .office_dir = "/srv/my files", .office_path = found, .owner = "app:app"};
-    const Agenda plan = MakeAgenda(facts);
+    const TakeoverAgenda plan = MakeAgenda(facts);
     ASSERT_EQ(plan.lacks.size(), 1U);
     EXPECT_TRUE(plan.lacks[0].blocks);
     EXPECT_THAT(plan.lacks[0].result.message(), HasSubstr("/srv/my files"));
@@ -94,7 +95,7 @@ TEST(Agenda, AsksForTheFolderIfThisServerDoesNotConfirmTheOfficesPath) {
 
 TEST(UploadsPath, TheUsualOneCountsOnlyIfTheLogNamesNoOther) {
   const auto chosen = [](const std::string& office, const TakeoverSetting& setting = {}) {
-    FilesCopy files;
+    restore::FilesCopy files;
     files.office.dir = office;
     return ChooseDirectory(setting, files).dir;
   };
@@ -113,9 +114,9 @@ TEST(Agenda, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
   TakeoverFacts facts = ReadySite();
   facts.accept_loss = true;
   facts.database->not_agreed = {"earthdistance"};
-  const Losses losses = {{LossKind::kExtension}};
+  const restore::Losses losses = {{restore::LossKind::kExtension}};
   EXPECT_TRUE(MakeAgenda(ReadySite(), losses).lacks.at(0).blocks);
-  const Agenda plan = MakeAgenda(facts, losses);
+  const TakeoverAgenda plan = MakeAgenda(facts, losses);
   ASSERT_EQ(plan.lacks.size(), 1U);
   EXPECT_TRUE(plan.lacks[0].blocks);
   EXPECT_THAT(plan.lacks[0].result.hint(),
@@ -123,11 +124,12 @@ TEST(Agenda, AcceptsOnlyALossThatItShowsAndThatIsNeeded) {
 }
 
 TEST(Agenda, ReplacesAResultOrAPlaceInDoubtOnlyIfAPersonAsks) {
-  for (const TargetState standing : {TargetState::kOwnResult, TargetState::kUntold}) {
+  for (const common::TargetState standing :
+       {common::TargetState::kOwnResult, common::TargetState::kUndetermined}) {
     TakeoverFacts facts = ReadySite();
     facts.real = {.to = "jambi", .without = {"tebo"}, .set_aside = "other"};
     facts.accept_loss = true;
-    facts.database->look.standing = standing;
+    facts.database->state_report.state = standing;
     EXPECT_THAT(
         MakeAgenda(facts).lacks.at(0).result.hint(),
         testing::EndsWith("kembarctl takeover --to jambi --without tebo --set-aside epns_prod"));
@@ -137,11 +139,11 @@ TEST(Agenda, ReplacesAResultOrAPlaceInDoubtOnlyIfAPersonAsks) {
 }
 
 TEST(TakeoverOptions, APrintedCommandHasEachOption) {
-  for (const TakeoverOption& option : TakeoverOptionTable()) {
-    TakeoverOptions options, completed;
+  for (const common::TakeoverOption& option : common::TakeoverOptionTable()) {
+    common::TakeoverOptions options, completed;
     std::string expected = "kembarctl takeover " + std::string(option.name);
     std::visit(
-        [&]<class Value>(Value TakeoverOptions::*member) {
+        [&]<class Value>(Value common::TakeoverOptions::*member) {
           if constexpr (std::is_same_v<Value, bool>) {
             options.*member = true;
           } else {
@@ -150,27 +152,29 @@ TEST(TakeoverOptions, APrintedCommandHasEachOption) {
           }
         },
         option.value);
-    EXPECT_EQ(TakeoverCommand(options), expected);
-    EXPECT_EQ(TakeoverCommand(options, option.name), "kembarctl takeover");
-    AddRemembered(options, &completed);
-    EXPECT_EQ(TakeoverCommand(completed), option.key.empty() ? "kembarctl takeover" : expected);
+    EXPECT_EQ(common::TakeoverCommand(options), expected);
+    EXPECT_EQ(common::TakeoverCommand(options, option.name), "kembarctl takeover");
+    common::AddRemembered(options, &completed);
+    EXPECT_EQ(common::TakeoverCommand(completed),
+              option.key.empty() ? "kembarctl takeover" : expected);
   }
 }
 
 TEST(Divergence, NeedsNoHostName) {
   const WriterInstance alike{.host = "lpse", .machine = "same", .place = "port=5432 dbname=epns"};
-  const std::vector<PastWriterInstance> instances = {
+  const std::vector<common::RecordedWriterInstance> instances = {
       {alike, 500, "jambi", true}, {alike, 300, "tebo"}, {alike, 10, "tebo"}};
-  const auto divergence = [&instances](const DatabaseCanary& canary, bool is_writer,
+  const auto divergence = [&instances](const common::DatabaseCanary& canary, bool is_writer,
                                        const char* machine = "same") {
     const Divergence found =
         FindDivergence(instances, {machine, "dbname=epns", true, is_writer, 900, canary});
     return std::vector{found.first, found.reached, found.nearest, found.last};
   };
-  EXPECT_THAT(divergence({CanarySign::kEarlier, 450, 510}, false, "renamed"),
+  EXPECT_THAT(divergence({common::CanarySign::kEarlier, 450, 510}, false, "renamed"),
               ElementsAre(10, 450, 499, 499));
-  EXPECT_THAT(divergence({CanarySign::kStrange}, false), ElementsAre(10, 499, 499, 499));
-  EXPECT_THAT(divergence({CanarySign::kEarlier, 600, 620}, true), ElementsAre(500, 600, 619, 900))
+  EXPECT_THAT(divergence({common::CanarySign::kStrange}, false), ElementsAre(10, 499, 499, 499));
+  EXPECT_THAT(divergence({common::CanarySign::kEarlier, 600, 620}, true),
+              ElementsAre(500, 600, 619, 900))
       << "it was set back";
   EXPECT_THAT(divergence({}, true), ElementsAre(500, 0, 900, 900));
   EXPECT_THAT(divergence({}, false, "renamed"), ElementsAre(0, 0, 900, 900));
@@ -179,19 +183,19 @@ TEST(Divergence, NeedsNoHostName) {
 TEST(TakeoverMove, DoesNotAdmitTheOldServerUnderTheSameName) {
   const WriterInstance old{
       .host = "lpse", .machine = "same", .system = "first boot", .place = "/files", .run = "1"};
-  WriterItems items{.claim = Claim{"id", old}, .stop = WriterOrder{"id"}};
+  WriterItems items{.claim = WriterClaim{"id", old}, .stop = WriterOrder{"id"}};
   items.Add("writer/s/move", EncodeWriterOrder({.of = "id", .host = "lpse", .mark = "mark"}), 7, 0);
-  Applicant agent{
+  WriterApplicant agent{
       {.host = "lpse", .machine = "same", .system = "next boot", .place = "/files", .run = "2"}};
-  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kStopped);
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), WriterDecision::kStopped);
   agent.instance.machine = "of a copy";
-  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kRefuse);
-  Applicant unmounted{.instance = agent.instance, .bare = true};
-  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), Ruling::kTake);
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), WriterDecision::kRefuse);
+  WriterApplicant unmounted{.instance = agent.instance, .bare = true};
+  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), WriterDecision::kTake);
   unmounted.instance.machine = old.machine;
-  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), Ruling::kStopped);
+  EXPECT_EQ(JudgeApplicant(items, unmounted, 1), WriterDecision::kStopped);
   agent.mark = "mark";
-  EXPECT_EQ(JudgeApplicant(items, agent, 1), Ruling::kTake);
+  EXPECT_EQ(JudgeApplicant(items, agent, 1), WriterDecision::kTake);
 }
 
 TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
@@ -200,7 +204,7 @@ TEST(Departure, ASourceIsElsewhereIfItHasMovedAwayOrAnotherAgentLives) {
   OwnSourceFacts own{.machine = "jambi", .place = "dbname=epns", .is_database = true};
   const auto is_elsewhere = [&own](const WriterInstance& instance, const WriterInstance& former,
                                    bool offered = false) {
-    WriterItems items{.claim = Claim{"id", instance, former}};
+    WriterItems items{.claim = WriterClaim{"id", instance, former}};
     if (offered) items.move = WriterOrder{.of = "id", .time_us = 1};
     return IsRecordedElsewhere(items, own, 2);
   };
@@ -228,7 +232,7 @@ TEST(Agenda, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
 }
 
 TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
-  restore::Captured captured;
+  history::CapturedDatabase captured;
   const std::pair<const char*, const char*> objects[] = {
       {"epns", "CREATE ROLE epns LOGIN"},
       {"jahat", "CREATE ROLE jahat SUPERUSER"},
@@ -262,7 +266,7 @@ TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
 }
 
 TEST(TakeoverOffice, TakesOnlyWhatIsOnItsLists) {
-  const capture::DatabaseOffice office = capture::DecodeDatabaseOffice(R"({
+  const mapping::DatabaseOffice office = mapping::DecodeDatabaseOffice(R"({
       "version": -1, "name": "a\nb", "owner": 7, "collate": "../x", "ctype": "id_ID.UTF-8",
       "settings": {"timezone": "Asia/Jakarta", "lc_time": "/x", "archive_command": "x"},
       "keys": {"dsn": "x", "wal_dir": "/x", "guard": false, "slot": "other", "settle_ms": "1",
@@ -271,16 +275,16 @@ TEST(TakeoverOffice, TakesOnlyWhatIsOnItsLists) {
   EXPECT_EQ(office.name + office.owner + office.collate + office.ctype, "id_ID.UTF-8");
   EXPECT_THAT(office.settings, ElementsAre(testing::Pair("timezone", "Asia/Jakarta")));
   EXPECT_THAT(office.keys, ElementsAre(testing::Pair("canary_every_s", "5")));
-  EXPECT_EQ(capture::DecodeDatabaseOffice(capture::EncodeOffice(office)).keys, office.keys);
-  EXPECT_THAT(capture::DecodeDatabaseOffice(std::string(100'000, '[')).keys, IsEmpty());
-  EXPECT_THAT(capture::DecodeObjectOwners(R"({"others": {"1; --": "a", "7": "b"}})").others,
+  EXPECT_EQ(mapping::DecodeDatabaseOffice(mapping::EncodeOffice(office)).keys, office.keys);
+  EXPECT_THAT(mapping::DecodeDatabaseOffice(std::string(100'000, '[')).keys, IsEmpty());
+  EXPECT_THAT(mapping::DecodeObjectOwners(R"({"others": {"1; --": "a", "7": "b"}})").others,
               ElementsAre(testing::Pair(7U, "b")));
 }
 
 TEST(TakeoverJournal, CountsUntilTheSourceMovesOn) {
   TakeoverJournal journal;
   journal.writers["s"] = {"first", "run1"};
-  const auto is_current = [&journal](const Claim& claim, const char* stopped) {
+  const auto is_current = [&journal](const WriterClaim& claim, const char* stopped) {
     WriterItems items;
     items.claim = claim;
     items.stop = WriterOrder{stopped};
@@ -290,10 +294,10 @@ TEST(TakeoverJournal, CountsUntilTheSourceMovesOn) {
   EXPECT_TRUE(is_current({"first", tebo}, "first"));
   EXPECT_FALSE(is_current({"first", tebo}, "none")) << "the old agent records again";
   EXPECT_FALSE(is_current({"second", jambi, tebo}, "first")) << "this server has no agent yet";
-  journal.progress.phase = Phase::kConfigured;
+  journal.progress.phase = TakeoverPhase::kConfigured;
   EXPECT_TRUE(is_current({"second", jambi, tebo}, "first"));
   EXPECT_FALSE(is_current({"third", tebo, jambi}, "third")) << "the office has gone home";
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::office

@@ -50,7 +50,7 @@ class CertificateTest : public ::testing::Test {
     for (const char* institution : {"tebo.go.id", "jambi.go.id"}) {
       Make(institution, std::string("authority ") + institution);
     }
-    authorities_ = Read("tebo.go.id/authority.pem") + Read("jambi.go.id/authority.pem");
+    trusted_cas_ = Read("tebo.go.id/authority.pem") + Read("jambi.go.id/authority.pem");
   }
   void TearDown() override { std::filesystem::remove_all(folder_); }
 
@@ -67,7 +67,7 @@ class CertificateTest : public ::testing::Test {
   }
 
   std::string folder_;
-  std::string authorities_;
+  std::string trusted_cas_;
 };
 
 TEST_F(CertificateTest, ASignedOrderHoldsForOneChangeAndOnePerson) {
@@ -76,7 +76,7 @@ TEST_F(CertificateTest, ASignedOrderHoldsForOneChangeAndOnePerson) {
   const std::string text = OrderText("uuid", 7, "jambi");
   const std::string of_siti = *SignOrderWith(Read("tebo.go.id/person-siti.pem"), text);
   const std::string of_budi = *SignOrderWith(Read("jambi.go.id/person-budi.pem"), text);
-  EXPECT_EQ(Identify(*CertificateOfOrder(of_siti, text), authorities_)->name, "siti");
+  EXPECT_EQ(Identify(*CertificateOfOrder(of_siti, text), trusted_cas_)->name, "siti");
   for (const std::string& other : {OrderText("other", 7, "jambi"), OrderText("uuid", 8, "jambi"),
                                    OrderText("uuid", 7, "bungo")}) {
     EXPECT_FALSE(CertificateOfOrder(of_siti, other).ok()) << other;
@@ -87,13 +87,13 @@ TEST_F(CertificateTest, ASignedOrderHoldsForOneChangeAndOnePerson) {
        {mixed, std::string(), std::string(" "), std::string("AAAA AAAA")}) {
     EXPECT_FALSE(CertificateOfOrder(order, text).ok()) << order;
   }
-  EXPECT_FALSE(SignOrderWith(authorities_, text).ok());
+  EXPECT_FALSE(SignOrderWith(trusted_cas_, text).ok());
 }
 
 TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   Make("tebo.go.id", "node tebo.go.id tebo");
   const std::string good = Read("tebo.go.id/node-tebo.pem");
-  const auto identity = Identify(good, authorities_);
+  const auto identity = Identify(good, trusted_cas_);
   ASSERT_OK(identity);
   EXPECT_EQ(identity->ToString(), "spiffe://tebo.go.id/node/tebo");
   EXPECT_TRUE(IsKeyOf(good, good));
@@ -103,7 +103,7 @@ TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
 
   Make("tebo.go.id", "person jambi.go.id siti");  // signed by the CA of tebo.go.id
   const std::string forged = Read("tebo.go.id/person-siti.pem");
-  EXPECT_THAT(Identify(forged, authorities_).status().ToString(),
+  EXPECT_THAT(Identify(forged, trusted_cas_).status().ToString(),
               HasSubstr("no authority of jambi.go.id"));
   EXPECT_FALSE(IsKeyOf(forged, good));
   EXPECT_FALSE(Identify(good, Read("jambi.go.id/authority.pem")).ok());
@@ -114,9 +114,9 @@ TEST_F(CertificateTest, OneCanBeRevokedAndItsNameUsedAgain) {
   const std::string stolen = Read("tebo.go.id/node-tebo.pem");
   Make("tebo.go.id", "revoke node-tebo.pem");
   Make("tebo.go.id", "node tebo.go.id tebo");
-  const std::string authorities = Read("tebo.go.id/authorities.pem");
-  EXPECT_THAT(Identify(stolen, authorities).status().ToString(), HasSubstr("it is revoked"));
-  EXPECT_OK(Identify(Read("tebo.go.id/node-tebo.pem"), authorities));
+  const std::string trusted_cas = Read("tebo.go.id/authorities.pem");
+  EXPECT_THAT(Identify(stolen, trusted_cas).status().ToString(), HasSubstr("it is revoked"));
+  EXPECT_OK(Identify(Read("tebo.go.id/node-tebo.pem"), trusted_cas));
 }
 
 // In /etc/kembar, a node's certificate belongs to the service and not to root.
@@ -137,8 +137,8 @@ TEST_F(CertificateTest, ARenewedOneKeepsOwnerAndMode) {
 }
 
 TEST_F(CertificateTest, WhatIsNoCertificateOfOursIsRefusedByName) {
-  EXPECT_THAT(Identify("rubbish", authorities_).status().ToString(), HasSubstr("no certificate"));
-  EXPECT_FALSE(Identify(Read("tebo.go.id/authority.pem"), authorities_).ok());
+  EXPECT_THAT(Identify("rubbish", trusted_cas_).status().ToString(), HasSubstr("no certificate"));
+  EXPECT_FALSE(Identify(Read("tebo.go.id/authority.pem"), trusted_cas_).ok());
   EXPECT_FALSE(SecondsValid("").ok());
 }
 

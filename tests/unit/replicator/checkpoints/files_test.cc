@@ -18,7 +18,7 @@ namespace {
 class CheckpointFilesTest : public ::testing::Test {
  protected:
   std::map<std::string, std::string> Reread(size_t damaged) const {
-    SealedMap map(dir_ + "/map");
+    ChecksummedMap map(dir_ + "/map");
     EXPECT_EQ(*map.Load(), damaged);
     return map.values();
   }
@@ -35,7 +35,7 @@ class CheckpointFilesTest : public ::testing::Test {
 };
 
 TEST_F(CheckpointFilesTest, AMapLosesOnlyItsDamagedLinesAndStaysSmall) {
-  SealedMap map(dir_ + "/map");
+  ChecksummedMap map(dir_ + "/map");
   for (int i = 0; i < 40; ++i) {
     map.Set("a", std::string(50'000, 'x') + std::to_string(i));
     ASSERT_OK(map.Sync());
@@ -44,13 +44,13 @@ TEST_F(CheckpointFilesTest, AMapLosesOnlyItsDamagedLinesAndStaysSmall) {
   map.Set("a", {});
   map.Set("b", "2\n");
   ASSERT_OK(map.Sync());
-  std::ofstream(dir_ + "/map", std::ios::app) << SealedLine("b", "torn").substr(0, 15);
-  ASSERT_OK(AppendSealedLines(dir_ + "/map", SealedLine("c", "3")));
+  std::ofstream(dir_ + "/map", std::ios::app) << ChecksummedLine("b", "torn").substr(0, 15);
+  ASSERT_OK(AppendChecksummedLines(dir_ + "/map", ChecksummedLine("c", "3")));
   EXPECT_EQ(Reread(1), (std::map<std::string, std::string>{{"b", "2\n"}, {"c", "3"}}));
 }
 
 TEST_F(CheckpointFilesTest, AFailedSyncIsRepeatedAsAWhole) {
-  SealedMap map(dir_ + "/map");
+  ChecksummedMap map(dir_ + "/map");
   std::filesystem::create_directory(dir_ + "/map");  // no file can take its place
   map.Set("a", "1");
   EXPECT_FALSE(map.Sync().ok());
@@ -62,7 +62,7 @@ TEST_F(CheckpointFilesTest, AFailedSyncIsRepeatedAsAWhole) {
 
 // These bytes are on the disks of nodes. Every later version must read them.
 TEST_F(CheckpointFilesTest, TheFormatIsFrozen) {
-  EXPECT_EQ(SealedLine("keys/a", "b"), "keys/a Yg== efa4b54a13f835c2\n");
+  EXPECT_EQ(ChecksummedLine("keys/a", "b"), "keys/a Yg== efa4b54a13f835c2\n");
   SigningState state;
   state.log_uuid = "u";
   state.last_epoch = 2;

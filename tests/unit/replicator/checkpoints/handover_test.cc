@@ -20,8 +20,9 @@ class HandoverTest : public ::testing::Test {
     return *ParseKeptCheckpoints(
         PageToHand(kept_, {.keys = {asker.key()}, .wants_from = got_.wants_from}));
   }
-  size_t Take(const KeptCheckpoints& page, uint64_t own_from = UINT64_MAX, size_t room = 9'999) {
-    return TakeHandedPage(page, own_from, room, &got_).size();
+  size_t Take(const KeptCheckpoints& page, uint64_t own_from = UINT64_MAX,
+              size_t notes_max = 9'999) {
+    return TakeHandedPage(page, own_from, notes_max, &got_).size();
   }
 
   const NoteSigner tebo_{"tebo", NoteKeyType::kSigning, AsBytes(Sha256({"1"}))};

@@ -68,26 +68,26 @@ class SignerTest : public ::testing::Test {
   SigningSite& Site(const std::string& name) {
     return name == "tebo" ? tebo_ : name == "jambi" ? jambi_ : bungo_;
   }
-  SignerEffects Look(SigningSite* site) {
+  SignerEffects Poll(SigningSite* site) {
     std::set<std::string> linked = linked_;
     linked.erase(site->name);
-    SignerEffects effects = site->signer.Look(
+    SignerEffects effects = site->signer.Poll(
         site->Held(), {site->name, &site->keys, &linked, {now_ms_, now_ms_ * 1'000}});
     EXPECT_OK(effects.fault);
-    for (const auto& [peer, message] : effects.sends) line_.push_back({site->name, peer, message});
+    for (const auto& [peer, message] : effects.sends) link_.push_back({site->name, peer, message});
     return effects;
   }
   void Deliver(const Sent& sent) {
     Site(sent.to).signer.Receive(sent.from, "", sent.message);
-    Look(&Site(sent.to));
+    Poll(&Site(sent.to));
   }
   // Lets time pass, and delivers all messages. They must come to an end.
   void Settle(int64_t ms = 60'000) {
     now_ms_ += ms;
-    for (const std::string& name : linked_) Look(&Site(name));
-    for (int count = 0; !line_.empty(); ++count, line_.pop_front()) {
+    for (const std::string& name : linked_) Poll(&Site(name));
+    for (int count = 0; !link_.empty(); ++count, link_.pop_front()) {
       ASSERT_LT(count, 1'000);
-      Deliver(line_.front());
+      Deliver(link_.front());
     }
   }
   void BothHold(const std::string& records) {
@@ -104,7 +104,7 @@ class SignerTest : public ::testing::Test {
 
   SigningSite tebo_{"tebo"}, jambi_{"jambi"}, bungo_{"bungo"};
   std::set<std::string> linked_ = {"tebo", "jambi"};
-  std::deque<Sent> line_;
+  std::deque<Sent> link_;
   int64_t now_ms_ = 1'000'000;
 };
 
@@ -132,7 +132,7 @@ TEST_F(SignerTest, AnIdleLogNeedsNoWork) {
   for (SigningSite* site : {&tebo_, &jambi_}) {
     const SigningState before = site->signer.state();
     now_ms_ += 3'600'000;
-    const SignerEffects effects = Look(site);
+    const SignerEffects effects = Poll(site);
     EXPECT_THAT(effects.sends, IsEmpty());
     EXPECT_EQ(effects.wake_ms, INT64_MAX);
     EXPECT_EQ(site->signer.state(), before);
@@ -142,9 +142,9 @@ TEST_F(SignerTest, AnIdleLogNeedsNoWork) {
 TEST_F(SignerTest, SignsAtMostOnceASecondAndSendsNothingToAnOlderPeer) {
   linked_ = {"tebo"};
   tebo_.Hold("a");
-  EXPECT_THAT(Look(&tebo_).sends, IsEmpty());
+  EXPECT_THAT(Poll(&tebo_).sends, IsEmpty());
   tebo_.Hold("ab");
-  EXPECT_EQ(Look(&tebo_).wake_ms, now_ms_ + 1'000);
+  EXPECT_EQ(Poll(&tebo_).wake_ms, now_ms_ + 1'000);
   EXPECT_EQ(tebo_.Signed(), 1U);
   Settle(1'000);
   EXPECT_EQ(tebo_.Signed(), 2U);
@@ -263,10 +263,10 @@ void SignerTest::RandomStep(std::mt19937* random, bool lies) {
     (below(3) == 0 ? tebo_ : mirror).Restart();
   } else if (what == 8 && lies) {
     Rewrite(tebo_.records.substr(0, below(tebo_.records.size() + 1)) + "X");
-  } else if (!line_.empty()) {
-    const auto at = line_.begin() + static_cast<ptrdiff_t>(below(line_.size()));
+  } else if (!link_.empty()) {
+    const auto at = link_.begin() + static_cast<ptrdiff_t>(below(link_.size()));
     const Sent sent = *at;
-    if (what != 9) line_.erase(at);  // or it comes twice
+    if (what != 9) link_.erase(at);  // or it comes twice
     if (what != 10) Deliver(sent);   // or it is lost
   }
 }
@@ -278,14 +278,14 @@ TEST_F(SignerTest, EachSignatureExtendsTheLastOneWithAnySeed) {
     SCOPED_TRACE(seed);
     std::mt19937 random(seed);
     const bool lies = seed % 2 == 0;
-    line_.clear();
+    link_.clear();
     std::map<std::string, std::string> signed_records;
     for (const std::string& name : linked_) Site(name) = SigningSite(name);
     for (int step = 0; step < 150; ++step) {
       RandomStep(&random, lies);
       for (const std::string& name : linked_) {
         SigningSite& site = Site(name);
-        Look(&site);
+        Poll(&site);
         const std::optional<CheckpointNote>& last = site.signer.state().last;
         std::string& before = signed_records[name];
         if (!last || last->checkpoint.root == Sha256({before}) || (lies && name == "tebo"))

@@ -19,7 +19,7 @@ constexpr int64_t kResendMs = 5'000;
 constexpr size_t kWindow = 100;
 constexpr uint64_t kLast = 50;  // the primary's last index
 
-Progress::Moment At(int64_t now_ms, uint64_t next_seq = 1, uint64_t last_index = kLast) {
+Progress::Snapshot At(int64_t now_ms, uint64_t next_seq = 1, uint64_t last_index = kLast) {
   return {.now_ms = now_ms, .next_seq = next_seq, .last_index = last_index};
 }
 

@@ -351,8 +351,8 @@ class BusyLineTest : public ReplicaTest {
     while (now_.mono_ms < began_ms + ms) {
       Pass(kDefaultHeartbeatMs);
       const int64_t queued_ms = std::max(began_ms, now_.mono_ms - queue_ms);
-      Event("tebo", LineBusy{"jambi", queued_ms, now_.mono_ms});
-      Event("jambi", LineBusy{"tebo", queued_ms, now_.mono_ms});
+      Event("tebo", LinkBusy{"jambi", queued_ms, now_.mono_ms});
+      Event("jambi", LinkBusy{"tebo", queued_ms, now_.mono_ms});
     }
   }
   void ExpectStates(LogState tebo, LogState jambi) {

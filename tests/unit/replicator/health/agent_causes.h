@@ -8,15 +8,15 @@
 
 #include "replicator/health/exclusions.h"
 #include "tests/unit/common/node_views.h"
-#include "tests/unit/replicator/health/warm_copy_causes.h"
+#include "tests/unit/replicator/health/warm_standby_causes.h"
 #include "tools/agent/documents/churn.h"
-#include "tools/agent/postgres/standstill.h"
+#include "tools/agent/postgres/stall_detector.h"
 #include "tools/agent/postgres/stats.h"
 #include "tools/agent/tasks.h"
 
 namespace kembar::agent_causes {
 
-using admin::kNow;
+using common::kNow;
 
 inline std::vector<Alarm> OfDocuments(const std::function<void(documents::SourceStatus*)>& cause) {
   documents::SourceStatus status;
@@ -32,7 +32,7 @@ inline std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats
   stats.caught_up_us = stats.canary_us = stats.audit_us = kNow;
   stats.canary_on = true;
   cause(&stats);
-  agent::PostgresConfig config;
+  common::PostgresConfig config;
   config.retained_wal_warn_bytes = 100;
   config.retained_wal_critical_bytes = 200;
   MetricsPage page;
@@ -41,10 +41,10 @@ inline std::vector<Alarm> OfPostgres(const std::function<void(agent::SourceStats
 
 inline std::vector<Alarm> AfterWaiting(const agent::SessionWait& wait,
                                        const std::string& standbys) {
-  agent::Standstill standstill("epns");
+  agent::StallDetector blockage("epns");
   for (const int64_t ms : {0, 10'000})
-    standstill.Take({.waits = {wait}, .standby_names = standbys}, ms);
-  return standstill.Alarms(10'000, 0);
+    blockage.Take({.waits = {wait}, .standby_names = standbys}, ms);
+  return blockage.Alarms(10'000, 0);
 }
 
 constexpr int64_t Ago(int64_t seconds) { return kNow - seconds * 1'000'000; }
@@ -55,7 +55,7 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
       {Condition::kCaptureFails, OfDocuments([](auto* s) { s->trouble = "no node answers"; })},
       {Condition::kCaptureFarBehind, OfPostgres([](auto* s) { s->caught_up_us = Ago(301); })},
       {Condition::kCaptureBehind, OfDocuments([](auto* s) { s->captured_us = Ago(301); })},
-      {Condition::kFirstCopy, OfPostgres([](auto* s) {
+      {Condition::kInitialSync, OfPostgres([](auto* s) {
          s->caught_up_us = 0;
          s->started_us = kNow;
        })},
@@ -94,11 +94,11 @@ inline std::map<Condition, std::vector<Alarm>> AgentAlarms() {
          s->server.fatal_settings.push_back(agent::FatalSetting{"wal_level", "logical"});
        })},
       {Condition::kCommitsWait,
-       OfPostgres([](auto* s) { s->server.standstill = AfterWaiting({"1"}, "epns"); })},
+       OfPostgres([](auto* s) { s->server.stall_alarms = AfterWaiting({"1"}, "epns"); })},
       {Condition::kCommitsWaitForOther,
-       OfPostgres([](auto* s) { s->server.standstill = AfterWaiting({"1"}, "replika"); })},
+       OfPostgres([](auto* s) { s->server.stall_alarms = AfterWaiting({"1"}, "replika"); })},
       {Condition::kStatementsWait, OfPostgres([](auto* s) {
-         s->server.standstill = AfterWaiting({"1", "7", "kembar"}, "");
+         s->server.stall_alarms = AfterWaiting({"1", "7", "kembar"}, "");
        })},
       {Condition::kUpdatesFail, OfPostgres([](auto* s) {
          s->server.failing.push_back(TableName{"public", "a"});

@@ -27,15 +27,15 @@ inline void ExpectAsNote(const ConditionInfo& info, const NodeSnapshot& node) {
   EXPECT_THAT(metrics, HasSubstr("kembar_log_safe{log=\"lpse\"} 1\n"));
   EXPECT_THAT(metrics, HasSubstr("kembar_note{log=\"lpse\",id=\"" + std::string(info.id)));
   for (const bool older_node : {false, true}) {
-    std::vector<client::NodeView> nodes = admin::Both();
+    std::vector<client::NodeView> nodes = common::Both();
     v1::StatusResponse& status = nodes[1].status;
     ToProto(notes[0], "tebo", older_node ? status.add_alarms() : status.add_notes());
-    const admin::LogView view = admin::MakeLogView(nodes, kLogId);
+    const common::LogView view = common::MakeLogView(nodes, kLogId);
     EXPECT_TRUE(view.verdict.safe);
-    EXPECT_THAT(admin::StatusJson(view)["alarms"], SizeIs(0));
-    EXPECT_EQ(admin::StatusJson(view)["notes"][0]["id"], info.id);
+    EXPECT_THAT(common::StatusJson(view)["alarms"], SizeIs(0));
+    EXPECT_EQ(common::StatusJson(view)["notes"][0]["id"], info.id);
     setenv("KEMBAR_LANG", "en", 1);
-    EXPECT_THAT(admin::StatusText(view), HasSubstr("\nNote: "));
+    EXPECT_THAT(ctl::StatusText(view), HasSubstr("\nNote: "));
   }
 }
 

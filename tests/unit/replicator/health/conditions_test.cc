@@ -71,12 +71,12 @@ TEST(Conditions, AreCompleteInBothLanguages) {
     SCOPED_TRACE(info.id);
     EXPECT_TRUE(ids.insert(info.id).second) << "used twice";
 
-    std::vector<Words> texts = {info.sentence, info.meaning};
+    std::vector<MsgPattern> texts = {info.sentence, info.meaning};
     EXPECT_GT(info.remedy.steps.size(), 0U);
     for (const StepRow& step : info.remedy.steps) texts.push_back(step.text);
-    for (const Words& words : texts) {
-      EXPECT_FALSE(words.english.empty());
-      EXPECT_NE(words.english, PatternIn(Language::kIndonesian, words));
+    for (const MsgPattern& pattern : texts) {
+      EXPECT_FALSE(pattern.english.empty());
+      EXPECT_NE(pattern.english, PatternIn(Language::kIndonesian, pattern));
     }
   }
 }

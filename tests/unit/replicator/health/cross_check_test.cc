@@ -16,7 +16,7 @@
 namespace kembar {
 namespace {
 
-using DoubtLevel = Doubt::Level;
+using DoubtLevel = SourceDoubt::Level;
 using WitnessKind = CrossCheck::Witness;
 
 constexpr int64_t kCrossSecondUs = 1'000'000;
@@ -40,7 +40,7 @@ FileCensus EarlierBids() {
 class CheckedOffice {
  public:
   explicit CheckedOffice(WitnessKind witness, std::optional<FileCensus> known = EarlierBids(),
-                         const Doubt& doubt = {})
+                         const SourceDoubt& doubt = {})
       : check({witness, doubt, kLastGoodUs, std::move(known)}) {}
 
   int64_t File(const std::string& file, const std::string& package = "-") {
@@ -67,7 +67,7 @@ class CheckedOffice {
   void StrayWrite() { files() ? Change() : static_cast<void>(File("document/catatan.txt")); }
   void Confirm() { check.TakeConfirmation(++index_, now_us); }
 
-  Doubt After(int64_t seconds) {
+  SourceDoubt After(int64_t seconds) {
     now_us += seconds * kCrossSecondUs;
     return check.Decide(now_us, now_us);
   }
@@ -101,11 +101,11 @@ INSTANTIATE_TEST_SUITE_P(Witnesses, CrossCheckOfBothTest,
 TEST_P(CrossCheckOfBothTest, TheThirdBidIsNeverCalledSafe) {
   const int64_t first_us = office_.OwnHalf(11);
   office_.OwnHalf(12);
-  EXPECT_EQ(office_.After(86'400), (Doubt{.from = 101}));
+  EXPECT_EQ(office_.After(86'400), (SourceDoubt{.from = 101}));
   const int64_t third_us = office_.OwnHalf(13);
-  EXPECT_EQ(office_.After(0), (Doubt{.limit_us = third_us - 1, .from = 101}));
+  EXPECT_EQ(office_.After(0), (SourceDoubt{.limit_us = third_us - 1, .from = 101}));
   EXPECT_EQ(office_.After(30).level, DoubtLevel::kNone);
-  const Doubt doubt = office_.After(1);
+  const SourceDoubt doubt = office_.After(1);
   EXPECT_EQ(doubt.level, DoubtLevel::kAlarm);
   EXPECT_EQ(doubt.since_us, first_us);
   EXPECT_LT(doubt.limit_us, first_us);
@@ -115,7 +115,7 @@ TEST_P(CrossCheckOfBothTest, TheThirdBidIsNeverCalledSafe) {
 TEST_P(CrossCheckOfBothTest, ACaptureThatIsBehindIsNoDoubt) {
   for (const int number : {11, 12, 13, 14}) office_.OwnHalf(number);
   EXPECT_EQ(office_.check.Decide(kLastGoodUs, office_.now_us + 3'600 * kCrossSecondUs),
-            (Doubt{.from = 101}));
+            (SourceDoubt{.from = 101}));
 }
 
 TEST_P(CrossCheckOfBothTest, AWriteToTheOtherSourceBeginsTheCountAgain) {
@@ -123,12 +123,12 @@ TEST_P(CrossCheckOfBothTest, AWriteToTheOtherSourceBeginsTheCountAgain) {
   office_.OwnHalf(12);
   office_.StrayWrite();
   office_.OwnHalf(13);
-  EXPECT_EQ(office_.After(600), (Doubt{.from = 104}));
+  EXPECT_EQ(office_.After(600), (SourceDoubt{.from = 104}));
 }
 
 TEST_P(CrossCheckOfBothTest, AStrayWriteDoesNotEndTheAlarm) {
   Raise();
-  const Doubt before = office_.After(0);
+  const SourceDoubt before = office_.After(0);
   office_.StrayWrite();
   office_.OwnHalf(20);
   office_.OtherHalf(20);
@@ -139,7 +139,7 @@ TEST_P(CrossCheckOfBothTest, ALateWriteDoesNotExcuseTheBidsOfAnOutage) {
   const int64_t first_us = office_.OwnHalf(11);
   for (int number = 12; number < 20; ++number) office_.OwnHalf(number);
   office_.StrayWrite();
-  const Doubt doubt = office_.After(31);
+  const SourceDoubt doubt = office_.After(31);
   EXPECT_EQ(doubt.level, DoubtLevel::kAlarm);
   EXPECT_LT(doubt.limit_us, first_us);
 }
@@ -148,7 +148,7 @@ TEST_P(CrossCheckOfBothTest, UploadsThatACrashHasCutOffRaiseNothing) {
   for (const int number : {11, 12, 13}) office_.OwnHalf(number);
   office_.now_us += 600 * kCrossSecondUs;
   office_.StrayWrite();
-  EXPECT_EQ(office_.After(31), Doubt{});
+  EXPECT_EQ(office_.After(31), SourceDoubt{});
 }
 
 TEST_P(CrossCheckOfBothTest, ThreeWholeBidsClearOnlyAFolder) {
@@ -169,17 +169,18 @@ TEST_P(CrossCheckOfBothTest, MostOfTheOtherHalvesEndTheAlarm) {
   for (int number = 11; number < 16; ++number) office_.OtherHalf(number);
   EXPECT_EQ(office_.After(1).level, DoubtLevel::kAlarm);
   office_.OtherHalf(16);
-  const Doubt ended = office_.After(1);
+  const SourceDoubt ended = office_.After(1);
   EXPECT_EQ(ended.level, DoubtLevel::kNone);
   EXPECT_NE(ended.limit_us, 0);
-  EXPECT_EQ(office_.After(1), Doubt{});
+  EXPECT_EQ(office_.After(1), SourceDoubt{});
 }
 
 TEST_P(CrossCheckOfBothTest, TheLimitStaysUntilTheNewPlaceIsSynced) {
   const int64_t first_us = Raise();
   const int64_t confirmed_us = office_.now_us;
   office_.Confirm();
-  const Doubt syncing = office_.check.Decide(confirmed_us, confirmed_us + 600 * kCrossSecondUs);
+  const SourceDoubt syncing =
+      office_.check.Decide(confirmed_us, confirmed_us + 600 * kCrossSecondUs);
   EXPECT_EQ(syncing.level, DoubtLevel::kNone);
   EXPECT_THAT(syncing.limit_us, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(first_us)));
   CheckedOffice restarted(GetParam(), std::nullopt, syncing);
@@ -187,12 +188,12 @@ TEST_P(CrossCheckOfBothTest, TheLimitStaysUntilTheNewPlaceIsSynced) {
   restarted.Confirm();
   EXPECT_EQ(restarted.check.Decide(confirmed_us, confirmed_us), syncing);
   for (const int number : {11, 12, 13}) office_.OtherHalf(number);
-  EXPECT_EQ(office_.After(1), Doubt{});
+  EXPECT_EQ(office_.After(1), SourceDoubt{});
 }
 
 TEST_P(CrossCheckOfBothTest, AReturningAlarmKeepsItsFirstRecoveryPoint) {
   Raise();
-  const Doubt first = office_.After(0);
+  const SourceDoubt first = office_.After(0);
   office_.StrayWrite();
   for (const int round : {2, 3}) {
     office_.Confirm();
@@ -202,7 +203,7 @@ TEST_P(CrossCheckOfBothTest, AReturningAlarmKeepsItsFirstRecoveryPoint) {
     for (const int number : {1, 2}) office_.OwnHalf(10 * round + number);
     EXPECT_EQ(office_.After(31).level, DoubtLevel::kNone);
     office_.OwnHalf(10 * round + 3);
-    const Doubt again = office_.After(31);
+    const SourceDoubt again = office_.After(31);
     EXPECT_EQ(again.level, DoubtLevel::kAlarm);
     EXPECT_EQ(again.limit_us, first.limit_us);
     EXPECT_EQ(again.since_us, first.since_us);
@@ -217,7 +218,7 @@ TEST_P(CrossCheckOfBothTest, AWriteOrATakeoverSettlesAConfirmedAlarm) {
     office_.Confirm();
     writes ? office_.StrayWrite() : office_.check.TakeReplacement(office_.now_us);
     const int64_t settled_us = office_.now_us;
-    EXPECT_EQ(office_.After(600), Doubt{});
+    EXPECT_EQ(office_.After(600), SourceDoubt{});
     for (const int number : {21, 22, 23}) office_.OwnHalf(number);
     EXPECT_GE(office_.After(31).limit_us, settled_us);
     EXPECT_EQ(office_.After(0).unmatched, 3);
@@ -228,10 +229,10 @@ TEST_P(CrossCheckOfBothTest, ARestartKeepsWhatWasConfirmed) {
   Raise();
   office_.StrayWrite();
   office_.Confirm();
-  const Doubt confirmed = office_.After(600);
+  const SourceDoubt confirmed = office_.After(600);
   for (const int number : {21, 22, 23}) office_.OwnHalf(number);
-  const Doubt returned = office_.After(31);
-  for (const Doubt& reported : {confirmed, returned}) {
+  const SourceDoubt returned = office_.After(31);
+  for (const SourceDoubt& reported : {confirmed, returned}) {
     const auto stored =
         DecodeCaptureReport(EncodeCaptureReport({.until_us = 1, .doubt = reported}));
     CheckedOffice again(GetParam(), EarlierBids(), stored.value_or(CaptureReport{}).doubt);
@@ -277,10 +278,11 @@ TEST(CrossCheckTest, TheAlarmSaysWhetherWholeBidsArriveAgain) {
 
 TEST_P(CrossCheckOfBothTest, ARestartKeepsTheAlarm) {
   Raise();
-  const Doubt raised = office_.After(0);
-  const Doubt stored = DecodeCaptureReport(EncodeCaptureReport({.until_us = 1, .doubt = raised}))
-                           .value_or(CaptureReport{})
-                           .doubt;
+  const SourceDoubt raised = office_.After(0);
+  const SourceDoubt stored =
+      DecodeCaptureReport(EncodeCaptureReport({.until_us = 1, .doubt = raised}))
+          .value_or(CaptureReport{})
+          .doubt;
   CheckedOffice unlisted(GetParam(), std::nullopt, stored);
   EXPECT_EQ(unlisted.After(0), raised);
   EXPECT_TRUE(unlisted.check.needs_census());
@@ -297,7 +299,7 @@ TEST_P(CrossCheckOfBothTest, WithoutTheListingItOnlyWaits) {
   office.After(600);
   EXPECT_FALSE(office.check.needs_census());
   const int64_t third_us = office.OwnHalf(13);
-  EXPECT_EQ(office.After(600), (Doubt{.limit_us = third_us - 1, .from = 101}));
+  EXPECT_EQ(office.After(600), (SourceDoubt{.limit_us = third_us - 1, .from = 101}));
   EXPECT_TRUE(office.check.needs_census());
 }
 
@@ -315,7 +317,7 @@ TEST_P(CrossCheckOfBothTest, WholeBidsInAnyOrderRaiseNothing) {
           ASSERT_EQ(office.After(0).level, DoubtLevel::kNone) << "seed " << seed;
         }
       }
-      ASSERT_EQ(office.After(600), Doubt{}) << "seed " << seed;
+      ASSERT_EQ(office.After(600), SourceDoubt{}) << "seed " << seed;
     }
   }
 }
@@ -324,7 +326,7 @@ TEST(CrossCheckTest, TheRecoveryPointGoesBackToTheLastWriteOfTheDatabase) {
   CheckedOffice office(WitnessKind::kDirectory);
   office.After(3'600);
   for (const int number : {11, 12, 13}) office.File(BidFile(number), "paket/7");
-  const Doubt doubt = office.After(31);
+  const SourceDoubt doubt = office.After(31);
   EXPECT_EQ(doubt.limit_us, kLastGoodUs);
   EXPECT_THAT(doubt.packages, ::testing::ElementsAre("paket/7"));
 }
@@ -368,7 +370,7 @@ TEST(CrossCheckTest, ScatteredLostFilesOfABacklogAreNoDoubt) {
     if (number % 10 != 0)
       office.check.TakeFile(BidFile(number), "-", {900, time_us, office.now_us});
   }
-  EXPECT_EQ(office.After(600), Doubt{});
+  EXPECT_EQ(office.After(600), SourceDoubt{});
 }
 
 TEST(CrossCheckTest, OtherFilesAreNoBids) {
@@ -382,7 +384,7 @@ TEST(CrossCheckTest, OtherFilesAreNoBids) {
     office.File(BidFile(60 + number));
     office.check.TakeDeletion(BidFile(60 + number));
   }
-  EXPECT_EQ(office.After(600), Doubt{});
+  EXPECT_EQ(office.After(600), SourceDoubt{});
 }
 
 TEST(CrossCheckTest, FilesBelongToTheRowJustBeforeThemInTheirPackage) {
@@ -390,7 +392,7 @@ TEST(CrossCheckTest, FilesBelongToTheRowJustBeforeThemInTheirPackage) {
   office.Change("paket/7");
   for (const int number : {11, 12, 13})
     office.check.TakeFile(BidFile(number), "paket/7", {900, office.now_us + 1, office.now_us + 1});
-  EXPECT_EQ(office.After(600), Doubt{});
+  EXPECT_EQ(office.After(600), SourceDoubt{});
 }
 
 TEST(CrossCheckTest, WithoutEarlierBidsItGivesANote) {
@@ -399,16 +401,16 @@ TEST(CrossCheckTest, WithoutEarlierBidsItGivesANote) {
   office.OwnHalf(12);
   office.OwnHalf(13);
   EXPECT_EQ(office.After(31),
-            (Doubt{.level = DoubtLevel::kNote, .since_us = first_us, .from = 101}));
+            (SourceDoubt{.level = DoubtLevel::kNote, .since_us = first_us, .from = 101}));
   office.Change();
-  EXPECT_EQ(office.After(1), Doubt{});
+  EXPECT_EQ(office.After(1), SourceDoubt{});
 }
 
 TEST(CrossCheckTest, FilesFromABackupGiveANote) {
   CheckedOffice office(WitnessKind::kDirectory);
   for (const int number : {11, 12, 13})
     office.check.TakeFile(BidFile(number), "-", {900, kLastGoodUs + 1, kLastGoodUs + 1, true});
-  const Doubt doubt = office.After(31);
+  const SourceDoubt doubt = office.After(31);
   EXPECT_EQ(doubt.level, DoubtLevel::kNote);
   EXPECT_EQ(doubt.limit_us, 0);
 }
@@ -458,7 +460,8 @@ TEST(PlaceAlarmsTest, TheAlarmNamesTheOtherSource) {
 }
 
 TEST(PlaceAlarmsTest, ALargeCountOfFilesIsALowerBound) {
-  const Doubt doubt{.level = DoubtLevel::kAlarm, .unmatched = 2'000, .whole_bids_again = true};
+  const SourceDoubt doubt{
+      .level = DoubtLevel::kAlarm, .unmatched = 2'000, .whole_bids_again = true};
   const std::vector<Alarm> alarms =
       PlaceAlarms({{.name = "documents/a", .doubt = doubt}, {.name = "postgres/b"}});
   EXPECT_THAT(alarms.at(0).values.at(0), ::testing::HasSubstr("no rows for at least 2"));

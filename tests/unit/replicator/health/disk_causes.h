@@ -38,7 +38,7 @@ inline std::map<Condition, std::function<void(NodeFacts*, ReplicaStatus*)>> Disk
        [](NodeFacts* node, ReplicaStatus*) {
          node->logs.begin()->second.space = {.bytes = 101 << 20, .quota_bytes = 100 << 20};
        }},
-      {Condition::kNoRoom,
+      {Condition::kNoSpace,
        [](NodeFacts* node, ReplicaStatus*) {
          node->logs.begin()->second.space.refused = kDiskNearlyFull;
        }},

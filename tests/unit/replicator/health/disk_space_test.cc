@@ -136,34 +136,34 @@ TEST(DiskSpace, WithoutInodesAllLogsAreRefused) {
   EXPECT_EQ(now.logs["tebo"].refused, kDiskNearlyFull);
 }
 
-std::string SaidOfDisk(uint64_t free_gib, const DiskFill& fill) {
+std::string DiskAlarmsText(uint64_t free_gib, const DiskFill& fill) {
   NodeFacts facts;
   facts.wall_us = 1'000 * kDayUs;
-  facts.room_needed_bytes = kGiB;
+  facts.space_needed_bytes = kGiB;
   facts.disk_free_bytes = free_gib * kGiB;
   facts.disk_fill = fill;
-  std::string said;
-  for (const Alarm& alarm : DiskRoomAlarms(facts)) said += AlarmText(alarm);
-  for (const Alarm& note : DiskRoomNotes(facts)) said += "note: " + AlarmText(note);
-  return said;
+  std::string text;
+  for (const Alarm& alarm : DiskSpaceAlarms(facts)) text += AlarmText(alarm);
+  for (const Alarm& note : DiskSpaceNotes(facts)) text += "note: " + AlarmText(note);
+  return text;
 }
 
 TEST(DiskSpace, FromNinetyPercentOnItIsAnAlarmUnlessMuchRoomIsLeft) {
-  EXPECT_EQ(SaidOfDisk(3, {.used_bytes = 26 * kGiB}), "");
-  EXPECT_EQ(SaidOfDisk(3, {.used_bytes = 27 * kGiB}),
+  EXPECT_EQ(DiskAlarmsText(3, {.used_bytes = 26 * kGiB}), "");
+  EXPECT_EQ(DiskAlarmsText(3, {.used_bytes = 27 * kGiB}),
             "90 % of the disk are used, and 3072 MiB are free");
-  EXPECT_EQ(SaidOfDisk(50, {.used_bytes = 950 * kGiB, .own_bytes = 40 * kGiB}),
+  EXPECT_EQ(DiskAlarmsText(50, {.used_bytes = 950 * kGiB, .own_bytes = 40 * kGiB}),
             "note: 95 % of the disk are used, mostly by other programs");
-  EXPECT_EQ(SaidOfDisk(50, {.used_bytes = 950 * kGiB, .own_bytes = 60 * kGiB}),
+  EXPECT_EQ(DiskAlarmsText(50, {.used_bytes = 950 * kGiB, .own_bytes = 60 * kGiB}),
             "95 % of the disk are used, and 51200 MiB are free");
 }
 
 TEST(DiskSpace, InodesAreWatchedByShareAndByPace) {
   const std::string few = "the disk runs out of inodes: only 1000 more files can be made on it";
-  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 8'000, .free_inodes = 1'000}), "");
-  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 9'000, .free_inodes = 1'000}), few);
-  EXPECT_EQ(SaidOfDisk(9, {.free_inodes = 1'000, .inodes_full_us = 1'009 * kDayUs}), few);
-  EXPECT_EQ(SaidOfDisk(9, {.used_inodes = 90'000'000, .free_inodes = 1'000'000}), "");
+  EXPECT_EQ(DiskAlarmsText(9, {.used_inodes = 8'000, .free_inodes = 1'000}), "");
+  EXPECT_EQ(DiskAlarmsText(9, {.used_inodes = 9'000, .free_inodes = 1'000}), few);
+  EXPECT_EQ(DiskAlarmsText(9, {.free_inodes = 1'000, .inodes_full_us = 1'009 * kDayUs}), few);
+  EXPECT_EQ(DiskAlarmsText(9, {.used_inodes = 90'000'000, .free_inodes = 1'000'000}), "");
 }
 
 }  // namespace

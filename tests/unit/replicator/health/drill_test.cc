@@ -51,10 +51,10 @@ TEST(Drill, EndsOnlyAFailureThatItCouldHaveFound) {
   using enum DrillKind;
   using enum DrillResult;
   const auto after = [](const std::vector<std::pair<DrillKind, DrillResult>>& drills) {
-    DrillBook book;
+    DrillSelector selector;
     for (const auto& [kind, result] : drills)
-      book.Take({.time_us = kToday, .result = result, .kind = kind});
-    return AlarmOf({.last = book.counting()});
+      selector.Take({.time_us = kToday, .result = result, .kind = kind});
+    return AlarmOf({.last = selector.counting()});
   };
   EXPECT_EQ(after({{kWhole, kFailed}, {kSample, kPassed}}), "drill-failed");
   EXPECT_EQ(after({{kWhole, kFailed}, {kWhole, kImpossible}, {kSample, kPassed}}), "drill-failed");

@@ -25,7 +25,7 @@ class GapsTest : public ::testing::Test {
     log_.accepted = accepted_;
   }
   // The alarms and the notes.
-  std::string Said() const {
+  std::string Shown() const {
     std::string text;
     for (const Alarm& alarm : NodeAlarms(node_))
       text += "alarm: " + NoteMsg(alarm).English() + "\n";
@@ -46,14 +46,14 @@ TEST_F(GapsTest, ANewSubjectIsAnAlarmBesideTheNote) {
   AcceptAll("lost in 2019");
   const std::string note =
       "note: 1 package is incomplete: paket/1; accepted by siti: lost in 2019\n";
-  EXPECT_EQ(Said(), note);
+  EXPECT_EQ(Shown(), note);
   EXPECT_TRUE(IsSafe());
   Lack({MarkedSubject("paket/2", "a"), old});
-  EXPECT_EQ(Said(), "alarm: 1 package is incomplete: paket/2\n" + note);
+  EXPECT_EQ(Shown(), "alarm: 1 package is incomplete: paket/2\n" + note);
   Lack({MarkedSubject("paket/1", "b"), old});  // another file of the same package
-  EXPECT_EQ(Said(), "alarm: 1 package is incomplete: paket/1\n" + note);
+  EXPECT_EQ(Shown(), "alarm: 1 package is incomplete: paket/1\n" + note);
   Lack({});
-  EXPECT_EQ(Said(), "");
+  EXPECT_EQ(Shown(), "");
 }
 
 TEST_F(GapsTest, NobodyAcceptsThatDataIsAtOneSiteOnly) {
@@ -71,7 +71,7 @@ TEST_F(GapsTest, AReturningMirrorRaisesNoAlarmOfOldReports) {
   log_.in_sync_ms_ago = -1;
   log_.incidents = {{Condition::kRowsLost}};
   log_.sources = {{.source = "postgres/epns", .alarms = {{Condition::kHistoryGap}}}};
-  log_.proof.standbys = {{.name = "standby/a/database", .alarms = {{Condition::kSinkFails}}}};
+  log_.proof.standbys = {{.name = "standby/a/database", .alarms = {{Condition::kStandbyFails}}}};
   EXPECT_THAT(NodeAlarms(node_),
               ::testing::ElementsAre(::testing::Field(&Alarm::condition, Condition::kCatchingUp)));
   EXPECT_FALSE(IsSafe());
@@ -83,15 +83,15 @@ TEST_F(GapsTest, ASiteThatIsBeingFilledSaysSoAndOffersNoAcceptance) {
   Lack({MarkedSubject("paket/1", kLackedHere), MarkedSubject("paket/2", "a")});
   log_.filling = {.documents = 400, .coming = true};
   AcceptAll("no matter");
-  EXPECT_EQ(Said(),
+  EXPECT_EQ(Shown(),
             "alarm: site tebo is being filled with documents, the newest first\n"
             "alarm: 2 packages are incomplete: paket/1, paket/2\n");
   EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(1)).English().find("accept"), std::string::npos);
   node_.documents_refused = true;
-  EXPECT_EQ(Said().find("being filled"), std::string::npos);
+  EXPECT_EQ(Shown().find("being filled"), std::string::npos);
   node_.documents_refused = false;
   log_.filling.coming = false;  // the link is cut
-  EXPECT_EQ(Said(), "alarm: 2 packages are incomplete: paket/1, paket/2\n");
+  EXPECT_EQ(Shown(), "alarm: 2 packages are incomplete: paket/1, paket/2\n");
   EXPECT_EQ(AdviceOf(NodeAlarms(node_).at(0)).English().find("accept"), std::string::npos);
 }
 
@@ -112,7 +112,7 @@ TEST_F(GapsTest, TablesAreAcceptedByNameAndAlsoFromAnOlderAgent) {
   AcceptAll("a cache");
   EXPECT_TRUE(IsSafe());
   report("s.a (no key), s.b (no key)", {"s.a", "s.b"});
-  EXPECT_THAT(Said(), ::testing::StartsWith("alarm: p: tables are not captured: s.b\nnote: "));
+  EXPECT_THAT(Shown(), ::testing::StartsWith("alarm: p: tables are not captured: s.b\nnote: "));
   report("s.c (no key)", {});
   AcceptAll("a cache");
   EXPECT_TRUE(IsSafe());

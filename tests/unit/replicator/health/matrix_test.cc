@@ -221,7 +221,7 @@ std::vector<CellModel> OfServers() {
        hint, node_fails(Cause::kNone)},
       {"access-config", "correct the file", raises(kAccessUnreadable)},
       {"ca-key", "renew --new-authority", raises(kRenewSoon)},
-      {"ca-certificate", "renew /DISK", raises(kAuthorityEnds)},
+      {"ca-certificate", "renew /DISK", raises(kCaExpires)},
       {"certificates", "renew /DISK", node_fails(Cause::kCertificateExpired)},
       {"clock rolled-back", "timedatectl",
        node_fails(Cause::kClockWrong, "timedatectl set-ntp true")},
@@ -301,7 +301,7 @@ std::vector<CellModel> OfTheRest() {
       {"archive-bucket (gone|emptied|rolled-back)", "archive run", raises(kArchiveDamaged)},
       {"archive-", "archive run", raises(kArchiveFails)},
       {"warm-", "restart kembar-agent",
-       [](auto& o, Site) { o.Raise(kSinkStopped, "jambi").source = "standby/a/b"; }},
+       [](auto& o, Site) { o.Raise(kStandbyStopped, "jambi").source = "standby/a/b"; }},
   };
 }
 

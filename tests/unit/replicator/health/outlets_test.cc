@@ -32,10 +32,10 @@
 namespace kembar {
 namespace {
 
-using admin::Both;
-using admin::kNow;
-using admin::LogOf;
 using agent_causes::AgentAlarms;
+using common::Both;
+using common::kNow;
+using common::LogOf;
 using ::testing::HasSubstr;
 using ::testing::SizeIs;
 using ::testing::StartsWith;
@@ -139,16 +139,16 @@ const std::map<Condition, NodeCause>& NodeCauses() {
       {Condition::kClocksFarApart,
        [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 61'000; }},
       {Condition::kClocksApart, [](auto* node, auto*) { node->clocks_apart_ms["jambi"] = 2'001; }},
-      {Condition::kCertificateEnds, [](auto* node, auto*) { node->certificate_s = 0; }},
-      {Condition::kCertificateEndsSoon,
+      {Condition::kCertificateExpires, [](auto* node, auto*) { node->certificate_s = 0; }},
+      {Condition::kCertificateExpiresSoon,
        [](auto* node, auto*) { node->certificate_s = 29 * 86'400; }},
       {Condition::kRenewNow, [](auto* node, auto*) { node->ends.files["agent-drill.pem"] = kNow; }},
       {Condition::kRenewSoon,
        [](auto* node, auto*) { node->ends.files["page.pem"] = kNow + 29 * kDayUs; }},
-      {Condition::kAuthorityEnds,
-       [](auto* node, auto*) { node->ends.authorities["tebo.go.id"] = kNow; }},
-      {Condition::kAuthorityEndsSoon,
-       [](auto* node, auto*) { node->ends.authorities["tebo.go.id"] = kNow + 29 * kDayUs; }},
+      {Condition::kCaExpires,
+       [](auto* node, auto*) { node->ends.ca_certificates["tebo.go.id"] = kNow; }},
+      {Condition::kCaExpiresSoon,
+       [](auto* node, auto*) { node->ends.ca_certificates["tebo.go.id"] = kNow + 29 * kDayUs; }},
       {Condition::kAccessUnreadable, [](auto* node, auto*) { node->access_unreadable = "no ]"; }},
       {Condition::kAccessMistaken, [](auto* node, auto*) { node->access_mistake = "persons"; }},
       {Condition::kRevocationUnreadable,
@@ -217,14 +217,14 @@ const std::map<Condition, NodeCause>& LogCauses() {
       {Condition::kNotReady,
        [](auto* node, auto*) { node->logs[kLogId].drills.unready["jambi"] = "no <agent>"; }},
       {Condition::kArchiveDamaged, [](auto* n, auto*) { OverdueArchive(n).damage = "step <7>"; }},
-      {Condition::kArchiveLocksEnd,
+      {Condition::kArchiveLocksExpire,
        [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).locked_until_us = kNow; }},
       {Condition::kArchiveFails,
        [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node).failure = "no <answer>"; }},
       {Condition::kArchiveLate, [](NodeFacts* node, ReplicaStatus*) { OverdueArchive(node); }},
-      {Condition::kReleasePending,
+      {Condition::kErasurePending,
        [](auto* node, auto*) {
-         node->logs[kLogId].releases = {{Condition::kReleasePending, {"00ff", "no <signature>"}}};
+         node->logs[kLogId].erasures = {{Condition::kErasurePending, {"00ff", "no <signature>"}}};
        }},
   };
   return *causes;
@@ -239,7 +239,7 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm, const std::vector<Next
     const std::string body = page({{"lang", english ? "en" : "id"}}).body;
     EXPECT_THAT(body, HasSubstr("class=\"verdict " + colour + "\""));
     EXPECT_THAT(body, HasSubstr("</svg>" + SeverityWord(info.severity, language) + "<"));
-    const std::string sentence = Wording(language, kNow).AlarmSentence(alarm, /*see_all=*/true);
+    const std::string sentence = PageWording(language, kNow).AlarmSentence(alarm, /*see_all=*/true);
     EXPECT_THAT(body, HasSubstr("<h2>" + EscapeHtml(sentence.substr(0, sentence.size() - 1))));
     if (english) {
       EXPECT_THAT(body, HasSubstr(EscapeHtml(AlarmText(alarm, language))));
@@ -252,10 +252,10 @@ void ExpectOnPage(const ConditionInfo& info, Alarm alarm, const std::vector<Next
 }
 
 // `status` begins with the severity, in both languages.
-void ExpectForPeople(const ConditionInfo& info, const admin::LogView& view) {
+void ExpectForPeople(const ConditionInfo& info, const common::LogView& view) {
   for (const Language language : {Language::kEnglish, Language::kIndonesian}) {
     setenv("KEMBAR_LANG", language == Language::kEnglish ? "en" : "id", 1);
-    EXPECT_THAT(admin::StatusText(view), StartsWith(SeverityWord(info.severity, language) + ": "));
+    EXPECT_THAT(ctl::StatusText(view), StartsWith(SeverityWord(info.severity, language) + ": "));
   }
 }
 
@@ -263,14 +263,14 @@ void ExpectForPeople(const ConditionInfo& info, const admin::LogView& view) {
 void ExpectAtKembarctl(const ConditionInfo& info, const Alarm& alarm) {
   std::vector<client::NodeView> nodes = Both();
   ToProto(alarm, "tebo", nodes[1].status.add_alarms());
-  const admin::LogView view = admin::MakeLogView(nodes, kLogId);
-  const admin::Json alarms = admin::StatusJson(view)["alarms"];
+  const common::LogView view = common::MakeLogView(nodes, kLogId);
+  const common::Json alarms = common::StatusJson(view)["alarms"];
   ASSERT_THAT(alarms, SizeIs(1));
   EXPECT_EQ(alarms[0]["id"], info.id);
   EXPECT_EQ(alarms[0]["text"], AlarmMsg(alarm).English());
   EXPECT_EQ(alarms[0]["severity"], SeverityName(info.severity));
-  EXPECT_EQ(admin::WorstOf(view), info.severity);
-  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr("tebo: " + AlarmText(alarm)));
+  EXPECT_EQ(common::WorstOf(view), info.severity);
+  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr("tebo: " + AlarmText(alarm)));
   ExpectForPeople(info, view);
 }
 
@@ -299,7 +299,7 @@ void ExpectFromNode(const ConditionInfo& info, const NodeCause& cause) {
 
 // ---- Evidence that is missing or old ----------------------------------------------------------
 
-NodeCause Doubting(Doubt::Level level) {
+NodeCause Doubting(SourceDoubt::Level level) {
   return [level](NodeFacts* node, ReplicaStatus* /*log*/) {
     node->logs[kLogId].proof.captures = {
         {.name = "documents/a", .time_us = kNow, .fresh = true, .doubt = {.level = level}},
@@ -315,8 +315,8 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
          SetSilence(node, 100);
          node->logs[kLogId].proof.captures = {{.name = "postgres/epns", .time_us = kNow}};
        }},
-      {Condition::kSourceInDoubt, Doubting(Doubt::Level::kAlarm)},
-      {Condition::kFilesWithoutRows, Doubting(Doubt::Level::kNote)},
+      {Condition::kSourceInDoubt, Doubting(SourceDoubt::Level::kAlarm)},
+      {Condition::kFilesWithoutRows, Doubting(SourceDoubt::Level::kNote)},
       {Condition::kSpseSilent,
        [](auto* node, auto*) {
          node->logs[kLogId].proof.captures = {{.name = "postgres/epns",
@@ -324,7 +324,7 @@ const std::map<Condition, NodeCause>& SilenceCauses() {
                                                .fresh = true,
                                                .wrote = {kNow - 4 * kDayUs}}};
        }},
-      {Condition::kMomentWaits,
+      {Condition::kRecoveryPointWaits,
        [](auto* node, auto*) {
          node->logs[kLogId].proof.captures = {{.time_us = kNow, .fresh = true, .waits_for = "a"}};
        }},
@@ -341,7 +341,7 @@ const std::map<Condition, IncidentKind> kIncidentCauses = {
     {Condition::kRowsVanished, IncidentKind::kRowsVanished},
     {Condition::kRowsExpired, IncidentKind::kRowsLost},
     {Condition::kDatabaseSetBack, IncidentKind::kSetBack},
-    {Condition::kDatabaseMadeAnew, IncidentKind::kMadeAnew}};
+    {Condition::kDatabaseRecreated, IncidentKind::kRecreated}};
 NodeCause IncidentCause(Condition condition) {
   return [condition](NodeFacts* node, ReplicaStatus*) {
     Incident one{.id = "7", .source = "postgres/epns", .value = "2500000", .tables = {"s.t"}};
@@ -376,9 +376,9 @@ void ExpectGap(const ConditionInfo& info) {
     LogOf(&view)->clear_proof();
     ToProto(proof, LogOf(&view)->mutable_proof());
   }
-  const admin::LogView view = admin::MakeLogView(nodes, kLogId);
-  EXPECT_EQ(admin::WorstOf(view), info.severity);
-  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr(AlarmText(verdict.reasons[0])));
+  const common::LogView view = common::MakeLogView(nodes, kLogId);
+  EXPECT_EQ(common::WorstOf(view), info.severity);
+  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(AlarmText(verdict.reasons[0])));
   ExpectForPeople(info, view);
 }
 
@@ -393,7 +393,7 @@ void SetLag(NodeViews* nodes, int64_t ms) {
 }
 
 void LoseMirror(NodeViews* nodes, v1::Mode mode) {
-  nodes->at(0) = admin::Silent("jambi");
+  nodes->at(0) = common::Silent("jambi");
   LogOf(&nodes->at(1))->mutable_peers(0)->set_connected(false);
   LogOf(&nodes->at(1))->mutable_control()->mutable_config()->set_mode(mode);
 }
@@ -411,7 +411,7 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
        }},
       {Condition::kCertificateRefused,
        [](NodeViews* nodes) {  // the primary's, while its link with the mirror lives on
-         nodes->at(1) = admin::Silent("tebo");
+         nodes->at(1) = common::Silent("tebo");
          nodes->at(1).error =
              Status(Code::kUnavailable, Msg("the certificates do not fit")).Because(Cause::kMisfit);
        }},
@@ -435,16 +435,16 @@ const std::map<Condition, std::function<void(NodeViews*)>>& CausesAmongNodes() {
 }
 
 void ExpectAmongNodes(const ConditionInfo& info, const std::function<void(NodeViews*)>& cause,
-                      const admin::Limits& limits = {}) {
+                      const common::AlarmThresholds& limits = {}) {
   NodeViews nodes = Both();
-  ASSERT_EQ(admin::WorstOf(admin::MakeLogView(nodes, kLogId)), Severity::kOk);
+  ASSERT_EQ(common::WorstOf(common::MakeLogView(nodes, kLogId)), Severity::kOk);
   cause(&nodes);
-  const admin::LogView view = admin::MakeLogView(nodes, kLogId, limits);
-  EXPECT_EQ(admin::WorstOf(view), info.severity);
+  const common::LogView view = common::MakeLogView(nodes, kLogId, limits);
+  EXPECT_EQ(common::WorstOf(view), info.severity);
   ExpectForPeople(info, view);
   const std::string sentence(ReleasedPattern(info.sentence.english));
-  const std::string words = sentence.substr(sentence.rfind('}') + 1);  // after the last value
-  EXPECT_THAT(admin::CheckLine(view, {}), HasSubstr(words));
+  const std::string ending = sentence.substr(sentence.rfind('}') + 1);  // after the last value
+  EXPECT_THAT(ctl::CheckLine(view, {}), HasSubstr(ending));
 }
 
 // ---- What an agent sees ------------------------------------------------------------------------
@@ -486,7 +486,7 @@ TEST(Outlets, ShowEachConditionWithTheSameSeverity) {
     } else if (const auto nodes = CausesAmongNodes().find(info.condition);
                nodes != CausesAmongNodes().end()) {
       ExpectAmongNodes(info, nodes->second);
-    } else if (info.condition == Condition::kOwnCertificateEnds) {
+    } else if (info.condition == Condition::kOwnCertificateExpires) {
       ExpectAmongNodes(info, [](NodeViews*) {}, {.certificate_s = 29 * 86'400});
     } else if (const auto agent = agent_alarms.find(info.condition); agent != agent_alarms.end()) {
       ExpectFromAgent(info, agent->second);

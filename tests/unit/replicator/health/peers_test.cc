@@ -20,14 +20,14 @@ NodeSnapshot NodeWithTroubledPeer(const std::string& peer) {
   node.clocks_apart_ms[peer] = 180'000;
   node.refused_links[peer] = "an old directory came back";
   node.foreign_peers[peer] = peer + ".go.id";
-  node.ends.authorities[peer + ".go.id"] = node.wall_us;
+  node.ends.ca_certificates[peer + ".go.id"] = node.wall_us;
   return node;
 }
 
-admin::LogView ViewWithAlarmsOf(const NodeFacts& facts) {
-  client::NodeView tebo = admin::View("tebo", v1::ROLE_PRIMARY);
+common::LogView ViewWithAlarmsOf(const NodeFacts& facts) {
+  client::NodeView tebo = common::View("tebo", v1::ROLE_PRIMARY);
   for (const Alarm& alarm : NodeAlarms(facts)) ToProto(alarm, "tebo", tebo.status.add_alarms());
-  return admin::MakeLogView({tebo, admin::View("jambi", v1::ROLE_MIRROR)}, kLogId);
+  return common::MakeLogView({tebo, common::View("jambi", v1::ROLE_MIRROR)}, kLogId);
 }
 
 TEST(PeerAlarmsTest, CountOnlyForTheLogsOfThatPeer) {
@@ -39,7 +39,7 @@ TEST(PeerAlarmsTest, CountOnlyForTheLogsOfThatPeer) {
   EXPECT_TRUE(VerdictOf(node, kLogId, alarms).safe);
   EXPECT_TRUE(ViewWithAlarmsOf(node).verdict.safe);
   EXPECT_TRUE(ViewWithAlarmsOf(node).notes.empty());
-  node.ends.authorities["own.go.id"] = node.wall_us;
+  node.ends.ca_certificates["own.go.id"] = node.wall_us;
   EXPECT_FALSE(VerdictOf(node, kLogId, NodeAlarms(node)).safe);
 }
 

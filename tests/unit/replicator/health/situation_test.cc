@@ -9,7 +9,7 @@
 #include <regex>
 
 #include "node/http/pages.h"
-#include "node/service/fold_text.h"
+#include "node/service/wrap_text.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
@@ -241,9 +241,9 @@ TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
       const Condition condition = Conditions()[chance() % Conditions().size()].condition;
       Raise(condition, sources[chance() % 4]).cause = static_cast<Cause>(chance() % 44);
     }
-    std::multiset<size_t> told;
+    std::multiset<size_t> explained;
     for (const Situation& one : SituationsOf(facts_)) {
-      told.insert(one.alarms.begin(), one.alarms.end());
+      explained.insert(one.alarms.begin(), one.alarms.end());
       ASSERT_FALSE(one.steps.empty()) << seed;
       for (const NextStep& step : one.steps) {
         if (!step.when.empty()) continue;
@@ -255,7 +255,7 @@ TEST_F(SituationTest, AnyAlarmsHaveStepsOfWhichNoneAcceptsALossUnasked) {
         ASSERT_THAT(step.command, Not(HasSubstr("--spse-is-here"))) << seed;
       }
     }
-    for (size_t i = 0; i < facts_.alarms.size(); ++i) ASSERT_EQ(told.count(i), 1U) << seed;
+    for (size_t i = 0; i < facts_.alarms.size(); ++i) ASSERT_EQ(explained.count(i), 1U) << seed;
   }
 }
 
@@ -273,7 +273,7 @@ TEST_F(SituationTest, EachCommandCanBePastedFromANarrowTerminal) {
   for (const ConditionInfo& info : Conditions()) {
     facts_.alarms.clear();
     Raise(info.condition, "documents/files");
-    const std::string shown = FoldText(Text(), 60);
+    const std::string shown = WrapText(Text(), 60);
     const std::string pasted = std::regex_replace(shown, std::regex(R"( \\\n +)"), " ");
     for (const NextStep& step : NextSteps(SituationsOf(facts_)))
       EXPECT_THAT(pasted, HasSubstr(step.command)) << info.id;

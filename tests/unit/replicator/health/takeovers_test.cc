@@ -17,51 +17,51 @@ constexpr char kFrozenFind[] =
     R"("parted_at":12,"site":"tebo","source":"postgres/spse","unexamined":"","where":"lpse:epns"})";
 
 TEST(TakeoverBookTest, ReadsAndWritesTheFrozenItems) {
-  TakeoverBook book;
-  book.Take("writer/takeover/9/record", kFrozenTakeover, 5, "kembarctl/siti");
-  book.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
-  const TakeoverRecord& record = book.takeovers.at(9);
+  TakeoverHistory history;
+  history.Take("writer/takeover/9/record", kFrozenTakeover, 5, "kembarctl/siti");
+  history.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
+  const TakeoverRecord& record = history.takeovers.at(9);
   EXPECT_EQ(record.Item(), "writer/takeover/9/record");
   EXPECT_EQ(record.Encode(), kFrozenTakeover);
   EXPECT_EQ(record.by, "siti");
   EXPECT_EQ(record.until_us, 0);
-  ASSERT_EQ(book.finds.size(), 1U);
-  EXPECT_EQ(book.finds.begin()->second.Item(), book.finds.begin()->first);
-  EXPECT_EQ(book.finds.begin()->second.Encode(), kFrozenFind);
+  ASSERT_EQ(history.finds.size(), 1U);
+  EXPECT_EQ(history.finds.begin()->second.Item(), history.finds.begin()->first);
+  EXPECT_EQ(history.finds.begin()->second.Encode(), kFrozenFind);
 }
 
 TEST(TakeoverBookTest, TheDataOfACloneIsListedSeparately) {
   LateFind clone{.parted_at = 20, .source = "postgres/spse", .of_clone = true};
   clone.Add("paket/2", /*is_file=*/false, "public.bid/8");
-  TakeoverBook book;
-  book.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
-  book.Take(clone.Item(), clone.Encode(), 7, "kembarctl/siti");
+  TakeoverHistory history;
+  history.Take("writer/takeover/12/postgres/spse/late", kFrozenFind, 6, "kembarctl/siti");
+  history.Take(clone.Item(), clone.Encode(), 7, "kembarctl/siti");
   for (const bool of_clones : {false, true}) {
-    EXPECT_EQ(book.Part(of_clones).Late().contains("paket/2"), of_clones);
-    EXPECT_NE(book.Part(of_clones).Late().contains("paket/1"), of_clones);
+    EXPECT_EQ(history.Part(of_clones).Late().contains("paket/2"), of_clones);
+    EXPECT_NE(history.Part(of_clones).Late().contains("paket/1"), of_clones);
   }
 }
 
 TEST(TakeoverBookTest, OnlyAPersonCountsAndWhatCannotBeReadIsSaid) {
-  TakeoverBook book;
-  book.Take("writer/takeover/9/record", kFrozenTakeover, 5, "agent/takeover/9");
-  EXPECT_TRUE(book.takeovers.empty());
+  TakeoverHistory history;
+  history.Take("writer/takeover/9/record", kFrozenTakeover, 5, "agent/takeover/9");
+  EXPECT_TRUE(history.takeovers.empty());
   for (const char* payload :
        {"", "[]", R"({"parted_at":-1})", R"({"parted_at":1,"packages":[3]})"}) {
-    book = {};
-    book.Take("writer/takeover/9/x/late", payload, 5, "kembarctl/siti");
-    EXPECT_EQ(book.Unexamined().size(), 1U) << payload;
+    history = {};
+    history.Take("writer/takeover/9/x/late", payload, 5, "kembarctl/siti");
+    EXPECT_EQ(history.Unexamined().size(), 1U) << payload;
   }
 }
 
 TEST(TakeoverBookTest, AQuarantineAddsOnlyWhatNoOldPlaceHasShown) {
   LateFind database{12, "postgres/spse", "tebo", "epns"},
-      aside{8, kQuarantineFind, "tebo", "aside"};
+      quarantined{8, kQuarantineFind, "tebo", "aside"};
   database.Add("paket/1", /*is_file=*/false, "public.bid/7");
-  aside.Add("paket/1", /*is_file=*/false, "public.bid/7");
-  aside.Add("paket/2", /*is_file=*/true, "bid.pdf");
-  aside.Add("-", /*is_file=*/false, "public.content/7");
-  const auto list = TakeoverBook{{}, {{"a", aside}, {"b", database}}}.Late();
+  quarantined.Add("paket/1", /*is_file=*/false, "public.bid/7");
+  quarantined.Add("paket/2", /*is_file=*/true, "bid.pdf");
+  quarantined.Add("-", /*is_file=*/false, "public.content/7");
+  const auto list = TakeoverHistory{{}, {{"a", quarantined}, {"b", database}}}.Late();
   EXPECT_EQ(list.at("paket/1").rows, 1U);
   EXPECT_EQ(list.at("paket/1").where, std::set<std::string>{"epns"});
   EXPECT_EQ(list.at("paket/2").files, 1U);
@@ -69,20 +69,20 @@ TEST(TakeoverBookTest, AQuarantineAddsOnlyWhatNoOldPlaceHasShown) {
 }
 
 TEST(TakeoverBookTest, TheListIsUnfinishedUntilTheOldServerWasExamined) {
-  LateFind aside{8, kQuarantineFind, "tebo", "aside"};
-  aside.Add("paket/1", /*is_file=*/false, "public.bid/7");
-  TakeoverBook book{{{3, {3, "jambi", "tebo"}}}, {{"a", aside}}};
-  EXPECT_TRUE(book.UnfinishedSites().empty());  // no takeover has followed these records
-  book.takeovers[9] = {9, "jambi", "tebo"};
-  book.finds["earlier"] = {4, "postgres/spse", "tebo", "epns"};
-  EXPECT_EQ(book.UnfinishedSites(), std::set<std::string>{"tebo"});
-  ASSERT_EQ(book.Unexamined().size(), 1U);
-  EXPECT_TRUE(book.Unexamined()[0].English().starts_with("This list is unfinished"));
-  TakeoverBook back_home = book;
-  back_home.takeovers[20] = {20, "tebo", "jambi"};
-  EXPECT_TRUE(back_home.UnfinishedSites().empty());
-  book.finds["b"] = {12, "postgres/spse", "tebo", "epns"};
-  EXPECT_TRUE(book.Unexamined().empty());
+  LateFind quarantined{8, kQuarantineFind, "tebo", "aside"};
+  quarantined.Add("paket/1", /*is_file=*/false, "public.bid/7");
+  TakeoverHistory history{{{3, {3, "jambi", "tebo"}}}, {{"a", quarantined}}};
+  EXPECT_TRUE(history.UnfinishedSites().empty());  // no takeover has followed these records
+  history.takeovers[9] = {9, "jambi", "tebo"};
+  history.finds["earlier"] = {4, "postgres/spse", "tebo", "epns"};
+  EXPECT_EQ(history.UnfinishedSites(), std::set<std::string>{"tebo"});
+  ASSERT_EQ(history.Unexamined().size(), 1U);
+  EXPECT_TRUE(history.Unexamined()[0].English().starts_with("This list is unfinished"));
+  TakeoverHistory failback = history;
+  failback.takeovers[20] = {20, "tebo", "jambi"};
+  EXPECT_TRUE(failback.UnfinishedSites().empty());
+  history.finds["b"] = {12, "postgres/spse", "tebo", "epns"};
+  EXPECT_TRUE(history.Unexamined().empty());
 }
 
 }  // namespace

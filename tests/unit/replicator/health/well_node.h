@@ -12,7 +12,7 @@ inline constexpr char kLogId[] = "lpse";
 inline NodeSnapshot WellNode() {
   NodeSnapshot node;
   node.node = "tebo";
-  node.wall_us = admin::kNow;
+  node.wall_us = common::kNow;
   node.source_silence_ms = 1'800'000;
   node.disk_free_bytes = uint64_t{9} << 30;
   node.disk_reserve_bytes = uint64_t{1} << 30;
@@ -22,8 +22,8 @@ inline NodeSnapshot WellNode() {
   status.durable_index = 100;
   status.control.config.members = {{"tebo", "tebo:1"}, {"jambi", "jambi:1"}};
   node.logs[kLogId].proof = {
-      .sites = {{"tebo", admin::kNow, 0, true}, {"jambi", admin::kNow, 0, true}},
-      .last_record_us = admin::kNow};
+      .sites = {{"tebo", common::kNow, 0, true}, {"jambi", common::kNow, 0, true}},
+      .last_record_us = common::kNow};
   return node;
 }
 

@@ -5,7 +5,7 @@
 
 #include "replicator/base/bytes.h"
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/replicator/link/simulated_line.h"
+#include "tests/unit/replicator/link/simulated_link.h"
 
 namespace kembar::link {
 namespace {
@@ -16,7 +16,7 @@ using ::testing::HasSubstr;
 constexpr int64_t kOneSecondUs = 1'000'000;
 constexpr size_t kOneMiB = size_t{1} << 20;
 
-std::vector<std::string> NamesAt(const SimulatedLine::End& end) {
+std::vector<std::string> NamesAt(const SimulatedLink::End& end) {
   std::vector<std::string> names;
   for (const auto& arrival : end.arrived) {
     if (arrival.name != "piece") names.push_back(arrival.name);
@@ -30,28 +30,29 @@ struct Beside {
 };
 
 // Sends a small new record every 100 ms. Returns how much later than on an idle link they arrive.
-Beside NewRecordsBeside(SimulatedLine* line, int64_t count) {
-  const size_t bytes_before = line->far.arrived_bytes;
-  const int64_t began_us = line->now_us;
-  line->far.arrived.clear();
+Beside NewRecordsBeside(SimulatedLink* network, int64_t count) {
+  const size_t bytes_before = network->far.arrived_bytes;
+  const int64_t began_us = network->now_us;
+  network->far.arrived.clear();
   for (int64_t i = 1; i <= count; ++i) {
-    line->Send(&line->near, SendKind::kEntries, "live", static_cast<uint64_t>(i), "new", 200);
-    line->Run(100'000);
+    network->Send(&network->near, SendKind::kEntries, "live", static_cast<uint64_t>(i), "new", 200);
+    network->Run(100'000);
   }
   std::vector<int64_t> added;
-  for (const auto& arrival : line->far.arrived) {
+  for (const auto& arrival : network->far.arrived) {
     const int64_t sent_us = began_us + static_cast<int64_t>(added.size()) * 100'000;
-    if (arrival.name == "new") added.push_back(arrival.at_us - sent_us - 500 * line->shape.trip_ms);
+    if (arrival.name == "new")
+      added.push_back(arrival.at_us - sent_us - 500 * network->shape.trip_ms);
   }
   EXPECT_GE(static_cast<int64_t>(added.size()), count - 6);
   std::ranges::sort(added);
-  return {line->Use(line->far.arrived_bytes - bytes_before, line->now_us - began_us),
+  return {network->Use(network->far.arrived_bytes - bytes_before, network->now_us - began_us),
           added.at(added.size() / 2), added.back()};
 }
 
 TEST(LinkWindow, FillsEachLineAndKeepsItsQueueShort) {
   const struct {
-    LineShape shape;
+    LinkShape shape;
     double use;
     int64_t median_ms;
   } cases[] = {{{5, 30}, 0.97, 15},       {{5, 2}, 0.97, 20},         {{1, 30}, 0.97, 50},
@@ -61,10 +62,10 @@ TEST(LinkWindow, FillsEachLineAndKeepsItsQueueShort) {
     for (uint64_t seed = 1; seed <= (shape.mbit < 100 ? 4U : 1U); ++seed) {
       SCOPED_TRACE(::testing::Message() << shape.mbit << " Mbit/s, " << shape.trip_ms << " ms, "
                                         << shape.jitter_ms << " ms of jitter, seed " << seed);
-      SimulatedLine line(shape, seed);
-      line.Upload(&line.near);
-      line.Run(std::max(3 * kOneSecondUs, 30'000 * shape.trip_ms));
-      const Beside beside = NewRecordsBeside(&line, shape.mbit < 100 ? 200 : 50);
+      SimulatedLink network(shape, seed);
+      network.Upload(&network.near);
+      network.Run(std::max(3 * kOneSecondUs, 30'000 * shape.trip_ms));
+      const Beside beside = NewRecordsBeside(&network, shape.mbit < 100 ? 200 : 50);
       EXPECT_GE(beside.use, use);
       EXPECT_LE(beside.median_us, median_ms * 1'000);
     }
@@ -72,14 +73,14 @@ TEST(LinkWindow, FillsEachLineAndKeepsItsQueueShort) {
 }
 
 TEST(LinkWindow, FollowsALineThatChanges) {
-  SimulatedLine line({20, 30}, 1);
-  line.Upload(&line.near);
-  line.Run(3 * kOneSecondUs);
-  for (const LineShape& shape : {LineShape{2, 30}, {20, 30}, {20, 120}, {5, 10}}) {
+  SimulatedLink network({20, 30}, 1);
+  network.Upload(&network.near);
+  network.Run(3 * kOneSecondUs);
+  for (const LinkShape& shape : {LinkShape{2, 30}, {20, 30}, {20, 120}, {5, 10}}) {
     SCOPED_TRACE(::testing::Message() << shape.mbit << " Mbit/s, " << shape.trip_ms << " ms");
-    line.shape = shape;
-    line.Run(10 * kOneSecondUs);
-    const Beside beside = NewRecordsBeside(&line, 40);
+    network.shape = shape;
+    network.Run(10 * kOneSecondUs);
+    const Beside beside = NewRecordsBeside(&network, 40);
     EXPECT_GE(beside.use, 0.93);
     // For a minute, a link that has become longer is taken for one with jitter.
     EXPECT_LE(beside.median_us, shape.trip_ms == 120 ? 70'000 : 30'000);
@@ -87,109 +88,111 @@ TEST(LinkWindow, FollowsALineThatChanges) {
 }
 
 TEST(LinkWindow, TheQueueDoesNotCreepUp) {
-  SimulatedLine line({5, 30}, 1);
-  line.Upload(&line.near);
-  line.Run(200 * kOneSecondUs);
-  EXPECT_LE(NewRecordsBeside(&line, 100).most_us, 25'000);
+  SimulatedLink network({5, 30}, 1);
+  network.Upload(&network.near);
+  network.Run(200 * kOneSecondUs);
+  EXPECT_LE(NewRecordsBeside(&network, 100).most_us, 25'000);
 }
 
 TEST(LinkWindow, NeitherDirectionStopsTheOther) {
-  SimulatedLine line({5, 30}, 1);
-  line.Upload(&line.near);
-  line.Upload(&line.far);
-  const Beside beside = NewRecordsBeside(&line, 200);
+  SimulatedLink network({5, 30}, 1);
+  network.Upload(&network.near);
+  network.Upload(&network.far);
+  const Beside beside = NewRecordsBeside(&network, 200);
   EXPECT_GE(beside.use, 0.65);
-  EXPECT_GE(line.Use(line.near.arrived_bytes, 20 * kOneSecondUs), 0.65);
+  EXPECT_GE(network.Use(network.near.arrived_bytes, 20 * kOneSecondUs), 0.65);
   EXPECT_LE(beside.median_us, 40'000);
 }
 
 TEST(LinkWindow, OnlyALineAboveOneGigabitIsTooFastForCompression) {
   for (const int64_t mbit : {900, 5'000}) {
-    SimulatedLine line({mbit, 1}, 1);
-    line.Upload(&line.near);
-    line.Run(60'000);
-    EXPECT_EQ(line.near.endpoint->sender().window().IsFast(line.now_us), mbit > 1'000);
+    SimulatedLink network({mbit, 1}, 1);
+    network.Upload(&network.near);
+    network.Run(60'000);
+    EXPECT_EQ(network.near.endpoint->sender().window().IsFast(network.now_us), mbit > 1'000);
   }
 }
 
 TEST(LinkSender, SmallMessagesPassLargeOnesButNotThoseOfTheirOwnLog) {
-  SimulatedLine line({5, 30}, 1);
-  line.Send(&line.near, SendKind::kChunkContent, "", 0, "chunk", 500'000);
-  line.Send(&line.near, SendKind::kCatchUp, "a", 1, "a1", 500'000);
-  line.Send(&line.near, SendKind::kEntries, "a", 2, "a2", 100);
-  line.Run(200'000);
-  line.Send(&line.near, SendKind::kEntries, "b", 1, "b1", 100'000);
-  line.Send(&line.near, SendKind::kEntries, "b", 2, "b2", 100);
-  line.Send(&line.near, SendKind::kEntries, "c", 1, "c1", 100);
-  line.Send(&line.near, SendKind::kSmall, "a", 0, "ack", 50);
-  line.Run(5 * kOneSecondUs);
-  EXPECT_THAT(NamesAt(line.far), ElementsAre("c1", "ack", "b1", "b2", "a1", "a2", "chunk"));
+  SimulatedLink network({5, 30}, 1);
+  network.Send(&network.near, SendKind::kChunkContent, "", 0, "chunk", 500'000);
+  network.Send(&network.near, SendKind::kCatchUp, "a", 1, "a1", 500'000);
+  network.Send(&network.near, SendKind::kEntries, "a", 2, "a2", 100);
+  network.Run(200'000);
+  network.Send(&network.near, SendKind::kEntries, "b", 1, "b1", 100'000);
+  network.Send(&network.near, SendKind::kEntries, "b", 2, "b2", 100);
+  network.Send(&network.near, SendKind::kEntries, "c", 1, "c1", 100);
+  network.Send(&network.near, SendKind::kSmall, "a", 0, "ack", 50);
+  network.Run(5 * kOneSecondUs);
+  EXPECT_THAT(NamesAt(network.far), ElementsAre("c1", "ack", "b1", "b2", "a1", "a2", "chunk"));
 }
 
 TEST(LinkSender, TheLogsOfAHubTakeTurns) {
-  SimulatedLine line({10, 30}, 1);
-  line.Send(&line.near, SendKind::kCatchUp, "huge", 1, "huge", 16 * kOneMiB);
-  line.Run(kOneSecondUs);
+  SimulatedLink network({10, 30}, 1);
+  network.Send(&network.near, SendKind::kCatchUp, "huge", 1, "huge", 16 * kOneMiB);
+  network.Run(kOneSecondUs);
   for (int log = 0; log < 20; ++log) {
     for (uint64_t index = 1; index <= 3; ++index) {
       const std::string name = std::to_string(index);
-      line.Send(&line.near, SendKind::kCatchUp, "log" + std::to_string(log), index, name, 50'000);
+      network.Send(&network.near, SendKind::kCatchUp, "log" + std::to_string(log), index, name,
+                   50'000);
     }
   }
-  line.Run(5 * kOneSecondUs);
+  network.Run(5 * kOneSecondUs);
   // Every log has had its first turn before any has its second one.
-  const std::vector<std::string> names = NamesAt(line.far);
+  const std::vector<std::string> names = NamesAt(network.far);
   EXPECT_EQ(names.size(), 60U);
   EXPECT_TRUE(std::ranges::is_sorted(names));
-  EXPECT_GT(line.far.endpoint->receiver().parts_bytes(), 2 * kOneMiB);
+  EXPECT_GT(network.far.endpoint->receiver().parts_bytes(), 2 * kOneMiB);
 }
 
 TEST(LinkSender, NothingStarves) {
-  SimulatedLine line({5, 30}, 1);
-  line.Upload(&line.near);
+  SimulatedLink network({5, 30}, 1);
+  network.Upload(&network.near);
   for (uint64_t index = 1; index <= 2'000; ++index) {
-    line.Send(&line.near, SendKind::kEntries, "busy", index, "new", 4'000);
-    line.Send(&line.near, SendKind::kSmall, "busy", 0, "ack", 4'000);
-    if (index <= 200) line.Send(&line.near, SendKind::kCatchUp, "late", index, "old", 40'000);
+    network.Send(&network.near, SendKind::kEntries, "busy", index, "new", 4'000);
+    network.Send(&network.near, SendKind::kSmall, "busy", 0, "ack", 4'000);
+    if (index <= 200) network.Send(&network.near, SendKind::kCatchUp, "late", index, "old", 40'000);
   }
-  line.Run(10 * kOneSecondUs);
+  network.Run(10 * kOneSecondUs);
   std::map<std::string, size_t> bytes;
-  for (const auto& arrival : line.far.arrived) bytes[arrival.name] += arrival.bytes;
+  for (const auto& arrival : network.far.arrived) bytes[arrival.name] += arrival.bytes;
   for (const char* name : {"ack", "new", "old", "piece"}) {
-    EXPECT_GT(line.Use(bytes[name], 10 * kOneSecondUs), 0.05) << name;
+    EXPECT_GT(network.Use(bytes[name], 10 * kOneSecondUs), 0.05) << name;
   }
 }
 
 TEST(LinkSender, ABacklogOfSmallBatchesDoesNotDelayAnotherLog) {
-  SimulatedLine line({5, 30}, 1);
+  SimulatedLink network({5, 30}, 1);
   for (uint64_t index = 1; index <= 8'000; ++index) {
-    line.Send(&line.near, SendKind::kEntries, "late", index, "old", 1'000);
+    network.Send(&network.near, SendKind::kEntries, "late", index, "old", 1'000);
   }
-  line.Run(2 * kOneSecondUs);
-  const Beside beside = NewRecordsBeside(&line, 80);
+  network.Run(2 * kOneSecondUs);
+  const Beside beside = NewRecordsBeside(&network, 80);
   EXPECT_GE(beside.use, 0.95);
   EXPECT_LE(beside.median_us, 20'000);
 }
 
 TEST(LinkSender, AFewSmallMessagesCauseNoPacketInAnswer) {
-  SimulatedLine line({5, 30}, 1);
-  line.Send(&line.near, SendKind::kSmall, "a", 0, "first", 50);
-  line.Run(kOneSecondUs);
-  const size_t answers = line.near.arrived_bytes;
-  line.Send(&line.near, SendKind::kEntries, "a", 1, "a1", 1'000);
-  line.Run(kOneSecondUs);
-  EXPECT_THAT(NamesAt(line.far), ElementsAre("first", "a1"));
-  EXPECT_EQ(line.near.arrived_bytes, answers);
+  SimulatedLink network({5, 30}, 1);
+  network.Send(&network.near, SendKind::kSmall, "a", 0, "first", 50);
+  network.Run(kOneSecondUs);
+  const size_t answers = network.near.arrived_bytes;
+  network.Send(&network.near, SendKind::kEntries, "a", 1, "a1", 1'000);
+  network.Run(kOneSecondUs);
+  EXPECT_THAT(NamesAt(network.far), ElementsAre("first", "a1"));
+  EXPECT_EQ(network.near.arrived_bytes, answers);
 }
 
 TEST(LinkSender, KnowsWhenAHeartbeatOvertakesRecords) {
-  SimulatedLine line({5, 30}, 1);
-  line.Send(&line.near, SendKind::kEntries, "a", 1, "a1", kOneMiB);
+  SimulatedLink network({5, 30}, 1);
+  network.Send(&network.near, SendKind::kEntries, "a", 1, "a1", kOneMiB);
   for (const bool overtakes : {true, true, false}) {
-    for (const char* log : {"a", "b"}) line.Send(&line.near, SendKind::kHeartbeat, log, 0, "h", 9);
-    EXPECT_EQ(line.near.endpoint->sender().Overtook("a"), overtakes);
-    EXPECT_FALSE(line.near.endpoint->sender().Overtook("b"));
-    line.Run(kOneSecondUs);
+    for (const char* log : {"a", "b"})
+      network.Send(&network.near, SendKind::kHeartbeat, log, 0, "h", 9);
+    EXPECT_EQ(network.near.endpoint->sender().Overtook("a"), overtakes);
+    EXPECT_FALSE(network.near.endpoint->sender().Overtook("b"));
+    network.Run(kOneSecondUs);
   }
 }
 
@@ -197,72 +200,72 @@ TEST(LinkSender, KnowsWhenAHeartbeatOvertakesRecords) {
 TEST(LinkSender, WhatHasArrivedIsNotSentAgain) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     SCOPED_TRACE(seed);
-    SimulatedLine line({1, 40, 10, 2}, seed);
+    SimulatedLink network({1, 40, 10, 2}, seed);
     const size_t sizes[] = {300'000, 100, kOneMiB, 70'000};
     size_t cuts = 0;
-    while (line.far.arrived.size() < std::size(sizes) && ++cuts < 200) {
-      line.Cut();
-      line.Run(line.random.Between(0, 300'000));
-      if (line.random.Percent(20)) continue;
-      line.Run(300'000);
-      for (size_t i = line.far.arrived.size(); i < std::size(sizes); ++i) {
-        line.Send(&line.near, SendKind::kEntries, "a", i + 1, std::to_string(i), sizes[i]);
+    while (network.far.arrived.size() < std::size(sizes) && ++cuts < 200) {
+      network.Cut();
+      network.Run(network.random.Between(0, 300'000));
+      if (network.random.Percent(20)) continue;
+      network.Run(300'000);
+      for (size_t i = network.far.arrived.size(); i < std::size(sizes); ++i) {
+        network.Send(&network.near, SendKind::kEntries, "a", i + 1, std::to_string(i), sizes[i]);
       }
-      line.Run(line.random.Between(0, 1'000'000));
+      network.Run(network.random.Between(0, 1'000'000));
     }
     EXPECT_GT(cuts, 8U);
-    EXPECT_THAT(NamesAt(line.far), ElementsAre("0", "1", "2", "3"));
-    EXPECT_LT(line.far.arrived_bytes, (370'100 + kOneMiB) * 102 / 100);
+    EXPECT_THAT(NamesAt(network.far), ElementsAre("0", "1", "2", "3"));
+    EXPECT_LT(network.far.arrived_bytes, (370'100 + kOneMiB) * 102 / 100);
   }
 }
 
 TEST(LinkSender, RecordsGoAgainIfThePeerHasRefusedTheResumedOnes) {
-  SimulatedLine line({5, 30}, 1);
+  SimulatedLink network({5, 30}, 1);
   for (int time = 0; time < 3; ++time) {
-    line.Send(&line.near, SendKind::kEntries, "a", 1, "a1", kOneMiB);
-    line.Run(kOneSecondUs);
-    if (time == 0) line.Cut();
-    line.Run(3 * kOneSecondUs);
+    network.Send(&network.near, SendKind::kEntries, "a", 1, "a1", kOneMiB);
+    network.Run(kOneSecondUs);
+    if (time == 0) network.Cut();
+    network.Run(3 * kOneSecondUs);
   }
-  EXPECT_THAT(NamesAt(line.far), ElementsAre("a1", "a1"));
+  EXPECT_THAT(NamesAt(network.far), ElementsAre("a1", "a1"));
 }
 
 TEST(LinkSender, RecordsThatAreFetchedAgainOnTheirWayTravelOnce) {
-  SimulatedLine line({5, 30}, 1);
+  SimulatedLink network({5, 30}, 1);
   for (int time = 0; time < 5; ++time) {
-    line.Send(&line.near, SendKind::kCatchUp, "a", 1, "a1", kOneMiB);
-    line.Run(200'000);
+    network.Send(&network.near, SendKind::kCatchUp, "a", 1, "a1", kOneMiB);
+    network.Run(200'000);
   }
-  line.Run(5 * kOneSecondUs);
-  EXPECT_THAT(NamesAt(line.far), ElementsAre("a1"));
+  network.Run(5 * kOneSecondUs);
+  EXPECT_THAT(NamesAt(network.far), ElementsAre("a1"));
 }
 
 TEST(LinkSender, BeginsAgainIfOneEndHasForgotten) {
   for (const bool sender_forgets : {true, false}) {
-    SimulatedLine line({5, 30}, 1);
-    line.Send(&line.near, SendKind::kEntries, "a", 1, "old", kOneMiB);
-    line.Run(kOneSecondUs);
-    line.Restart(sender_forgets ? &line.near : &line.far);
-    line.Cut();
-    line.Run(kOneSecondUs);
-    EXPECT_EQ(line.far.endpoint->receiver().parts_bytes(), 0U);
-    line.Send(&line.near, SendKind::kEntries, "a", 1, "new", kOneMiB);
-    line.Run(3 * kOneSecondUs);
-    EXPECT_THAT(NamesAt(line.far), ElementsAre("new"));
+    SimulatedLink network({5, 30}, 1);
+    network.Send(&network.near, SendKind::kEntries, "a", 1, "old", kOneMiB);
+    network.Run(kOneSecondUs);
+    network.Restart(sender_forgets ? &network.near : &network.far);
+    network.Cut();
+    network.Run(kOneSecondUs);
+    EXPECT_EQ(network.far.endpoint->receiver().parts_bytes(), 0U);
+    network.Send(&network.near, SendKind::kEntries, "a", 1, "new", kOneMiB);
+    network.Run(3 * kOneSecondUs);
+    EXPECT_THAT(NamesAt(network.far), ElementsAre("new"));
   }
 }
 
 TEST(LinkSender, CompressesNewRecordsExceptAFewOnAShortLine) {
   const auto body_of = [](int64_t trip_ms, SendKind kind, size_t bytes) {
-    SimulatedLine line({100, trip_ms}, 1);
-    line.Send(&line.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
-    line.Run(kOneSecondUs);
+    SimulatedLink network({100, trip_ms}, 1);
+    network.Send(&network.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
+    network.Run(kOneSecondUs);
     const uint64_t index = kind == SendKind::kEntries ? 1 : 0;
-    line.near.endpoint->Add(
+    network.near.endpoint->Add(
         {.kind = kind, .log = "a", .records = {index, index, 1}, .what = [bytes] {
            return std::string(bytes, 'x');
          }});
-    const std::string packet = line.near.endpoint->NextPacket(line.now_us, true);
+    const std::string packet = network.near.endpoint->NextPacket(network.now_us, true);
     std::string_view rest = packet;
     return ReadHead(&rest)->body;
   };
@@ -274,19 +277,19 @@ TEST(LinkSender, CompressesNewRecordsExceptAFewOnAShortLine) {
 }
 
 TEST(LinkSender, CompressesTheHeartbeatsOfAnIdleLogOnAShortLineToo) {
-  SimulatedLine line({100, 0}, 1);
-  line.Send(&line.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
-  line.Send(&line.near, SendKind::kEntries, "a", 1, "record", 100);
-  line.Run(kOneSecondUs);
-  const auto heartbeat_at = [&line](int64_t now_us) {
-    line.near.endpoint->Add(
+  SimulatedLink network({100, 0}, 1);
+  network.Send(&network.near, SendKind::kChunkContent, "", 0, "acknowledged", 100);
+  network.Send(&network.near, SendKind::kEntries, "a", 1, "record", 100);
+  network.Run(kOneSecondUs);
+  const auto heartbeat_at = [&network](int64_t now_us) {
+    network.near.endpoint->Add(
         {.kind = SendKind::kHeartbeat, .log = "a", .what = [] { return std::string(120, 'x'); }});
-    const std::string packet = line.near.endpoint->NextPacket(now_us, true);
+    const std::string packet = network.near.endpoint->NextPacket(now_us, true);
     std::string_view rest = packet;
     return ReadHead(&rest)->body;
   };
-  EXPECT_EQ(heartbeat_at(line.now_us), Body::kStream);
-  EXPECT_EQ(heartbeat_at(line.now_us + 1'000), Body::kMessages) << "the link is busy";
+  EXPECT_EQ(heartbeat_at(network.now_us), Body::kStream);
+  EXPECT_EQ(heartbeat_at(network.now_us + 1'000), Body::kMessages) << "the link is busy";
 }
 
 std::string PacketOf(const Head& head, const std::vector<Piece>& pieces = {}) {

@@ -16,23 +16,23 @@ namespace {
 class ProofStoryTest : public ProvenLog {
  protected:
   // "PATH STATE: SIZE WAY END, …; PATH …". The way is "?" if the version never belonged.
-  std::string Told(bool with_shared = false) {
+  std::string StoriesText(bool with_shared = false) {
     SignBoth();
     const Result<ProofFile> file = Make({.with_shared = with_shared});
     if (!file.ok()) return file.status().ToString();
-    for (const Tied& record : file->records) {
+    for (const BytesWithPath& record : file->records) {
       EXPECT_TRUE(with_shared || record.bytes.find("RAHASIA") == std::string::npos);
     }
     const Result<Verified> verified = Verify(Sealed(FormatProof(*file)), kept_.keys);
     if (!verified.ok()) return verified.status().ToString();
     std::string text;
-    for (const FileStory& story : TellFiles(kOurs, verified->entries)) {
-      text += (text.empty() ? "" : "; ") + Words(story);
+    for (const FileStory& story : FileStories(kOurs, verified->entries)) {
+      text += (text.empty() ? "" : "; ") + StoryText(story);
     }
     return text;
   }
 
-  static std::string Words(const FileStory& story) {
+  static std::string StoryText(const FileStory& story) {
     constexpr const char* kStates[] = {"present", "deleted", "detached", "missing", "withheld"};
     constexpr const char* kWays[] = {" own", " row", " number"};
     constexpr const char* kEnds[] = {"", " replaced", " deleted", " withheld"};
@@ -54,24 +54,24 @@ TEST_F(ProofStoryTest, ShowsEachVersionOfAnOwnDocument) {
   File(kOurs, "a", "1");
   File(kTheirs, "b", "RAHASIA");
   File(kOurs, "a", "1");
-  EXPECT_EQ(Told(), "a present: 1 own");
+  EXPECT_EQ(StoriesText(), "a present: 1 own");
   File(kOurs, "a", "22");
   File(kOurs, "a", "1");
   Delete(kOurs, "document/a");
-  EXPECT_EQ(Told(), "a deleted: 1 own replaced, 2 own replaced, 1 own deleted");
+  EXPECT_EQ(StoriesText(), "a deleted: 1 own replaced, 2 own replaced, 1 own deleted");
   File(kOurs, "a", "1");
-  EXPECT_EQ(Told(), "a present: 1 own replaced, 2 own replaced, 1 own deleted, 1 own");
+  EXPECT_EQ(StoriesText(), "a present: 1 own replaced, 2 own replaced, 1 own deleted, 1 own");
 }
 
 TEST_F(ProofStoryTest, FollowsARowThatNamesAnotherFile) {
   Row(kOurs, "row/bid", "a");
-  EXPECT_EQ(Told(), "a missing");
+  EXPECT_EQ(StoriesText(), "a missing");
   File(kNoPackage, "a", "1");
   File(kNoPackage, "aa", "RAHASIA");
   File(kNoPackage, "b", "22");
-  EXPECT_EQ(Told(), "a present: 1 row");
+  EXPECT_EQ(StoriesText(), "a present: 1 row");
   Row(kOurs, "row/bid", "b");
-  EXPECT_EQ(Told(), "a detached: 1 row; b present: 2 row");
+  EXPECT_EQ(StoriesText(), "a detached: 1 row; b present: 2 row");
 }
 
 TEST_F(ProofStoryTest, FollowsNumbersInAnyOrderAndThroughACircle) {
@@ -86,11 +86,11 @@ TEST_F(ProofStoryTest, FollowsNumbersInAnyOrderAndThroughACircle) {
                          .package = kNoPackage,
                          .document = "document/a",
                          .stated = {.size = 1}});
-  EXPECT_EQ(Told(), "a present: 1 number");
+  EXPECT_EQ(StoriesText(), "a present: 1 number");
   File(kNoPackage, "a", "22");
-  EXPECT_EQ(Told(), "a present: 1 number replaced, 2 number contradicted");
+  EXPECT_EQ(StoriesText(), "a present: 1 number replaced, 2 number contradicted");
   Delete(kNoPackage, held);
-  EXPECT_EQ(Told(), "a detached: 1 number replaced, 2 number contradicted");
+  EXPECT_EQ(StoriesText(), "a detached: 1 number replaced, 2 number contradicted");
 }
 
 TEST_F(ProofStoryTest, ANumberThatIsUsedAgainGivesNoFileOfAnotherPackage) {
@@ -104,7 +104,7 @@ TEST_F(ProofStoryTest, ANumberThatIsUsedAgainGivesNoFileOfAnotherPackage) {
   File(kNoPackage, "a", "333");
   Number("7", "RAHASIA");
   File(kNoPackage, "RAHASIA", "4444");
-  EXPECT_EQ(Told(), "a detached (1 withheld): 1 number withheld");
+  EXPECT_EQ(StoriesText(), "a detached (1 withheld): 1 number withheld");
 }
 
 TEST_F(ProofStoryTest, ADeletedNumberLeadsNowhere) {
@@ -113,7 +113,7 @@ TEST_F(ProofStoryTest, ADeletedNumberLeadsNowhere) {
   File(kNoPackage, "a", "1");
   Delete(kNoPackage, Number("7", "a"));
   File(kNoPackage, "a", "22");
-  EXPECT_EQ(Told(), "a detached: 1 number replaced, 2 ?");
+  EXPECT_EQ(StoriesText(), "a detached: 1 number replaced, 2 ?");
 }
 
 TEST_F(ProofStoryTest, ShowsAnEarlierContentUnlessAnotherPackageHadThePath) {
@@ -124,7 +124,7 @@ TEST_F(ProofStoryTest, ShowsAnEarlierContentUnlessAnotherPackageHadThePath) {
     File(kNoPackage, path, "22");
     Row(kOurs, std::string("row/") + path, path);
   }
-  EXPECT_EQ(Told(), "a present: 1 ? replaced, 2 row; b present (1 withheld): 2 row");
+  EXPECT_EQ(StoriesText(), "a present: 1 ? replaced, 2 row; b present (1 withheld): 2 row");
 }
 
 TEST_F(ProofStoryTest, AChangedMappingIsNoDeletion) {
@@ -132,12 +132,13 @@ TEST_F(ProofStoryTest, AChangedMappingIsNoDeletion) {
   File(kTheirs, "b", "22");
   Move(kNoPackage, kOurs, "a", "1");
   Move(kTheirs, kOurs, "b", "22");
-  EXPECT_EQ(Told(), "a present: 1 own; b present (1 withheld): 2 own");
+  EXPECT_EQ(StoriesText(), "a present: 1 own; b present (1 withheld): 2 own");
   Move(kOurs, kNoPackage, "a", "1");
   Move(kOurs, kTheirs, "b", "22");
   File(kTheirs, "b", "333");
-  EXPECT_EQ(Told(), "a detached: 1 own; b detached (2 withheld): 2 own withheld");
-  EXPECT_EQ(Told(/*with_shared=*/true), "a detached: 1 own; b detached: 2 own replaced, 3 ?");
+  EXPECT_EQ(StoriesText(), "a detached: 1 own; b detached (2 withheld): 2 own withheld");
+  EXPECT_EQ(StoriesText(/*with_shared=*/true),
+            "a detached: 1 own; b detached: 2 own replaced, 3 ?");
 }
 
 TEST_F(ProofStoryTest, WithholdsRecordsThatNameAnotherPackageUnlessAsked) {
@@ -146,9 +147,9 @@ TEST_F(ProofStoryTest, WithholdsRecordsThatNameAnotherPackageUnlessAsked) {
   File(kNoPackage, "b", "22");
   Number("7", "b", kTheirs);
   Hold(kOurs, "row/bid", "7");
-  EXPECT_EQ(Told(), "a withheld (1 withheld)");
+  EXPECT_EQ(StoriesText(), "a withheld (1 withheld)");
   EXPECT_EQ(Make()->withheld.size(), 2U);
-  EXPECT_EQ(Told(/*with_shared=*/true), "a present: 1 row; b present: 2 number");
+  EXPECT_EQ(StoriesText(/*with_shared=*/true), "a present: 1 row; b present: 2 number");
 }
 
 TEST_F(ProofStoryTest, TakesNoRecordOfAnotherPackageAsItsOwn) {
@@ -165,8 +166,8 @@ TEST_F(ProofStoryTest, TakesNoRecordOfAnotherPackageAsItsOwn) {
   file.records.insert(file.records.end(), theirs.records.begin(), theirs.records.end());
   const Result<Verified> verified = VerifyContent(file, kept_.keys);
   ASSERT_OK(verified);
-  EXPECT_EQ(TellFiles(kTheirs, verified->entries).size(), 2U);
-  EXPECT_TRUE(TellFiles(kOurs, verified->entries).empty());
+  EXPECT_EQ(FileStories(kTheirs, verified->entries).size(), 2U);
+  EXPECT_TRUE(FileStories(kOurs, verified->entries).empty());
 }
 
 }  // namespace

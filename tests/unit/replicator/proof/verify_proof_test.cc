@@ -153,7 +153,7 @@ TEST_F(FrozenProofTest, Holds) {
   const Result<Verified> verified = Verify(proof_, keys_);
   ASSERT_OK(verified);
   EXPECT_EQ(FormatProof(*verified->file), ParseNote(proof_)->text);
-  const std::vector<FileStory> stories = TellFiles("paket/1", verified->entries);
+  const std::vector<FileStory> stories = FileStories("paket/1", verified->entries);
   ASSERT_EQ(stories.size(), 1U);
   ASSERT_EQ(stories[0].versions.size(), 2U);
   EXPECT_TRUE(stories[0].replaced);

@@ -197,10 +197,10 @@ TEST_F(AuthorsTest, NothingGainsAuthorityWhenItIsAppendedAgain) {
 TEST_F(AuthorsTest, WhoHasClosedAnIncidentIsSaidByTheSource) {
   const auto closed_by = [](const std::string& source, const std::string& said) {
     const Incident incident{.id = "7", .source = "postgres/epns"};
-    IncidentBook book;
-    book.Take(IncidentItem(incident), EncodeIncident(incident), 8, 1, source);
-    book.Take(IncidentEndItem(incident), EncodeIncidentEnd({.by = said}), 9, 2, source);
-    return book.All().at(0).end.value_or(IncidentEnd{.by = "open"}).by;
+    IncidentRegistry registry;
+    registry.Take(IncidentItem(incident), EncodeIncident(incident), 8, 1, source);
+    registry.Take(IncidentEndItem(incident), EncodeIncidentEnd({.by = said}), 9, 2, source);
+    return registry.All().at(0).end.value_or(IncidentEnd{.by = "open"}).by;
   };
   const std::string siti = "spiffe://tebo.go.id/person/siti";
   EXPECT_EQ(closed_by(sources_["person"], "budi"), siti);

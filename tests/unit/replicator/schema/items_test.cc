@@ -50,10 +50,10 @@ TEST(Items, HoldOnlyWhatALogTakes) {
 }
 
 TEST(Items, OfLongKeysAreHashed) {
-  const size_t room = 1024 - RowPrefix(kPaketName).size();
-  const std::string longest(room, 'k');
+  const size_t key_bytes_max = 1024 - RowPrefix(kPaketName).size();
+  const std::string longest(key_bytes_max, 'k');
   EXPECT_EQ(RowItem(kPaketName, Keys{longest}), RowPrefix(kPaketName) + longest);
-  const std::string longer(room + 1, 'k');
+  const std::string longer(key_bytes_max + 1, 'k');
   const std::string item = RowItem(kPaketName, Keys{longer});
   EXPECT_EQ(item, RowPrefix(kPaketName) + "~" + ToHex(Sha256({longer})));
   const ItemName name = ParseItem(item);

@@ -11,12 +11,12 @@ namespace {
 
 class WriterRuling : public ::testing::Test {
  protected:
-  WriterRuling() { Put(WriterItem::kClaim, EncodeClaim({"first", tebo_})); }
+  WriterRuling() { Put(WriterItem::kClaim, EncodeWriterClaim({"first", tebo_})); }
 
   void Put(WriterItem what, const std::string& payload) {
     items_.Add(WriterItemName("documents/file_prod", what), payload, ++index_, 0);
   }
-  Ruling Of(const Applicant& applicant, int64_t now_us = 0) const {
+  WriterDecision Of(const WriterApplicant& applicant, int64_t now_us = 0) const {
     return JudgeApplicant(items_, applicant, now_us);
   }
 
@@ -30,64 +30,69 @@ class WriterRuling : public ::testing::Test {
 };
 
 TEST_F(WriterRuling, TheSameDirectoryIsTheSameWriter) {
-  EXPECT_EQ(Of({restarted_, Trace::kContinues}), Ruling::kGoOn);
-  EXPECT_EQ(Of({restarted_, Trace::kNone}), Ruling::kGoOn);
+  EXPECT_EQ(Of({restarted_, SourceTrace::kContinues}), WriterDecision::kGoOn);
+  EXPECT_EQ(Of({restarted_, SourceTrace::kNone}), WriterDecision::kGoOn);
 }
 
 TEST_F(WriterRuling, ACloneIsToldFromARebootByAskingTheWriter) {
-  EXPECT_EQ(Of({twin_, Trace::kContinues}), Ruling::kAsk);
-  EXPECT_EQ(Of({twin_, Trace::kContinues, false, {}, Liveness::kAlive}), Ruling::kRefuse);
-  EXPECT_EQ(Of({twin_, Trace::kContinues, false, {}, Liveness::kGone}), Ruling::kGoOn);
-  EXPECT_EQ(Of({twin_, Trace::kOlder, false, {}, Liveness::kGone}), Ruling::kRefuse);
+  EXPECT_EQ(Of({twin_, SourceTrace::kContinues}), WriterDecision::kAsk);
+  EXPECT_EQ(Of({twin_, SourceTrace::kContinues, false, {}, Liveness::kAlive}),
+            WriterDecision::kRefuse);
+  EXPECT_EQ(Of({twin_, SourceTrace::kContinues, false, {}, Liveness::kGone}),
+            WriterDecision::kGoOn);
+  EXPECT_EQ(Of({twin_, SourceTrace::kOlder, false, {}, Liveness::kGone}), WriterDecision::kRefuse);
 }
 
 TEST_F(WriterRuling, ABareMountPointAndThenTheRealDiskAreTheWriters) {
-  EXPECT_EQ(Of({twin_, Trace::kNone, false, {}, Liveness::kGone}), Ruling::kGoOn);
-  Put(WriterItem::kClaim, EncodeClaim({"first", tebo_, {}, /*astray=*/true}));
-  EXPECT_EQ(Of({twin_, Trace::kOlder, false, {}, Liveness::kGone}), Ruling::kGoOn);
+  EXPECT_EQ(Of({twin_, SourceTrace::kNone, false, {}, Liveness::kGone}), WriterDecision::kGoOn);
+  Put(WriterItem::kClaim, EncodeWriterClaim({"first", tebo_, {}, /*astray=*/true}));
+  EXPECT_EQ(Of({twin_, SourceTrace::kOlder, false, {}, Liveness::kGone}), WriterDecision::kGoOn);
 }
 
 TEST_F(WriterRuling, AnotherMachineMustContinue) {
-  EXPECT_EQ(Of({jambi_, Trace::kContinues, false, {}, Liveness::kGone}), Ruling::kGoOn);
-  EXPECT_EQ(Of({jambi_, Trace::kNone, false, {}, Liveness::kGone}), Ruling::kRefuse);
-  EXPECT_EQ(Of({jambi_, Trace::kNone, /*confirmed=*/true}), Ruling::kTake);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kContinues, false, {}, Liveness::kGone}),
+            WriterDecision::kGoOn);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kNone, false, {}, Liveness::kGone}), WriterDecision::kRefuse);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kNone, /*confirmed=*/true}), WriterDecision::kTake);
 }
 
 TEST_F(WriterRuling, AMoveIsForAnotherAgentOnceAndForAWeek) {
   Put(WriterItem::kMove, EncodeWriterOrder({"first"}));
-  EXPECT_EQ(Of({restarted_, Trace::kContinues}), Ruling::kGoOn);
-  EXPECT_EQ(Of({jambi_, Trace::kNone}), Ruling::kTake);
-  EXPECT_EQ(Of({jambi_, Trace::kNone}, 8 * kDayUs), Ruling::kRefuse);
-  Put(WriterItem::kClaim, EncodeClaim({"second", jambi_, tebo_}));
-  EXPECT_EQ(Of({restarted_, Trace::kContinues, false, {}, Liveness::kGone}), Ruling::kReplaced);
+  EXPECT_EQ(Of({restarted_, SourceTrace::kContinues}), WriterDecision::kGoOn);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kNone}), WriterDecision::kTake);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kNone}, 8 * kDayUs), WriterDecision::kRefuse);
+  Put(WriterItem::kClaim, EncodeWriterClaim({"second", jambi_, tebo_}));
+  EXPECT_EQ(Of({restarted_, SourceTrace::kContinues, false, {}, Liveness::kGone}),
+            WriterDecision::kReplaced);
 }
 
 TEST_F(WriterRuling, AnAgentThatGaveWayTakesAMoveOnlyAfterARestart) {
-  Put(WriterItem::kClaim, EncodeClaim({"second", jambi_, tebo_}));
+  Put(WriterItem::kClaim, EncodeWriterClaim({"second", jambi_, tebo_}));
   Put(WriterItem::kMove, EncodeWriterOrder({"second"}));
-  EXPECT_EQ(Of({tebo_, Trace::kOlder, false, "first"}), Ruling::kReplaced);
-  EXPECT_EQ(Of({restarted_, Trace::kOlder}), Ruling::kTake);
+  EXPECT_EQ(Of({tebo_, SourceTrace::kOlder, false, "first"}), WriterDecision::kReplaced);
+  EXPECT_EQ(Of({restarted_, SourceTrace::kOlder}), WriterDecision::kTake);
 }
 
 TEST_F(WriterRuling, AStoppedWriterStaysStoppedUntilTheNamedMachineComes) {
   Put(WriterItem::kStop, EncodeWriterOrder({"first"}));
   Put(WriterItem::kMove, EncodeWriterOrder({"first", "jambi"}));
-  EXPECT_EQ(Of({tebo_, Trace::kContinues, false, "first"}), Ruling::kStopped);
-  EXPECT_EQ(Of({twin_, Trace::kContinues}), Ruling::kStopped);
-  EXPECT_EQ(Of({jambi_, Trace::kNone}), Ruling::kTake);
+  EXPECT_EQ(Of({tebo_, SourceTrace::kContinues, false, "first"}), WriterDecision::kStopped);
+  EXPECT_EQ(Of({twin_, SourceTrace::kContinues}), WriterDecision::kStopped);
+  EXPECT_EQ(Of({jambi_, SourceTrace::kNone}), WriterDecision::kTake);
 }
 
 TEST_F(WriterRuling, AClaimThatCannotBeReadAdmitsNoStranger) {
   for (const char* payload : {"", "[1]", R"({"id":7,"seat":"x"})"}) {
     Put(WriterItem::kClaim, payload);
-    EXPECT_EQ(Of({jambi_, Trace::kNone}), Ruling::kRefuse) << payload;
-    EXPECT_EQ(Of({jambi_, Trace::kNone, /*confirmed=*/true}), Ruling::kTake) << payload;
+    EXPECT_EQ(Of({jambi_, SourceTrace::kNone}), WriterDecision::kRefuse) << payload;
+    EXPECT_EQ(Of({jambi_, SourceTrace::kNone, /*confirmed=*/true}), WriterDecision::kTake)
+        << payload;
   }
 }
 
 TEST_F(WriterRuling, TheAgentOfAnOldLogGoesOn) {
   items_ = {};
-  EXPECT_EQ(Of({tebo_, Trace::kNone}), Ruling::kGoOn);
+  EXPECT_EQ(Of({tebo_, SourceTrace::kNone}), WriterDecision::kGoOn);
 }
 
 }  // namespace

@@ -79,9 +79,9 @@ TEST(Texts, NumbersAndTimes) {
   EXPECT_EQ(DurationText(26 * 86'400'000LL, kEn), "26 days");
   ASSERT_EQ(setenv("TZ", "Asia/Jakarta", 1), 0);
   const int64_t then = 1'797'490'564'000'000;  // 2026-12-17 13:56:04 in Jakarta
-  EXPECT_EQ(MomentText(then, then + 1, kEn), "13:56:04 WIB");
-  EXPECT_EQ(MomentText(then, 0, kEn), "17 Dec 2026 13:56:04 WIB");
-  EXPECT_EQ(MomentText(then, 0, kId), "17 Des 2026 13.56.04 WIB");
+  EXPECT_EQ(TimestampText(then, then + 1, kEn), "13:56:04 WIB");
+  EXPECT_EQ(TimestampText(then, 0, kEn), "17 Dec 2026 13:56:04 WIB");
+  EXPECT_EQ(TimestampText(then, 0, kId), "17 Des 2026 13.56.04 WIB");
   unsetenv("TZ");
 }
 

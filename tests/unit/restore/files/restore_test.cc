@@ -23,9 +23,9 @@
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
 #include "tools/restore/files/restore.h"
-#include "tools/restore/files/unfinished.h"
+#include "tools/restore/files/unfinished_file.h"
 
-namespace kembar::documents {
+namespace kembar::restore {
 namespace {
 
 namespace fs = std::filesystem;
@@ -102,7 +102,7 @@ class RestoreFilesTest : public ::testing::Test {
     for (int n = 0; n < count; ++n) Add("paket/" + std::to_string(n), "isi " + std::to_string(n));
   }
   Result<RestoreReport> Try(bool overwrite = false) {
-    Fetcher fetcher("tebo", {channels_.Get(node_.address())});
+    client::Fetcher fetcher("tebo", {channels_.Get(node_.address())});
     return RestoreDocuments(&fetcher, placed_, (base_ / "to").string(), {.overwrite = overwrite},
                             [](uint64_t, uint64_t) {});
   }
@@ -136,7 +136,7 @@ class RestoreFilesTest : public ::testing::Test {
   fs::path base_;
   BusyNode node_;
   client::ChannelPool channels_;
-  std::vector<PlacedDocument> placed_;
+  std::vector<files::PlacedDocument> placed_;
 };
 
 TEST_F(RestoreFilesTest, NothingIsToldBeforeItIsOnDisk) {
@@ -173,7 +173,7 @@ TEST_F(RestoreFilesTest, AFileWithANameWasWholeAtAnEarlierSync) {
     named = 0;
     for (const std::string& name : Names("paket")) {
       const bool is_new = synced.insert(Read("paket/" + name)).second;
-      if (IsOwnFile(name)) continue;
+      if (files::IsOwnFile(name)) continue;
       EXPECT_FALSE(is_new) << name;
       ++named;
     }
@@ -196,7 +196,7 @@ TEST_F(RestoreFilesTest, AfterAFailedSyncNoFileHasAName) {
 TEST_F(RestoreFilesTest, AFileThatWaitsForItsSyncIsLeftAloneAndReplacesNothing) {
   AddMany(100);
   g_before_syncfs = [this] {
-    RemoveUnfinished(Tree::Open(base_ / "to/paket")->root());
+    RemoveUnfinished(files::Tree::Open(base_ / "to/paket")->root());
     Write("paket/7", "mine");
   };
   const RestoreReport report = Restore();
@@ -213,7 +213,7 @@ TEST_F(RestoreFilesTest, ABadFileCostsNoOtherFileOfItsCall) {
   placed_[6].document.sha256 = Sha256({"another content"});
   Write("file", "in the way");
   placed_[8].document.path = "file/8";
-  Fetcher fetcher("tebo", {channels_.Get(node_.address()), channels_.Get(other.address())});
+  client::Fetcher fetcher("tebo", {channels_.Get(node_.address()), channels_.Get(other.address())});
   const auto report =
       RestoreDocuments(&fetcher, placed_, base_ / "to", {}, [](uint64_t, uint64_t) {});
   ASSERT_OK(report);
@@ -320,4 +320,4 @@ TEST_F(RestoreFilesTest, ANameThatIsTooLongDoesNotStopTheOthers) {
 }
 
 }  // namespace
-}  // namespace kembar::documents
+}  // namespace kembar::restore

@@ -6,17 +6,17 @@
 #include <gtest/gtest.h>
 
 #include "replicator/log/record.h"
-#include "tests/unit/restore/plan/fake_past.h"
+#include "tests/unit/restore/plan/fake_log_history.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 class GoodFilesTest : public ::testing::Test {
  protected:
-  GoodFilesTest() : last_good_(past_.Write("old", 1)) {}
+  GoodFilesTest() : last_good_(history_.Write("old", 1)) {}
 
   void Name(const std::string& path, const StatedFile& stated = {}) {
-    past_.needs.documents[DocumentItem(path)] = {"paket/1", {stated}};
+    history_.needs.documents[DocumentItem(path)] = {"paket/1", {stated}};
   }
   static StatedFile HashOf(uint64_t size) {
     return {.algorithm = HashKind::kSha256, .hash = ToHex(Sha256({std::to_string(size)}))};
@@ -24,38 +24,38 @@ class GoodFilesTest : public ::testing::Test {
   // The files with their sizes, and then the losses with their subjects.
   std::string Brought() {
     const Result<RestorePlan> plan = PlanRestore(
-        &past_, {.scope = {.rows = false}, .good_files = last_good_, .last = past_.last()});
+        &history_, {.scope = {.rows = false}, .good_files = last_good_, .last = history_.last()});
     std::set<std::string> files;
     for (const auto& one : plan->files.found.documents)
       files.insert(one.document.path + "=" + std::to_string(one.document.size));
-    std::string text = FirstNames(files);
-    for (const Json& loss : LossesJson(plan->losses)) {
+    std::string text = AbbreviatedList(files);
+    for (const common::Json& loss : LossesJson(plan->losses)) {
       text += "; " + loss["kind"].get<std::string>() + " " +
-              FirstNames(loss["subjects"].get<std::set<std::string>>());
+              AbbreviatedList(loss["subjects"].get<std::set<std::string>>());
     }
     return text;
   }
 
-  FakePast past_;
+  FakeLogHistory history_;
   uint64_t last_good_;
 };
 
 TEST_F(GoodFilesTest, OnlyAHashSpeaksForAnOverwrittenFile) {
   Name("old");
   EXPECT_EQ(Brought(), "old=1");
-  past_.Write("old", 2);
+  history_.Write("old", 2);
   EXPECT_EQ(Brought(), "old=1; files-set-back old");
   Name("old", {.size = 2});
   EXPECT_EQ(Brought(), "old=1; files-set-back old; mismatch old");
   Name("old", HashOf(2));
   EXPECT_EQ(Brought(), "old=2");
-  past_.Write("old", 3);
+  history_.Write("old", 3);
   EXPECT_EQ(Brought(), "old=2; files-set-back old");
 }
 
 TEST_F(GoodFilesTest, ANewFileNeedsARowWhereRowsNameFiles) {
-  past_.Write("old.locked", 2);
-  past_.Delete("paket/1", DocumentItem("old"));
+  history_.Write("old.locked", 2);
+  history_.Delete("paket/1", DocumentItem("old"));
   EXPECT_EQ(Brought(), "old.locked=2, old=1; files-set-back old; unproven-files old.locked");
   Name("old");
   EXPECT_EQ(Brought(), "old=1; files-left-out old.locked; files-set-back old");
@@ -63,11 +63,11 @@ TEST_F(GoodFilesTest, ANewFileNeedsARowWhereRowsNameFiles) {
 
 TEST_F(GoodFilesTest, ALaterUploadComesAsItFirstArrivedWhole) {
   Name("new");
-  past_.Write("new", 0);
-  past_.Write("new", 5);
+  history_.Write("new", 0);
+  history_.Write("new", 5);
   EXPECT_EQ(Brought(), "new=5, old=1; unproven-files new");
-  past_.Write("new", 6);
-  past_.Delete("paket/1", DocumentItem("new"));
+  history_.Write("new", 6);
+  history_.Delete("paket/1", DocumentItem("new"));
   EXPECT_EQ(Brought(), "new=5, old=1; files-set-back new; unproven-files new");
   Name("new", HashOf(5));
   EXPECT_EQ(Brought(), "new=5, old=1; files-set-back new");
@@ -75,7 +75,7 @@ TEST_F(GoodFilesTest, ALaterUploadComesAsItFirstArrivedWhole) {
 
 TEST_F(GoodFilesTest, AnUploadThatArrivedOnlyEncryptedIsNamedAsMissing) {
   Name("new", {.size = 5});
-  past_.Write("new", 6);
+  history_.Write("new", 6);
   EXPECT_EQ(Brought(), "old=1; files-left-out new; missing-files new");
 }
 
@@ -89,4 +89,4 @@ TEST(GoodFiles, NoCommandUndoesTheirChoice) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -4,14 +4,14 @@
 
 #include <gtest/gtest.h>
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 // Each digit is a file of that size, and "-" is a deletion. Record n was written at microsecond n.
 ItemVersions VersionsLike(std::string_view story) {
   ItemVersions versions;
   for (const char step : story) {
-    restore::Version version{.index = versions.size() + 1, .deleted = step == '-'};
+    history::Version version{.index = versions.size() + 1, .deleted = step == '-'};
     if (!version.deleted) {
       version.sha256 = Sha256({std::string(1, step)});
       version.payload = EncodeDocument({.path = "bid.pdf",
@@ -49,4 +49,4 @@ TEST(ItemVersionsTest, AFileFromAfterTheLossIsNotOwn) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -8,13 +8,13 @@
 #include "replicator/schema/percent.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
-#include "tools/restore/plan/asked_past.h"
-#include "tools/restore/plan/moment_documents.h"
+#include "tools/restore/plan/document_snapshot.h"
+#include "tools/restore/plan/remote_log_history.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
-using fixture::FakeNode, documents::PlacedDocument, documents::Trouble;
+using fixture::FakeNode, files::PlacedDocument, files::DocumentTrouble;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
@@ -44,14 +44,14 @@ class ReferencedTest : public ::testing::Test {
   std::vector<std::string> Added(uint64_t index, const std::vector<std::string>& packages = {}) {
     v1::AsOf as_of;
     if (index > 0) as_of.set_index(index);
-    AskedPast past(client::LogHandle({node_.address(), "tebo"}, nullptr), stubs_);
+    RemoteLogHistory history(client::LogHandle({node_.address(), "tebo"}, nullptr), stubs_);
     const auto listed =
-        ListDocumentsOfMoment(&past, packages, as_of, {index > 0 ? index : kNewestRecord});
+        ListDocumentSnapshot(&history, packages, as_of, {index > 0 ? index : kNewestRecord});
     EXPECT_OK(listed);
-    const Referenced* const found = &listed->referenced;
+    const ReferencedDocuments* const found = &listed->referenced;
     living_ = listed->documents.size() - found->documents.size();
     dangling_.clear();
-    for (const Trouble& trouble : found->dangling) {
+    for (const DocumentTrouble& trouble : found->dangling) {
       dangling_.push_back(trouble.package + " " + trouble.path);
     }
     std::vector<std::string> added;
@@ -132,4 +132,4 @@ TEST_F(ReferencedTest, ADocumentOfAnotherPackageBelongsToTheMomentToo) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::restore

@@ -6,9 +6,9 @@
 #include <string>
 
 #include "tests/unit/assert_ok.h"
-#include "tools/restore/plan/moment.h"
+#include "tools/restore/plan/restore_target.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 constexpr int64_t kTargetNoonUs = 1'562'562'000'000'000;  // 2019-07-08 12:00 in Jakarta
@@ -62,7 +62,7 @@ TEST(RestoreTarget, ATimeInTheFutureIsRefused) {
 TEST(RestoreTarget, SomeTargetsNeedNoLog) {
   const client::LogHandle no_log;
   const auto choose = [&no_log](const char* text) {
-    return ChooseMoment(no_log, TargetAtNoon(text), "");
+    return ResolveRestoreTarget(no_log, TargetAtNoon(text), "");
   };
   EXPECT_EQ(choose("1,017")->index(), 1'017u);
   EXPECT_EQ(choose("newest")->at_case(), v1::AsOf::AT_NOT_SET);
@@ -72,4 +72,4 @@ TEST(RestoreTarget, SomeTargetsNeedNoLog) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::restore

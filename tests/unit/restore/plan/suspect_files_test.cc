@@ -7,18 +7,19 @@
 
 #include "replicator/base/join.h"
 #include "replicator/plan/good_version.h"
-#include "tests/unit/restore/plan/fake_past.h"
-#include "tools/restore/plan/fit.h"
+#include "tests/unit/restore/plan/fake_log_history.h"
+#include "tools/restore/plan/target_losses.h"
 
-namespace kembar::admin {
+namespace kembar::restore {
 namespace {
 
 class SuspectFilesTest : public ::testing::Test {
  protected:
   Loss LossOf(LossKind kind, PlanRequest request) {
     request.scope = {.rows = false, .packages = packages_};
-    request.last = past_.last();
-    const Losses losses = FitPlan(*PlanRestore(&past_, request), {.restore_command = "restore"});
+    request.last = history_.last();
+    const Losses losses =
+        LossesOnTarget(*PlanRestore(&history_, request), {.restore_command = "restore"});
     const Losses read = LossesFrom(LossesJson(losses));
     const Loss* const loss = FindLoss(read, kind);
     return loss == nullptr ? Loss() : *loss;
@@ -28,15 +29,15 @@ class SuspectFilesTest : public ::testing::Test {
   }
   Loss Copies(uint64_t last_good) {
     Loss loss = LossOf(LossKind::kSuspectCopies, {.good_files = last_good});
-    const PlanRequest earlier{.as_of = restore::AtIndex(last_good), .is_last_good = true};
+    const PlanRequest earlier{.as_of = history::AtIndex(last_good), .is_last_good = true};
     EXPECT_EQ(LossOf(LossKind::kSuspectCopies, earlier).subjects, loss.subjects);
     return loss;
   }
   // The incident begins after the last record. Both values of --as-of must agree.
   std::string Commands() {
-    const v1::AsOf as_of = restore::AtIndex(past_.last());
+    const v1::AsOf as_of = history::AtIndex(history_.last());
     EXPECT_EQ(CommandsOf({as_of}), "");
-    std::string commands = CommandsOf({.good_files = past_.last()});
+    std::string commands = CommandsOf({.good_files = history_.last()});
     EXPECT_EQ(CommandsOf({.as_of = as_of, .is_last_good = true}), commands);
     return commands;
   }
@@ -44,38 +45,38 @@ class SuspectFilesTest : public ::testing::Test {
     return {.algorithm = HashKind::kSha256, .hash = ToHex(Sha256({std::to_string(size)}))};
   }
 
-  FakePast past_;
+  FakeLogHistory history_;
   std::vector<std::string> packages_;
 };
 
 TEST_F(SuspectFilesTest, OnlyAHashClearsAnOverwrittenFile) {
-  for (const uint64_t size : {1U, 2U, 3U}) past_.Write("a", size);
-  past_.needs.documents["document/a"] = {"paket/1", {{.size = 3}}};
+  for (const uint64_t size : {1U, 2U, 3U}) history_.Write("a", size);
+  history_.needs.documents["document/a"] = {"paket/1", {{.size = 3}}};
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 2 --path a");
-  past_.needs.documents["document/a"].stated = {HashOf(1)};
+  history_.needs.documents["document/a"].stated = {HashOf(1)};
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
-  past_.needs.documents["document/a"].stated = {HashOf(3)};
+  history_.needs.documents["document/a"].stated = {HashOf(3)};
   EXPECT_EQ(Commands(), "");
 }
 
 TEST_F(SuspectFilesTest, UploadsRepairsAndWithdrawalsAreNotSuspect) {
-  for (const uint64_t size : {0U, 5U, 5U}) past_.Write("uploaded", size);
-  for (const uint64_t size : {1U, 2U, 1U}) past_.Write("repaired", size);
-  for (const uint64_t size : {1U, 2U}) past_.Write(kCanaryFile, size);
-  past_.Write("withdrawn", 1);
-  past_.Delete("paket/1", "document/withdrawn");
-  past_.named_earlier = {"document/withdrawn"};
-  past_.needs.documents["document/uploaded"] = {"paket/1", {StatedFile()}};
+  for (const uint64_t size : {0U, 5U, 5U}) history_.Write("uploaded", size);
+  for (const uint64_t size : {1U, 2U, 1U}) history_.Write("repaired", size);
+  for (const uint64_t size : {1U, 2U}) history_.Write(kCanaryFile, size);
+  history_.Write("withdrawn", 1);
+  history_.Delete("paket/1", "document/withdrawn");
+  history_.named_earlier = {"document/withdrawn"};
+  history_.needs.documents["document/uploaded"] = {"paket/1", {StatedFile()}};
   EXPECT_EQ(Commands(), "");
 }
 
 TEST_F(SuspectFilesTest, ARenamedFileThatNoRowHasNamedIsSuspect) {
-  past_.Write("a", 1);
-  past_.Delete("paket/1", "document/a");
-  past_.Write("a.locked", 2);
+  history_.Write("a", 1);
+  history_.Delete("paket/1", "document/a");
+  history_.Write("a.locked", 2);
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
-  past_.Write("b", 1);
-  past_.needs.documents["document/b"] = {"paket/1", {StatedFile()}};
+  history_.Write("b", 1);
+  history_.needs.documents["document/b"] = {"paket/1", {StatedFile()}};
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
   packages_ = {"paket/1"};
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
@@ -84,54 +85,56 @@ TEST_F(SuspectFilesTest, ARenamedFileThatNoRowHasNamedIsSuspect) {
 }
 
 TEST_F(SuspectFilesTest, AFileThatHasMovedToAnotherPackageIsNotSuspect) {
-  past_.Write("a", 1);
-  past_.Put("paket/2", "document/a",
-            VersionsOfFiles(&past_, {"document/a"})->at("document/a").front().payload);
-  past_.Delete("paket/1", "document/a");
+  history_.Write("a", 1);
+  history_.Put("paket/2", "document/a",
+               VersionsOfFiles(&history_, {"document/a"})->at("document/a").front().payload);
+  history_.Delete("paket/1", "document/a");
   packages_ = {"paket/1"};
   EXPECT_EQ(Commands(), "");
 }
 
 TEST_F(SuspectFilesTest, NewFilesWithoutARowMayBeCopies) {
-  for (const char* path : {"d/a.pdf", "d/0f3c", "d/a.pdf.locked"}) past_.Write(path, 1);
-  const uint64_t last_good = past_.Write("d/old.pdf", 1, -100'000);
-  past_.Write("d/a.pdf.later", 1);
-  past_.needs.documents["document/d/a.pdf"] = {"paket/1", {StatedFile()}};
+  for (const char* path : {"d/a.pdf", "d/0f3c", "d/a.pdf.locked"}) history_.Write(path, 1);
+  const uint64_t last_good = history_.Write("d/old.pdf", 1, -100'000);
+  history_.Write("d/a.pdf.later", 1);
+  history_.needs.documents["document/d/a.pdf"] = {"paket/1", {StatedFile()}};
   EXPECT_THAT(Copies(last_good).what.English(), ::testing::EndsWith(": d/a.pdf.locked, d/0f3c"));
   // A row names the folder.
   for (const char* item : {"document/d/0f3c", "document/d/a.pdf.locked"})
-    past_.needs.documents[item] = {"paket/1", {StatedFile()}};
+    history_.needs.documents[item] = {"paket/1", {StatedFile()}};
   EXPECT_THAT(Copies(last_good).subjects, ::testing::ElementsAre("d/a.pdf.locked"));
-  past_.needs.documents["document/d/a.pdf.locked"].stated = {HashOf(1)};
+  history_.needs.documents["document/d/a.pdf.locked"].stated = {HashOf(1)};
   EXPECT_THAT(Copies(last_good).subjects, ::testing::IsEmpty());
 }
 
 TEST_F(SuspectFilesTest, WithoutAnyRowACopyIsKnownByItsNameOrByADeletionInItsFolder) {
   for (const char* path : {"d/a.pdf", "d/a.pdf.locked", "d/b.pdf", "e/c.pdf", "e/0f3c"})
-    past_.Write(path, 1);
-  EXPECT_THAT(Copies(past_.last()).subjects, ::testing::ElementsAre("d/a.pdf.locked"));
-  const uint64_t last_good = past_.Delete("paket/1", "document/e/c.pdf");
+    history_.Write(path, 1);
+  EXPECT_THAT(Copies(history_.last()).subjects, ::testing::ElementsAre("d/a.pdf.locked"));
+  const uint64_t last_good = history_.Delete("paket/1", "document/e/c.pdf");
   EXPECT_THAT(Copies(last_good).subjects, ::testing::ElementsAre("d/a.pdf.locked", "e/0f3c"));
 }
 
 TEST_F(SuspectFilesTest, AFileThatArrivedDuringTheAttackGetsItsOwnCommand) {
   for (const uint64_t size : {1U, 0U}) {
-    past_.Write("a", size);
-    past_.Write("-b", size);
+    history_.Write("a", size);
+    history_.Write("-b", size);
   }
-  for (const uint64_t size : {1U, 2U}) past_.Write("c", size);
+  for (const uint64_t size : {1U, 2U}) history_.Write("c", size);
   EXPECT_EQ(Commands(),
             "restore --overwrite --as-of 5 --path c; "
             "restore --overwrite --as-of 2 --path a --path document/-b");
 }
 
 TEST_F(SuspectFilesTest, ARenamedFileGetsTheVersionBeforeItsEncryptionWithinThePeriod) {
-  for (const uint64_t size : {1U, 2U}) past_.Write("a", size);
-  past_.Delete("paket/1", "document/a");
-  const std::vector<PastVersion> versions =
-      VersionsOfFiles(&past_, {"document/a"})->at("document/a");
+  for (const uint64_t size : {1U, 2U}) history_.Write("a", size);
+  history_.Delete("paket/1", "document/a");
+  const std::vector<LoggedVersion> versions =
+      VersionsOfFiles(&history_, {"document/a"})->at("document/a");
   const auto earlier = [&versions](uint64_t restored, const SuspectPeriod& period) {
-    return VersionBeforeSuspectChange(versions, restored, {}, period).value_or(PastContent()).index;
+    return VersionBeforeSuspectChange(versions, restored, {}, period)
+        .value_or(LoggedContent())
+        .index;
   };
   EXPECT_EQ(earlier(0, {0, 3}), 1U);
   EXPECT_EQ(earlier(2, {2'000'000, 3}), 1U);
@@ -150,4 +153,4 @@ TEST(SuspectFiles, OnlyAPreviewShortensTheCommands) {
 }
 
 }  // namespace
-}  // namespace kembar::admin
+}  // namespace kembar::restore

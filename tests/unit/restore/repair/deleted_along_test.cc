@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/common/past/fake_log.h"
+#include "tests/unit/common/history/fake_log.h"
 #include "tools/restore/repair/dependents.h"
 
 namespace kembar::restore {
@@ -41,11 +41,11 @@ TEST(DeletedAlong, TellsItsTransactionFromItsNeighbours) {
 }
 
 TEST(Inherited, RowsThatAnEarlierAgentLeftWithoutAPackageAreFound) {
-  FakeLog log;
+  history::FakeLog log;
   log.Put("-", "row/s.bid_2026/7", R"({"id":"7","paket":"1"})");
   log.Put("-", "row/s.bid_2026/8", R"({"id":"8","paket":"2"})");
   const uint64_t end = log.Put("-", "row/s.price/1", R"({"id":"1","bid":"7"})");
-  Captured captured;
+  history::CapturedDatabase captured;
   for (const char* table : {"paket", "bid", "bid_2026", "price"}) {
     captured.tables[{"s", table}] = {
         .name = {"s", table}, .root = {"s", table}, .columns = {}, .key = {"id"}};

@@ -8,14 +8,14 @@
 #include <cmath>
 
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/common/past/fake_log.h"
-#include "tools/restore/warm/sink.h"
+#include "tests/unit/common/history/fake_log.h"
+#include "tools/restore/warm/database_standby.h"
 
 namespace kembar::restore {
 namespace {
 
 TEST(RowHistoryTest, OfPackages) {
-  FakeLog log;
+  history::FakeLog log;
   log.Put("p", "row/public.t/1", "x");
   log.Put("p", "row/public.t/1", "y");
   log.Put("q", "row/public.t/2", "z");
@@ -34,7 +34,7 @@ TEST(RowHistoryTest, OfPackages) {
 }
 
 TEST(RowHistoryTest, RowsMoveBetweenPackages) {
-  FakeLog log;
+  history::FakeLog log;
   log.Put("p", "row/public.t/1", "x");
   log.Delete("p", "row/public.t/1");
   log.Put("q", "row/public.t/1", "y");
@@ -50,7 +50,7 @@ TEST(RowHistoryTest, RowsMoveBetweenPackages) {
 }
 
 TEST(SinkStatusTest, SilenceIsNoLagOfZero) {
-  SinkStatus status;
+  DatabaseStandbyStatus status;
   status.applied_index = status.newest_index = 9;
   status.applied_time_us = 1'000'000;
   status.in_sync_us = 100'000'000;
@@ -60,7 +60,7 @@ TEST(SinkStatusTest, SilenceIsNoLagOfZero) {
   status.applied_time_us = 150'000'000;
   EXPECT_EQ(status.LagSeconds(160'000'000), 10);
   EXPECT_EQ(status.LagSeconds(140'000'000), 0) << "the source's clock is ahead";
-  EXPECT_TRUE(std::isinf(SinkStatus().LagSeconds(5'000'000)));
+  EXPECT_TRUE(std::isinf(DatabaseStandbyStatus().LagSeconds(5'000'000)));
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ TEST(DifferingColumnsTest, FloatsOfAnOlderServer) {
 }
 
 TEST(ExtraPlacerTest, FindsThePackageThroughParents) {
-  const Result<capture::Mapping> mapping = capture::Mapping::Parse(R"(
+  const Result<mapping::Mapping> mapping = mapping::Mapping::Parse(R"(
 [[package]]
 table = "public.paket"
 prefix = "paket/"
@@ -68,7 +68,7 @@ parent = "public.lelang"
 )",
                                                                    "test");
   ASSERT_OK(mapping);
-  Captured captured;
+  history::CapturedDatabase captured;
   for (const auto& [name, key] : {std::pair("paket", "pkt_id"), std::pair("lelang", "lls_id"),
                                   std::pair("jadwal", "dtj_id"), std::pair("lain", "id")}) {
     const TableName table{"public", name};
@@ -76,16 +76,16 @@ parent = "public.lelang"
   }
   const auto shape = [&](const char* name) { return captured.tables.at({"public", name}); };
   // The database has one row of lelang, of package 7.
-  ExtraPlacer finder(&*mapping, &captured, [](const auto& table, const std::string& key) {
+  ExtraRowPlacer finder(&*mapping, &captured, [](const auto& table, const std::string& key) {
     std::optional<capture::Row> row;
     if (table.name.table == "lelang" && key == "70") row = {{"lls_id", "pkt_id"}, {"70", "7"}};
     if (table.name.table == "paket" && key == "7") row = {{"pkt_id"}, {"7"}};
     return Result<std::optional<capture::Row>>(row);
   });
   struct {
-    ExtraPlacer* placer;
+    ExtraRowPlacer* placer;
     std::string Place(const capture::TableShape& table, const std::string& item,
-                      const capture::Row& row, const Captured&) const {
+                      const capture::Row& row, const history::CapturedDatabase&) const {
       return *placer->Place(table, item, row);
     }
   } placer{&finder};

@@ -5,13 +5,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/schema/fit.h"
+#include "replicator/schema/row_fit.h"
 #include "tests/unit/assert_ok.h"
-#include "tests/unit/common/past/fake_log.h"
+#include "tests/unit/common/history/fake_log.h"
 #include "tools/common/sql/sql.h"
-#include "tools/restore/plan/whole_moment.h"
+#include "tools/restore/plan/complete_recovery_point.h"
 #include "tools/restore/repair/lineage.h"
-#include "tools/restore/warm/next_filling.h"
+#include "tools/restore/warm/refill_check.h"
 
 namespace kembar::restore {
 namespace {
@@ -58,7 +58,7 @@ class RowsInMigration : public ::testing::Test {
   }
   void Put(const TableShape& shape, const std::vector<capture::ValueView>& values, size_t key = 0) {
     log_.Put("-", RowPrefix(shape.name) + std::string(*values[key]),
-             capture::EncodeRow(PayloadColumns(shape), values));
+             capture::EncodeRow(sql::PayloadColumns(shape), values));
   }
   void Sql(const std::vector<TableShape>& tables, bool with_identities = true) {
     std::string text = "\n";
@@ -75,28 +75,32 @@ class RowsInMigration : public ::testing::Test {
   uint64_t End() {
     return log_.Put("-", TransactionItem(log_.source, true), capture::EncodeMarker({.lsn = 1}));
   }
-  Captured Now() { return *ReadCaptured(&log_, AtIndex(End()), ""); }
-  admin::DatabaseCopy Planned() {
+  history::CapturedDatabase Now() {
+    return *history::ReadCaptured(&log_, history::AtIndex(End()), "");
+  }
+  DatabaseCopy Planned() {
     const Migration migration = *ReadMigration(&log_, Now());
     return {Now(), migration, *FindUnknowns(&log_, Now(), migration)};
   }
   std::vector<std::string> Unknown() { return ColumnNames(Planned().unknowns.values); }
   uint64_t WholeAt() {
-    return FindWholeMoment(&log_, Planned(), admin::Whole::kValues, {})->value().as_of;
+    return FindCompleteRecoveryPoint(&log_, Planned(), RequiredCompleteness::kValues, {})
+        ->value()
+        .as_of;
   }
   std::multiset<std::string> Rows() {
     std::multiset<std::string> rows;
-    const auto take = [&rows](Version row) {
+    const auto take = [&rows](history::Version row) {
       std::erase(row.payload, '"');
       rows.insert(ParseItem(row.item).table.table + row.payload);
       return Status::Ok();
     };
-    const ListQuery query{.item_prefix = kRowPrefix, .in_log_order = true};
+    const history::ListQuery query{.item_prefix = kRowPrefix, .in_log_order = true};
     EXPECT_OK(ListFittedRows(&log_, *ReadMigration(&log_, Now()), query, take));
     return rows;
   }
 
-  FakeLog log_;
+  history::FakeLog log_;
   const TableShape old_ = Shape("t", {"id", "a", "b"});
   uint64_t whole_ = 0;
 };
@@ -112,8 +116,8 @@ TEST_F(RowsInMigration, SwappedNamesFitOlderAndNewerSql) {
 }
 
 TEST_F(RowsInMigration, AWarmDatabaseWaitsForUnknownValues) {
-  const Captured before = Now();
-  NextFilling filling(&log_, &before, /*sql_to_come=*/true);
+  const history::CapturedDatabase before = Now();
+  RefillCheck filling(&log_, &before, /*sql_to_come=*/true);
   TableShape wider = Shape("t", {"id", "a", "b", "c"});
   wider.identity.columns[3].required = true;
   TableShape mark = wider;
@@ -123,7 +127,7 @@ TEST_F(RowsInMigration, AWarmDatabaseWaitsForUnknownValues) {
   EXPECT_THAT(Unknown(), ::testing::Contains("s.t"));
   EXPECT_EQ(WholeAt(), before.boundary.index);
   EXPECT_FALSE(*filling.IsReady(Now()));
-  EXPECT_FALSE(*NextFilling(&log_, &before, /*sql_to_come=*/false).IsReady(Now()));
+  EXPECT_FALSE(*RefillCheck(&log_, &before, /*sql_to_come=*/false).IsReady(Now()));
   Put(wider, {"1", "a1", "b1", "c1"});
   Put(wider, {"2", "a2", "b2", "c2"});
   Whole(wider);
@@ -131,8 +135,8 @@ TEST_F(RowsInMigration, AWarmDatabaseWaitsForUnknownValues) {
 }
 
 TEST_F(RowsInMigration, AWarmDatabaseNeedsOnlyTheSqlIfAllValuesAreKnown) {
-  const Captured before = Now();
-  NextFilling filling(&log_, &before, /*sql_to_come=*/true);
+  const history::CapturedDatabase before = Now();
+  RefillCheck filling(&log_, &before, /*sql_to_come=*/true);
   const TableShape swapped = Shape("t", {"id", "b", "a"});
   Record(swapped);
   EXPECT_FALSE(*filling.IsReady(Now()));
@@ -280,13 +284,13 @@ TEST_F(RowsInMigration, AConversionInTheSameTypeIsNamedBeforeItsSql) {
 }
 
 TEST_F(RowsInMigration, AColumnThatIsDroppedBesideAnUnreadTableIsNamed) {
-  const TableShape home = Shape("u", {"id", "b"}, 8), narrow = Shape("t", {"id", "a", ""});
-  Record(home);
+  const TableShape destination = Shape("u", {"id", "b"}, 8), narrow = Shape("t", {"id", "a", ""});
+  Record(destination);
   Whole(narrow);
-  Sql({narrow, home});
+  Sql({narrow, destination});
   EXPECT_THAT(Unknown(), ElementsAre("s.t.b", "s.u"));
   EXPECT_EQ(WholeAt(), whole_);
-  Whole(home);
+  Whole(destination);
   EXPECT_THAT(Unknown(), IsEmpty());
 }
 
@@ -322,8 +326,8 @@ TEST_F(RowsInMigration, AnOldRowIsFollowedThroughATakeoverInTheMiddleOfARename) 
   next.name.table = "v";
   next.columns[1].name = "c";
   const Lineage lineage = *Lineage::Read(&log_);
-  const TableStage first = lineage.StageOf(old_.name, PayloadColumns(old_), 1, whole_);
-  const TableWay way = lineage.Follow(first, {{next.name, next}});
+  const TableStage first = lineage.StageOf(old_.name, sql::PayloadColumns(old_), 1, whole_);
+  const TableEvolution way = lineage.Follow(first, {{next.name, next}});
   ASSERT_FALSE(way.empty());
   EXPECT_THAT(FormerColumns(way, {"c", "a"}).value(), ElementsAre("a", "b"));
   EXPECT_THAT(lineage.Follow(first, {}), IsEmpty());
@@ -334,8 +338,9 @@ TEST_F(RowsInMigration, AnOldDumpTakesARowWithoutTheLaterMigrations) {
   Sql({Shape("t", {"id", "a", ""})});
   End();
   const Lineage lineage = *Lineage::Read(&log_);
-  const TableWay way = lineage.Follow(lineage.StageOf(old_.name, PayloadColumns(old_), 1, whole_),
-                                      {{old_.name, Shape("t", {"id", "a", "b"}, 9)}});
+  const TableEvolution way =
+      lineage.Follow(lineage.StageOf(old_.name, sql::PayloadColumns(old_), 1, whole_),
+                     {{old_.name, Shape("t", {"id", "a", "b"}, 9)}});
   EXPECT_THAT(FormerColumns(way, {"b"}).value(), ElementsAre("b"));
 }
 

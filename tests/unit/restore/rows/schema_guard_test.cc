@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // schema_guard_test.cc — which SQL of a log may run, and how it is split into statements.
-#include "tools/restore/rows/objects.h"
+#include "tools/restore/rows/schema_objects.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

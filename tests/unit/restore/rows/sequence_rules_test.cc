@@ -28,11 +28,11 @@ TEST(SequenceRules, AReservedNumberWasNotDrawn) {
 }
 
 TEST(SequenceRules, DefaultsAreToldApart) {
-  EXPECT_EQ(FeedingOf("($1)::integer"), Feeding::kPlain);
-  EXPECT_EQ(FeedingOf("(($1 * 1000) + 639)"), Feeding::kFormula);
-  EXPECT_EQ(FeedingOf("('TDR-'::text || $1)"), Feeding::kFormula);
+  EXPECT_EQ(SequenceUsageOf("($1)::integer"), SequenceUsage::kPlain);
+  EXPECT_EQ(SequenceUsageOf("(($1 * 1000) + 639)"), SequenceUsage::kFormula);
+  EXPECT_EQ(SequenceUsageOf("('TDR-'::text || $1)"), SequenceUsage::kFormula);
   for (const char* other : {"", "kode($1)", "($1 + $1)", "((CURRENT_DATE)::text || $1)"})
-    EXPECT_EQ(FeedingOf(other), Feeding::kOther) << other;
+    EXPECT_EQ(SequenceUsageOf(other), SequenceUsage::kOther) << other;
 }
 
 }  // namespace

@@ -13,25 +13,25 @@ using testing::HasSubstr;
 TEST(ThresholdsTest, BuiltInRules) {
   const Thresholds& rules = Thresholds::BuiltIn();
   // Works (kgr_id 2): Rp 200 million, from 30 April 2025 Rp 400 million.
-  EXPECT_EQ(rules.Judge("200000000", "2", "2019-08-06"), Procurement::kDirectPossible);
-  EXPECT_EQ(rules.Judge("200000000.01", "2", "2019-08-06"), Procurement::kTenderNeeded);
-  EXPECT_EQ(rules.Judge("400000000.00", "2", "2025-04-29"), Procurement::kTenderNeeded);
-  EXPECT_EQ(rules.Judge("400000000.00", "2", "2025-04-30"), Procurement::kDirectPossible);
+  EXPECT_EQ(rules.Judge("200000000", "2", "2019-08-06"), ProcurementMethod::kDirectPossible);
+  EXPECT_EQ(rules.Judge("200000000.01", "2", "2019-08-06"), ProcurementMethod::kTenderNeeded);
+  EXPECT_EQ(rules.Judge("400000000.00", "2", "2025-04-29"), ProcurementMethod::kTenderNeeded);
+  EXPECT_EQ(rules.Judge("400000000.00", "2", "2025-04-30"), ProcurementMethod::kDirectPossible);
   EXPECT_EQ(rules.Judge("400000001", "Pekerjaan KONSTRUKSI", "2026-11-24"),
-            Procurement::kTenderNeeded);
+            ProcurementMethod::kTenderNeeded);
   // Goods stay; consultancy is lower.
-  EXPECT_EQ(rules.Judge("300000000", "0", "2026-11-24"), Procurement::kTenderNeeded);
-  EXPECT_EQ(rules.Judge("150000000", "1", "2026-11-24"), Procurement::kTenderNeeded);
-  EXPECT_EQ(rules.Judge("100000000", "4", "2026-11-24"), Procurement::kDirectPossible);
+  EXPECT_EQ(rules.Judge("300000000", "0", "2026-11-24"), ProcurementMethod::kTenderNeeded);
+  EXPECT_EQ(rules.Judge("150000000", "1", "2026-11-24"), ProcurementMethod::kTenderNeeded);
+  EXPECT_EQ(rules.Judge("100000000", "4", "2026-11-24"), ProcurementMethod::kDirectPossible);
 }
 
 TEST(ThresholdsTest, UnknownStaysUnknown) {
   const Thresholds& rules = Thresholds::BuiltIn();
-  EXPECT_EQ(rules.Judge("", "2", "2026-11-24"), Procurement::kUnknown);
-  EXPECT_EQ(rules.Judge("1e9", "2", "2026-11-24"), Procurement::kUnknown);
-  EXPECT_EQ(rules.Judge("1", "", "2026-11-24"), Procurement::kUnknown);
-  EXPECT_EQ(rules.Judge("1", "99", "2026-11-24"), Procurement::kUnknown);
-  EXPECT_EQ(rules.Judge("1", "2", "2010-01-01"), Procurement::kUnknown);
+  EXPECT_EQ(rules.Judge("", "2", "2026-11-24"), ProcurementMethod::kUnknown);
+  EXPECT_EQ(rules.Judge("1e9", "2", "2026-11-24"), ProcurementMethod::kUnknown);
+  EXPECT_EQ(rules.Judge("1", "", "2026-11-24"), ProcurementMethod::kUnknown);
+  EXPECT_EQ(rules.Judge("1", "99", "2026-11-24"), ProcurementMethod::kUnknown);
+  EXPECT_EQ(rules.Judge("1", "2", "2010-01-01"), ProcurementMethod::kUnknown);
 }
 
 TEST(ThresholdsTest, MistakesAreNamed) {

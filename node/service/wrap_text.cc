@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "node/service/wrap_text.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "replicator/text/commands_in_text.h"
+
+namespace kembar {
+namespace {
+
+constexpr size_t kHelpTextColumn = 30;
+
+size_t CharactersIn(std::string_view text) {
+  return static_cast<size_t>(std::ranges::count_if(
+      text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0) != 0x80; }));
+}
+
+// `head` begins the first line. The others begin with `indent` blanks.
+std::string WrapOneLine(std::string_view head, std::string_view text, size_t indent,
+                        size_t columns) {
+  std::string out;
+  std::string line(head);
+  bool has_word = false;
+  const auto next_line = [&](std::string_view end, size_t more) {
+    out.append(line).append(end).append("\n");
+    line.assign(indent + more, ' ');
+    has_word = false;
+  };
+  bool after_command = false;
+  for (const auto& [piece, offered] : PiecesOf(text)) {
+    // The sentence goes on after this command, so it gets a line of its own.
+    const bool enclosed = offered && piece.back().ends_with(';');
+    size_t width = 0;
+    for (const std::string_view word : piece) width += CharactersIn(word);
+    if (has_word && (enclosed || after_command || CharactersIn(line) + width > columns))
+      next_line("", piece.size() > 1 ? 2 : 0);
+    after_command = enclosed;
+    for (size_t i = 0; i < piece.size(); ++i) {
+      const size_t backslash = i + 1 < piece.size() ? 2 : 0;
+      const bool overflows = CharactersIn(line) + width - (has_word ? 0 : 1) > columns;
+      if (i > 0 && overflows && CharactersIn(line) + CharactersIn(piece[i]) + backslash > columns) {
+        next_line(" \\", 4);
+      }
+      width -= CharactersIn(piece[i]);
+      line += has_word ? piece[i] : piece[i].substr(piece[i].find_first_not_of(' '));
+      has_word = true;
+    }
+  }
+  return out + line;
+}
+
+// The width of "- ", "12. " or "[3/7] " at the beginning of `text`; 0: it is no item of a list.
+size_t MarkerWidth(std::string_view text) {
+  const std::string_view word = text.substr(0, text.find(' '));
+  const bool is_number = word.size() > 1 && word.ends_with('.') &&
+                         word.find_first_not_of("0123456789") == word.size() - 1;
+  const bool is_step =
+      word.starts_with('[') && word.find_first_not_of("[0123456789/]") == word.npos;
+  return word.size() < text.size() && (word == "-" || is_number || is_step) ? word.size() + 1 : 0;
+}
+
+// As "Warning: " or "hint: " does.
+bool BeginsWithLabel(std::string_view text) {
+  return text.substr(0, text.find(' ')).ends_with(':');
+}
+
+std::string WrapLines(std::string_view text, size_t columns, bool help) {
+  std::string out;
+  for (size_t at = 0, end = 0; at < text.size(); at = end + 1) {
+    end = std::min(text.find('\n', at), text.size());
+    const std::string_view line = text.substr(at, end - at);
+    size_t head = line.find_first_not_of(' ');
+    if (columns == 0 || CharactersIn(line) <= columns || head == line.npos) {
+      out += line;
+    } else {
+      const size_t marker = MarkerWidth(line.substr(head));
+      const size_t hang = !help && marker == 0 && BeginsWithLabel(line.substr(head)) ? 2 : 0;
+      head += marker;
+      if (help && head == 2 && line.size() > kHelpTextColumn && line[kHelpTextColumn - 1] == ' ') {
+        head = kHelpTextColumn;
+      }
+      out += WrapOneLine(line.substr(0, head), line.substr(head), head + hang, columns);
+    }
+    if (end < text.size()) out += '\n';
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string WrapText(std::string_view text, size_t columns) {
+  return WrapLines(text, columns, /*help=*/false);
+}
+
+std::string WrapHelp(std::string_view help, size_t columns) {
+  return WrapLines(help, columns, /*help=*/true);
+}
+
+}  // namespace kembar

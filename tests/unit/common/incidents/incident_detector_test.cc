@@ -1,0 +1,303 @@
+// SPDX-License-Identifier: Apache-2.0
+// When the records of a log are an incident, when it ends, and what the log's items say about it.
+#include "tools/common/incidents/incident_detector.h"
+
+#include <gtest/gtest.h>
+
+#include "replicator/health/incident_alarms.h"
+#include "replicator/schema/database_items.h"
+#include "replicator/schema/items.h"
+#include "replicator/schema/writer.h"
+
+namespace kembar::incidents {
+namespace {
+
+constexpr int64_t kJudgedSecond = 1'000'000;
+constexpr char kJudgedSource[] = "postgres/epns";
+
+class JudgeTest : public testing::Test {
+ protected:
+  JudgeTest() {
+    Rows(0, 600, "old");
+    Commit();
+    Pass(10);
+  }
+  void Append(const std::string& item, const std::string& payload, bool put = true,
+              bool ends = true) {
+    v1::Record record;
+    record.set_index(++index_);
+    log_us_ = std::max(log_us_, time_us_);
+    record.set_time_us(log_us_);
+    if (log_us_ != time_us_) record.set_clock_us(time_us_);
+    record.set_kind(put ? v1::RECORD_KIND_PUT : v1::RECORD_KIND_DELETE);
+    record.set_source(item.starts_with(kIncidentItems) ? "kembarctl/siti@tebo" : kJudgedSource);
+    record.set_package(item.starts_with(kRowPrefix) ? "paket/1" : "-");
+    record.set_item(item);
+    record.set_payload(payload);
+    record.set_batch_end(ends);
+    detector_.Take(record);
+  }
+  // An empty `content` deletes the rows.
+  void Rows(int from, int count, const std::string& content) {
+    for (int n = from; n < from + count; ++n) {
+      const std::string key = std::to_string(n);
+      Append("row/public.bids/" + key, content + key, !content.empty(), false);
+    }
+  }
+  void Commit(int64_t seconds_ago = 0) {
+    Append(TransactionItem(kJudgedSource, true),
+           capture::EncodeMarker(
+               {.lsn = index_, .committed_us = time_us_ - seconds_ago * kJudgedSecond}));
+  }
+  void Pass(int seconds) {
+    for (int i = 0; i < seconds; ++i) {
+      time_us_ += kJudgedSecond;
+      detector_.Wait(kJudgedSecond);
+    }
+  }
+  // Empties the table, and writes the incident as the agent does.
+  Incident Damage() {
+    Rows(0, 600, "");
+    Commit();
+    Pass(12);
+    const Incident incident = Newest().incident;
+    Append(IncidentItem(incident), EncodeIncident(incident));
+    return incident;
+  }
+  void Claims(bool plain) {
+    Append(std::string(kIncidentAcceptPrefix) + kJudgedSource, EncodeAcceptance({}));
+    Append(WriterItemName(kJudgedSource, WriterItem::kClaim),
+           EncodeWriterClaim({.id = "new", .plain_move_us = plain ? time_us_ : 0}));
+  }
+  // Ends a copy that lacks one row, has another one in an older form, and has five of its own.
+  void CopyDiffers() {
+    Rows(0, 1, "");
+    Rows(1, 1, "older");
+    Rows(700, 5, "own");
+    Commit();
+    Pass(12);
+  }
+  DetectedIncident Newest() const {
+    return detector_.findings().empty() ? DetectedIncident() : detector_.findings().back();
+  }
+  bool Restored() const { return Newest().restored; }
+
+  uint64_t index_ = 1;
+  int64_t log_us_ = 0;  // the time_us of the last record
+  int64_t time_us_ = 1'800'000'000 * kJudgedSecond;
+  IncidentDetector detector_{kJudgedSource, {}, {.point = {index_, time_us_}}};
+};
+
+TEST_F(JudgeTest, ALossThatLastsIsAnIncident) {
+  const uint64_t good = index_;
+  const Incident incident = Damage();
+  EXPECT_EQ(incident.last_good_index, good);
+  EXPECT_EQ(incident.id, std::to_string(good + 1));
+  EXPECT_EQ(incident.kind, IncidentKind::kRowsLost);
+  EXPECT_EQ(Newest().loss.lost, 600U);
+}
+
+TEST_F(JudgeTest, RowsThatCameBeforeTheCopyOfATableDoNotMakeUpForItsLoss) {
+  const TableName bids{"public", "bids"};
+  Append(TableItem(bids), capture::EncodeTable({bids, bids, {{"id", "text"}}, {"id"}, ""}), true,
+         false);
+  Commit();
+  Rows(600, 400, "new");
+  Commit();
+  Pass(1);
+  Rows(0, 350, "");
+  Commit();
+  Pass(70);
+  EXPECT_EQ(Newest().loss.lost, 350U);
+  EXPECT_EQ(Newest().loss.packages.size(), 1U);
+}
+
+TEST_F(JudgeTest, APlainMovePermitsNoLossEvenAfterARestart) {
+  Claims(true);
+  const uint64_t good = index_ - 1;
+  Claims(false);
+  CopyDiffers();
+  const Incident incident = Newest().incident;
+  EXPECT_EQ(incident.last_good_index, good);
+  EXPECT_EQ(Newest().loss.lost, 2U);
+  Append(IncidentItem(incident), EncodeIncident(incident));
+  EXPECT_FALSE(Restored());
+  Rows(0, 2, "old");
+  Commit();
+  Pass(2);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, AMoveByATakeoverOpensNone) {
+  Claims(false);
+  CopyDiffers();
+  EXPECT_TRUE(detector_.findings().empty());
+}
+
+TEST_F(JudgeTest, AMoveDuringAnIncidentOpensNone) {
+  const Incident open{.id = "7",
+                      .source = kJudgedSource,
+                      .kind = IncidentKind::kSetBack,
+                      .time_us = time_us_,
+                      .last_good_index = index_,
+                      .last_good_time_us = time_us_};
+  Append(IncidentItem(open), EncodeIncident(open));
+  Claims(true);
+  CopyDiffers();
+  EXPECT_TRUE(detector_.findings().empty());
+}
+
+TEST_F(JudgeTest, AMoveEndsWithItsCopy) {
+  Claims(true);
+  Commit();
+  CopyDiffers();
+  EXPECT_TRUE(detector_.findings().empty());
+}
+
+TEST_F(JudgeTest, ItemsThatOnlyLookLikeRowsAreNoTable) {
+  for (const bool put : {true, false}) {
+    for (int n = 0; n < 600; ++n) Append("row/kas/" + std::to_string(n), "", put, false);
+    Commit();
+    Pass(12);
+  }
+  EXPECT_TRUE(detector_.findings().empty());
+}
+
+TEST_F(JudgeTest, ATableThatIsFilledAgainWithinTenSecondsIsNone) {
+  Rows(0, 600, "");
+  Commit();
+  for (int second = 0; second < 10; ++second) {
+    Pass(1);
+    ASSERT_TRUE(detector_.findings().empty());
+  }
+  Rows(0, 300, "with a new column");
+  Pass(5);  // the transaction is slow to arrive
+  ASSERT_TRUE(detector_.findings().empty());
+  Rows(300, 300, "with a new column");
+  Commit(5);
+  Pass(100);
+  EXPECT_TRUE(detector_.findings().empty());
+}
+
+TEST_F(JudgeTest, ALossInsideAnOpenIncidentHasItsOwn) {
+  const Incident first = Damage();
+  Rows(1'000, 300, "new");
+  Commit();
+  Pass(5);
+  const uint64_t good = index_;
+  Rows(1'000, 300, "");
+  Commit();
+  Pass(12);
+  ASSERT_EQ(detector_.findings().size(), 2U);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+  EXPECT_EQ(Newest().loss.lost, 300U);
+  Append(IncidentEndItem(first), EncodeIncidentEnd({.by = "siti", .reason = "intended"}));
+  Pass(100);
+  ASSERT_EQ(detector_.findings().size(), 1U);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+}
+
+TEST_F(JudgeTest, AClockThatWasAheadProlongsNoAnnouncement) {
+  for (const int64_t jump_s : {7 * 3'600, -7 * 3'600}) {
+    time_us_ += jump_s * kJudgedSecond;
+    Commit();
+    Append(ExpectationItem(jump_s > 0 ? kJudgedSource : ""), EncodeExpectation(3, "siti", ""));
+  }
+  Pass(15);
+  const Incident incident = Damage();
+  EXPECT_EQ(Newest().loss.lost, 600U);
+  EXPECT_LE(incident.time_us, time_us_);
+}
+
+TEST_F(JudgeTest, NewRowsDoNotHideALossWhileTheAgentWasAway) {
+  Pass(90'000);
+  Rows(0, 600, "");
+  Commit(80'000);
+  Rows(1'000, 700, "new");
+  Commit(60'000);
+  ASSERT_FALSE(detector_.findings().empty());
+  EXPECT_LT(Newest().incident.last_good_time_us, time_us_ - 80'000 * kJudgedSecond);
+}
+
+TEST_F(JudgeTest, TheLastGoodMomentIsBeforeTheSchemaLostTheTable) {
+  const uint64_t good = index_;
+  const TableName table{"public", "bids"};
+  Append(
+      TableItem(table),
+      capture::EncodeTable({.name = table, .root = table, .columns = {{"id", "int"}}, .key = {}}));
+  Append(kPreDataItem, "no tables");
+  Commit();
+  Rows(0, 600, "");
+  Append(TableItem(table), "", false);
+  Commit();
+  Pass(12);
+  EXPECT_EQ(Newest().incident.last_good_index, good);
+}
+
+TEST_F(JudgeTest, AnAnnouncementCoversItsTimeOnly) {
+  Append(ExpectationItem(""), EncodeExpectation(60, "siti", ""));
+  Rows(0, 300, "");
+  Commit();
+  Pass(61);
+  EXPECT_TRUE(detector_.findings().empty());
+  Rows(300, 300, "");
+  Commit();
+  Pass(12);
+  EXPECT_EQ(Newest().loss.lost, 300U);
+}
+
+TEST_F(JudgeTest, OnlyTheLostKeysEndIt) {
+  Damage();
+  Rows(1'000, 600, "other bids");
+  Commit();
+  Pass(12);
+  EXPECT_FALSE(Restored());
+  Rows(0, 600, "with a new timestamp");
+  Commit();
+  Pass(12);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, ARestoredDatabaseThatWasAcceptedEndsIt) {
+  Damage();
+  Append(std::string(kIncidentAcceptPrefix) + kJudgedSource, EncodeAcceptance({}));
+  Rows(0, 600, "old");
+  Commit();
+  Pass(12);
+  EXPECT_TRUE(Restored());
+}
+
+TEST_F(JudgeTest, AClosedIncidentStaysClosedAfterALateUpdate) {
+  const Incident incident = Damage();
+  Append(IncidentEndItem(incident), EncodeIncidentEnd({.by = "siti", .reason = "intended"}));
+  Append(IncidentItem(incident), EncodeIncident(incident));
+  Pass(100);
+  EXPECT_TRUE(detector_.findings().empty());
+  EXPECT_TRUE(detector_.registry().Open().empty());
+}
+
+TEST(IncidentBook, AnIncidentThatCannotBeReadStillRaisesItsAlarm) {
+  for (const char* payload :
+       {"", "[1]", "{\"kind\":7,\"value\":\"x\",\"examples\":3,\"lost\":-1}"}) {
+    IncidentRegistry registry;
+    registry.Take("incident/42/documents/berkas", payload, 50, 7, "");
+    EXPECT_EQ(LastGoodIndex(registry.Open()), 41U);
+    ASSERT_EQ(IncidentAlarms(registry).size(), 1U);
+    EXPECT_EQ(IncidentAlarms(registry)[0].condition, Condition::kFilesLost);
+  }
+}
+
+TEST(IncidentBook, TheAlarmNamesPackagesAndRupiahInBothLanguages) {
+  const Incident incident{
+      .id = "9", .source = kJudgedSource, .packages = 12, .value = "1500000.50"};
+  IncidentRegistry registry;
+  registry.Take(IncidentItem(incident), EncodeIncident(incident), 50, 7, "");
+  const Alarm alarm = IncidentAlarms(registry).at(0);
+  EXPECT_EQ(SeverityOf(alarm), Severity::kCritical);
+  EXPECT_NE(AlarmText(alarm).find("12 packages worth Rp 1,500,000.50."), std::string::npos);
+  EXPECT_NE(AlarmText(alarm, Language::kIndonesian).find("12 paket senilai Rp 1.500.000,50."),
+            std::string::npos);
+}
+
+}  // namespace
+}  // namespace kembar::incidents

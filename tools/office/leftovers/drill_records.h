@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+// drill_records.h — what the earlier drills of a log mean for the next drill, and for a takeover.
+//
+// Thread-safety: none. Only ReadDrillRecords is not pure.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "replicator/health/drill.h"
+#include "replicator/schema/protocols.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/office/rebuild/agenda.h"
+
+namespace kembar::office {
+
+using DrillRecords = std::map<uint64_t, Drill>;  // by the index of the record
+Result<DrillRecords> ReadDrillRecords(const client::LogHandle& handle);
+
+// Says why the next drill must restore all files. Empty: a sample will do.
+Msg WhyNoSample(const DrillRecords& drill_records, const Releases& members);
+
+// An older site takes each drill for a whole one. Says whether `next` would end an alarm there that
+// must stay.
+bool WouldMisleadOlderSite(const DrillRecords& drill_records, const Drill& next,
+                           const Releases& members);
+
+struct TakeoverTime {
+  std::optional<double> seconds;  // without warm standbys; unset: it is not known
+  Msg text;
+};
+TakeoverTime ExpectTakeoverTime(const DrillRecords& drill_records, const TakeoverFacts& facts);
+
+// What the last drill and the last rehearsal at this site have found, if they have failed.
+std::vector<Msg> WarningsOfDrills(const DrillRecords& drill_records, const std::string& site);
+
+}  // namespace kembar::office

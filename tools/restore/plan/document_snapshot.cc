@@ -1,0 +1,182 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/plan/document_snapshot.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "replicator/log/record.h"
+#include "replicator/log/record_time.h"
+#include "replicator/plan/shortfall.h"
+#include "replicator/schema/erasure_order.h"
+#include "replicator/schema/percent.h"
+#include "tools/common/client/ignored.h"
+
+namespace kembar::restore {
+
+namespace {
+
+Status FollowRows(PlanLogHistory* history, client::Needs needs, const Transit& transit,
+                  DocumentSnapshot* found) {
+  ReferencedDocuments& referenced = found->referenced;
+  referenced.packages = std::move(needs.packages);
+  std::map<std::string, size_t> misfits;  // their places in the list, by item
+  for (size_t at = 0; at < found->documents.size(); ++at) {
+    const Document& document = found->documents[at].document;
+    const auto need = needs.documents.find(DocumentItem(EncodePath(document.path)));
+    if (need == needs.documents.end()) continue;
+    // Its earlier versions are read only if they can matter.
+    if (MismatchOf(document, need->second.stated, /*had_content=*/true) == Flaw::kNone) {
+      needs.documents.erase(need);
+    } else {
+      misfits[need->first] = at;
+    }
+  }
+  std::set<std::string> items;
+  for (const auto& need : needs.documents) items.insert(need.first);
+  ASSIGN_OR_RETURN(VersionsByItem versions, VersionsOfFiles(history, items));
+  for (const auto& [item, need] : needs.documents) {
+    const LoggedContents contents = ContentsOf(versions[item]);
+    const LoggedContent* const chosen = ChooseVersion(contents, need.stated, transit);
+    if (chosen == nullptr) {
+      referenced.dangling.push_back(
+          {need.package, files::PathOfItem(item), Msg("the log never had it")});
+      referenced.stated_of_dangling[files::PathOfItem(item)] = need.stated;
+      continue;
+    }
+    files::PlacedDocument placed = PlacedOf(*chosen);
+    referenced.NoteIfDiffers(need.package, placed.document.path, MismatchOf(*chosen, need.stated));
+    if (IsSetBack(*chosen, contents, transit))
+      referenced.set_back.push_back({need.package, placed.document.path, {}});
+    if (!LivesAt(*chosen, versions[item], transit.as_of)) referenced.documents.push_back(placed);
+    if (!misfits.contains(item)) {
+      found->documents.push_back(std::move(placed));
+    } else if (auto& listed = found->documents[misfits.at(item)]; listed.index != placed.index) {
+      referenced.passed_over.push_back(std::exchange(listed, std::move(placed)));
+    }
+  }
+  for (const client::LostNumber& lost : needs.lost) {
+    const Flaw flaw = lost.what.flaw;
+    referenced.dangling.push_back({lost.package,
+                                   kAttachmentPrefix + lost.what.table + "/" + lost.what.number,
+                                   flaw == Flaw::kNoRow      ? Msg("no row has this number")
+                                   : flaw == Flaw::kNotWhole ? Msg("its record cannot be read")
+                                                             : Msg("its row names no file")});
+  }
+  return {};
+}
+
+}  // namespace
+
+// A few documents are asked for by their names, because the log may have half a million.
+Result<VersionsByItem> VersionsOfFiles(PlanLogHistory* history,
+                                       const std::set<std::string>& items) {
+  constexpr size_t kAskedByNameMax = 1'000;
+  VersionsByItem versions;
+  if (items.size() > kAskedByNameMax) {
+    RETURN_IF_ERROR(history->FileVersions(kDocumentPrefix, [&](const LoggedVersion& one) {
+      if (items.contains(one.item)) versions[one.item].push_back(one);
+      return true;
+    }));
+    return versions;
+  }
+  for (const std::string& item : items) {
+    RETURN_IF_ERROR(history->FileVersions(item, [&](const LoggedVersion& one) {
+      if (one.item == item) versions[one.item].push_back(one);
+      return true;
+    }));
+  }
+  return versions;
+}
+
+Result<client::Needs> NeedsOfRestoredRows(PlanLogHistory* history,
+                                          const std::vector<std::string>& packages,
+                                          const DocumentSnapshot& found) {
+  ASSIGN_OR_RETURN(client::Needs needs, history->items()->NeedsOf(found.as_of, packages));
+  if (!found.end_before_cut) return needs;
+  ASSIGN_OR_RETURN(client::Needs restored,
+                   history->items()->NeedsOf(history::AtIndex(*found.end_before_cut), packages));
+  restored.documents.merge(needs.documents);
+  restored.packages.merge(needs.packages);
+  return restored;
+}
+
+void ReferencedDocuments::NoteIfDiffers(const std::string& package, const std::string& path,
+                                        Flaw flaw) {
+  if (flaw == Flaw::kNone) return;
+  differing.push_back({package, path,
+                       flaw == Flaw::kEmptied ? Msg("it is empty now, although it had a content")
+                       : flaw == Flaw::kSizeDiffers
+                           ? Msg("its size is not the one that its row states")
+                           : Msg("its hash is not the one that its row states")});
+}
+
+common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased) {
+  return common::ListOf(erased, [](const ErasedDocument& one) -> common::Json {
+    return {{"package", one.placed.package},
+            {"path", common::JsonPath(one.placed.document.path)},
+            {"order", one.order}};
+  });
+}
+
+Result<DocumentSnapshot> ListDocumentSnapshot(PlanLogHistory* history,
+                                              const std::vector<std::string>& packages,
+                                              const v1::AsOf& as_of, const Transit& transit) {
+  DocumentSnapshot found{.as_of = as_of};
+  ASSIGN_OR_RETURN(found.end_before_cut, EndBeforeCut(history, transit.as_of));
+  client::Needs needs;
+  const auto list_files = [&]() -> Status {
+    ASSIGN_OR_RETURN(found.documents, history->Files(as_of, packages, &found.unreadable));
+    return {};
+  };
+  const auto list_needs = [&history, &packages, &needs, snapshot = found]() -> Status {
+    ASSIGN_OR_RETURN(needs, NeedsOfRestoredRows(history, packages, snapshot));
+    return {};
+  };
+  RETURN_IF_ERROR(history->ReadBoth(list_files, list_needs));
+  RETURN_IF_ERROR(FollowRows(history, std::move(needs), transit, &found));
+  return found;
+}
+
+bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found) {
+  if (!client::IsCountedItem(record)) return true;
+  const std::string& item = record.item();
+  if (item.starts_with(kAttachmentPrefix) || item.starts_with(kErasureItems)) return false;
+  if (!record.documents().empty()) return false;
+  if (!found->referenced.passed_over.empty() && item.starts_with(kProgressPrefix)) return false;
+  if (found->end_before_cut && item.starts_with(kTransactionPrefix)) return false;
+  if (!item.starts_with(kDocumentPrefix)) {
+    // A row may have stopped naming a file. That matters only if the file is not there as it
+    // states.
+    const ReferencedDocuments& amiss = found->referenced;
+    return (record.package() == kNoPackage && !item.starts_with(kRowPrefix)) ||
+           (amiss.documents.empty() && amiss.dangling.empty() && amiss.differing.empty());
+  }
+  // The agent writes its canary again and again, also while the application is stopped.
+  Result<Document> canary = DecodeDocument(record.payload());
+  if (item != DocumentItem(kCanaryFile) || !canary.ok() || canary->path != kCanaryFile)
+    return false;
+  const auto old = std::ranges::find_if(
+      found->documents, [](const auto& placed) { return placed.document.path == kCanaryFile; });
+  if (old == found->documents.end() || record.kind() != v1::RECORD_KIND_PUT) return false;
+  *old = {record.package(), record.index(), *std::move(canary), RecordTime(record)};
+  return true;
+}
+
+client::Nodes NodesOf(const client::LogHandle& handle, const DocumentSnapshot& found) {
+  return handle.cluster()->Holders(handle.log(), found.node);
+}
+
+Result<uint64_t> IndexOfDocuments(history::LogReader* log, const v1::AsOf& as_of,
+                                  const history::TransactionBoundary& boundary) {
+  if (as_of.at_case() == v1::AsOf::AT_NOT_SET) return uint64_t{0};
+  uint64_t index = boundary.index;
+  const history::ListQuery query{.item_prefix = kDocumentPrefix, .as_of = as_of};
+  RETURN_IF_ERROR(log->List(query, [&index](const history::Version& version) {
+    index = std::max(index, version.index);
+    return Status::Ok();
+  }));
+  return index;
+}
+
+}  // namespace kembar::restore

@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// document_snapshot.h — lists the documents that belong to a recovery point.
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "replicator/plan/file_version.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/files/fetch.h"
+#include "tools/common/history/captured.h"
+#include "tools/common/json/json.h"
+#include "tools/restore/plan/plan_log_history.h"
+
+namespace kembar::restore {
+
+// A document whose content the sites have agreed to erase.
+struct ErasedDocument {
+  files::PlacedDocument placed;
+  std::string order;
+};
+// Returns a list of {package, path, order}.
+common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased);
+
+inline files::PlacedDocument PlacedOf(const LoggedContent& content) {
+  return {content.package, content.index, content.document, content.time_us};
+}
+
+// What has become of the documents that rows lead to.
+struct ReferencedDocuments {
+  // The chosen versions that did not exist at the recovery point. They came later, or had ended
+  // before.
+  std::vector<files::PlacedDocument> documents = {};
+  std::vector<files::PlacedDocument> passed_over = {};  // living ones whose place those take
+  // Documents whose newest version stays away, because its row has not arrived.
+  std::vector<files::DocumentTrouble> set_back = {};
+  // Documents without any version in the log, and numbers that lead to no document. The path of
+  // such a number is "attachment/TABLE/NUMBER".
+  std::vector<files::DocumentTrouble> dangling = {};
+  std::map<std::string, std::vector<StatedFile>> stated_of_dangling = {};  // by path
+  // Documents that do not fit their rows. They are restored as they are.
+  std::vector<files::DocumentTrouble> differing = {};
+  // The packages whose rows lead to a document, by the id of its item.
+  std::unordered_map<NameId, std::vector<std::string>> packages = {};
+
+  void NoteIfDiffers(const std::string& package, const std::string& path, Flaw flaw);
+};
+
+// What `--as-of last-good-files` has made of the newest files (good_files.h). Paths are encoded.
+struct GoodFiles {
+  uint64_t last_good = 0;             // 0: it was not asked for
+  std::set<std::string> judged = {};  // all that have changed after that record
+  std::set<std::string> set_back = {}, left_out = {}, unproven = {};
+};
+
+struct DocumentSnapshot {
+  v1::AsOf as_of = {};
+  std::shared_ptr<client::NodeStubs> node = {};       // the node that was asked
+  std::vector<files::PlacedDocument> documents = {};  // one version of each file
+  ReferencedDocuments referenced = {};
+  std::vector<files::DocumentTrouble> unreadable = {};
+  std::vector<ErasedDocument> erased = {};      // no other version takes their place
+  std::optional<uint64_t> end_before_cut = {};  // see EndBeforeCut
+  GoodFiles good = {};
+};
+
+// Returns all versions of these documents, in any order.
+using VersionsByItem = std::map<std::string, std::vector<LoggedVersion>>;
+Result<VersionsByItem> VersionsOfFiles(PlanLogHistory* history, const std::set<std::string>& items);
+// If the snapshot cuts a transaction, the rows before it count too, and their sizes and hashes
+// hold.
+Result<client::Needs> NeedsOfRestoredRows(PlanLogHistory* history,
+                                          const std::vector<std::string>& packages,
+                                          const DocumentSnapshot& found);
+// `packages` are whole names; none means all.
+Result<DocumentSnapshot> ListDocumentSnapshot(PlanLogHistory* history,
+                                              const std::vector<std::string>& packages,
+                                              const v1::AsOf& as_of, const Transit& transit);
+// Takes the next record of the log into a list of all packages' documents. False: the record may
+// change so much that they must be listed again.
+bool RollSnapshotForward(const v1::Record& record, DocumentSnapshot* found);
+// Returns the node that listed the documents, then all others with the log: any may have a chunk.
+client::Nodes NodesOf(const client::LogHandle& handle, const DocumentSnapshot& found);
+// Returns the --as-of with which the documents fit a database that was restored as of `as_of`, and
+// so up to `boundary`. 0: the newest documents. A file is recorded some seconds after its row, so
+// the boundary itself may be too early.
+Result<uint64_t> IndexOfDocuments(history::LogReader* log, const v1::AsOf& as_of,
+                                  const history::TransactionBoundary& boundary);
+
+}  // namespace kembar::restore

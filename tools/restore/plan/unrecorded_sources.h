@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+// unrecorded_sources.h — finds the sources whose new data is not being captured.
+//
+// Pure, apart from what the log answers.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "replicator/health/conditions.h"
+#include "tools/restore/plan/plan_log_history.h"
+
+namespace kembar::restore {
+
+// Whether the source's new data is not recorded until a person acts. An agent that only holds
+// deletions back raises the same alarm, but it still records new files.
+bool BlocksRecording(const Alarm& alarm);
+
+// At the record `last`, an incident stops their capture, or their agent fails or is refused.
+Result<std::set<std::string>> FindUnrecordedSources(PlanLogHistory* history, uint64_t last);
+
+}  // namespace kembar::restore

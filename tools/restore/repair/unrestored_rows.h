@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// unrestored_rows.h — finds the rows that were deleted with a package, but are not restored with
+// it.
+//
+// Thread-safety: the function uses the node and the reader that it is given.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/restore/repair/repair.h"
+
+namespace kembar::restore {
+
+struct UnrestoredRows {
+  std::set<std::string> items;     // of rows without a package, which are still deleted
+  std::set<std::string> packages;  // other packages that lost rows in the same transaction
+};
+
+// `deletions` are those of the package's rows among `wanted`.
+Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::string& log_name,
+                                          history::LogReader* log, const std::string& source,
+                                          const RowHistories& wanted,
+                                          std::vector<history::Version> deletions);
+
+}  // namespace kembar::restore

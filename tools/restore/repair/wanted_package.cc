@@ -1,0 +1,583 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/restore/repair/wanted_package.h"
+
+#include <algorithm>
+#include <iterator>
+#include <tuple>
+#include <utility>
+
+#include "node/service/language.h"
+#include "replicator/base/escape.h"
+#include "replicator/log/record.h"
+#include "replicator/schema/attachment.h"
+#include "replicator/schema/other_data.h"
+#include "replicator/schema/percent.h"
+#include "replicator/text/texts.h"
+#include "tools/common/client/ignored.h"
+#include "tools/common/client/needs.h"
+#include "tools/common/incidents/expiry.h"
+#include "tools/common/mapping/mapping.h"
+#include "tools/common/settings/application.h"
+#include "tools/common/sql/sql.h"
+#include "tools/restore/plan/incidents.h"
+#include "tools/restore/plan/remote_plan.h"
+#include "tools/restore/repair/deletion.h"
+#include "tools/restore/repair/dependents.h"
+#include "tools/restore/repair/package_history.h"
+
+namespace kembar::restore {
+namespace {
+
+using history::AtIndex, history::Version;
+using Versions = ItemVersions;
+
+// Reads the history of one package, and of what it needs outside.
+class PackageHistoryReader {
+ public:
+  PackageHistoryReader(std::shared_ptr<client::NodeStubs> node, const std::string& log,
+                       std::string package)
+      : node_(std::move(node)), name_(log), log_(node_, log), package_(std::move(package)) {}
+
+  history::LogReader* log() { return &log_; }
+
+  // Whether one of the package's own items is deleted. It reads no older versions.
+  Result<bool> HasDeleted(const v1::AsOf& as_of) {
+    bool found = false;
+    RETURN_IF_ERROR(client::ListItems(node_.get(), client::ItemsRequest(name_, as_of, package_),
+                                      [&found](const v1::ItemVersion& version) {
+                                        found = version.kind() == v1::RECORD_KIND_DELETE;
+                                        return !found;
+                                      }));
+    return found;
+  }
+
+  // Returns the versions of one item, with payloads. A search of all packages is slow, so it comes
+  // last.
+  Result<Versions> VersionsOf(const std::string& item) {
+    Versions all;
+    for (const std::string& package : {package_, std::string(kNoPackage)}) {
+      ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, package, item, {}, true));
+      std::ranges::move(listed[item], std::back_inserter(all));
+    }
+    std::ranges::sort(all, std::greater{}, &Version::index);
+    if (!all.empty() && !all.front().deleted) return all;
+    if (!all.empty()) {
+      ASSIGN_OR_RETURN(const auto moves, FindMoves({{all.front().index, item}}));
+      if (moves.empty()) return all;
+    }
+    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, "", item, {}, true));
+    return std::move(listed[item]);
+  }
+
+  // The rows of the table of files that had this number when it lost the last of them.
+  Result<std::vector<std::pair<ItemChange, Attachment>>> LastRowsOf(const std::string& table,
+                                                                    const std::string& number,
+                                                                    const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(
+        const auto items,
+        ListVersions(&log_, kNoPackage, AttachmentsOf(HolderOfNumber(table, number)), as_of, true));
+    int64_t last_us = 0;
+    for (const auto& [item, versions] : items) last_us = std::max(last_us, versions[0].time_us);
+    std::vector<std::pair<ItemChange, Attachment>> rows;
+    for (const auto& [item, versions] : items) {
+      const Version* const put = NewestPut(versions, {});
+      const Version& last = versions.front();
+      if (put == nullptr) continue;
+      if (last.deleted && last_us - last.time_us > kDeletionGapUs) continue;
+      ASSIGN_OR_RETURN(Attachment row, DecodeAttachment(put->payload).Prepend(put->Which()));
+      ItemChange change{row.row, last.index, last.time_us, last.deleted};
+      rows.emplace_back(std::move(change), std::move(row));
+    }
+    return rows;
+  }
+
+  // What was deleted last among the package's own items. `items` are these, as of `as_of`.
+  Result<std::optional<Deletion>> OwnDeletion(const std::map<std::string, Versions>& items,
+                                              const v1::AsOf& as_of) {
+    std::vector<ItemChange> changes;
+    std::map<uint64_t, std::string> deleted;
+    for (const auto& [item, versions] : items) {
+      if (!IsDocument(item) && !IsRowItem(item)) continue;
+      if (versions.front().deleted) deleted[versions.front().index] = item;
+      for (const Version& version : versions) {
+        if (!version.deleted) changes.push_back({item, version.index, version.time_us, false});
+      }
+    }
+    ASSIGN_OR_RETURN(const auto successors, FindSuccessors(&log_, package_, items, as_of));
+    std::erase_if(deleted, [&](const auto& one) { return successors.contains(one.second); });
+    std::erase_if(changes, [&](const auto& one) { return successors.contains(one.item); });
+    if (deleted.empty()) return std::optional<Deletion>();
+    ASSIGN_OR_RETURN(const auto moves, FindMoves(deleted));
+    ASSIGN_OR_RETURN(const auto rewrites, ReadRewrites(node_.get(), name_, package_, as_of));
+    for (const auto& [index, item] : deleted) {
+      const Versions& versions = items.at(item);
+      const auto move = moves.find(index);
+      if (move == moves.end()) {
+        if (!rewrites.contains(index)) changes.push_back({item, index, versions[0].time_us, true});
+      } else if (move->second.package() == kNoPackage) {
+        ASSIGN_OR_RETURN(const auto end, EndOutside(versions, move->second, as_of));
+        if (end) changes.push_back(*end);
+      }
+    }
+    RETURN_IF_ERROR(DiscountMigrations(&log_, &changes));
+    std::vector<Version> deletions;
+    for (const ItemChange& one : changes) {
+      if (one.deleted)
+        deletions.push_back({package_, one.item, one.index, one.time_us, true, {}, {}});
+    }
+    ASSIGN_OR_RETURN(const auto expired,
+                     incidents::FindExpiredRows(&log_, deletions, kDeletionGapUs));
+    std::erase_if(changes,
+                  [&](const auto& one) { return one.deleted && expired.contains(one.item); });
+    ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
+    return LastDeletion(std::move(changes), own_row);
+  }
+
+  // The deletions of what the package still needs outside itself.
+  Result<std::vector<ItemChange>> NeededDeletions(const v1::AsOf& as_of) {
+    constexpr size_t kLacksMax = 20;  // each costs some calls
+    auto request = client::RequestFor<v1::ShowPackageRequest>(name_);
+    request.set_package(package_);
+    request.set_living(true);
+    *request.mutable_as_of() = as_of;
+    ASSIGN_OR_RETURN(const auto shown,
+                     client::ReadWhole(node_->tender, &v1::Tender::Stub::ShowPackage, request));
+    std::vector<ItemChange> changes;
+    size_t lacks = 0;
+    for (const v1::NeededDocument& document : shown.documents()) {
+      const bool no_row = document.flaw() == v1::FLAW_NO_ROW;
+      const bool no_file = document.flaw() == v1::FLAW_NO_FILE && !document.item().empty();
+      if ((no_row || no_file) && ++lacks > kLacksMax) break;
+      if (no_row) {
+        ASSIGN_OR_RETURN(const auto rows, LastRowsOf(document.table(), document.number(), as_of));
+        for (const auto& row : rows) changes.push_back(row.first);
+      } else if (no_file) {
+        ASSIGN_OR_RETURN(Versions versions, VersionsOf(document.item()));
+        std::erase_if(versions, [&as_of](const Version& one) { return !IsAtOrBefore(one, as_of); });
+        if (versions.empty() || !versions[0].deleted) continue;
+        changes.push_back({document.item(), versions[0].index, versions[0].time_us, true});
+      }
+    }
+    return changes;
+  }
+
+  Result<client::Needs> Needs(const v1::AsOf& as_of) {
+    return client::FindNeeds(node_.get(), name_, as_of, {package_});
+  }
+
+  Result<UnrestoredRows> Left(const std::string& source, const WantedPackage& wanted,
+                              Versions deletions) {
+    return FindUnrestoredRows(node_.get(), name_, &log_, source, wanted.rows, std::move(deletions));
+  }
+
+  // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
+  // with the hash of what it then became. OwnDeletion counts them as deleted.
+  const std::map<std::string, Digest>& detached() const { return detached_; }
+
+ private:
+  // An item moves by a deletion that the next record follows with the same item in another package.
+  // Returns these next records, by the index of the deletion.
+  Result<std::map<uint64_t, v1::Record>> FindMoves(const std::map<uint64_t, std::string>& deleted) {
+    constexpr uint64_t kReadAcross = 16;
+    std::map<uint64_t, v1::Record> moves;
+    const auto take = [&](const v1::Record& record) {
+      const auto before = deleted.find(record.index() - 1);
+      if (before != deleted.end() && before->second == record.item() &&
+          record.kind() == v1::RECORD_KIND_PUT && client::IsCountedItem(record)) {
+        moves[before->first] = record;
+      }
+      return true;
+    };
+    for (auto at = deleted.begin(); at != deleted.end();) {
+      auto request = client::RequestFor<v1::ReadRequest>(name_);
+      request.set_from(at->first);
+      request.set_to(at->first + 1);
+      for (; at != deleted.end() && at->first <= request.to() + kReadAcross; ++at) {
+        request.set_to(at->first + 1);
+      }
+      RETURN_IF_ERROR(client::ReadRecords(node_.get(), request, client::Deadline::Never(), take));
+    }
+    return moves;
+  }
+
+  // An item that has left for "-" counts as deleted if it was deleted there, or if it was changed
+  // as it left. If it left unchanged, only the mapping or its parent has changed.
+  Result<std::optional<ItemChange>> EndOutside(const Versions& inside, const v1::Record& left,
+                                               const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(auto listed, ListVersions(&log_, kNoPackage, left.item(), as_of, false));
+    const Versions& outside = listed[left.item()];
+    const Version* const was = NewestPut(inside, {});
+    std::optional<ItemChange> end;
+    if (outside.empty() || was == nullptr) return end;
+    const Version& last = outside.front();
+    if (last.deleted) {
+      ASSIGN_OR_RETURN(const auto moves, FindMoves({{last.index, last.item}}));
+      if (moves.empty()) end = {last.item, last.index, last.time_us, true};
+    } else if (!IsDocument(last.item) && last.index == left.index() && last.sha256 != was->sha256) {
+      detached_[last.item] = last.sha256;
+      end = {last.item, inside.front().index, last.time_us, true};
+    }
+    return end;
+  }
+
+  // Returns the item of the package's own row; empty: no mapping names it.
+  Result<std::string> OwnRow(const v1::AsOf& as_of) {
+    ASSIGN_OR_RETURN(const auto mappings, history::ReadItems(&log_, kMappingPrefix, as_of));
+    std::string prefix, row;
+    for (const Version& text : mappings) {
+      const Result<mapping::Mapping> mapping = mapping::Mapping::Parse(text.payload, text.item);
+      if (!mapping.ok()) continue;  // a newer agent has written it
+      for (const mapping::PackageTable& table : mapping->packages()) {
+        if (!package_.starts_with(table.prefix) || table.prefix.size() < prefix.size()) continue;
+        prefix = table.prefix;
+        row = RowPrefix(table.table) + package_.substr(prefix.size());
+      }
+    }
+    return row;
+  }
+
+  const std::shared_ptr<client::NodeStubs> node_;
+  const std::string name_;
+  history::LogReader log_;
+  const std::string package_;
+  std::map<std::string, Digest> detached_;
+};
+
+// Collects a WantedPackage.
+class WantedFinder {
+ public:
+  WantedFinder(PackageHistoryReader* reader, std::string package, const v1::AsOf& as_of,
+               const RestorePlan& plan)
+      : reader_(reader),
+        package_(std::move(package)),
+        as_of_(as_of),
+        captured_(plan.database ? &plan.database->captured : nullptr),
+        rows_as_of_(plan.database ? AtIndex(captured_->boundary.index) : as_of),
+        transit_(plan.transit) {}
+
+  // Of the plan, it fills only the list of files.
+  Result<WantedPackage> Run(const PackageRestoreRequest& wish) {
+    wanted_.takers = std::make_unique<PackageTakers>(*reader_->log(), package_);
+    if (as_of_.has_index())
+      held_ = {as_of_.index(), captured_ != nullptr ? captured_->boundary.time_us : 0};
+    ASSIGN_OR_RETURN(own_, ListVersions(reader_->log(), package_, "", {}, true));
+    for (const auto& [item, versions] : own_) {
+      const v1::AsOf& item_as_of = IsDocument(item) ? as_of_ : rows_as_of_;
+      const auto then = std::ranges::find_if(
+          versions, [&item_as_of](const Version& one) { return IsAtOrBefore(one, item_as_of); });
+      if (then != versions.end() && !then->deleted) AddOwn(item, held_);
+    }
+    if (captured_ != nullptr) RETURN_IF_ERROR(AddNeeds(rows_as_of_));
+    if (wish.with_deleted) RETURN_IF_ERROR(AddDeleted());
+    if (captured_ != nullptr) {
+      wanted_.before_rows =
+          wanted_.rules.earlier != 0 ? wanted_.rules.earlier : rows_as_of_.index();
+      RETURN_IF_ERROR(AddDependents(wish));
+      const SuccessorSearch search{package_, own_, wish.keys, wish.also, wish.with_deleted};
+      ASSIGN_OR_RETURN(wanted_.rekeyed,
+                       FollowSuccessors(reader_->log(), search, &wanted_.rows, &wanted_.rules));
+      RETURN_IF_ERROR(AddLeft(wish.also));
+      RETURN_IF_ERROR(NoteTakenNumbers());
+    }
+    for (const std::string& item : wish.keep) {
+      if (wanted_.rows.erase(item) + documents_.erase(item) > 0) continue;
+      return WrongUsage(Msg("--keep: {} has no item {} at that recovery point", {package_, item}),
+                        Msg());
+    }
+    for (const auto& [item, stated] : documents_) RETURN_IF_ERROR(AddDocument(item, stated));
+    const bool deleted = first_deleted_ != UINT64_MAX && as_of_.at_case() == v1::AsOf::AT_NOT_SET;
+    found_.as_of = deleted ? AtIndex(first_deleted_ - 1) : as_of_;
+    return std::move(wanted_);
+  }
+
+ private:
+  void AddOwn(const std::string& item, const HeldUntil& held) {
+    wanted_.takers->NoteHeld(item, held);
+    if (IsDocument(item)) documents_.try_emplace(item);
+    if (IsRowItem(item) && captured_ != nullptr) AddRow(item, own_.at(item), UINT64_MAX);
+  }
+
+  // Returns what the application states about the file.
+  std::vector<StatedFile>& Want(const std::string& document, const HeldUntil& held) {
+    wanted_.takers->NoteHeld(document, held);
+    return documents_[document];
+  }
+
+  // Takes the newest version up to the restore target and up to `last`, even if it was deleted
+  // since.
+  void AddRow(const std::string& item, const Versions& versions, uint64_t last) {
+    const Version* const put = NewestPut(versions, AtIndex(std::min(last, rows_as_of_.index())));
+    if (put == nullptr || wanted_.rows.contains(item)) return;
+    RowHistory& row = wanted_.rows[item];
+    row.newest = put->index;
+    row.put = *put;
+    for (const std::string& document : put->documents) wanted_.rules.ties[document].insert(item);
+    for (const Version& version : versions) {
+      if (version.index > put->index) row.until = std::min(row.until, version.index - 1);
+      if (version.deleted) continue;
+      if (version.index > put->index) wanted_.rules.changed_later.insert(item);
+      row.digests.insert(version.sha256);
+    }
+  }
+
+  Status AddOutsideRow(const std::string& item, const HeldUntil& held) {
+    if (wanted_.rows.contains(item)) return {};
+    wanted_.takers->NoteHeld(item, held);
+    ASSIGN_OR_RETURN(outside_[item], reader_->VersionsOf(item));
+    AddRow(item, outside_[item], LastOwnVersion(outside_[item], held.index));
+    return {};
+  }
+
+  // What another package has written into a row of a table of files is no state of ours.
+  Status NoteTakenNumbers() {
+    RowRules& rules = wanted_.rules;
+    RETURN_IF_ERROR(wanted_.takers->FollowNumbers(wanted_.before_rows, &rules));
+    for (const auto& [item, versions] : outside_) {
+      const uint64_t held = wanted_.takers->Held(item).index;
+      const Version* const then = NewestPut(versions, AtIndex(held));
+      if (then == nullptr || !rules.ties.contains(item)) continue;
+      if (LastOwnVersion(versions, held) != versions[0].index) rules.ended.insert(item);
+      if (versions[0].deleted || versions[0].sha256 == then->sha256) continue;
+      ASSIGN_OR_RETURN(const std::string taker, wanted_.takers->Of(item));
+      if (taker.empty()) continue;
+      rules.taken[item] = taker;
+      wanted_.rows.erase(item);
+      AddRow(item, versions, held);
+    }
+    return {};
+  }
+
+  Status AddNeeds(const v1::AsOf& item_as_of) {
+    ASSIGN_OR_RETURN(const client::Needs needs, reader_->Needs(item_as_of));
+    for (const auto& row : needs.rows) RETURN_IF_ERROR(AddOutsideRow(row.first, held_));
+    for (const auto& [item, need] : needs.documents) {
+      if (auto& stated = Want(item, held_); stated.empty()) stated = need.stated;
+    }
+    for (const client::LostNumber& lost : needs.lost) {
+      RETURN_IF_ERROR(AddNumber(lost.what.table, lost.what.number, item_as_of));
+    }
+    return {};
+  }
+
+  // Adds the deleted rows of a number that the package holds, and what they need.
+  Status AddNumber(const std::string& table, const std::string& number,
+                   const v1::AsOf& item_as_of) {
+    if (!numbers_.emplace(table, number).second) return {};
+    ASSIGN_OR_RETURN(const auto rows, reader_->LastRowsOf(table, number, item_as_of));
+    if (rows.empty()) {
+      found_.referenced.dangling.push_back(
+          {package_, table + " " + number, Msg("the log never had it")});
+    }
+    for (const auto& found : rows) {
+      const Attachment& row = found.second;
+      const HeldUntil held =
+          found.first.deleted ? HeldUntil{found.first.index - 1, found.first.time_us} : held_;
+      RETURN_IF_ERROR(AddOutsideRow(row.row, held));
+      if (row.document && !row.document->empty()) Want(*row.document, held).push_back(row.stated);
+      if (!row.folder.empty() && found.first.deleted) {  // its files, as they were with the row
+        ASSIGN_OR_RETURN(const client::Needs then, reader_->Needs(AtIndex(found.first.index - 1)));
+        for (const auto& file : then.documents) {
+          if (file.first.starts_with(row.folder)) Want(file.first, held);
+        }
+      }
+      for (const AttachmentNumber& next : row.numbers) {
+        if (!next.optional) RETURN_IF_ERROR(AddNumber(next.table, next.number, item_as_of));
+      }
+    }
+    return {};
+  }
+
+  Status AddDeleted() {
+    ASSIGN_OR_RETURN(const auto deletion, reader_->OwnDeletion(own_, {}));
+    if (!deletion || !deletion->standing) return {};
+    for (const ItemChange& change : deletion->items) {
+      AddOwn(change.item, {change.index - 1, change.time_us});
+      const auto detached = reader_->detached().find(change.item);
+      if (detached != reader_->detached().end() && wanted_.rows.contains(change.item)) {
+        wanted_.rows.at(change.item).digests.insert(detached->second);
+      }
+    }
+    // A row may have left the package before it was deleted. The earlier record counts.
+    uint64_t first = UINT64_MAX;
+    int64_t lost_us = INT64_MAX;
+    for (const ItemChange& change : deletion->items) {
+      if (IsDocument(change.item)) continue;
+      first = std::min(first, own_.at(change.item).front().index);
+      lost_us = std::min(lost_us, change.time_us);
+    }
+    if (first == UINT64_MAX || captured_ == nullptr) return {};
+    ASSIGN_OR_RETURN(
+        const history::TransactionBoundary before,
+        history::FindBoundary(reader_->log(), AtIndex(first - 1), captured_->boundary.source));
+    wanted_.rules.earlier = before.index;
+    held_ = {before.index, lost_us};
+    return AddNeeds(AtIndex(before.index));
+  }
+
+  Status AddChildren(const PackageRestoreRequest& wish, std::vector<Version> rows, uint64_t index,
+                     const HeldUntil& held) {
+    ASSIGN_OR_RETURN(const auto found, FindDependents(reader_->log(), wish.tables, wish.keys, index,
+                                                      std::move(rows)));
+    for (const Version& row : found) {
+      wanted_.rules.dependents[row.item] = package_;
+      RETURN_IF_ERROR(AddOutsideRow(row.item, held));
+    }
+    return {};
+  }
+
+  Status AddDependents(const PackageRestoreRequest& wish) {
+    std::vector<Version> rows, living;
+    for (const auto& [item, row] : wanted_.rows) {
+      if (row.put.package != package_) continue;
+      rows.push_back(row.put);
+      if (wanted_.rules.earlier != 0 && row.until == UINT64_MAX) living.push_back(row.put);
+    }
+    // What hangs on the rest of the package is still its own, even if it was written again.
+    if (!living.empty())
+      RETURN_IF_ERROR(AddChildren(wish, std::move(living), rows_as_of_.index(), {}));
+    const uint64_t index = wanted_.before_rows;
+    ASSIGN_OR_RETURN(const auto inherited,
+                     FindInherited(reader_->log(), *captured_, wish.heirs, index, package_, rows));
+    for (const InheritedRow& row : inherited) {
+      rows.push_back(row.version);
+      RETURN_IF_ERROR(AddOutsideRow(row.version.item, held_));
+      for (const std::string& document : row.place.documents) Want(document, held_);
+      for (const AttachmentNumber& one : row.place.attachments.attachment.numbers) {
+        if (!one.optional) RETURN_IF_ERROR(AddNumber(one.table, one.number, AtIndex(index)));
+      }
+    }
+    return AddChildren(wish, std::move(rows), index, held_);
+  }
+
+  // A row that has come back since still shows when it was deleted.
+  Status AddLeft(const std::set<TableName>& also) {
+    Versions deletions;
+    for (const auto& [item, row] : wanted_.rows) {
+      const auto own = own_.find(item);
+      if (own == own_.end()) continue;
+      const auto next = std::find_if(
+          own->second.rbegin(), own->second.rend(),
+          [after = row.put.index](const Version& one) { return one.deleted && one.index > after; });
+      if (next != own->second.rend()) deletions.push_back(*next);
+    }
+    wanted_.left = reader_->Left(captured_->boundary.source, wanted_, std::move(deletions));
+    if (also.empty()) return {};
+    RETURN_IF_ERROR(wanted_.left.status());
+    for (const std::string& item : std::exchange(wanted_.left->items, {})) {
+      if (also.contains(ParseItem(item).table)) RETURN_IF_ERROR(AddOutsideRow(item, held_));
+      if (!wanted_.rows.contains(item)) wanted_.left->items.insert(item);
+    }
+    return {};
+  }
+
+  Status AddDocument(const std::string& item, const std::vector<StatedFile>& stated) {
+    const auto own = own_.find(item);
+    const bool here = own != own_.end() && !own->second.front().deleted;
+    ASSIGN_OR_RETURN(const Versions versions,
+                     here ? Result<Versions>(own->second) : reader_->VersionsOf(item));
+    auto best = ChooseDocument(versions, stated, transit_, wanted_.takers->Held(item));
+    std::string taker;
+    if (best && (best->followed || best->doubtful)) {
+      ASSIGN_OR_RETURN(taker, wanted_.takers->Of(item));
+      const std::string& now = versions[0].package;
+      if (!versions[0].deleted && now != kNoPackage && now != package_ &&
+          now != best->placed.package)
+        taker = now;
+      if (!taker.empty()) wanted_.rules.taken[item] = taker;
+    }
+    if (!best || (best->doubtful && !taker.empty())) {
+      if (best) wanted_.rules.files_away.insert(item);
+      found_.referenced.dangling.push_back(
+          {package_, ShownItem(item), Msg("the log never had it")});
+    } else if (const std::string& by = best->placed.document.source;
+               by.empty() || by.starts_with(kDocumentsSources)) {  // not those of an import
+      found_.referenced.NoteIfDiffers(package_, best->placed.document.path, best->mismatch);
+      if (best->set_back) found_.referenced.set_back.push_back({package_, ShownItem(item), {}});
+      found_.documents.push_back(std::move(best->placed));
+      if (versions[0].deleted) first_deleted_ = std::min(first_deleted_, versions[0].index);
+    }
+    return {};
+  }
+
+  PackageHistoryReader* const reader_;
+  const std::string package_;
+  const v1::AsOf as_of_;
+  const history::CapturedDatabase* const captured_;  // null: the log holds no database
+  const v1::AsOf rows_as_of_;                        // the end of the last transaction until as_of_
+  const Transit transit_;
+  HeldUntil held_;  // until when the package had what is being added
+  std::map<std::string, Versions> own_, outside_;
+  std::map<std::string, std::vector<StatedFile>> documents_;
+  std::set<std::pair<std::string, std::string>> numbers_;
+  uint64_t first_deleted_ = UINT64_MAX;  // the oldest deletion of one of the documents
+  WantedPackage wanted_;
+  DocumentSnapshot& found_ = wanted_.plan.files.found;
+};
+
+}  // namespace
+
+// The name of a row or a document for people.
+std::string ShownItem(const std::string& item) {
+  const ItemName name = ParseItem(item);
+  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
+  return DecodePath(name.key).value_or(name.key);
+}
+
+Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
+                                  const v1::AsOf& as_of) {
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  PackageHistoryReader reader(std::move(node), handle.log(), package);
+  std::map<std::string, Versions> items;
+  ASSIGN_OR_RETURN(const bool has_deleted, reader.HasDeleted(as_of));
+  if (has_deleted) {
+    ASSIGN_OR_RETURN(items, ListVersions(reader.log(), package, "", as_of, false));
+  }
+  ASSIGN_OR_RETURN(const auto own, reader.OwnDeletion(items, as_of));
+  ASSIGN_OR_RETURN(const auto needed, reader.NeededDeletions(as_of));
+  if (!own && needed.empty()) return common::Json();
+  Deletion deletion{.items = needed, .standing = true};
+  if (own && (own->standing || needed.empty())) {
+    deletion = *own;
+    for (const ItemChange& change : needed) {
+      const bool known = std::ranges::count(own->items, change.item, &ItemChange::item) > 0;
+      if (!known) deletion.items.push_back(change);
+    }
+  }
+  std::ranges::sort(deletion.items, {}, &ItemChange::index);
+  const ItemChange& first = deletion.items.front();
+  std::string command = common::ApplicationCommand("restore package " + ShellWord(package));
+  // While an incident is open, a restore needs an explicit restore target.
+  ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
+  if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
+    command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";
+  }
+  if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
+  return common::Json{
+      {"time", JsonTime(deletion.whole ? own->items.front().time_us : first.time_us)},
+      {"as_of", first.index - 1},
+      {"whole", deletion.whole},
+      {"standing", deletion.standing},
+      {"items", common::ListOf(deletion.items, &ItemChange::item)},
+      {"command", command}};
+}
+
+Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
+                                        PlanRequest request, const PackageRestoreRequest& wish) {
+  ASSIGN_OR_RETURN(auto node, handle.Reader());
+  PackageHistoryReader reader(std::move(node), handle.log(), package);
+  WantedPackage wanted;
+  request.scope.packages = {package};
+  request.scope.pick = [&](const RestorePlan& begun) -> Result<DocumentSnapshot> {
+    ASSIGN_OR_RETURN(wanted, WantedFinder(&reader, package, request.as_of, begun).Run(wish));
+    if (wanted.rows.empty() && wanted.plan.files.found.documents.empty()) {
+      return Status(Code::kNotFound,
+                    Msg("the log has nothing of package {} at that recovery point", {package}),
+                    Msg("kembarctl package show {}", {ShellWord(package)}));
+    }
+    return std::move(wanted.plan.files.found);
+  };
+  ASSIGN_OR_RETURN(wanted.plan, MakePlan(handle, request));
+  return wanted;
+}
+
+}  // namespace kembar::restore

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+// wanted_package.h — reads from the log what a package has lost, and what its restore must bring
+// back (page 10 of the guide).
+//
+// Thread-safety: none.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tools/common/postgres/foreign_keys.h"
+#include "tools/restore/plan/restore_plan.h"
+#include "tools/restore/repair/package_takers.h"
+#include "tools/restore/repair/reinserted_rows.h"
+#include "tools/restore/repair/repair.h"
+#include "tools/restore/repair/unrestored_rows.h"
+
+namespace kembar::restore {
+
+// Returns the "deleted" of `package show`: {time, as_of, whole, standing, items, command}, or null
+// if nothing of the package is deleted.
+Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
+                                  const v1::AsOf& as_of);
+// The name of a row or a document for people.
+std::string ShownItem(const std::string& item);
+
+struct WantedPackage {
+  // Its `dangling` files are what the package needs, and the log never had. Its places are those of
+  // a recovery point at which the deleted documents were there.
+  RestorePlan plan;
+  RowHistories rows;
+  RowRules rules;  // has what the log says, but no choice of the person
+  std::unique_ptr<PackageTakers> takers;
+  Result<UnrestoredRows> left =
+      UnrestoredRows();                      // a failure to find these does not stop the restore
+  uint64_t before_rows = 0;                  // a record at which the deleted rows were there
+  std::map<std::string, Successor> rekeyed;  // the result of FollowSuccessors
+};
+struct PackageRestoreRequest {
+  bool with_deleted = false;  // adds what was deleted last, unless something has taken its place
+  std::vector<postgres::ForeignKey> keys = {};  // those of the database
+  postgres::Heirs heirs = {};
+  std::set<TableName> also = {};    // the rows of these tables come back instead of being left
+  std::set<std::string> keep = {};  // these items are not wanted
+  TableShapes tables = {};          // those of the database
+};
+// Finds the rows and documents of the package.
+Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,
+                                        PlanRequest request, const PackageRestoreRequest& wish);
+
+// Finds the documents of `restore documents --path`. A path names a file or a folder, relative to
+// the uploads or below `dir`. Without --as-of, a deleted file is found in its last version.
+Result<DocumentSnapshot> ListDocumentsAtPaths(const client::LogHandle& handle,
+                                              const std::vector<std::string>& paths,
+                                              const std::string& dir, const v1::AsOf& as_of);
+// Whether each of these paths names one of the files that were found, and no folder.
+bool NamesSingleFiles(const std::vector<std::string>& paths, const std::string& dir,
+                      const DocumentSnapshot& found);
+
+}  // namespace kembar::restore
