@@ -191,10 +191,11 @@ Status StartProtection(const ProtectionPlan& protection, client::Audience* audie
   ASSIGN_OR_RETURN(const InitialSyncSize amount, MeasureCopy(protection));
   RETURN_IF_ERROR(StartInstalledAgent());
   ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(common::AgentFilePath()));
-  // An agent that was shut out waits long before it tries again.
+  // An agent that was shut out waits long before it tries again. And one that had caught up before
+  // PostgreSQL's restart would count as finished, although it has not connected again.
   if (!protection.plan.empty() && !file.http.empty()) {
-    if (const Result<InitialSyncStatus> state = FetchInitialSyncStatus(file.http);
-        state.ok() && !state->alarm.empty())
+    const Result<InitialSyncStatus> state = FetchInitialSyncStatus(file.http);
+    if (state.ok() && (!state->alarm.empty() || (protection.plan.restart && state->rows_finished)))
       RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", "kembar-agent"}));
   }
   if (!file.documents.empty() && !file.config.log.empty()) {
