@@ -101,7 +101,7 @@ if(KEMBAR_SANITIZE STREQUAL "thread")
 endif()
 kembar_unit(checkpoints replicator/checkpoints WITH kembar_signing)
 kembar_unit(replicator replicator/base replicator/core replicator/failover replicator/link replicator/log
-  replicator/erasure replicator/text)
+  replicator/erasure replicator/plan replicator/text)
 kembar_unit(schema replicator/schema)
 kembar_unit(proof replicator/proof)
 kembar_unit(import copies/import)

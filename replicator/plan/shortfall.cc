@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/plan/cached_log_history.h"
 #include "replicator/plan/file_history.h"
 #include "replicator/plan/fitting_files.h"
 #include "replicator/plan/new_uploads.h"
@@ -546,7 +547,8 @@ Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const Capt
   Shortfall found{.unfinished = copies.unfinished};
   // Nothing was promised yet, and nearly all files may be missing.
   if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;
-  const Status searched = FindInPackages(log, scope, copies, &found);
+  CachedLogHistory cached(log);
+  const Status searched = FindInPackages(&cached, scope, copies, &found);
   if (!searched.ok()) found.unknown = searched.what();
   return found;
 }
