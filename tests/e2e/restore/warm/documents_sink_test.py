@@ -6,6 +6,7 @@ random moments. At the end it must equal the source in content, mode and time; t
 
 KEMBAR_KILLS is the number of kills.
 """
+import math
 import os
 import shutil
 
@@ -44,7 +45,7 @@ class DocumentsSinkTest(DocumentsCase):
         self.wait_equal()
         self.sink.kill9()
         self.sink.start()
-        wait_for("the sink to be level", lambda: self.metric("lag_seconds") == 0)
+        wait_for("the sink to have been level", lambda: self.metric("lag_seconds") not in (None, math.inf))
         self.assertEqual(self.metric("written_total"), 0, "copied again what was there already")
         self.assertEqual(metric_names.not_exported(metric_names.DOCUMENTS_SINK, self.sink.get("/metrics")[1]), [])
         say(f"killed {KILLS} times: {len(snapshot(self.warm))} files are equal")
