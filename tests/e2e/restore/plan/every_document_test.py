@@ -117,6 +117,7 @@ class Attack(Scenario):
         office, app = self.office, self.app
         self.work(app.holders[:-1], *edits)
         office.wait_recorded(app)
+        self.before_attack = {*app.paths(), *app.unnamed}
         first = [one.paths[0] for one in self.random.sample(app.holders, self.random.randint(0, 4))]
         first += self.random.sample(app.unnamed, self.random.randint(0, len(app.unnamed)))
         created = self.encrypt(first)
@@ -162,8 +163,8 @@ class Attack(Scenario):
         assert "confirm-deletions" not in done.text, "it advises to confirm the ransomware's deletions"
         for words in commands_in(done.err):
             at = words.index("--path")
-            removed = set(words[at + 1::2]) - {*app.paths(), *app.unnamed}
-            assert not removed, f"it offers files that the application had removed: {removed}"
+            removed = set(words[at + 1::2]) - self.before_attack
+            assert not removed, f"it offers files that the application had removed before the attack: {removed}"
             damaged = [path for path in words[at + 1::2]
                        if path in (*app.paths(), *app.unnamed) and not app.opens(path, folder)]
             if damaged:
