@@ -79,7 +79,10 @@ class Mistake(Scenario):
         self.judge(expected, office.dir)
 
     def follow(self, words):
-        for further in commands_in(self.succeed(*words).text):
+        text = self.succeed(*words).text
+        if list(words[:2]) == ["restore", "package"]:  # it also offers documents that SPSE had removed on purpose
+            text = re.sub(r"(?m)^\S+ was (removed|replaced) at .*(\n  .*)*", "", text)
+        for further in commands_in(text):
             self.succeed(*further)
 
     def follow_package_show(self, package, lost, files_only):
