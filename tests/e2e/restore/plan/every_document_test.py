@@ -91,7 +91,8 @@ class Mistake(Scenario):
         assert not files_only or "upload it again" in text, "it does not say that the rows stay as they are"
         for path in lost:
             if not self.app.opens(path, self.office.dir):
-                below = re.search(re.escape(path) + r".*((?:\n  .*)*)", text)[1]
+                # Files that were removed together share the commands below the last of them.
+                below = re.search(re.escape(path) + r".*(?:\n\S+ was \w+ at .*)*((?:\n  .*)*)", text)[1]
                 for words in commands_in(below) or commands_in(text)[-1:]:
                     self.follow(words)
             assert self.app.opens(path, self.office.dir), f"{path} is not back"
