@@ -48,8 +48,8 @@ class Msg {
   Msg() = default;  // empty
   explicit Msg(const char* pattern) : pattern_(pattern) {}
   Msg(const char* pattern, std::initializer_list<Value> values);
-  Msg(MsgPattern msg_pattern)
-      : pattern_(msg_pattern.english) {}  // NOLINT(google-explicit-constructor)
+  // NOLINTNEXTLINE(google-explicit-constructor)
+  Msg(MsgPattern msg_pattern) : pattern_(msg_pattern.english) {}
   Msg(MsgPattern msg_pattern, std::initializer_list<Value> values);
   Msg(Kind kind, std::string text, std::vector<Msg> values = {});
 

@@ -218,6 +218,7 @@ std::vector<Msg> StepLines(const std::vector<NextStep>& steps) {
 
 Msg AdviceOf(const std::vector<NextStep>& steps) {
   std::vector<Msg> parts;
+  parts.reserve(steps.size());
   for (const NextStep& step : steps) {
     parts.push_back(step.command.empty() ? StepWithCondition(step)
                                          : StepSentence(step) + " " + Msg::Plain(step.command));
