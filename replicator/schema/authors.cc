@@ -110,19 +110,19 @@ std::vector<ItemRule> RulesOfWriters() {
 
 // None of these may be repeated, because an order names records by their indices.
 std::vector<ItemRule> RulesOfErasures() {
-  return {{.name = "ordering a release",
+  return {{.name = "ordering an erasure",
            .prefixes = {kErasurePrefix},
            .authors = kByPerson,
            .needs = WriteNeeds::kOrder,
            .who = kWhoPerson,
            .expires = true},
-          {.name = "signing or cancelling a release",
+          {.name = "signing or cancelling an erasure",
            .prefixes = {kErasureSignedPrefix, kErasureCancelledPrefix},
            .authors = kByPerson,
            .needs = WriteNeeds::kReport,
            .who = kWhoPerson,
            .expires = true},
-          {.name = "the end of a release",
+          {.name = "the end of an erasure",
            .prefixes = {kErasureDonePrefix},
            .authors = kByProgram,
            .needs = WriteNeeds::kAppend,

@@ -56,7 +56,7 @@ enum class WriteNeeds : uint8_t {
 };
 
 struct ItemRule {
-  std::string_view name;                   // of this row, as docs/auditor/security.md has it
+  std::string_view name;                   // of this row, as docs/internals/formats.md has it
   std::vector<std::string_view> prefixes;  // of its items
   unsigned authors = 0;                    // from whom they count
   WriteNeeds needs = WriteNeeds::kCapture;
