@@ -5,7 +5,6 @@
 #include <grpc/support/log.h>
 #include <linux/capability.h>
 #include <pthread.h>
-#include <pwd.h>
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
@@ -205,11 +204,10 @@ bool KeepOnlyReading() {
 // Changes from root to the service's user, if that user exists on this system. Otherwise a check
 // could find a file readable that the service cannot read.
 Status BecomeServiceUser(bool reads_all_files) {
-  if (::geteuid() != 0) return {};
-  const passwd* const user = ::getpwnam(kServiceUserName);
-  if (user == nullptr) return {};
-  if (::initgroups(user->pw_name, user->pw_gid) == 0 && ::setgid(user->pw_gid) == 0 &&
-      ::prctl(PR_SET_KEEPCAPS, reads_all_files ? 1L : 0L) == 0 && ::setuid(user->pw_uid) == 0 &&
+  const std::optional<SystemUser> who = ServiceUser();
+  if (!who) return {};
+  if (::initgroups(kServiceUserName, who->group) == 0 && ::setgid(who->group) == 0 &&
+      ::prctl(PR_SET_KEEPCAPS, reads_all_files ? 1L : 0L) == 0 && ::setuid(who->user) == 0 &&
       (!reads_all_files || KeepOnlyReading())) {
     return {};
   }

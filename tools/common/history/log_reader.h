@@ -38,6 +38,7 @@ struct Version {
   // Names this version in messages.
   Msg Which() const { return Msg("record {}, {}", {index, item}); }
 };
+using ItemVersions = std::vector<Version>;  // of one item, the newest first
 
 // Reports progress in records or rows. `total` is an estimate; 0: it is not known yet.
 using OnProgress = std::function<void(uint64_t done, uint64_t total)>;

@@ -16,7 +16,7 @@
 
 namespace kembar::common {
 
-using ItemVersions = std::vector<history::Version>;
+using history::ItemVersions;
 
 // The newest versions of one item with their payloads, the newest first, without deletions. An
 // empty `package` means any.

@@ -16,7 +16,7 @@
 
 namespace kembar::restore {
 
-using ItemVersions = std::vector<history::Version>;  // of one item, the newest first
+using history::ItemVersions;
 
 // Returns all versions of all items that begin with `prefix`. An empty package means all.
 Result<std::map<std::string, ItemVersions>> ListVersions(history::LogReader* log,
