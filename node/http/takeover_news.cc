@@ -171,7 +171,7 @@ std::string TakeoverNews::SendAgain(const PageWording& wording) const {
       wording.Say(MsgPattern("Bids and other data that the old server got after {} may be missing. "
                              "Bidders must check them, and resend only what is missing."),
                   {wording.DatedTimestamp(account.CompleteUntilUs())});
-  if (!account.missing.empty())
+  if (!account.PackagesToAsk().empty())
     text += " " + wording.Say(MsgPattern("The files that did not arrive must be sent again too."));
   return text;
 }

@@ -15,11 +15,28 @@ const char* FileProofName(FileProof proof) {
   return kNames[static_cast<size_t>(proof)];
 }
 
+const char* OverwrittenName(Overwritten overwritten) {
+  constexpr const char* kNames[] = {"none", "some", "all"};
+  return kNames[static_cast<size_t>(overwritten)];
+}
+
 }  // namespace
 
-void RecoveryAccount::AddMissing(const std::string& package, const std::string& path) {
+std::vector<std::string> RecoveryAccount::PackagesToAsk() const {
+  std::vector<std::string> packages;
+  for (const auto& [package, files] : missing) {
+    if (files.overwritten != Overwritten::kAll) packages.push_back(package);
+  }
+  return packages;
+}
+
+void RecoveryAccount::AddMissing(const std::string& package, const std::string& path,
+                                 bool overwritten) {
   MissingFiles& files = missing[package];
-  if (files.paths.insert(path).second) ++files.count;
+  if (!files.paths.insert(path).second) return;
+  const Overwritten of_this = overwritten ? Overwritten::kAll : Overwritten::kNone;
+  const bool is_like_others = ++files.count == 1 || files.overwritten == of_this;
+  files.overwritten = is_like_others ? of_this : Overwritten::kSome;
 }
 
 void RecoveryAccount::RemoveMissing(const std::string& path) {
@@ -40,8 +57,11 @@ nlohmann::ordered_json RecoveryJson(const RecoveryAccount& account) {
     return time_us == 0 ? ordered_json() : ordered_json(JsonTime(time_us));
   };
   ordered_json missing = ordered_json::array();
-  for (const auto& [package, files] : account.missing)
+  for (const auto& [package, files] : account.missing) {
     missing.push_back({{"package", package}, {"count", files.count}, {"files", files.paths}});
+    if (files.overwritten != Overwritten::kNone)
+      missing.back()["overwritten"] = OverwrittenName(files.overwritten);
+  }
   return {{"safe_until", time_json(account.safe_until_us)},
           {"rows_until", time_json(account.rows_until_us)},
           {"complete_until", time_json(account.CompleteUntilUs())},
@@ -63,9 +83,12 @@ RecoveryAccount RecoveryFromJson(const nlohmann::json& json) {
     if (json.at("file_proof") == FileProofName(proof)) account.proof = proof;
   }
   for (const nlohmann::json& one : json.at("missing")) {
-    account.missing[one.at("package").get<std::string>()] = {
-        one.at("count").get_ref<const nlohmann::json::number_unsigned_t&>(),
-        one.at("files").get<std::set<std::string>>()};
+    MissingFiles& files = account.missing[one.at("package").get<std::string>()];
+    files = {one.at("count").get_ref<const nlohmann::json::number_unsigned_t&>(),
+             one.at("files").get<std::set<std::string>>()};
+    for (const Overwritten share : {Overwritten::kSome, Overwritten::kAll}) {
+      if (one.value("overwritten", "") == OverwrittenName(share)) files.overwritten = share;
+    }
   }
   return account;
 }

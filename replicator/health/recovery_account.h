@@ -13,6 +13,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace kembar {
 
@@ -23,9 +24,14 @@ enum class FileProof : uint8_t {
   kFull,     // the rows name all files of the packages, and these have arrived
 };
 
+// How many of some files have arrived whole, and were then overwritten with a content that does not
+// match their rows. The log still has the versions that match.
+enum class Overwritten : uint8_t { kNone, kSome, kAll };
+
 struct MissingFiles {
   uint64_t count = 0;
   std::set<std::string> paths = {};  // encoded; fewer than `count` if names are left out
+  Overwritten overwritten = Overwritten::kNone;
   bool operator==(const MissingFiles&) const = default;
 };
 
@@ -41,7 +47,9 @@ struct RecoveryAccount {
   int64_t CompleteUntilUs() const {
     return proof == FileProof::kFull ? rows_until_us : safe_until_us;
   }
-  void AddMissing(const std::string& package, const std::string& path);
+  // The packages with files that their owners must send again.
+  std::vector<std::string> PackagesToAsk() const;
+  void AddMissing(const std::string& package, const std::string& path, bool overwritten = false);
   void RemoveMissing(const std::string& path);
   // Keeps all packages and counts, but at most `names_max` names, shared evenly.
   void LimitNames(size_t names_max);

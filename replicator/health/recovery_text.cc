@@ -22,11 +22,20 @@ Msg SomeOfMissing(std::vector<std::string> names, uint64_t count, size_t names_m
   return text;
 }
 
-Msg MissingSentence(const std::string& package, const MissingFiles& files) {
+Msg FateOfFiles(const MissingFiles& files) {
   const Msg count = CountMsg(files.count);
-  const Msg what = package == kNoPackage
-                       ? Msg("Outside the packages, {} {file|files} did not arrive intact", {count})
-                       : Msg("In {}, {} {file|files} did not arrive intact", {package, count});
+  switch (files.overwritten) {
+    case Overwritten::kAll: return Msg("{} {file was|files were} overwritten", {count});
+    case Overwritten::kSome:
+      return Msg("{} {file was|files were} overwritten or did not arrive intact", {count});
+    case Overwritten::kNone: break;
+  }
+  return Msg("{} {file|files} did not arrive intact", {count});
+}
+
+Msg MissingSentence(const std::string& package, const MissingFiles& files) {
+  const Msg what = package == kNoPackage ? Msg("Outside the packages, {}", {FateOfFiles(files)})
+                                         : Msg("In {}, {}", {package, FateOfFiles(files)});
   if (files.paths.empty()) return what + ".";
   const Msg names =
       SomeOfMissing({files.paths.begin(), files.paths.end()}, files.count, kMissingNamesShown);
@@ -45,7 +54,7 @@ std::vector<Msg> MissingSentences(const RecoveryAccount& account, size_t package
     }
   }
   if (further.empty()) return sentences;
-  sentences.push_back(Msg("These packages lack files too: {}.",
+  sentences.push_back(Msg("These packages are affected too: {}.",
                           {SomeOfMissing(further, further.size(), 10 * packages_max)}));
   return sentences;
 }
@@ -70,6 +79,11 @@ std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const Recover
     sentences.push_back(Msg("The recovery point of the database rows is {}.", {rows}));
   for (const Msg& one : MissingSentences(account, style.packages_max))
     sentences.push_back(style.as_list ? "- " + one : one);
+  const auto has_overwritten = [](const auto& one) {
+    return one.second.overwritten != Overwritten::kNone;
+  };
+  if (std::ranges::any_of(account.missing, has_overwritten))
+    sentences.push_back(Msg("The log still has the earlier versions of the overwritten files."));
   if (!rows_are_ahead) return sentences;
   if (account.safe_until_us == 0) {
     sentences.push_back(Msg("Files of any age may be missing."));
@@ -100,15 +114,13 @@ std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const Recover
 
 Msg AskBiddersMsg(const RecoveryAccount& account, int64_t now_us, bool rolled_back) {
   std::vector<Msg> sentences;
-  std::vector<std::string> packages;
-  for (const auto& [package, files] : account.missing) {
-    if (package != kNoPackage) packages.push_back(package);
-  }
+  std::vector<std::string> packages = account.PackagesToAsk();
+  const bool outside_too = std::erase(packages, kNoPackage) > 0;
   if (!packages.empty()) {
     sentences.push_back(Msg("Ask again for the files that are missing in {}.",
                             {SomeOfMissing(packages, packages.size(), kMissingNamesShown)}));
   }
-  if (account.missing.contains(kNoPackage))
+  if (outside_too)
     sentences.push_back(Msg("Ask again for the files that are missing outside the packages."));
   // A recovery point is a lower bound, so some later bids have usually arrived.
   if (const int64_t until_us = account.CompleteUntilUs(); until_us != 0) {

@@ -96,13 +96,15 @@ void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
 }
 
 void TakeShortfall(const Shortfall& shortfall, RecoveryAccount* account) {
-  for (const LackedFiles& one : shortfall.incomplete) {
-    for (const std::string& path : one.files) account->AddMissing(one.package, path);
-  }
+  const auto add = [&](const auto& one) {
+    for (const std::string& path : one.files)
+      account->AddMissing(one.package, path, shortfall.overwritten.contains(path));
+  };
+  for (const LackedFiles& one : shortfall.incomplete) add(one);
   for (const Spoiled& one : shortfall.spoiled) {
     using enum Spoiled::Kind;
     if (one.kind == kRows || one.kind == kReplaced) {
-      for (const std::string& path : one.files) account->AddMissing(one.package, path);
+      add(one);
     } else if (one.kind != kUnfit && one.package != kNoPackage) {  // no row names that file
       account->proof = std::min(account->proof, FileProof::kPartial);
     }

@@ -52,7 +52,7 @@ class SpoilFinder {
         found->erased.push_back({package(), name, document.erasure_id});
         continue;
       }
-      ASSIGN_OR_RETURN(const bool helped, FindHelp(document));
+      ASSIGN_OR_RETURN(const bool helped, FindHelp(document, found));
       if (!helped) lacked.files.push_back(name);
     }
     if (!lacked.files.empty()) found->incomplete.push_back(std::move(lacked));
@@ -156,7 +156,7 @@ class SpoilFinder {
   }
 
   // False: neither the restore nor a command after it surely makes up for the document.
-  Result<bool> FindHelp(const NeededDocument& document) {
+  Result<bool> FindHelp(const NeededDocument& document, Shortfall* found) {
     ASSIGN_OR_RETURN(const LoggedContents all, files_->Of(document.item));
     ASSIGN_OR_RETURN(const LoggedContents fitting, Fitting(all, document, rows_to_));
     ASSIGN_OR_RETURN(const bool is_new,
@@ -165,6 +165,8 @@ class SpoilFinder {
     if (fitting.empty()) return FindEarlierRows(document);
     ASSIGN_OR_RETURN(const uint64_t restored, Chosen(all, document, scope_.as_of));
     if (std::ranges::count(fitting, restored, &LoggedContent::index) != 0) return true;
+    if (!broken_.contains(restored) && fitting.front().index < restored)
+      found->overwritten.insert(NameOfNeeded(document));
     // The file had this content before the recovery point, so that is what was promised. And an
     // emptied file is no half of a change. So an earlier version is only offered.
     ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, rows_to_));

@@ -19,6 +19,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -69,6 +70,9 @@ struct Shortfall {
   std::vector<Spoiled> spoiled = {};         // in the order in which the commands are typed
   std::vector<LackedFiles> incomplete = {};  // no earlier version surely makes up for these
   Msg unknown = {};                          // why the last two are not known; empty: they are
+  // Those files above whose newest versions are whole and do not fit their rows, as earlier ones
+  // do.
+  std::set<std::string> overwritten = {};
 };
 
 // The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns

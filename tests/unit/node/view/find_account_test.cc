@@ -191,6 +191,23 @@ TEST_F(FindAccountTest, OnlyAHashShowsAReplacedFile) {
   EXPECT_FALSE(Account().hashed);
 }
 
+TEST_F(FindAccountTest, AnOverwrittenFileIsNotSaidToBeLost) {
+  Map(by_hash_);
+  File("bid", "offer");
+  Bid("p/2", "bid", {{}, HashKind::kSha256, ToHex(Sha256({"offer"}))});
+  File("bid", "encrypted");
+  scope_.safe_until_us = Report(kFiles);
+  Report(kRows);
+  EXPECT_THAT(Text(), HasSubstr("In p/2, 1 file was overwritten: bid.\nThe log still has"));
+  EXPECT_THAT(AskBiddersMsg(Account(), 0).English(), Not(HasSubstr("Ask again")));
+  EXPECT_EQ(RecoveryFromJson(RecoveryJson(Account())).missing, Account().missing);
+
+  Bid("p/2", "large");
+  EXPECT_THAT(Text(), HasSubstr("2 files were overwritten or did not arrive intact: bid, large."));
+  EXPECT_THAT(AskBiddersMsg(Account(), 0).English(), HasSubstr("missing in p/2."));
+  EXPECT_EQ(RecoveryFromJson(RecoveryJson(Account())).missing, Account().missing);
+}
+
 TEST_F(FindAccountTest, NewRowsOutsideThePackagesNameTheirFilesToo) {
   File("arrived", "1");
   for (const char* path : {"licence", "arrived", "old"}) Bid(kNoPackage, path);
