@@ -135,8 +135,8 @@ if(KEMBAR_GRPC)
 
   # The pages of docs/reference are made of what this program prints.
   add_executable(kembar-tables reference/tables.cc)
-  target_link_libraries(kembar-tables PRIVATE kembar_settings kembar_config nlohmann_json::nlohmann_json
-    kembar_warnings)
+  target_link_libraries(kembar-tables PRIVATE kembar_settings kembar_config kembar_archive kembar_notify kembar_plan
+    nlohmann_json::nlohmann_json kembar_warnings)
 
   # kembar-bench is a script that uses the harness of the end-to-end tests. Its load comes from a program.
   add_executable(kembar-load bench/load.cc)

@@ -15,6 +15,7 @@ from printed import PAGES, guide_page, text_of
 
 MADE = "<!-- The rest is made from the programs: see docs/internals/testing.md. -->\n"
 KEYS = "| key | default | range | meaning |\n| --- | --- | --- | --- |\n"
+LOSSES = "| `kind` | meaning | takeover | dry run | rehearsal | drill | restore |\n" + "| --- " * 7 + "|\n"
 METRICS = "| metric | type | labels | meaning |\n| --- | --- | --- | --- |\n"
 # The parts of metrics.md, each with the beginning of its names. The longest one that fits counts.
 PARTS = {"kembar_": "A node", "kembar_log_": "A log at a node", "kembar_agent_": "The capture of a database",
@@ -92,10 +93,10 @@ def listed(kind):
     return sorted(line.removeprefix(f"{kind} ") for line in lines if line.startswith(f"{kind} "))
 
 
-def keys_page(page, daemon):
+def keys_page(page, owner):
     """These pages are written by people, except for the table that follows the heading of each section."""
-    sections = dict(tables()["keys"][daemon])
-    if daemon != "kembard" and set(sections["[tls]"]) <= set(dict(tables()["keys"]["kembard"])["[tls]"]):
+    sections = dict(tables()["keys"][owner])
+    if owner == "kembar-agent" and set(sections["[tls]"]) <= set(dict(tables()["keys"]["kembard"])["[tls]"]):
         del sections["[tls]"]  # the node's page has these rows
     parts = re.split(r"(?m)^(?=#+ )", read(page))
     for number, part in enumerate(parts):
@@ -104,6 +105,19 @@ def keys_page(page, daemon):
             parts[number] = re.sub(re.escape(KEYS) + r"(\|.*\n)*", lambda _: rows, part)
     assert not sections, f"{page} needs a heading and a table for {', '.join(sections)}"
     return "".join(parts)
+
+
+def losses_page():
+    """People write the first two columns of the table. Kinds may share a row if they have the same policies."""
+    page, policies = read("losses.md"), dict(tables()["losses"])
+    old = re.search(re.escape(LOSSES) + r"((\|.*\n)*)", page)
+    rows = ""
+    for kinds, meaning in re.findall(r"(?m)^\| ([^|]*) \| ([^|]*) \|", old[1]):
+        cells = {tuple(policies.pop(kind)) for kind in re.findall(r"`(.*?)`", kinds)}
+        assert len(cells) == 1, f"{kinds} have different policies, so each needs its own row in losses.md"
+        rows += f"| {kinds} | {meaning} | {' | '.join(cells.pop())} |\n".replace("  |", " |")
+    assert not policies, f"losses.md needs a row for {', '.join(policies)}"
+    return page.replace(old[0], LOSSES + rows)
 
 
 def runbook_links(language):
@@ -175,4 +189,5 @@ def pages():
     return {"commands.md": commands_page(),
             "configuration.md": keys_page("configuration.md", "kembard"),
             "agent.md": keys_page("agent.md", "kembar-agent"),
+            "files.md": keys_page("files.md", "files"), "losses.md": losses_page(),
             "alarms.md": alarms_page("alarms.md", "en"), "alarms.id.md": alarms_page("alarms.id.md", "id")}

@@ -11,13 +11,18 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/limits.h"
+#include "tools/notify/keys.h"
 
 namespace kembar::notify {
 namespace {
 
 // An unknown key does not keep the known ones from being used. Returns whether there is one.
-bool NoteUnknownKeys(const ConfigSection& section, const std::vector<std::string_view>& known,
-                     NotifierConfig* config) {
+bool NoteUnknownKeys(const ConfigSection& section, NotifierSection kind, NotifierConfig* config) {
+  std::vector<std::string_view> known;
+  for (const NotifierKey& key : NotifierKeys()) {
+    if (key.section == kind) known.push_back(key.name);
+  }
+  if (kind == NotifierSection::kTop) known.insert(known.end(), {"mail", "webhook"});
   const size_t before = config->faults.size();
   for (const auto& entry : section.Texts()) {
     const std::string& name = entry.first;
@@ -185,9 +190,8 @@ Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language
   const std::vector<ConfigSection>&mails = parsed.All("mail"), &hooks = parsed.All("webhook");
   const bool has_offices =
       std::ranges::any_of(mails, NamesLogs) || std::ranges::any_of(hooks, NamesLogs);
-  const auto is_usable = [&](const ConfigSection& section,
-                             const std::vector<std::string_view>& keys) {
-    return !NoteUnknownKeys(section, keys, config) || !has_offices || !section.Json("logs").empty();
+  const auto is_usable = [&](const ConfigSection& section, NotifierSection kind) {
+    return !NoteUnknownKeys(section, kind, config) || !has_offices || !section.Json("logs").empty();
   };
   const auto go_on = [&](const Status& read) {
     if (has_offices && !read.ok()) config->faults.push_back(read);
@@ -195,14 +199,12 @@ Status ReadReceivers(const ConfigFile& parsed, const std::string& file, Language
   };
   const auto own = std::ranges::find_if_not(mails, NamesLogs);
   for (const ConfigSection& section : mails) {
-    if (!is_usable(section, {"from", "to", "server", "user", "password", "verify", "authorities",
-                             "language", "logs"}))
-      continue;
+    if (!is_usable(section, NotifierSection::kMail)) continue;
     const ConfigSection& sender = own != mails.end() && SharesSender(section) ? *own : section;
     RETURN_IF_ERROR(go_on(ReadMail(section, sender, file, language, config)));
   }
   for (const ConfigSection& section : hooks) {
-    if (!is_usable(section, {"name", "url", "fields", "language", "logs"})) continue;
+    if (!is_usable(section, NotifierSection::kWebhook)) continue;
     RETURN_IF_ERROR(go_on(ReadWebhook(section, language, config)));
   }
   return {};
@@ -257,9 +259,7 @@ Result<NotifierConfig> ParseConfig(std::string_view text, const std::string& fil
                    ConfigFile::Parse(text, file, {kTopOfFile, "[[mail]]", "[[webhook]]"}));
   NotifierConfig config = std::move(defaults);
   const ConfigSection top = parsed.One("");
-  NoteUnknownKeys(
-      top, {"site", "nodes", "logs", "certificate", "authorities", "language", "mail", "webhook"},
-      &config);
+  NoteUnknownKeys(top, NotifierSection::kTop, &config);
   ReadLanguage(top, &language, &config);
   RETURN_IF_ERROR(ReadWatched(top, &config));
   RETURN_IF_ERROR(ReadReceivers(parsed, file, language, &config));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "node/service/config_file.h"
 #include "replicator/base/status.h"
 
 namespace kembar::common {
@@ -29,6 +30,8 @@ struct DrillConfig {
   int64_t sample_files = 0;     // how many files a drill restores; 0: all
   std::vector<DrillCheck> checks;
 };
+std::vector<ConfigKey> DrillKeys(DrillConfig* config);
+std::vector<ConfigKey> DrillCheckKeys(DrillCheck* check);
 // If `file` is empty, reads /etc/kembar/drill.toml if it exists.
 Result<DrillConfig> ReadDrillConfig(const std::string& file);
 

@@ -7,7 +7,6 @@
 #include <absl/strings/str_join.h>
 #include <absl/strings/str_split.h>
 
-#include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "replicator/base/config_text.h"
 
@@ -33,18 +32,7 @@ Result<TakeoverConfig> ParseTakeoverConfig(const std::string& text, const std::s
   TakeoverConfig config;
   config.exists = true;
   ASSIGN_OR_RETURN(const ConfigFile file, ConfigFile::Parse(text, path, {"[takeover]"}));
-  const ConfigRange absolute{.text = "an absolute path", .check = CheckAbsolute};
-  std::vector<ConfigKey> keys = {
-      {"log", &config.options.log, kAnyText, "--log"},
-      {"port", &config.port, kAnyText, "of the PostgreSQL of this server"}};
-  for (const TakeoverOption& option : TakeoverOptionTable()) {
-    const auto add = [&](auto member) {
-      keys.push_back({option.key, &(config.options.*member),
-                      option.key == "dir" ? absolute : kAnyText, option.name});
-    };
-    if (!option.key.empty()) std::visit(add, option.value);
-  }
-  RETURN_IF_ERROR(file.One("takeover").Read(keys));
+  RETURN_IF_ERROR(file.One("takeover").Read(TakeoverKeys(&config)));
   return config;
 }
 
@@ -61,6 +49,24 @@ std::string WithTakeoverKey(const std::string& text, const std::string& key,
 }
 
 }  // namespace
+
+std::vector<ConfigKey> TakeoverKeys(TakeoverConfig* config) {
+  constexpr ConfigRange kAbsolute{.text = "an absolute path", .check = CheckAbsolute};
+  std::vector<ConfigKey> keys = {
+      {"log", &config->options.log, kAnyText,
+       "`--log`: the office to restore; empty: the site's only log"},
+      {"port", &config->port, kAnyText,
+       "the port of the local PostgreSQL to restore into; empty: that of this server's only "
+       "PostgreSQL, or else 5432"}};
+  for (const TakeoverOption& option : TakeoverOptionTable()) {
+    const auto add = [&](auto member) {
+      keys.push_back({option.key, &(config->options.*member),
+                      option.key == "dir" ? kAbsolute : kAnyText, option.key_help});
+    };
+    if (!option.key.empty()) std::visit(add, option.value);
+  }
+  return keys;
+}
 
 Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir) {
   const std::string path = config_dir + "/" + kTakeoverFile;

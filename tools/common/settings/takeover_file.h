@@ -5,7 +5,9 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "node/service/config_file.h"
 #include "replicator/base/status.h"
 #include "tools/common/settings/takeover_options.h"
 
@@ -18,6 +20,7 @@ struct TakeoverConfig {
   std::string port;
   TakeoverOptions options;  // the log, and those that have a key
 };
+std::vector<ConfigKey> TakeoverKeys(TakeoverConfig* config);
 
 Result<TakeoverConfig> ReadTakeoverConfig(const std::string& config_dir);
 Status WriteTakeoverConfig(const std::string& config_dir, const std::string& log);

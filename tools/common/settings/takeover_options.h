@@ -38,6 +38,7 @@ struct TakeoverOption {
       value;
   MsgPattern about = {};      // empty: other commands have it too, and it is declared with them
   std::string_view key = {};  // in takeover.toml; empty: it is not remembered
+  std::string_view key_help = {};
   const char* excludes = nullptr;
 
   bool IsList() const {

@@ -9,29 +9,47 @@
 
 #include "node/objects/bucket.h"
 #include "node/objects/directory.h"
-#include "node/service/config_file.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
 #include "node/service/random.h"
 #include "replicator/base/time.h"
 
 namespace kembar::archive {
+namespace {
+
+constexpr int64_t kArchiveHourS = 3'600, kArchiveDayS = 24 * kArchiveHourS;
+
+}  // namespace
+
+std::vector<ConfigKey> ArchiveKeys(ArchiveConfig* config) {
+  std::vector<ConfigKey> keys = BucketKeys(&config->bucket);
+  keys.insert(
+      keys.end(),
+      {{"directory", &config->directory, kAnyText,
+        "a directory on [a removable disk](../more/archive.md#use-a-removable-disk), instead of a "
+        "bucket"},
+       {"key_file", &config->key_file, kNotEmpty,
+        "the file with the encryption key, which the command `archive key` creates", "archive.key"},
+       {"lock_days", &config->lock_days, Between(1, 36'500),
+        "how long objects are locked. With Ceph, keep the end of the lock before the year 2106, "
+        "because some versions cannot store a later date"},
+       {"overdue_s", &config->overdue_s, Between(0, 366 * kArchiveDayS),
+        "Kembar raises an alarm if no run has finished for this many seconds; 0: 3 hours, or 8 "
+        "days for a disk"},
+       {"name", &config->name, kValidName,
+        "the archive's name in alarms; empty: the bucket's name, or `disk`. Kembar appends a "
+        "fingerprint of the encryption key, as in `arsip-3f09c2`"},
+       {"logs", &config->logs, kNotEmpty,
+        "at a hub, the offices to archive, such as `[\"tebo\"]`; empty: all logs of this site. On "
+        "the command line, `--log` selects a single one"}});
+  return keys;
+}
 
 Result<ArchiveConfig> ParseConfig(std::string_view text, const std::string& file) {
-  constexpr int64_t kHourS = 3'600, kDayS = 24 * kHourS;
   ASSIGN_OR_RETURN(const ConfigFile toml, ConfigFile::Parse(text, file, {"[archive]"}));
   const ConfigSection section = toml.One("archive");
   ArchiveConfig config;
-  std::vector<ConfigKey> keys = BucketKeys(&config.bucket);
-  keys.insert(
-      keys.end(),
-      {{"directory", &config.directory, kAnyText, "a folder on a disk, in the place of a bucket"},
-       {"key_file", &config.key_file, kNotEmpty, "the file of `archive key`", "archive.key"},
-       {"lock_days", &config.lock_days, Between(1, 36'500), "for how long objects are locked"},
-       {"overdue_s", &config.overdue_s, Between(0, 366 * kDayS), "when the archive is overdue"},
-       {"name", &config.name, kValidName, "its name in alarms"},
-       {"logs", &config.logs, kNotEmpty, "the logs that are archived"}});
-  RETURN_IF_ERROR(section.Read(keys));
+  RETURN_IF_ERROR(section.Read(ArchiveKeys(&config)));
   RETURN_IF_ERROR(FinishBucketConfig(section, file, &config.bucket));
   const bool on_disk = !config.directory.empty();
   if (on_disk != config.bucket.endpoint.empty()) {
@@ -42,7 +60,7 @@ Result<ArchiveConfig> ParseConfig(std::string_view text, const std::string& file
   config.directory = BesideFile(config.directory, file);
   config.key_file = BesideFile(config.key_file, file);
   if (config.name.empty()) config.name = on_disk ? "disk" : config.bucket.bucket;
-  if (config.overdue_s == 0) config.overdue_s = on_disk ? 8 * kDayS : 3 * kHourS;
+  if (config.overdue_s == 0) config.overdue_s = on_disk ? 8 * kArchiveDayS : 3 * kArchiveHourS;
   return config;
 }
 

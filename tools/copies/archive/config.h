@@ -12,6 +12,7 @@
 
 #include "node/objects/bucket_config.h"
 #include "node/objects/objects.h"
+#include "node/service/config_file.h"
 #include "replicator/base/status.h"
 #include "tools/copies/archive/key.h"
 
@@ -26,6 +27,7 @@ struct ArchiveConfig {
   std::string name;
   std::vector<std::string> logs;
 };
+std::vector<ConfigKey> ArchiveKeys(ArchiveConfig* config);
 // Resolves paths relative to the directory of `file`, and fills in the defaults.
 Result<ArchiveConfig> ParseConfig(std::string_view text, const std::string& file);
 

@@ -32,7 +32,7 @@ constexpr auto PolicyTable() {
   // clang-format off
   return std::to_array<PolicyRow>({
     //                                              takeover dry run rehearsal drill  restore
-    {kInitialSync,      "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
+    {kInitialSync,    "first-copy",      kLog,     {kAsk,  kRefuse, kAsk,    kWait,   kNote}},
     {kGap,            "gap",             kLog,     {kNote, kNote,   kNote,   kRefuse, kNote}},
     {kAcceptedGap,    "accepted-gap",    kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kSourceInDoubt,  "source-in-doubt", kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -46,7 +46,7 @@ constexpr auto PolicyTable() {
     {kUncheckedRows,  "unchecked-rows",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kSuspectFiles,   "suspect-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
     {kSuspectCopies,  "suspect-copies",  kLog,     {kNote, kNote,   kNote,   kNote,   kNote}, true},
-    {kErased,       "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
+    {kErased,         "released",        kLog,     {kNote, kNote,   kNote,   kNote,   kRefuse}},
     {kMissingFiles,   "missing-files",   kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kMismatch,       "mismatch",        kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
     {kPassedOver,     "passed-over",     kLog,     {kNote, kNote,   kNote,   kNote,   kNote}},
@@ -78,7 +78,7 @@ constexpr auto PolicyTable() {
   // clang-format on
 }
 constexpr auto kPolicies = PolicyTable();
-static_assert(kPolicies.size() == static_cast<size_t>(LossKind::kFilesDiffer) + 1);
+static_assert(kPolicies.size() == kLossKinds);
 static_assert(std::ranges::is_sorted(kPolicies, {}, &PolicyRow::kind));
 
 const PolicyRow& PolicyRowOf(LossKind kind) { return kPolicies.at(static_cast<size_t>(kind)); }
@@ -160,6 +160,8 @@ bool IsCovered(const Loss& loss, const Losses& shown) {
            one.cost.files.value_or(UINT64_MAX) >= loss.cost.files.value_or(UINT64_MAX);
   });
 }
+
+std::string_view LossId(LossKind kind) { return PolicyRowOf(kind).id; }
 
 LossOrigin OriginOf(LossKind kind) { return PolicyRowOf(kind).origin; }
 
@@ -270,7 +272,7 @@ std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string
   for (const Loss& loss : losses) {
     const bool asked = PolicyOf(loss.kind, RestoreKind::kTakeover) == LossPolicy::kAsk;
     if (IsOfTarget(loss.kind) && !asked) continue;
-    recorded.push_back({std::string(PolicyRowOf(loss.kind).id), loss.what.English(), loss.cost.rows,
+    recorded.push_back({std::string(LossId(loss.kind)), loss.what.English(), loss.cost.rows,
                         loss.cost.files, loss.cost.packages, asked ? person : ""});
   }
   return recorded;
@@ -278,7 +280,7 @@ std::vector<RecordedLoss> LossesToRecord(const Losses& losses, const std::string
 
 common::Json LossesJson(const Losses& losses) {
   return common::ListOf(losses, [](const Loss& loss) {
-    common::Json json = {{"kind", PolicyRowOf(loss.kind).id}, {"subjects", loss.subjects}};
+    common::Json json = {{"kind", LossId(loss.kind)}, {"subjects", loss.subjects}};
     json.update(CostJson(loss.cost));
     json.update({{"what", loss.what}, {"hint", loss.hint}, {"instead", nullptr}});
     if (!loss.commands.empty()) json["commands"] = loss.commands;

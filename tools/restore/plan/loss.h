@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/service/check_result.h"
@@ -67,6 +68,8 @@ enum class LossKind : uint8_t {
   kRowsDiffer,
   kFilesDiffer,
 };
+inline constexpr size_t kLossKinds = static_cast<size_t>(LossKind::kFilesDiffer) + 1;
+std::string_view LossId(LossKind kind);  // as in JSON
 
 // What shows a loss.
 enum class LossOrigin : uint8_t {
