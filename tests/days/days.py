@@ -210,7 +210,8 @@ def ransomware_over_a_weekend(day):
     assert set(day.spse.accepted) <= day.spse.bids(), "the takeover has dropped a bid"
     assert not day.jambi.shell(f"find {UPLOADS} -name '*.locked'"), "the encrypted files are back"
     shown = next(one.shown for one in day.person.typed if "takeover" in one.line)
-    assert len(shown.splitlines()) <= 2 * SCREEN_LINES, "the takeover fills more than two screens"
+    # Not splitlines(): that would count each update of the progress line, which stays on one line of the screen.
+    assert len(shown.rstrip("\n").split("\n")) <= 2 * SCREEN_LINES, "the takeover fills more than two screens"
 
 
 @bad_day

@@ -383,6 +383,12 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
   Expect(
       "takeover-end-without-plan", [&end] { return Say(end(/*below_plan=*/false)); }, 2 * kLines);
 
+  journal.aside = "epns_prod_before_20261216_050500";
+  journal.remarks = {office::OldDatabaseRemark(journal)};
+  EXPECT_THAT(end(/*below_plan=*/true).English(),
+              ::testing::AllOf(HasSubstr("epns_prod (the old one: " + journal.aside + ")\n"),
+                               ::testing::Not(HasSubstr("Note:"))));
+
   // What differs from the plan is told in full.
   journal.recovery.AddMissing("paket/4698", "late%0A%1B.pdf");
   journal.losses.erase(journal.losses.begin());

@@ -72,7 +72,7 @@ class TargetServer {
 
   // What a local server lacks so that an agent can record any of its databases.
   Result<std::pair<PostgresFacts, PostgresPlan>> PlanSettings() const;
-  // Follows that plan.
+  // Follows that plan. `audience` is told of a restart, unless it is null.
   Status PrepareSettings(client::Audience* audience);
   // Gives the agent's role what it needs in this database.
   Status AdmitAgent(const std::string& database, client::Audience* audience) const;

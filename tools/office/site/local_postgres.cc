@@ -197,7 +197,7 @@ Status RestartPostgres(const FoundDatabase& database, const std::string& service
     return {Code::kPrecondition, Msg("the new settings of PostgreSQL count only after a restart"),
             Msg("restart it as you usually do, then type kembarctl protect")};
   }
-  audience->Note(Msg("Restarting PostgreSQL."));
+  if (audience != nullptr) audience->Note(Msg("Restarting PostgreSQL."));
   const Msg status_hint = Msg("SPSE may be down; see systemctl status {}", {service});
   RETURN_IF_ERROR(RunToEnd({"systemctl", "restart", service}).WithHint(status_hint));
   const auto deadline = client::Deadline::After(std::chrono::minutes(5));
@@ -205,7 +205,7 @@ Status RestartPostgres(const FoundDatabase& database, const std::string& service
   Result<PostgresFacts> facts = ReadPostgresFacts(database);
   while (!facts.ok() && backoff.Wait(deadline)) facts = ReadPostgresFacts(database);
   RETURN_IF_ERROR(facts.status().WithHint(status_hint));
-  audience->Note(Msg("PostgreSQL runs again."));
+  if (audience != nullptr) audience->Note(Msg("PostgreSQL runs again."));
   ASSIGN_OR_RETURN(const PostgresPlan rest, PlanPostgres(*facts));
   if (!rest.restart) return {};
   return {Code::kPrecondition, Msg("PostgreSQL has ignored {}", {rest.settings.front()}),

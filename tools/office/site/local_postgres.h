@@ -45,7 +45,7 @@ Result<ProtectNote> ReadProtectNote(postgres::Connection* connection);
 // What ALTER SYSTEM has set. Only a superuser may read it.
 Result<std::map<std::string, std::string>> ReadAlteredSettings(postgres::Connection* connection);
 // Notes and makes the changes, and returns when the server runs with them. If it is interrupted, a
-// new plan has the rest.
+// new plan has the rest. `audience` is told of a restart, unless it is null.
 Status ApplyPostgresPlan(const FoundDatabase& database, const PostgresFacts& facts,
                          const PostgresPlan& plan, client::Audience* audience);
 

@@ -131,17 +131,27 @@ Msg EndText(const TakeoverJournal& journal, const restore::Losses& losses,
   }
   if (below_plan && account == journal.shown_account) account = {};
   Msg result = Msg("{} has taken over.", {SiteName(journal.site)}) + "\n";
-  if (!journal.database.empty()) result += Msg("SPSE's database: {}", {journal.database}) + "\n";
+  std::vector<Msg> remarks = journal.remarks;
+  if (!journal.database.empty()) {
+    result += Msg("SPSE's database: {}", {journal.database});
+    if (std::erase(remarks, OldDatabaseRemark(journal)) > 0)
+      result += " " + Msg("(the old one: {})", {journal.aside});
+    result += "\n";
+  }
   if (!journal.dir.empty()) result += Msg("SPSE's uploads: {}", {journal.dir}) + "\n";
   result += restore::LossesAboveText(losses) + LateAboveText(late);
   const bool has_office = !journal.database.empty() || !journal.dir.empty();
   return Paragraphs(
-      {restore::PlanText(journal.remarks, listed), LateText(late),
-       RepairsText(journal.repairs, config_dir), account, result,
+      {restore::PlanText(remarks, listed), LateText(late), RepairsText(journal.repairs, config_dir),
+       account, result,
        has_office ? RestForPeople(journal, !late.Late().empty(), config_dir) : Msg()});
 }
 
 }  // namespace
+
+Msg OldDatabaseRemark(const TakeoverJournal& journal) {
+  return Msg("The old database of this server is now called {}.", {journal.aside});
+}
 
 common::Json TakeoverJson(const TakeoverJournal& journal,
                           const std::map<std::string, std::string>& results, int64_t start_ns) {

@@ -13,6 +13,8 @@
 
 namespace kembar::office {
 
+Msg OldDatabaseRemark(const TakeoverJournal& journal);
+
 // `results` are those of the steps. `start_ns` is by the steady clock.
 common::Json TakeoverJson(const TakeoverJournal& journal,
                           const std::map<std::string, std::string>& results, int64_t start_ns);

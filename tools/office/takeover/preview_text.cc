@@ -12,6 +12,23 @@
 #include "tools/restore/plan/restore_plan.h"
 
 namespace kembar::office {
+namespace {
+
+Msg NotesOfPlan(const TakeoverPreview& preview) {
+  std::vector<Msg> notes = preview.agenda.warnings;
+  notes.insert(notes.end(), preview.notes.begin(), preview.notes.end());
+  return restore::PlanText(notes, {});
+}
+
+Msg OutcomeOfPlan(const TakeoverPreview& preview) {
+  const std::optional<RecoveryAccount>& account = preview.account;
+  const restore::Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
+  return Paragraphs({account ? AccountText(*account, preview.site) : Msg(),
+                     restore::LossesText(losses, preview.more_may_come),
+                     RepairsText(preview.repairs, /*config_dir=*/"")});
+}
+
+}  // namespace
 
 Msg AccountText(const RecoveryAccount& account, const std::string& site) {
   const std::string name = SiteName(site);
@@ -46,14 +63,7 @@ restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& acc
 }
 
 Msg OutlookText(const TakeoverPreview& preview) {
-  std::vector<Msg> notes = preview.agenda.warnings;
-  notes.insert(notes.end(), preview.notes.begin(), preview.notes.end());
-  const std::optional<RecoveryAccount>& account = preview.account;
-  const restore::Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
-  return Paragraphs({restore::PlanText(notes, {}),
-                     account ? AccountText(*account, preview.site) : Msg(),
-                     restore::LossesText(losses, preview.more_may_come),
-                     RepairsText(preview.repairs, /*config_dir=*/"")});
+  return Paragraphs({NotesOfPlan(preview), OutcomeOfPlan(preview)});
 }
 
 Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
@@ -62,8 +72,8 @@ Msg QuestionText(const TakeoverPreview& preview, const Msg& cautions,
   const Msg heading =
       done ? Msg("The takeover by {} goes on:", {site}) : Msg("{} takes over:", {site});
   const Msg steps = done ? AgendaText(preview.agenda, *done) : AgendaText(preview.agenda, {});
-  return Paragraphs({heading + "\n" + steps, LacksText(preview.agenda.lacks), OutlookText(preview),
-                     cautions}) +
+  return Paragraphs({heading + "\n" + steps + NotesOfPlan(preview), LacksText(preview.agenda.lacks),
+                     OutcomeOfPlan(preview), cautions}) +
          "\n";
 }
 

@@ -179,7 +179,8 @@ Result<bool> TakeoverSteps::AwaitStandby() {
 
 Status TakeoverSteps::ChooseDatabase() {
   if (preflight_->server->local())
-    RETURN_IF_ERROR(preflight_->server->PrepareSettings(handle_.audience()));
+    // The plan has announced the restart.
+    RETURN_IF_ERROR(preflight_->server->PrepareSettings(/*audience=*/nullptr));
   // During an incident the warm standbys are paused.
   if (journal_->IsAsLogged()) {
     RETURN_IF_ERROR(EndIncidents());
@@ -357,7 +358,7 @@ Status TakeoverSteps::Configure(TakeoverOutcome* outcome) {
     return {Code::kNotFound, Msg("the restored database {} is gone", {journal_->built})};
   if (unnamed) RETURN_IF_ERROR(NameDatabase());
   ASSIGN_OR_RETURN(const bool has_old, server.Has(journal_->aside));
-  if (has_old) Remark(Msg("The old database of this server is now called {}.", {journal_->aside}));
+  if (has_old) Remark(OldDatabaseRemark(*journal_));
   RETURN_IF_ERROR(server.AdmitAgent(journal_->database, handle_.audience()));
   return WriteAgent();
 }
