@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/config/access_rules.h"
 
-#include <absl/strings/ascii.h>
-
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <map>
 #include <set>
 
@@ -146,7 +145,8 @@ Status AccessRules::FindMistakes(const std::vector<ConfigSection>& sections) con
     const auto add = [&](const char* key, const Msg& what, const Msg& hint) {
       mistakes.Add(sections[i].Error(key, what, hint));
     };
-    const std::string lower = absl::AsciiStrToLower(entry.who);
+    std::string lower = entry.who;
+    for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
     const bool limits_somebody = entry.may.empty() || lower.find("/person/") != lower.npos;
     if (!CanFitIdentity(entry.who)) {
       add("who", Msg("no certificate can have the name {}", {Quoted(entry.who)}),
