@@ -28,6 +28,9 @@ class Audience {
   virtual ProgressFn Progress(const Msg& label) = 0;
   // A line that takes the place of the one before. An empty one ends the series.
   virtual void Update(const Msg& line) = 0;
+  // Names the step that begins. On a screen the next step takes its place, unless something else
+  // was said in between.
+  virtual void Step(const Msg& line) { Note(line); }
   // Whether the person types `word`, in upper or lower case, or has agreed in advance.
   virtual bool Agrees(const Msg& question, const std::string& word) = 0;
   // Whether a question would reach a person at a terminal.

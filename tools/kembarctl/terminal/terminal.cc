@@ -10,14 +10,33 @@
 #include <climits>
 #include <iostream>
 #include <sstream>
+#include <utility>
 
 #include "node/service/clock.h"
 #include "node/service/wrap_text.h"
 #include "tools/kembarctl/terminal/screen.h"
 
 namespace kembar::ctl {
+namespace {
 
-void Print(std::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }
+// The step on the screen's last line, which is not ended yet. Empty: there is none.
+std::string& OpenStep() {
+  static std::string step;
+  return step;
+}
+
+// Leaves that step above what is printed next. A progress line may have covered it.
+void KeepOpenStep() {
+  if (OpenStep().empty()) return;
+  std::fprintf(stderr, "\r%s\x1b[K\n", std::exchange(OpenStep(), {}).c_str());
+}
+
+}  // namespace
+
+void Print(std::string_view text) {
+  KeepOpenStep();
+  std::fwrite(text.data(), 1, text.size(), stdout);
+}
 
 void Note(const Msg& lines) { NoteText(Say(lines)); }
 
@@ -25,6 +44,7 @@ void NoteText(const std::string& lines) {
   std::fflush(stdout);
   std::istringstream rest(lines);
   for (std::string line; std::getline(rest, line);) {
+    KeepOpenStep();
     const std::string text = ForScreen(Printable(line) + "\n", STDERR_FILENO);
     std::fwrite(text.data(), 1, text.size(), stderr);
   }
@@ -37,12 +57,14 @@ void PrintError(const Status& status) {
     text += ColumnsOf(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
   }
   std::fflush(stdout);
+  KeepOpenStep();
   std::fprintf(stderr, "%s\n", WrapText(text, ColumnsOf(STDERR_FILENO)).c_str());
 }
 
 void Terminal::Update(const Msg& line) {
   constexpr int64_t kLineEveryMs = 30'000;
   if (::isatty(STDERR_FILENO) == 1) {
+    OpenStep().clear();
     // \x1b[K deletes the rest of the line.
     std::fputs(line.empty() ? "\n" : ("\r" + Say(line) + "\x1b[K").c_str(), stderr);
   } else if (MonoMs() >= next_update_ms_) {
@@ -51,9 +73,20 @@ void Terminal::Update(const Msg& line) {
   }
 }
 
+void Terminal::Step(const Msg& line) {
+  const std::string text = Printable(Say(line));
+  // Only a line that does not wrap can be drawn again.
+  if (::isatty(STDERR_FILENO) != 1 || DisplayWidth(text) >= ColumnsOf(STDERR_FILENO))
+    return Note(line);
+  std::fflush(stdout);
+  OpenStep() = text;
+  std::fprintf(stderr, "\r%s\x1b[K", text.c_str());
+}
+
 bool Terminal::Agrees(const Msg& question, const std::string& word) {
   if (yes_) return true;
   std::fflush(stdout);
+  KeepOpenStep();
   std::fprintf(stderr, "%s ", WrapText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
   std::string typed;
   std::getline(std::cin, typed);
@@ -68,6 +101,7 @@ bool Terminal::CanAsk() const { return !yes_ && ::isatty(STDIN_FILENO) == 1; }
 Result<std::string> Terminal::Ask(const Msg& question, const std::string& proposal,
                                   client::Millis wait) const {
   if (yes_) return proposal;
+  KeepOpenStep();
   std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
             << std::flush;
   pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};

@@ -34,6 +34,7 @@ class Terminal final : public client::Audience {
   void Warn(const Status& trouble) override { PrintError(trouble); }
   client::ProgressFn Progress(const Msg& label) override { return ShowProgress(label); }
   void Update(const Msg& line) override;
+  void Step(const Msg& line) override;
   bool Agrees(const Msg& question, const std::string& word) override;
   bool CanAsk() const override;
 

@@ -69,7 +69,7 @@ void TakeoverAttempt::Announce(TakeoverAction action) {
   const Msg text = step->name == kDatabaseStep ? Msg("Restore the database.")
                    : step->name == kFilesStep  ? Msg("Restore the files.")
                                                : step->text;
-  handle_.audience()->Note(Msg("[{}/{}] {}", {step - steps.begin() + 1, steps.size(), text}));
+  handle_.audience()->Step(Msg("[{}/{}] {}", {step - steps.begin() + 1, steps.size(), text}));
 }
 
 Status TakeoverAttempt::Do(TakeoverAction action, TakeoverOutcome* outcome) {
