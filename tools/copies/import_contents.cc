@@ -76,23 +76,15 @@ class ContentsImporter {
     return done_;
   }
 
-  void EndProgress() {
-    if (std::exchange(shows_, false)) handle_.audience()->Update({});
-  }
-
  private:
   const v1::LogStatus& status() const { return *site_.Log(handle_.log()); }
   bool FeedsPrimary() const { return done_.initial_sync && status().role() == v1::ROLE_PRIMARY; }
 
   void Show(const Msg& line) {
-    shows_ = true;
     next_shown_ = client::Deadline::After(kCarriedShownEvery);
     handle_.audience()->Update(line);
   }
-  void Note(const Msg& line) {
-    EndProgress();
-    handle_.audience()->Note(line);
-  }
+  void Note(const Msg& line) { handle_.audience()->Note(line); }
   void NoteUnread(const std::string& path, const Msg& why) {
     if (++done_.unread <= kUnreadNamedMax)
       Note(Msg("warning: {} was not read whole: {}", {path, why}));
@@ -369,7 +361,6 @@ class ContentsImporter {
   uint64_t total_bytes_ = 0;
   std::vector<std::pair<Digest, std::string>> waiting_;  // the chunks for the next call
   uint64_t waiting_bytes_ = 0;
-  bool shows_ = false;  // a line of progress is open
   client::Deadline next_shown_ = client::Deadline::After({});
   client::Deadline next_asked_ = client::Deadline::After({});
 };
@@ -383,7 +374,7 @@ Result<ImportedContents> ImportContents(const client::LogHandle& handle, const s
   ASSIGN_OR_RETURN(const CarriedDisk disk, CarriedDisk::Open(dir, handle.log(), exclude));
   ContentsImporter importer(handle, disk, *site);
   Result<ImportedContents> done = importer.Run();
-  importer.EndProgress();
+  handle.audience()->Update({});
   return done;
 }
 

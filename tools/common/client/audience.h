@@ -26,11 +26,11 @@ class Audience {
   virtual void Warn(const Status& trouble) = 0;
   // The progress is shown until the last copy of the result is destroyed.
   virtual ProgressFn Progress(const Msg& label) = 0;
-  // A line that takes the place of the one before. An empty one ends the series.
+  // A line that takes the place of the one before. An empty one ends the series, as a note does.
   virtual void Update(const Msg& line) = 0;
   // Names the step that begins. On a screen the next step takes its place, unless something else
   // was said in between.
-  virtual void Step(const Msg& line) { Note(line); }
+  virtual void Step(const Msg& line) = 0;
   // Whether the person types `word`, in upper or lower case, or has agreed in advance.
   virtual bool Agrees(const Msg& question, const std::string& word) = 0;
   // Whether a question would reach a person at a terminal.

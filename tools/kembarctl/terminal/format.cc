@@ -136,7 +136,7 @@ struct ProgressLine {
   std::FILE* out = nullptr;  // null: nothing was drawn yet
   int64_t next_ms = 0;       // when it may be drawn again
   ~ProgressLine() {
-    if (out != nullptr) std::fputs("\r\x1b[K", out);
+    if (out != nullptr) RedrawLine("", out);
   }
 };
 
@@ -198,6 +198,10 @@ bool OutputsShareScreen() {
 std::string ForScreen(const std::string& text, int fd) {
   const std::string folded = WrapText(text, ColumnsOf(fd));
   return UseColor(fd) ? Coloured(folded) : folded;
+}
+
+void RedrawLine(const std::string& text, std::FILE* out) {
+  std::fprintf(out, "\r%s\x1b[K", text.c_str());  // \x1b[K deletes the rest of the old line
 }
 
 size_t TerminalWidth() { return ColumnsOf(STDOUT_FILENO); }
@@ -302,7 +306,7 @@ client::ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_
     std::string text = ProgressText(label, done, total, MonoMs() - start_ms);
     // Leave one column free: some terminals wrap a full line.
     if (const size_t width = TerminalWidth(); width > 1) text = CutToWidth(text, width - 1);
-    std::fprintf(out, "\r%s\x1b[K", text.c_str());  // \x1b[K deletes the rest of the old line
+    RedrawLine(text, out);
   };
 }
 

@@ -4,6 +4,7 @@
 // Thread-safety: as in format.h.
 #pragma once
 
+#include <cstdio>
 #include <string>
 
 namespace kembar::ctl {
@@ -19,5 +20,7 @@ bool OutputsShareScreen();
 // Folds the lines to that width, and colours them if the stream shows colours. Each line of `text`
 // must end with a line break.
 std::string ForScreen(const std::string& text, int fd);
+// Draws `text` over the line that the cursor is in, and leaves the cursor after it.
+void RedrawLine(const std::string& text, std::FILE* out);
 
 }  // namespace kembar::ctl

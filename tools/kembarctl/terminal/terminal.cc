@@ -19,22 +19,35 @@
 namespace kembar::ctl {
 namespace {
 
-// The step on the screen's last line, which is not ended yet. Empty: there is none.
-std::string& OpenStep() {
-  static std::string step;
-  return step;
+// Only a line that does not wrap can be drawn again.
+bool FitsOnOneLine(const std::string& text) {
+  return DisplayWidth(text) < ColumnsOf(STDERR_FILENO);
 }
 
-// Leaves that step above what is printed next. A progress line may have covered it.
-void KeepOpenStep() {
-  if (OpenStep().empty()) return;
-  std::fprintf(stderr, "\r%s\x1b[K\n", std::exchange(OpenStep(), {}).c_str());
+// The step or update on the screen's last line, which is not ended yet. Empty: there is none.
+std::string& OpenLine() {
+  static std::string line;
+  return line;
+}
+
+void ReplaceOpenLine(const std::string& text) {
+  std::fflush(stdout);
+  OpenLine() = text;
+  RedrawLine(text, stderr);
+}
+
+// Leaves that line above what is printed next. A progress line may have covered it.
+void EndOpenLine() {
+  const std::string text = std::exchange(OpenLine(), {});
+  if (text.empty()) return;
+  if (FitsOnOneLine(text)) RedrawLine(text, stderr);
+  std::fputc('\n', stderr);
 }
 
 }  // namespace
 
 void Print(std::string_view text) {
-  KeepOpenStep();
+  EndOpenLine();
   std::fwrite(text.data(), 1, text.size(), stdout);
 }
 
@@ -44,7 +57,7 @@ void NoteText(const std::string& lines) {
   std::fflush(stdout);
   std::istringstream rest(lines);
   for (std::string line; std::getline(rest, line);) {
-    KeepOpenStep();
+    EndOpenLine();
     const std::string text = ForScreen(Printable(line) + "\n", STDERR_FILENO);
     std::fwrite(text.data(), 1, text.size(), stderr);
   }
@@ -57,16 +70,15 @@ void PrintError(const Status& status) {
     text += ColumnsOf(STDERR_FILENO) != 0 ? "\n" + hint : " (" + hint + ")";
   }
   std::fflush(stdout);
-  KeepOpenStep();
+  EndOpenLine();
   std::fprintf(stderr, "%s\n", WrapText(text, ColumnsOf(STDERR_FILENO)).c_str());
 }
 
 void Terminal::Update(const Msg& line) {
   constexpr int64_t kLineEveryMs = 30'000;
   if (::isatty(STDERR_FILENO) == 1) {
-    OpenStep().clear();
-    // \x1b[K deletes the rest of the line.
-    std::fputs(line.empty() ? "\n" : ("\r" + Say(line) + "\x1b[K").c_str(), stderr);
+    if (line.empty()) return EndOpenLine();
+    ReplaceOpenLine(Say(line));
   } else if (MonoMs() >= next_update_ms_) {
     Note(line);
     next_update_ms_ = MonoMs() + kLineEveryMs;
@@ -75,18 +87,14 @@ void Terminal::Update(const Msg& line) {
 
 void Terminal::Step(const Msg& line) {
   const std::string text = Printable(Say(line));
-  // Only a line that does not wrap can be drawn again.
-  if (::isatty(STDERR_FILENO) != 1 || DisplayWidth(text) >= ColumnsOf(STDERR_FILENO))
-    return Note(line);
-  std::fflush(stdout);
-  OpenStep() = text;
-  std::fprintf(stderr, "\r%s\x1b[K", text.c_str());
+  if (::isatty(STDERR_FILENO) != 1 || !FitsOnOneLine(text)) return Note(line);
+  ReplaceOpenLine(text);
 }
 
 bool Terminal::Agrees(const Msg& question, const std::string& word) {
   if (yes_) return true;
   std::fflush(stdout);
-  KeepOpenStep();
+  EndOpenLine();
   std::fprintf(stderr, "%s ", WrapText(Say(question), ColumnsOf(STDERR_FILENO)).c_str());
   std::string typed;
   std::getline(std::cin, typed);
@@ -101,7 +109,7 @@ bool Terminal::CanAsk() const { return !yes_ && ::isatty(STDIN_FILENO) == 1; }
 Result<std::string> Terminal::Ask(const Msg& question, const std::string& proposal,
                                   client::Millis wait) const {
   if (yes_) return proposal;
-  KeepOpenStep();
+  EndOpenLine();
   std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
             << std::flush;
   pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};

@@ -74,7 +74,6 @@ class DiskAdviser {
       advice = DiskAdviceForInitialSync(bytes, common::kConfigDir);
     } else if (first_left_) {
       advice = DiskAdviceForPace(*first_left_ - left, left, MonoMs() - first_ms_);
-      if (advice) audience->Update({});
     } else if (state.new_bytes > 0) {
       first_left_ = left;
       first_ms_ = MonoMs();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What stays on the screen, and in a pipe, of the steps that a command announces.
+// What stays on the screen, and in a pipe, of the steps and updates that a command announces.
 #include "tools/kembarctl/terminal/terminal.h"
 
 #include <gtest/gtest.h>
@@ -67,6 +67,18 @@ TEST(TerminalSteps, AStepThatWrapsStaysWhole) {
     terminal.Note(Msg::Finished("done"));
   });
   EXPECT_EQ(screen, "[1/2] a step with more words than fit on\n      a line\n[2/2] two\ndone\n");
+}
+
+TEST(TerminalUpdates, TheLastOneStaysAboveANoteAndAtTheEnd) {
+  const std::string screen = ScreenAfter([](Terminal& terminal) {
+    terminal.Update(Msg::Finished("10 %"));
+    terminal.Update(Msg::Finished("20 %"));
+    terminal.Note(Msg::Finished("a note"));
+    terminal.Update(Msg::Finished("30 %"));
+    terminal.Update(Msg::Finished("100 %"));
+    terminal.Update({});
+  });
+  EXPECT_EQ(screen, "20 %\na note\n100 %\n");
 }
 
 }  // namespace
