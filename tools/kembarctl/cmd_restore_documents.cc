@@ -44,8 +44,8 @@ Layout ShowDocuments() {
                 Rows("dangling", "PACKAGE {package} | ROWS REFER TO IT {path} | WHY {why}"),
                 Rows("differing", "PACKAGE {package} | DIFFERS FROM ITS ROW {path} | WHY {why}"),
                 Rows("released", "PACKAGE {package} | RELEASED {path} | ORDER {order}"),
-                Line("{files} files restored, {bytes:bytes}; {skipped} were there already, "
-                     "{missing:size} missing, {refused:size} not overwritten"),
+                Line("{files} {file|files} restored, {bytes:bytes}; {skipped} {was|were} there "
+                     "already, {missing:size} missing, {refused:size} not overwritten"),
                 If("released", Line("The sites have erased the contents of {released:size} "
                                     "{file|files} on purpose. See kembarctl release list.")),
                 If("referenced", Line("{referenced} of these only because rows refer to them: "
