@@ -18,6 +18,7 @@
 #include "tools/kembarctl/restore_planning.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/repair/replaced_work.h"
+#include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 namespace {

@@ -5,6 +5,7 @@
 #include <map>
 #include <vector>
 
+#include "replicator/base/cause.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
