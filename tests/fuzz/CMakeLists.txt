@@ -61,7 +61,8 @@ kembar_fuzz_library(archive_fuzz kembar_archive)
 kembar_fuzz_library(capture_fuzz kembar_mapping)
 kembar_fuzz_library(s3_answers_fuzz kembar_objects)
 # The library that has these files is compiled without the options of the fuzzer.
-foreach(name arrivals newest_report outage recovery_points refused_writers sources space tenders)
+foreach(name arrivals newest_report outage recording recovery_points refused_writers sources space summary_table
+  tender_list tender_summary tenders)
   target_sources(folds_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/node/view/${name}.cc)
 endforeach()
 target_link_libraries(folds_fuzz PRIVATE kembar_service kembar_memory_store)
@@ -74,6 +75,8 @@ set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc TAR
 target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
 # Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.
 target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)
+# gRPC adds -pthread, and clang refuses a precompiled header that was made without it.
+set_target_properties(text_fuzz wire_fuzz PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 set_source_files_properties(${PROJECT_SOURCE_DIR}/node/rpc/convert_link.cc TARGET_DIRECTORY kembar_rpc
   PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_sources(packet_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/node/rpc/link_codec.cc)
