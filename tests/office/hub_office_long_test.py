@@ -38,7 +38,8 @@ class HubOfficeTest(RedmineTest):
         say(f"{server.name}# {line}\n{shown}")
         return shown
 
-    def join(self, server, invite, join=None, asks=False):
+    def join(self, server, invite, join=None, asks=False, replaces=False):
+        """If the server replaces another, returns the printed command that ends the old one's access."""
         hub = Terminal(self.jambi, invite)
         if asks:
             hub.answer(r"(?s)what is known.*Type jambi to continue: ", "jambi\n")
@@ -47,7 +48,8 @@ class HubOfficeTest(RedmineTest):
         code = hub.expect(r"\b\w{4}-\w{4}-\w{4}\b")[0]
         self.type(server, shown, more={"other site shows: ": code})
         say(hub.finish())
-        self.assertNotIn("Warning", hub.shown)
+        self.assertEqual(re.findall(r"Warning.{0,23}", hub.shown), ["Warning: no member uses the CA"] * replaces)
+        return re.search(r"sudo (kembar-certificates distrust \w+)", hub.shown)[1] if replaces else None
 
     def enter_receivers(self, server):
         Reader({"tebo": server}, None).add_receivers("tebo")
@@ -105,7 +107,7 @@ class HubOfficeTest(RedmineTest):
         status = self.type(self.jambi, "kembarctl status", None)
         safe = re.search(r"Data up to (.*) is safe in Jambi", status)[1]
         complete = re.search(r"What SPSE accepted after (.*) may be missing in Jambi", status)[1]
-        self.join(self.tebo, self.invite, self.init, asks=True)
+        self.type(self.jambi, self.join(self.tebo, self.invite, self.init, asks=True, replaces=True))
         shown = self.take_over(self.takeover)
         self.assertIn(f"gets all data up to {safe}", shown)
         self.assertIn(f"check what they sent after {complete}", shown)
@@ -138,7 +140,7 @@ class HubOfficeTest(RedmineTest):
         self.tebo = self.add_server("tebo", Server("tebo3", "10.1.0.7", old.root, self.network, old.shared))
         RedminePostgres().install(self.tebo)
         Terminal(self.tebo, install_command("Debian 12")).finish()
-        self.join(self.tebo, self.invite, self.init)
+        distrust = self.join(self.tebo, self.invite, self.init, replaces=True)
         self.enter_receivers(self.tebo)
         self.wait_safe(self.tebo)
         self.application.add_issue([1_500_000])  # the takeover must wait for it
@@ -146,6 +148,7 @@ class HubOfficeTest(RedmineTest):
         self.assertIn("Then nothing is lost", self.take_over(self.takeover))
         self.assertEqual(*(row_sums(one, "psql", DATABASE) + file_sums(one, UPLOADS) for one in (old, self.tebo)))
         old.power_off()
+        self.type(self.jambi, distrust)
         self.wait_safe(self.tebo)
         self.step("Redmine's data has moved")
 
