@@ -43,7 +43,8 @@ aside button{color:#fff;background:#174f8c;border:0;border-radius:.25rem}
 @media screen and (max-width:40rem){dl,table,tbody,tr{display:block}dd{margin-bottom:.4em}
 thead{display:none}tbody{padding:.4em 0}td,.n{display:block;padding:0;text-align:left}
 td::before{content:attr(data-name);color:#444}.short{overflow-wrap:anywhere}}
-@media print{body{max-width:none;padding:0}aside{display:none}}
+@media print{body{max-width:none;padding:0;font-size:10pt;line-height:1.25}aside{display:none}
+h2{font-size:11pt;margin-top:1em}table{font-size:9pt}}
 )";
 
 bool IsWordCharacter(char c) {
