@@ -35,7 +35,7 @@ void SummaryChanges::Add(const RecordView& record) {
   const std::string_view item = record.item;
   const bool loose = record.package == kNoPackage;
   if (loose && IsCanaryOfAgent(item)) return;
-  settings = settings || item == kPageSettingsItem;
+  settings = settings || AffectsPageSettings(item);
   documents = documents || IsDocument(item);
   loose_rows =
       loose_rows || (loose && (item.starts_with(kRowPrefix) || IsNumberedAttachment(item)));

@@ -2,11 +2,16 @@
 #include "node/view/tenders.h"
 
 #include <algorithm>
+#include <functional>
+#include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/decimal.h"
+#include "replicator/base/json.h"
 #include "replicator/log/items.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -32,6 +37,50 @@ Result<std::optional<std::string>> PersonsPayload(const LogReadContext& context,
     return std::optional(std::move(record.payload));
   }
   return std::optional<std::string>();
+}
+
+bool IsOfficeOfDatabase(std::string_view item) {
+  if (!item.starts_with(kOfficePrefix)) return false;
+  const std::string_view source = item.substr(sizeof kOfficePrefix - 1);
+  return source.starts_with(kDatabaseSources) &&
+         source.find('/', kDatabaseSources.size()) == source.npos;
+}
+
+// The zone of Indonesia that a database's office item names, or else nothing. UTC does not count,
+// because a database often keeps it after its machine has got the local zone.
+std::string ZoneOfOffice(std::string_view payload) {
+  constexpr std::pair<const char*, const char*> kZones[] = {{"Asia/Jakarta", "WIB"},
+                                                            {"Asia/Pontianak", "WIB"},
+                                                            {"Asia/Makassar", "WITA"},
+                                                            {"Asia/Ujung_Pandang", "WITA"},
+                                                            {"Asia/Jayapura", "WIT"}};
+  const nlohmann::json office = ParseJson(payload);
+  const nlohmann::json::json_pointer setting("/settings/timezone");
+  if (!office.contains(setting)) return {};
+  for (const auto& [name, zone] : kZones) {
+    if (office.at(setting) == name) return zone;
+  }
+  return {};
+}
+
+Result<std::string> ZoneOfDatabase(const LogReadContext& context) {
+  const ItemRange range{.package = kNoPackage,
+                        .item_prefix = kOfficePrefix + std::string(kDatabaseSources),
+                        .as_of = context.scope.as_of,
+                        .brief = true,
+                        .living = true};
+  std::set<uint64_t, std::greater<>> newest_first;
+  RETURN_IF_ERROR(context.store->VisitItems(context.scope.log, range, [&](const ItemVersion& one) {
+    if (IsOfficeOfDatabase(one.item)) newest_first.insert(one.index);
+    return Visit::kNextItem;
+  }));
+  for (const uint64_t index : newest_first) {
+    const Result<Record> record = ReadRecord(*context.store, context.scope.log, index);
+    if (record.status().code() == Code::kCorrupt) continue;  // an alarm reports that
+    RETURN_IF_ERROR(record.status());
+    if (std::string zone = ZoneOfOffice(record->payload); !zone.empty()) return zone;
+  }
+  return std::string();
 }
 
 // The other sites that hold the log up to `last_index`, and these documents.
@@ -66,8 +115,18 @@ Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const 
 
 Result<PageSettings> ReadPageSettings(const LogReadContext& context) {
   ASSIGN_OR_RETURN(const auto payload, PersonsPayload(context, kPageSettingsItem));
-  if (!payload) return PageSettings();
-  return DecodePageSettings(*payload);
+  PageSettings settings;
+  if (payload) {
+    ASSIGN_OR_RETURN(settings, DecodePageSettings(*payload));
+  }
+  if (settings.zone.empty()) {
+    ASSIGN_OR_RETURN(settings.zone, ZoneOfDatabase(context));
+  }
+  return settings;
+}
+
+bool AffectsPageSettings(std::string_view item) {
+  return item == kPageSettingsItem || IsOfficeOfDatabase(item);
 }
 
 Result<PageSettings> SettingsOfSummaries(const LogReadContext& context) {

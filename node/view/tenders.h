@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/view/tender_summary.h"
@@ -30,10 +31,13 @@ struct LogReadContext {
 
 // These take the newest version that a person has appended. Nothing: there is no such account.
 Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const std::string& name);
+// If no zone is set, it is that of the office's database, so that all sites read a schedule alike.
 Result<PageSettings> ReadPageSettings(const LogReadContext& context);
 // The same, but settings that are damaged or malformed give the defaults. The states of packages do
 // not depend on them, and the page reports them.
 Result<PageSettings> SettingsOfSummaries(const LogReadContext& context);
+// Whether a new version of this item may change what these two return.
+bool AffectsPageSettings(std::string_view item);
 
 struct TenderInfo : PackageInfo {
   std::vector<std::string> codes = {};   // a tender that was repeated has several; the newest last

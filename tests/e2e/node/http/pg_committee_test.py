@@ -163,6 +163,8 @@ class CommitteeInBrowser(AttachmentsCase):
         during = self.cluster.ctl_json("report")
         self.assertEqual((during["statement"]["cause"], during["statement"]["end"]), ("primary-silent", None))
         self.assertEqual(during["statement"]["safe_until"], during["safe_until"])
+        for tender in during["statement"]["open"]["list"]:  # the database is in WIB, whatever the mirror's zone is
+            self.assertAlmostEqual(seconds(tender["stage_ends"]), lost + 5 * 86400, delta=1800)
 
         failover = self.cluster.failover("jambi", "tebo")
         taken = time.time()

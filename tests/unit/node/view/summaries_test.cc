@@ -14,6 +14,7 @@
 #include "node/view/package_counts.h"
 #include "node/view/tender_list.h"
 #include "replicator/base/bytes.h"
+#include "replicator/base/time.h"
 #include "tests/fold_trial.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"
@@ -454,6 +455,45 @@ TEST_F(SummariesTest, TheTableIsUsableAfterAMappingThatChangesNoPackage) {
           .payload = "#"});
   Count();
   EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
+}
+
+TEST_F(SummariesTest, AScheduleIsReadInTheZoneOfTheOfficeAtEverySite) {
+  Append({.source = "postgres/db",
+          .package = "paket/1",
+          .item = "row/public.jadwal/1",
+          .payload = R"({"dtj_tglawal":"2026-01-01","dtj_tglakhir":"2026-02-10 15:00:00"})"});
+  const auto record_zone = [this](const std::string& zone) {
+    Append({.source = "postgres/db",
+            .package = kNoPackage,
+            .item = "office/postgres/db",
+            .payload = R"({"settings":{"timezone":)" + zone + "}}"});
+  };
+  const auto expect_deadline = [this](const std::string& time) {
+    AppendRow("paket/2");  // this counter waits for a change of a package
+    Count();
+    const auto stored = Stored(ReadContext(last_));
+    ASSERT_TRUE(stored) << time;
+    EXPECT_EQ(JsonTime(stored.value().at(0).stages.at(0).ends_us), JsonTime(*ParseTime(time)));
+  };
+  const std::string in_own_zone = "2026-02-10 15:00";
+  expect_deadline(in_own_zone);
+  record_zone(R"("Asia/Makassar")");
+  expect_deadline("2026-02-10T07:00:00Z");
+  for (const char* unknown : {R"("Etc/UTC")", "7", "not JSON"}) {
+    record_zone(unknown);
+    expect_deadline(in_own_zone);
+  }
+  record_zone(R"("Asia/Jayapura")");
+  expect_deadline("2026-02-10T06:00:00Z");
+  const uint64_t office = last_;
+  Append({.source = "kembarctl/operator",
+          .package = kNoPackage,
+          .item = kPageSettingsItem,
+          .payload = EncodePageSettings({.zone = "WIB"})});
+  expect_deadline("2026-02-10T08:00:00Z");
+
+  ASSERT_TRUE(node_.store.CorruptFrame("tebo", office));
+  EXPECT_OK(ReadPageSettings(ReadContext(office)).status()) << "the pages still come up";
 }
 
 TEST_F(SummariesTest, DamageOutsideOfAPackageIsNotHiddenByItsSummary) {
