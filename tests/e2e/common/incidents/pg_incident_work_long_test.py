@@ -50,6 +50,9 @@ class IncidentsAndWork(IncidentCase):
         shutil.rmtree(first)
         good_files = contents(self.uploads)
         self.wait_warm(good_files)
+        # A folder and its copy that go within two seconds are one loss, and the last good point has both.
+        over = time.time() + 5
+        wait_for("the move to be in the past", lambda: time.time() > over)
         shutil.rmtree(second)
         self.wait_open("files-lost", FILES)
         self.assertEqual(len(self.incidents()), 1)
