@@ -44,6 +44,7 @@ class HubOfficesTest(ProvinceCase):
     def test_mistakes_about_receivers(self):
         self.open_hub().boot()
         self.admit("bungo", "--mail-to", official("bungo"))
+        wait_for("the log", lambda: "bungo: protected" in self.hub.get("/healthz")[1])
         invite = ("invite", "tebo", "--dir", self.hub.folder, "--mail-to")
         self.assertIn("is no mail address", self.at_hub(*invite, "kepala").err)
         text = self.hub.read("notify.toml") + '[[mail]]\nlogs = ["bunga"]\nto = "salah@x.example"\n'
