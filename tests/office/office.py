@@ -63,9 +63,13 @@ class Mailbox:
              os.path.join(os.path.dirname(os.path.abspath(__file__)), "mailbox_server.py")],
             stdout=self.file, preexec_fn=die_with_parent)
 
-    def messages(self):
+    def received(self):
+        """Also the messages that were deleted."""
         with open(self.file.name, encoding="utf-8") as lines:
-            return [json.loads(line) for line in lines if line.endswith("\n")][self.deleted:]
+            return [json.loads(line) for line in lines if line.endswith("\n")]
+
+    def messages(self):
+        return self.received()[self.deleted:]
 
     def empty(self):
         self.deleted += len(self.messages())

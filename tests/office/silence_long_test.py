@@ -95,7 +95,8 @@ class SilenceTest(RedmineTest):
         self.give_mapping(MAPPING + REPORT_RULE)
         for site, server in self.servers.items():
             server.shell("systemctl start kembar-notify")
-            self.assertEqual(len(self.mail(site)), 2, f"the test, and the first weekly report: {self.mail(site)}")
+            mails = [message["text"] for message in self.mailboxes[site].received()]
+            self.assertEqual(len(mails), 3, f"the tests of init and of the guide, and the first weekly report: {mails}")
         with self.subTest("the office is safe after the guide"):
             self.wait_for_the_mapping()
             self.wait_ok()
