@@ -12,19 +12,7 @@
 namespace kembar::changes {
 namespace {
 
-using history::AtIndex, restore::RowTally, restore::TablePrefixOf;
-
-// `until` is the index of a boundary after the record `index`.
-Result<TransactionBoundary> FirstBoundaryAfter(LogReader* log, uint64_t index, uint64_t until) {
-  ASSIGN_OR_RETURN(TransactionBoundary next, BoundaryUpTo(log, until));
-  for (uint64_t low = index; low + 1 < next.index;) {
-    const uint64_t middle = low + (next.index - low) / 2;
-    ASSIGN_OR_RETURN(TransactionBoundary found, BoundaryUpTo(log, middle));
-    if (found.index <= index) low = middle;
-    if (found.index > index) next = std::move(found);
-  }
-  return next;
-}
+using history::AtIndex, history::FirstBoundaryAfter, restore::RowTally, restore::TablePrefixOf;
 
 class Scanner {
  public:
@@ -78,7 +66,10 @@ class Scanner {
                            end.marker != last_.marker;
     Transaction ended{std::exchange(last_, end), end, is_change, has_skipped_rows};
     ended.updates_keys = tally_.UpdatesKeys(end.marker);
-    ended.mixed_tables = std::exchange(tally_, {}).MixedTables();
+    const RowTally tally = std::exchange(tally_, {});
+    ended.mixed_tables = tally.MixedTables();
+    if (scan_.on_copy && !is_change && (has_skipped_rows || !tally.Tables().empty()))
+      scan_.on_copy(ended, tally.Tables());
     return scan_.on_end ? scan_.on_end(ended) : Status();
   }
 
@@ -140,13 +131,6 @@ Status LookUpEarlier(LogReader* log, uint64_t index, const std::string& prefix, 
 
 Status ScanTransactions(LogReader* log, const TransactionScan& scan) {
   return Scanner(log, scan).Run();
-}
-
-Result<TransactionBoundary> BoundaryUpTo(LogReader* log, uint64_t index) {
-  if (index == 0) return TransactionBoundary();
-  Result<TransactionBoundary> found = history::FindBoundary(log, AtIndex(index), "");
-  if (found.status().code() == Code::kNotFound) return TransactionBoundary();
-  return found;
 }
 
 Result<Transaction> TransactionAround(LogReader* log, uint64_t index) {

@@ -13,11 +13,12 @@
 #include <set>
 #include <string>
 
+#include "tools/common/history/boundary_search.h"
 #include "tools/common/history/captured.h"
 
 namespace kembar::changes {
 
-using history::TransactionBoundary, history::LogReader, history::Version;
+using history::TransactionBoundary, history::LogReader, history::Version, history::BoundaryUpTo;
 
 // It has the rows that the capture wrote between two boundaries.
 struct Transaction {
@@ -34,11 +35,11 @@ struct TransactionScan {
   bool skips_copies = false;  // it may leave out rows that belong to no change
   std::function<void(const Version&)> on_row = {};  // never for Kembar's own tables
   std::function<Status(const Transaction&)> on_end = {};
+  // For a copy that has rows, with the tables of those that were read.
+  std::function<void(const Transaction&, std::set<TableName>)> on_copy = {};
 };
 Status ScanTransactions(LogReader* log, const TransactionScan& scan);
 
-// The newest boundary up to this record. Its index is 0 if there is none.
-Result<TransactionBoundary> BoundaryUpTo(LogReader* log, uint64_t index);
 // Finds only the boundaries around a record of the capture, and `is_change`. If the transaction has
 // not ended in the log, it is no change.
 Result<Transaction> TransactionAround(LogReader* log, uint64_t index);

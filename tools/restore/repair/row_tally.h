@@ -39,6 +39,11 @@ class RowTally {
     return put_follows_ && writes_ > end.changes;
   }
 
+  std::set<TableName> Tables() const {
+    std::set<TableName> names;
+    for (const auto& table : tables_) names.insert(ParseItem(table.first + "0").table);
+    return names;
+  }
   // The tables in which it both deletes and writes rows.
   std::set<TableName> MixedTables() const {
     std::set<TableName> mixed;
