@@ -499,6 +499,12 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "deleted at once"},
     {"{} {file|files} of the warm standby {is|are} not as in the log, such as {}",
      "{} {file|files} of the warm copy {is|are} not as in the log, such as {}"},
+    {"{} {row has|rows have} left the database without a DELETE that the agent saw, as when a "
+     "table is reloaded. So damage is not ruled out. It concerns {}. If SPSE has not deleted them, "
+     "bring each back on its server ({})",
+     "{} {row has|rows have} left the database while the agent could not see deletions, or the "
+     "table's key has changed. So damage is not ruled out. It concerns {}. If SPSE has not deleted "
+     "them, bring each back on its server ({})"},
     {"{}; and set postgres.wal_dir to a directory on the disk of pg_wal, or "
      "postgres.retained_wal_max to half of the free space there",
      "{}; and set postgres.wal_dir to a directory on the disk of pg_wal, or "

@@ -344,8 +344,8 @@ constexpr Row kDataRows[] = {
                  "kembarctl restore documents --to {place} --overwrite --path FILE{log}"}}),
     Row(kDeletionsUnseen, "deletions-unseen", kWarning, Layer::kData)
         .Says(MsgPattern(
-                  "{} {row has|rows have} left the database while the agent could not see "
-                  "deletions, or the table's key has changed. So damage is not ruled out. It "
+                  "{} {row has|rows have} left the database without a DELETE that the agent saw, "
+                  "as when a table is reloaded. So damage is not ruled out. It "
                   "concerns {}. If SPSE has not deleted them, bring each back on its server ({})"),
               {Field::kNumber, Field::kExamples, Field::kDetails})
         .Means(

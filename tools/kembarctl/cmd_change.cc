@@ -11,6 +11,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/found_changes_text.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/repair_notes.h"
@@ -130,27 +131,29 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
             {CountMsg(list.found)}) +
         "\n";
   }
-  if (list.largest.empty())
+  common::Json json = {{"changes", common::ListOf(list.largest, ListedChangeJson)},
+                       {"found", list.found},
+                       {"known_until", JsonTime(list.known_until_us)}};
+  AddFoundChanges(*context, list, &json);
+  text += FoundChangesText(list, json, options.top);
+  if (text.empty())
     text += Say("No change in that time has overwritten or deleted such rows. --since looks "
                 "further back.") +
             "\n";
   text += Say("The log knows the database up to {}. If that is too early, see kembarctl status.",
               {TimestampMsg(list.known_until_us)}) +
           "\n";
+  if (list.largest.empty() && !json["reconciliations"].empty()) return Answer{json, Fixed(text)};
   // Kembar cannot know which change was a mistake. An undo looks the same, and is newer.
   const std::string table = options.table.empty() ? "TABLE" : ShellWord(options.table);
   const Msg next =
       list.largest.empty()
-          ? Msg("if rows are missing all the same, such as after a TRUNCATE on PostgreSQL 10, "
-                "restore them as of a time before that: {}",
+          ? Msg("if rows are missing all the same, restore them as of a time before that: {}",
                 {"sudo " + CommandForLog(*context, "restore postgres --dsn DSN --table " + table +
                                                        " --as-of TIME")})
           : Msg("undo the wrong change, with its number for N: {}",
                 {"sudo " + CommandForLog(*context, "change undo N")});
-  return Answer{{{"changes", common::ListOf(list.largest, ListedChangeJson)},
-                 {"found", list.found},
-                 {"known_until", JsonTime(list.known_until_us)}},
-                Stack({Fixed(text), NextLine(next)})};
+  return Answer{json, Stack({Fixed(text), NextLine(next)})};
 }
 
 // ---- change undo -------------------------------------------------------------------------------

@@ -103,11 +103,16 @@ Result<Answer> RunIncidentList(Context* context) {
   constexpr int64_t kAgentNeedsUs = 90'000'000;
   ASSIGN_OR_RETURN(std::vector<Incident> all, restore::AllIncidents(context->handle));
   const bool has_primary = context->handle.cluster()->Primary(context->handle.log()) != nullptr;
-  std::erase_if(all, [has_primary](const Incident& incident) {
+  const size_t unjudged = std::erase_if(all, [has_primary](const Incident& incident) {
     return incident.index == 0 && has_primary &&
            WallUs() - incident.last_good_time_us < kAgentNeedsUs;
   });
   std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
+  if (unjudged > 0) {
+    text += Say("Much was lost just now, and the agent has not judged that yet. Repeat this "
+                "command in two minutes.") +
+            "\n";
+  }
   for (const bool ended : {true, false}) {  // the open ones must be on the last screen
     for (const Incident& one : all) {
       if (one.end.has_value() == ended) text += TextOfIncident(one);
@@ -119,6 +124,10 @@ Result<Answer> RunIncidentList(Context* context) {
   common::LogView view =
       common::MakeLogView(context->handle.cluster()->nodes(), context->handle.log());
   view.names_log = !context->globals.log.empty();
+  for (const common::AlarmRow& row : view.notes) {
+    if (row.alarm && row.alarm->condition == Condition::kDeletionsUnseen)
+      text += Printable(AlarmText(*row.alarm, ReaderLanguage())) + "\n";
+  }
   std::erase_if(view.alarms, [](const common::AlarmRow& row) {
     return row.alarm && IsAboutIncident(*row.alarm);
   });

@@ -402,6 +402,19 @@ class PackageRestorer {
             {"seconds", SecondsSince(start_ns_)}};
   }
 
+  // It says that SPSE lacks nothing only if the log has nothing else of the package.
+  Layout ExplainNothing() const {
+    if (NoteDeletions(*context_, {package_}) || !earlier_.is_null() || !rows_.misfits.empty() ||
+        !rows_.taken.empty() || !rows_.tied.empty() || !files_.taken.empty() ||
+        removed_ != common::Json::array() || !replaced_.empty() || !wanted_.rekeyed.empty())
+      return Line("Nothing was restored.");
+    if (!context_->restore_target.IsGiven())
+      return Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.");
+    return Line(
+        "Nothing was restored: SPSE lacks nothing that the log has of {package} at that "
+        "recovery point.");
+  }
+
   Answer MakeAnswer() const {
     const Layout newer =
         Stack({Rows("newer_rows", "CHANGED ROW {table} | KEY {key} | COLUMNS {columns}"),
@@ -418,13 +431,8 @@ class PackageRestorer {
                          "what has changed"))};
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
-    const bool lacks = !earlier_.is_null() || !rows_.misfits.empty() || !rows_.taken.empty() ||
-                       !rows_.tied.empty() || !files_.taken.empty() ||
-                       removed_ != common::Json::array() || !replaced_.empty() ||
-                       !wanted_.rekeyed.empty();
     const Layout summary =
-        nothing && lacks ? Line("Nothing was restored.")
-        : nothing ? Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.")
+        nothing ? ExplainNothing()
         : options_.dry_run
             ? Line(
                   "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
@@ -438,9 +446,7 @@ class PackageRestorer {
                                  Fixed(RemovedDocumentsText(removed_)),
                                  RekeyedRowsLayout(),
                                  summary};
-    if (nothing) {
-      NoteDeletions(*context_, {package_});
-    } else {
+    if (!nothing) {
       parts.insert(parts.begin(),
                    {Rows("tables",
                          "TABLE {name} | INSERTED {inserted} | UPDATED {updated} | UNCHANGED "

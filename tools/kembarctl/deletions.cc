@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <span>
 
+#include "replicator/base/escape.h"
 #include "replicator/log/record.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/terminal/layout.h"
@@ -12,18 +13,24 @@
 
 namespace kembar::ctl {
 
-std::string DeletionText(const common::Json& deleted) {
+namespace {
+
+std::string NamesOfDeleted(const common::Json& deleted) {
   constexpr size_t kNamed = 3;
-  if (deleted.is_null()) return {};
-  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
   const auto items = deleted["items"].get<std::vector<std::string>>();
   std::string names =
       sql::CommaList(std::span(items).first(std::min(kNamed, items.size())), restore::ShownItem);
-  if (items.size() > kNamed) {
-    names = Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
-  }
+  if (items.size() <= kNamed) return names;
+  return Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
+}
+
+}  // namespace
+
+std::string DeletionText(const common::Json& deleted) {
+  if (deleted.is_null()) return {};
+  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
   return Line("A part of this package was deleted at {time:time}: {names}.")(
-      common::Json{{"time", deleted["time"]}, {"names", names}});
+      common::Json{{"time", deleted["time"]}, {"names", NamesOfDeleted(deleted)}});
 }
 
 std::string DeletionAdvice(const common::Json& deleted) {
@@ -37,14 +44,31 @@ std::string DeletionAdvice(const common::Json& deleted) {
          "\n  " + command + "\n";
 }
 
-void NoteDeletions(const Context& context, const std::vector<std::string>& packages) {
-  if (context.restore_target.IsGiven()) return;
+std::string UnseenDeletionsText(const common::Json& deleted) {
+  std::string text;
+  if (deleted.is_null()) return text;
+  for (const common::Json& one : deleted["unseen"]) {
+    text += Line(
+        "At {time:time}, the agent found that a part of this package was deleted: {names}. If "
+        "that was a mistake, type:")(
+        common::Json{{"time", one["time"]}, {"names", NamesOfDeleted(one)}});
+    text += "  " + Printable(one["command"].get<std::string>()) + "\n";
+  }
+  return text;
+}
+
+bool NoteDeletions(const Context& context, const std::vector<std::string>& packages) {
+  if (context.restore_target.IsGiven()) return false;
+  bool has_noted = false;
   for (const std::string& package : packages) {
     if (package == kNoPackage) continue;
     const Result<common::Json> deleted = restore::DeletionJson(context.handle, package, {});
-    NoteText(deleted.ok() ? DeletionText(*deleted) + DeletionAdvice(*deleted)
-                          : Say("warning: {}", {deleted.status().what()}));
+    has_noted = has_noted || !deleted.ok() || !deleted->is_null();
+    NoteText(deleted.ok()
+                 ? UnseenDeletionsText(*deleted) + DeletionText(*deleted) + DeletionAdvice(*deleted)
+                 : Say("warning: {}", {deleted.status().what()}));
   }
+  return has_noted;
 }
 
 common::Json EarlierJson(const Context& context, const std::string& package,

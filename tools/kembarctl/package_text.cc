@@ -50,7 +50,8 @@ std::string ShowText(const common::Json& json, const std::string& caveat, const 
            "\n" + unasked + title(json);
   }
   if (!deleted.is_null() && deleted["whole"] == true) {
-    return DeletionText(deleted) + unasked + title(json) + DeletionAdvice(deleted);
+    return DeletionText(deleted) + unasked + title(json) + UnseenDeletionsText(deleted) +
+           DeletionAdvice(deleted);
   }
   std::vector<std::string> asked;  // without those that do not answer, or refuse
   for (const common::Json& site : json["sites"]) {
@@ -100,7 +101,7 @@ std::string ShowText(const common::Json& json, const std::string& caveat, const 
       Rows(
           "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest:extra} | "
           "STORED IN {sites}")(files);
-  text += FormerDocumentsText(json);
+  text += FormerDocumentsText(json) + UnseenDeletionsText(deleted);
   if (!deleted.is_null()) {
     if (deleted["standing"] == true)
       return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);

@@ -487,7 +487,14 @@ Status Capturer::Truncate(const TableName& table) {
   const auto of_table = [&](const v1::Draft& draft) { return draft.item().starts_with(prefix); };
   if (std::ranges::any_of(batches_->open.drafts, of_table)) RETURN_IF_ERROR(batches_->Flush());
   if (state_->keyless.contains(table)) state_->SetEqualRows(table, {});
-  return host_->List({.item_prefix = prefix}, [this](const history::Version& version) {
+  const auto shape = state_->tables.find(table);
+  const mapping::Mapping& mapping = config_.mapping;
+  const bool has_files = shape != state_->tables.end() &&
+                         mapping.attachments().Find(mapping.RuleTable(shape->second)) != nullptr;
+  bool is_suspect = false;
+  return host_->List({.item_prefix = prefix}, [&](const history::Version& version) {
+    if ((has_files || version.package != kNoPackage) && !std::exchange(is_suspect, true))
+      state_->truncated.emplace_back(host_->ListedUntil(), SuspectTable{table, table, has_files});
     RETURN_IF_ERROR(batches_->FlushIfFull());
     DeleteRow(version.item, version.package);
     DropAttachments(version.item);

@@ -47,6 +47,8 @@ class CaptureHost {
                                                             const std::string& item) = 0;
   // Lists the items as they are after all emitted batches. `each` may emit more batches.
   virtual Status List(history::ListQuery query, const history::LogReader::EachVersion& each) = 0;
+  // The last record that List has seen.
+  virtual uint64_t ListedUntil() const { return 0; }
 
   // These three probe the catalog. A probe that fails counts as a change of the table.
   // Returns the table as the catalog shows it now; nullopt: it is not visible there.

@@ -74,6 +74,7 @@ class ChangeStream : private CaptureHost {
   Result<std::optional<std::string>> CurrentPayload(const std::string& package,
                                                     const std::string& item) override;
   Status List(history::ListQuery query, const history::LogReader::EachVersion& each) override;
+  uint64_t ListedUntil() const override { return log.as_of(); }
   Result<std::optional<TableShape>> VisibleShape(uint32_t oid) override;
   Result<bool> MayDiffer(const capture::TableIdentity& table) override;
   Result<bool> IsHeldBy(uint32_t oid, uint32_t xid) override;

@@ -76,6 +76,9 @@ class TableReconciler {
   Result<TableDifference> Run(const postgres::TableInfo* table) {
     if (table != nullptr) RETURN_IF_ERROR(ReadDatabase(*table));
     if (difference_.failure.ok()) RETURN_IF_ERROR(FindKeptRows());
+    // A row also leaves its package if another package has got its key.
+    if (difference_.failure.ok() && left_ + difference_.differing > 0)
+      RETURN_IF_ERROR(NoteIfReplaced(table));
     if (kept_.summary.dropped > 0) RETURN_IF_ERROR(RecordIncident());
     if (difference_.failure.ok() && left_ > 0) RETURN_IF_ERROR(DeleteExtraRows());
     for (const auto& [item, row] : kept_.rows) {
@@ -157,8 +160,29 @@ class TableReconciler {
     unrecorded_.emplace_back(incident != nullptr ? std::optional(*incident) : std::nullopt,
                              kept_.summary);
     if (kept_.summary.approved) job_.damage->approved = true;
-    if (!repairs_ || kept_.unseen.rows == 0) return {};
-    return job_.damage->note_unseen({kept_.unseen, job_.damage->index});
+    if (!repairs_ || !kept_.is_suspect) return {};
+    for (const capture::NamePeriod& stay : table_history_.name_periods)
+      RETURN_IF_ERROR(NoteSuspect({stay.name, difference_.table, kept_.outside_counts}));
+    return {};
+  }
+
+  Status NoteSuspect(const SuspectTable& suspect) const {
+    return job_.damage->note_suspect({.index = job_.damage->index, .suspect = suspect});
+  }
+
+  // A table may be dropped or renamed to make way for another one, now or later. That one must
+  // have the rows of the packages. `now` is the table that has the name; null: none has.
+  Status NoteIfReplaced(const postgres::TableInfo* now) const {
+    if (job_.damage == nullptr || !repairs_) return {};
+    const TableName& name = difference_.table;
+    const auto records = job_.damage->heirs.history().Current(name);
+    if (records.empty()) return {};
+    const TableShape was = records.front().shape.value_or(TableShape());
+    if (now != nullptr && common::OidOf(was) == now->oid) return {};
+    const TableName& ruled = job_.mapping->RuleTable(was);
+    const bool has_files = job_.mapping->attachments().Find(ruled) != nullptr;
+    if (!has_files && job_.mapping->Rank(ruled) == mapping::Mapping::kUnmapped) return {};
+    return NoteSuspect({name, name, has_files});
   }
 
   Status RecordIncident() { return job_.damage->record(std::exchange(unrecorded_, {})); }

@@ -68,8 +68,8 @@ struct DamageWatch {
   uint64_t index;  // the log's last record before this reconciliation
   // Writes incidents at once, because the copy may be interrupted.
   std::function<Status(const Found&)> record;
-  // Writes a note about rows, before they are deleted.
-  std::function<Status(const UnseenNote&)> note_unseen;
+  // Names a table for the note `deletions-unseen`, before its rows are deleted.
+  std::function<Status(const UnseenNote&)> note_suspect;
   Found found = {};                 // what is not recorded yet
   bool approved = false;            // see VanishedRows
   KeepingIncidents incidents = {};  // by the present name of their table

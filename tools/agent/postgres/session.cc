@@ -95,7 +95,7 @@ Status Session::DoJob(SideJob job) {
     case SideJob::kSetBack: return EndSetBack();
     case SideJob::kPoll: return progress_.PollServer();
     case SideJob::kCanary: return progress_.Canary();
-    case SideJob::kIncidents: return vanished_.PollVanished();
+    case SideJob::kIncidents: RETURN_IF_ERROR(vanished_.PollVanished()); return unseen_.Poll();
     case SideJob::kSequences: return schema_.Sequences();
     case SideJob::kSql: return schema_.TakeSchema();
     case SideJob::kPublish: return schema_.PublishBusyTables();

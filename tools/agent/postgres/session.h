@@ -66,9 +66,10 @@ class Session : public SessionPart {
   OfficeJob office_{&shared_};
   LargeObjectsJob large_objects_{&shared_};
   VanishedRowsJob vanished_{&shared_};
+  UnseenDeletionsJob unseen_{&shared_};
   SchemaJobs schema_{&shared_};
   ProgressJobs progress_{&shared_, &schema_};
-  SnapshotJob snapshots_{&shared_, &schema_, &vanished_};
+  SnapshotJob snapshots_{&shared_, &schema_, &vanished_, &unseen_};
   bool ends_set_back_ = false;  // an incident ends when the stream has shown the log's last commit
   std::optional<postgres::PgMessage> held_;  // the first message after a pending snapshot
 };

@@ -190,7 +190,8 @@ Status Session::Run() {
   RETURN_IF_ERROR(PrepareServer(cursor.marker));
   RETURN_IF_ERROR(PrepareSlot(plan, facts));
   RETURN_IF_ERROR(LoadLog(plan));
-  RETURN_IF_ERROR(vanished_.Load(plan.verdict == common::StartPlan::Verdict::kAccept));
+  RETURN_IF_ERROR(vanished_.Load());
+  RETURN_IF_ERROR(unseen_.Load(plan.verdict == common::StartPlan::Verdict::kAccept));
   RETURN_IF_ERROR(StartStream(cursor));
   Status ended = Loop();
   stream_.connection.reset();  // the server must not wait until the other parts have ended

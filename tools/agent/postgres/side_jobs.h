@@ -20,7 +20,7 @@ enum class SideJob : uint8_t {
   kSetBack,   // ends the incident of a server that has turned out to continue the log
   kPoll,      // measures the lag, and advances the recovery point
   kCanary,
-  kIncidents,  // notices that a person has closed one
+  kIncidents,  // notices that a person has closed one, and counts rows that are gone
   kSequences,
   kSql,      // records a finished dump
   kPublish,  // tables that were in use

@@ -410,7 +410,7 @@ DamageWatch SnapshotJob::WatchDamage(const capture::SchemaHistory& history) {
       .heirs = {history, std::move(present), stream == capture::Continuity::kDoubted},
       .index = log_.as_of(),
       .record = std::bind_front(&VanishedRowsJob::RecordVanished, &vanished_),
-      .note_unseen = std::bind_front(&VanishedRowsJob::RecordUnseen, &vanished_)};
+      .note_suspect = std::bind_front(&UnseenDeletionsJob::RecordSuspect, &unseen_)};
   damage.Assign(vanished_.keeping());
   return damage;
 }

@@ -10,14 +10,16 @@
 
 #include "tools/agent/postgres/schema_jobs.h"
 #include "tools/agent/postgres/table_audit.h"
+#include "tools/agent/postgres/unseen_deletions_job.h"
 #include "tools/agent/postgres/vanished_rows_job.h"
 
 namespace kembar::agent {
 
 class SnapshotJob : public SessionPart {
  public:
-  SnapshotJob(SessionShared* shared, SchemaJobs* schema, VanishedRowsJob* vanished)
-      : SessionPart(shared), schema_(*schema), vanished_(*vanished) {}
+  SnapshotJob(SessionShared* shared, SchemaJobs* schema, VanishedRowsJob* vanished,
+              UnseenDeletionsJob* unseen)
+      : SessionPart(shared), schema_(*schema), vanished_(*vanished), unseen_(*unseen) {}
   // The next session repeats an audit that was not finished.
   ~SnapshotJob();
 
@@ -92,6 +94,7 @@ class SnapshotJob : public SessionPart {
 
   SchemaJobs& schema_;
   VanishedRowsJob& vanished_;
+  UnseenDeletionsJob& unseen_;
   std::string logged_mapping_;
   bool rewrite_packages_ = false;  // the mapping has changed, so all rows are checked
   capture::Continuity continuity_ = capture::Continuity::kBroken;  // until the log is complete

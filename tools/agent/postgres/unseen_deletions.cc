@@ -12,13 +12,26 @@
 
 namespace kembar::agent {
 
-void UnseenDeletions::AddRow(const std::string& package, const std::string& table) {
-  ++rows;
-  if (package == kNoPackage) {
-    tables.insert(table);
-  } else {
-    packages.insert(package);
+UnseenDeletions SuspectTable::Among(
+    const std::map<std::string, history::GoneRows::Count>& packages) const {
+  UnseenDeletions found;
+  for (const auto& [package, count] : packages) {
+    if (count.gone == 0 || (package == kNoPackage && !outside)) continue;
+    found.rows += count.gone;
+    if (package == kNoPackage) {
+      found.tables.insert(table.Display());
+    } else {
+      found.packages.insert(package);
+    }
   }
+  return found;
+}
+
+// A table may stay empty for long, while one large statement fills it.
+int64_t UnseenWaitMs(const history::GoneRows& rows) {
+  constexpr int64_t kFilledMs = 3'000, kEmptyMs = 60'000;
+  if (rows.is_continued()) return 0;
+  return rows.is_filled() ? kFilledMs : kEmptyMs;
 }
 
 void UnseenDeletions::Add(const UnseenDeletions& more) {
@@ -32,10 +45,16 @@ std::string UnseenItem(const std::string& source) {
 }
 
 std::string EncodeUnseen(const UnseenNote& note) {
-  const nlohmann::json json = {{"rows", note.deletions.rows},
-                               {"packages", note.deletions.packages},
-                               {"tables", note.deletions.tables},
-                               {"index", note.index}};
+  nlohmann::json json = {{"rows", note.deletions.rows},
+                         {"packages", note.deletions.packages},
+                         {"tables", note.deletions.tables},
+                         {"index", note.index}};
+  if (note.suspect) {
+    json["suspect"] = {{"table", TableItem(note.suspect->table)},
+                       {"heir", TableItem(note.suspect->heir)},
+                       {"outside", note.suspect->outside},
+                       {"counted", note.suspect->counted}};
+  }
   return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 
@@ -46,6 +65,13 @@ UnseenNote DecodeUnseen(std::string_view payload) try {
   json.at("packages").get_to(note.deletions.packages);
   json.at("tables").get_to(note.deletions.tables);
   json.at("index").get_to(note.index);
+  if (!json.contains("suspect")) return note;
+  const nlohmann::json& suspect = json.at("suspect");
+  const TableName table = ParseItem(suspect.at("table").get<std::string>()).table;
+  const TableName heir = ParseItem(suspect.at("heir").get<std::string>()).table;
+  const bool outside = suspect.at("outside").get<bool>();
+  const bool counted = suspect.at("counted").get<bool>();
+  note.suspect = SuspectTable{table, heir, outside, counted};
   return note;
 } catch (const nlohmann::json::exception&) {
   return {};

@@ -38,13 +38,13 @@ class VanishedSearch {
     if (doubted_ && (incident_ == nullptr || IsOpen())) {
       ASSIGN_OR_RETURN(const uint64_t outdated, CountUnderFormerKeys());
       const uint64_t fewer =
-          std::min(of_packages_.rows, absent_ - std::min(absent_, UnknownRows() + outdated));
+          std::min(of_packages_, absent_ - std::min(absent_, UnknownRows() + outdated));
       summary.dropped += fewer;
-      if (fewer > 0) summary.packages.merge(of_packages_.packages);
+      if (fewer > 0) summary.packages.merge(packages_);
     }
-    if (blindness_ == MissedDeletionCause::kOtherKey ||
-        (!doubted_ && IsDoubted(job_, table_history_)))
-      found_.unseen = all_absent_;
+    if (absent_ > 0 && (blindness_ == MissedDeletionCause::kOtherKey ||
+                        (!doubted_ && IsDoubted(job_, table_history_))))
+      found_.is_suspect = found_.outside_counts = true;
     if (IsOpen()) summary.dropped = std::max(summary.dropped, incident_->held);
     return std::move(found_);
   }
@@ -162,8 +162,8 @@ class VanishedSearch {
         return {};
       }
       ++absent_;
-      all_absent_.AddRow(row.package, shown_);
-      if (Matters(row)) of_packages_.AddRow(row.package, shown_);
+      if (Matters(row)) ++of_packages_;
+      if (Matters(row) && row.package != kNoPackage) packages_.insert(row.package);
       return {};
     };
     RETURN_IF_ERROR(ForEachRow({.deleted = IsOpen()}, count));
@@ -207,13 +207,15 @@ class VanishedSearch {
     return outdated;
   }
 
-  // False: the copy is right, and a note may name the row. A statement explains a table that was
-  // recreated. A job may empty a table outside the packages each night.
+  // False: the copy is right, and a note may name the row. A job may empty or recreate a table
+  // outside the packages each night. The reconciliation itself names any other recreated table.
   bool IsUnexplained(const history::Version& row) {
     if (doubted_ ? Matters(row) : blindness_ == MissedDeletionCause::kNone) return true;
     const bool is_work = blindness_ == MissedDeletionCause::kOtherTable ||
                          (blindness_ == MissedDeletionCause::kTruncate && !Matters(row));
-    if (!is_work || IsDoubted(job_, table_history_)) found_.unseen.AddRow(row.package, shown_);
+    if (is_work && !IsDoubted(job_, table_history_)) return false;
+    found_.is_suspect = true;
+    if (row.package == kNoPackage) found_.outside_counts = true;
     return false;
   }
 
@@ -259,7 +261,6 @@ class VanishedSearch {
   CopiedTable copied_;
   const CapturedTableHistory& table_history_ = copied_.table_history;
   const TableName name_ = copied_.difference.table;
-  const std::string shown_ = name_.Display();
   const bool one_name_ = table_history_.HasOnlyName(name_);
   const Incident* const incident_ = job_.damage->IncidentOf(name_);
   const TableShape* now_ = nullptr;  // null: the database has no such table
@@ -269,7 +270,8 @@ class VanishedSearch {
   MissedDeletionCause blindness_ = MissedDeletionCause::kOtherTable;
   bool doubted_ = false;
   uint64_t present_ = 0, absent_ = 0;
-  UnseenDeletions all_absent_, of_packages_;
+  uint64_t of_packages_ = 0;        // the absent rows that matter
+  std::set<std::string> packages_;  // theirs
   KeptRows found_;
 };
 

@@ -24,7 +24,9 @@ struct KeptRows {
   };
   std::map<std::string, Row> rows;  // by the item that each has now
   VanishedRows summary;
-  UnseenDeletions unseen;
+  // Rows are missing, and the stream could not have shown their deletion (unseen_deletions.h).
+  bool is_suspect = false;
+  bool outside_counts = false;  // see SuspectTable
 };
 
 // What a copy has seen of one table.

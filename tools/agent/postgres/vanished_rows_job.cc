@@ -53,11 +53,10 @@ Status AppendVanished(Incident incident, const VanishedRows& found, IncidentReco
 }  // namespace
 
 // The rows may have come back while no agent ran. So each table with an incident is read again.
-Status VanishedRowsJob::Load(bool accepted) {
-  accepted_ = accepted;
+Status VanishedRowsJob::Load() {
   RETURN_IF_ERROR(ReadVanished());
   for (const auto& [table, incident] : keeping_) MakePending(table, &state_);
-  return LoadUnseen();
+  return {};
 }
 
 Status VanishedRowsJob::ReadVanished() {
@@ -85,40 +84,6 @@ Status VanishedRowsJob::PollVanished() {
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
   log_.ReadAsOf(primary->logs(0).commit_index());
   return ReadVanished();
-}
-
-// A site of an older release takes the note for a failure. There, a restart must be able to end it.
-Status VanishedRowsJob::LoadUnseen() {
-  constexpr uint32_t kRecordsMax = 1'000, kNoteProtocol = 5;
-  if (context_->began_us != 0) return {};
-  stats_.unseen.clear();
-  const auto take = [this](const history::Version& version) {
-    const UnseenNote note = DecodeUnseen(version.payload);
-    if (WallUs() - version.time_us < kUnseenShownUs)
-      stats_.NoteUnseen(note.deletions, note.index, version.time_us);
-    return Status();
-  };
-  const Status listed = log_.List({.package = kNoPackage,
-                                   .item_prefix = UnseenItem(source_),
-                                   .versions_max = kRecordsMax,
-                                   .with_payload = true},
-                                  take);
-  // The node raises the alarm about a damaged record. It must not stop the capture.
-  if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);
-  if (stats_.unseen.empty()) return {};
-  ASSIGN_OR_RETURN(const v1::StatusResponse primary, log_.PrimaryStatus());
-  for (const v1::PeerStatus& peer : primary.logs(0).peers()) {
-    if (peer.has_release() && peer.release().newest_protocol() < kNoteProtocol)
-      stats_.unseen.clear();
-  }
-  return {};
-}
-
-Status VanishedRowsJob::RecordUnseen(const UnseenNote& note) {
-  if (accepted_ && !stream_.complete()) return {};
-  stats_.NoteUnseen(note.deletions, note.index, WallUs());
-  LogWarning("{}", AlarmText(UnseenAlarm(note, DsnForPeople(postgres_.dsn))));
-  return batches_.AddChange(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
 }
 
 Status VanishedRowsJob::RecordVanished(const DamageWatch::Found& tables) {

@@ -286,8 +286,22 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
             !listing.UsersOf(row).empty()) &&
            (list.tables.empty() || list.tables.contains(ParseItem(row.item).table));
   };
+  std::vector<Reconciled> copies;
+  scan.on_copy = [&copies](const Transaction& copy, std::set<TableName> tables) {
+    copies.push_back({copy, std::move(tables)});
+  };
   RETURN_IF_ERROR(
       (query.by_harm ? ListByHarm : ListBySize)(&listing, scan, fits, query.top, &list));
+  const Result<capture::SchemaHistory> schema = history::ReadSchemaHistory(log, {});
+  if (!schema.ok()) {
+    list.reconciled = schema.status();
+    return list;
+  }
+  list.reconciled = FindChangesOfCopies(log, *schema, copies, list.tables, query.packages);
+  for (const auto& [name, records] : schema->by_name()) {
+    const bool is_asked = list.tables.empty() ? !history::IsOwn(name) : list.tables.contains(name);
+    if (is_asked && schema->OpenMark(name) != nullptr) list.awaited.insert(name);
+  }
   return list;
 }
 

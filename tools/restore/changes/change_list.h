@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/restore/changes/found_changes.h"
 #include "tools/restore/changes/transactions.h"
 
 namespace kembar::changes {
@@ -45,6 +46,9 @@ struct ChangeList {
   uint64_t found = 0;                 // how many fit the query
   std::set<TableName> tables = {};    // the names of the query's table
   int64_t known_until_us = 0;         // the time of the newest transaction in the log
+  // The rest of the span. An error here leaves the list of changes valid.
+  Result<std::vector<FoundChange>> reconciled = std::vector<FoundChange>();
+  std::set<TableName> awaited = {};  // the log may lack changes of these until their next copy
 };
 // kNotFound: the log never had the table.
 Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
 
 namespace kembar::restore {
 namespace {
@@ -92,6 +93,12 @@ std::optional<Deletion> LastDeletion(std::vector<ItemChange> changes, const std:
   if (deletion.items.empty()) return std::nullopt;
   if (living.empty()) deletion.whole = deletion.standing = true;
   return deletion;
+}
+
+std::string ShownItem(const std::string& item) {
+  const ItemName name = ParseItem(item);
+  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
+  return DecodePath(name.key).value_or(name.key);
 }
 
 }  // namespace kembar::restore

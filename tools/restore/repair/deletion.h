@@ -25,6 +25,7 @@ struct ItemChange {
   uint64_t index = 0;
   int64_t time_us = 0;
   bool deleted = false;
+  bool unseen = false;  // the agent has only found the row missing when it read the table again
 };
 
 struct Deletion {
@@ -38,5 +39,8 @@ struct Deletion {
 // are still deleted. An item that has moved to another package is not deleted. `own_row` is the
 // item of the package's own row; it may be empty. Returns nothing if nothing is deleted.
 std::optional<Deletion> LastDeletion(std::vector<ItemChange> changes, const std::string& own_row);
+
+// The name of a row or a document for people.
+std::string ShownItem(const std::string& item);
 
 }  // namespace kembar::restore

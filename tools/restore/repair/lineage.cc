@@ -6,6 +6,8 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/row_fit.h"
+#include "tools/common/history/boundary_search.h"
+#include "tools/common/history/gone_rows.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/sql/sql.h"
 
@@ -52,6 +54,43 @@ bool ShowsPlainRewrite(const TableShape& before, const TableShape& between,
   return between.identity.width != 0 && between.identity.file == before.identity.file &&
          between.identity.file != after.identity.file && between.name == after.name &&
          between.key == after.key && capture::RowFit(between, after).ChangesNothing();
+}
+
+using RowFate = history::GoneRows::Fate;
+
+// What has become of the rows that rebuilds have deleted, by the index of the deletion. It leaves
+// out the tables whose names are not in use.
+Result<std::map<uint64_t, RowFate>> FindFatesAfterRebuilds(history::LogReader* log,
+                                                           Lineage* lineage,
+                                                           const std::string& package,
+                                                           const v1::AsOf& as_of,
+                                                           const std::vector<ItemChange>& changes) {
+  const capture::SchemaHistory& schema = lineage->history();
+  std::map<TableName, std::map<uint64_t, std::string>> deleted;
+  for (const ItemChange& change : changes) {
+    const TableName table = ParseItem(change.item).table;
+    if (!change.deleted || schema.ShapeAt(table) == nullptr) continue;
+    ASSIGN_OR_RETURN(const bool is_rebuilt,
+                     lineage->IsOfRebuild(log, {.item = change.item, .index = change.index}));
+    if (is_rebuilt) deleted[table][change.index] = change.item;
+  }
+  std::map<uint64_t, RowFate> fates;
+  if (deleted.empty()) return fates;
+  ASSIGN_OR_RETURN(const history::TransactionBoundary newest, history::FindBoundary(log, {}, ""));
+  for (const auto& [table, rows] : deleted) {
+    for (auto at = rows.begin(); at != rows.end();) {
+      ASSIGN_OR_RETURN(const auto before, history::BoundaryUpTo(log, at->first));
+      ASSIGN_OR_RETURN(const auto end, history::FirstBoundaryAfter(log, at->first, newest.index));
+      if (end.index < at->first) break;
+      const history::TableSpan span{table, table, before.index, end.index, package};
+      ASSIGN_OR_RETURN(history::GoneRows gone, history::GoneRows::Read(log, schema, span));
+      RETURN_IF_ERROR(gone.ReadLater(log, as_of));
+      std::vector<std::string> items;
+      for (auto one = at; one != rows.upper_bound(end.index); ++one) items.push_back(one->second);
+      for (const RowFate fate : gone.FatesOf(items)) fates[(at++)->first] = fate;
+    }
+  }
+  return fates;
 }
 
 }  // namespace
@@ -245,14 +284,29 @@ Result<bool> Lineage::IsOfCopy(history::LogReader* log, const TableRecord& end, 
   return next.marker.xid == 0;
 }
 
-Result<Lineage::Cause> Lineage::CauseOf(history::LogReader* log, const history::Version& row) {
+Result<const TableRecord*> Lineage::CopyOf(history::LogReader* log, const history::Version& row) {
   const ItemName name = ParseItem(row.item);
-  if (name.kind != ItemKind::kRow) return Cause::kApplication;
-  const TableRecord* const before = history_.LastCopy(name.table, row.index);
-  const TableRecord* const after = history_.NextEnd(name.table, row.index);
+  const TableRecord* end =
+      name.kind == ItemKind::kRow ? history_.NextEnd(name.table, row.index) : nullptr;
+  if (end == nullptr) return end;
+  ASSIGN_OR_RETURN(const bool copied, IsOfCopy(log, *end, row.index));
+  if (!copied) end = nullptr;
+  return end;
+}
+
+Result<bool> Lineage::IsOfRebuild(history::LogReader* log, const history::Version& row) {
+  ASSIGN_OR_RETURN(const TableRecord* const after, CopyOf(log, row));
+  if (after == nullptr) return false;
+  const TableRecord* const before = history_.LastCopy(after->name, row.index);
+  return before != nullptr && (!after->shape || !IsOneTable(*before->shape, *after->shape) ||
+                               RenamesRows(*before->shape, *after->shape));
+}
+
+Result<Lineage::Cause> Lineage::CauseOf(history::LogReader* log, const history::Version& row) {
+  ASSIGN_OR_RETURN(const TableRecord* const after, CopyOf(log, row));
   if (after == nullptr) return Cause::kApplication;
-  ASSIGN_OR_RETURN(const bool copied, IsOfCopy(log, *after, row.index));
-  if (!copied) return Cause::kApplication;
+  const ItemName name = ParseItem(row.item);
+  const TableRecord* const before = history_.LastCopy(name.table, row.index);
   if (before == nullptr)
     return after->shape && row.deleted ? Cause::kApplication : Cause::kMigration;
   const TableRecord& was = *before;
@@ -265,31 +319,64 @@ Result<Lineage::Cause> Lineage::CauseOf(history::LogReader* log, const history::
   return migrated ? Cause::kMigration : Cause::kApplication;
 }
 
-Status DiscountMigrations(history::LogReader* log, std::vector<ItemChange>* changes) {
+Status DiscountMigrations(history::LogReader* log, const std::string& package,
+                          const std::set<uint64_t>& rewrites, const v1::AsOf& as_of,
+                          std::vector<ItemChange>* changes) {
   std::set<std::string> living;
   for (const ItemChange& change : *changes) {
     if (!IsDocument(change.item)) living.insert(change.item);
   }
-  size_t deleted = 0;
-  for (const ItemChange& change : *changes)
-    deleted += change.deleted ? living.erase(change.item) : 0;
-  if (deleted == 0) return {};
+  std::set<uint64_t> discounted;  // deletions
+  bool deletes_rows = false;
+  for (const ItemChange& change : *changes) {
+    if (!change.deleted) continue;
+    deletes_rows = deletes_rows || !IsDocument(change.item);
+    if (rewrites.contains(change.index)) {
+      discounted.insert(change.index);
+    } else {
+      living.erase(change.item);
+    }
+  }
+  const auto discount = [&] {
+    std::erase_if(*changes, [&](const ItemChange& one) {
+      return one.deleted && discounted.contains(one.index);
+    });
+    return Status();
+  };
+  if (!deletes_rows) return discount();
   Result<Lineage> lineage = Lineage::Read(log);
-  if (lineage.status().code() == Code::kNotFound) return {};  // no database has written these rows
+  if (lineage.status().code() == Code::kNotFound) return discount();  // no database has these rows
   RETURN_IF_ERROR(lineage.status());
-  std::set<std::string> former;
+  ASSIGN_OR_RETURN(auto fates, FindFatesAfterRebuilds(log, &*lineage, package, as_of, *changes));
   for (ItemChange& change : *changes) {
-    ASSIGN_OR_RETURN(
-        const Lineage::Cause cause,
-        lineage->CauseOf(log,
-                         {.item = change.item, .index = change.index, .deleted = change.deleted}));
-    if (cause == Lineage::Cause::kApplication || (cause == Lineage::Cause::kDrop && living.empty()))
+    const history::Version row{
+        .item = change.item, .index = change.index, .deleted = change.deleted};
+    const RowFate fate = change.deleted ? fates[change.index] : RowFate::kUntouched;
+    if (change.deleted) {
+      ASSIGN_OR_RETURN(const TableRecord* const copy, lineage->CopyOf(log, row));
+      change.unseen = copy != nullptr;
+    }
+    if (fate == RowFate::kGone) {
+      discounted.erase(change.index);
       continue;
-    if (change.deleted) former.insert(change.item);
+    }
+    ASSIGN_OR_RETURN(const Lineage::Cause cause, lineage->CauseOf(log, row));
+    const bool counts =
+        cause == Lineage::Cause::kApplication || (cause == Lineage::Cause::kDrop && living.empty());
+    if (counts && fate == RowFate::kUntouched) continue;
+    if (change.deleted) discounted.insert(change.index);
     change.time_us = 0;  // the row lives, but it is older than any deletion
   }
-  std::erase_if(*changes,
-                [&](const ItemChange& one) { return one.deleted && former.contains(one.item); });
+  return discount();
+}
+
+Status DropRebuilds(history::LogReader* log, history::ItemVersions* deletions) {
+  if (deletions->empty()) return {};
+  ASSIGN_OR_RETURN(Lineage lineage, Lineage::Read(log));
+  for (history::Version& one : std::exchange(*deletions, {})) {
+    ASSIGN_OR_RETURN(const bool is_rebuilt, lineage.IsOfRebuild(log, one));
+    if (!is_rebuilt) deletions->push_back(std::move(one));
+  }
   return {};
 }
 

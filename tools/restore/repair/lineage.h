@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -66,6 +67,11 @@ class Lineage {
     kDrop,       // its table was dropped, and has not come back
   };
   Result<Cause> CauseOf(history::LogReader* log, const history::Version& row);
+  // The record that ends the copy which wrote the row. Null: no copy did, or none that is recorded.
+  Result<const capture::TableRecord*> CopyOf(history::LogReader* log, const history::Version& row);
+  // Whether a copy wrote the row when its table was dropped, replaced, or given other keys. Then
+  // the row may go on as another item.
+  Result<bool> IsOfRebuild(history::LogReader* log, const history::Version& row);
 
  private:
   Result<history::TransactionBoundary> BoundaryAt(history::LogReader* log, uint64_t index);
@@ -81,7 +87,13 @@ class Lineage {
 
 // Takes the records by which the agent has only followed a migration out of a package's changes.
 // They are neither a deletion nor work. A dropped table counts as deleted only if no row is left.
-Status DiscountMigrations(history::LogReader* log, std::vector<ItemChange>* changes);
+// A row that a rebuilt table lacks stays deleted, even if it is among the node's `rewrites`.
+Status DiscountMigrations(history::LogReader* log, const std::string& package,
+                          const std::set<uint64_t>& rewrites, const v1::AsOf& as_of,
+                          std::vector<ItemChange>* changes);
+
+// Removes the deletions of rebuilds. These concern all packages, and so tie no rows together.
+Status DropRebuilds(history::LogReader* log, history::ItemVersions* deletions);
 
 // The names that these columns of the last stage had in the first. Nothing: one was not there.
 std::optional<std::vector<std::string>> FormerColumns(const TableEvolution& evolution,

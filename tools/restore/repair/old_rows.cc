@@ -108,6 +108,8 @@ OldRowFitter::Way* OldRowFitter::WayOf(const TableStage& first) {
   if (!is_new) return &way;
   way.first = first;
   TableEvolution stages = lineage_.Follow(first, present_);
+  if (stages.empty() && named_.contains(name) && present_.contains(name))
+    stages = {first, {present_.at(name), 0, TableStage::Kind::kPresent}};
   if (stages.empty()) return &way;
   const TableName last = stages.back().shape.name;
   if (last != name && named_.contains(name) && !named_.contains(last) && present_.contains(name) &&

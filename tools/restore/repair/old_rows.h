@@ -52,8 +52,8 @@ struct OldRow {
 
 class OldRowFitter {
  public:
-  // All arguments must outlive it. A table of `named` also takes the rows of an equal table that
-  // was renamed to free its name.
+  // All arguments must outlive it. A table of `named` also takes the rows of a table that was
+  // renamed to free its name, if that is equal or has been dropped since.
   OldRowFitter(postgres::Connection* connection, history::LogReader* log, const Lineage& lineage,
                const TableShapes& present, const GivenValues& given,
                const std::set<TableName>& named, bool overwrite)

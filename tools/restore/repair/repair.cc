@@ -8,6 +8,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/row.h"
+#include "tools/common/mapping/mapping.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/common/postgres/standby_names.h"
@@ -32,6 +33,21 @@ std::vector<std::string> ColumnsToRead(const PlannedRow& row) {
   return row.deleted && row.key.empty() ? sql::PayloadColumns(*row.table) : row.row.columns;
 }
 
+// A mapping knows tables by name. So a package's rows belong into the table that has that name now.
+std::set<TableName> TablesKnownByName(const history::CapturedDatabase& present,
+                                      const RowRules& rules) {
+  if (!rules.named.empty()) return rules.named;
+  std::set<TableName> names;
+  const Result<mapping::Mapping> parsed = mapping::Mapping::Parse(present.mapping, "mapping");
+  if (!parsed.ok()) return names;  // a newer agent has written it
+  for (const auto& [name, table] : present.tables) {
+    if (parsed->Rank(name) != mapping::Mapping::kUnmapped ||
+        parsed->attachments().Find(name) != nullptr)
+      names.insert(name);
+  }
+  return names;
+}
+
 class Repairer {
  public:
   // `present` has the database's tables.
@@ -44,6 +60,7 @@ class Repairer {
         lineage_(lineage),
         floats_(floats),
         rules_(rules),
+        by_name_(TablesKnownByName(present, rules)),
         taken_(connection, log, present, keys_, rules),
         report_{.boundary = present.boundary} {}
 
@@ -382,8 +399,9 @@ class Repairer {
   const Lineage& lineage_;
   const FloatText& floats_;
   const RowRules& rules_;
-  OldRowFitter old_rows_{connection_,  log_,         lineage_,        present_,
-                         rules_.given, rules_.named, rules_.overwrite};
+  const std::set<TableName> by_name_;
+  OldRowFitter old_rows_{connection_,  log_,     lineage_,        present_,
+                         rules_.given, by_name_, rules_.overwrite};
   std::map<uint64_t, std::vector<TableEvolution>> ways_;  // from each index to today
   std::vector<postgres::ForeignKey> keys_;
   TakenRows taken_;

@@ -113,13 +113,13 @@ class PackageHistoryReader {
       const Versions& versions = items.at(item);
       const auto move = moves.find(index);
       if (move == moves.end()) {
-        if (!rewrites.contains(index)) changes.push_back({item, index, versions[0].time_us, true});
+        changes.push_back({item, index, versions[0].time_us, true});
       } else if (move->second.package() == kNoPackage) {
         ASSIGN_OR_RETURN(const auto end, EndOutside(versions, move->second, as_of));
         if (end) changes.push_back(*end);
       }
     }
-    RETURN_IF_ERROR(DiscountMigrations(&log_, &changes));
+    RETURN_IF_ERROR(DiscountMigrations(&log_, package_, rewrites, as_of, &changes));
     std::vector<Version> deletions;
     for (const ItemChange& one : changes) {
       if (one.deleted)
@@ -129,6 +129,8 @@ class PackageHistoryReader {
                      incidents::FindExpiredRows(&log_, deletions, kDeletionGapUs));
     std::erase_if(changes,
                   [&](const auto& one) { return one.deleted && expired.contains(one.item); });
+    unseen_.clear();
+    std::ranges::copy_if(changes, std::back_inserter(unseen_), &ItemChange::unseen);
     ASSIGN_OR_RETURN(const std::string own_row, OwnRow(as_of));
     return LastDeletion(std::move(changes), own_row);
   }
@@ -173,6 +175,8 @@ class PackageHistoryReader {
   // Rows that lost their reference to the package when it was deleted (ON DELETE SET NULL), each
   // with the hash of what it then became. OwnDeletion counts them as deleted.
   const std::map<std::string, Digest>& detached() const { return detached_; }
+  // The deleted rows that OwnDeletion has found to be ItemChange::unseen, however long ago.
+  const std::vector<ItemChange>& unseen() const { return unseen_; }
 
  private:
   // An item moves by a deletion that the next record follows with the same item in another package.
@@ -241,6 +245,7 @@ class PackageHistoryReader {
   history::LogReader log_;
   const std::string package_;
   std::map<std::string, Digest> detached_;
+  std::vector<ItemChange> unseen_;
 };
 
 // Collects a WantedPackage.
@@ -460,6 +465,7 @@ class WantedFinder {
           [after = row.put.index](const Version& one) { return one.deleted && one.index > after; });
       if (next != own->second.rend()) deletions.push_back(*next);
     }
+    RETURN_IF_ERROR(DropRebuilds(reader_->log(), &deletions));
     wanted_.left = reader_->Left(captured_->boundary.source, wanted_, std::move(deletions));
     if (also.empty()) return {};
     RETURN_IF_ERROR(wanted_.left.status());
@@ -516,13 +522,6 @@ class WantedFinder {
 
 }  // namespace
 
-// The name of a row or a document for people.
-std::string ShownItem(const std::string& item) {
-  const ItemName name = ParseItem(item);
-  if (name.kind == ItemKind::kRow) return name.table.Display() + " " + name.key;
-  return DecodePath(name.key).value_or(name.key);
-}
-
 Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
                                   const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
@@ -545,20 +544,36 @@ Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::st
   }
   std::ranges::sort(deletion.items, {}, &ItemChange::index);
   const ItemChange& first = deletion.items.front();
-  std::string command = common::ApplicationCommand("restore package " + ShellWord(package));
+  const auto command = [&](uint64_t target) {
+    return common::ApplicationCommand("restore package " + ShellWord(package)) +
+           (target == 0 ? "" : " --as-of " + std::to_string(target) + " --keep-newer") +
+           (handle.options().log.empty() ? "" : " --log " + ShellWord(handle.log()));
+  };
+  // Nobody may have meant these, so a later deletion must not hide them.
+  std::map<int64_t, std::vector<ItemChange>, std::greater<>> unseen;
+  for (const ItemChange& change : reader.unseen()) {
+    if (std::ranges::count(deletion.items, change.item, &ItemChange::item) == 0)
+      unseen[change.time_us].push_back(change);
+  }
+  const auto describe = [&command](const auto& one) -> common::Json {
+    const uint64_t before = std::ranges::min(one.second, {}, &ItemChange::index).index - 1;
+    return {{"time", JsonTime(one.first)},
+            {"as_of", before},
+            {"items", common::ListOf(one.second, &ItemChange::item)},
+            {"command", command(before)}};
+  };
   // While an incident is open, a restore needs an explicit restore target.
   ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
-  if (!deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET) {
-    command += " --as-of " + std::to_string(first.index - 1) + " --keep-newer";
-  }
-  if (!handle.options().log.empty()) command += " --log " + ShellWord(handle.log());
+  const bool needs_target =
+      !deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET;
   return common::Json{
       {"time", JsonTime(deletion.whole ? own->items.front().time_us : first.time_us)},
       {"as_of", first.index - 1},
       {"whole", deletion.whole},
       {"standing", deletion.standing},
       {"items", common::ListOf(deletion.items, &ItemChange::item)},
-      {"command", command}};
+      {"command", command(needs_target ? first.index - 1 : 0)},
+      {"unseen", common::ListOf(unseen, describe)}};
 }
 
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,

@@ -15,6 +15,7 @@
 
 #include "tools/common/postgres/foreign_keys.h"
 #include "tools/restore/plan/restore_plan.h"
+#include "tools/restore/repair/deletion.h"
 #include "tools/restore/repair/package_takers.h"
 #include "tools/restore/repair/reinserted_rows.h"
 #include "tools/restore/repair/repair.h"
@@ -22,12 +23,10 @@
 
 namespace kembar::restore {
 
-// Returns the "deleted" of `package show`: {time, as_of, whole, standing, items, command}, or null
-// if nothing of the package is deleted.
+// Returns the "deleted" of `package show`: {time, as_of, whole, standing, items, command, unseen},
+// or null if nothing of the package is deleted.
 Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
                                   const v1::AsOf& as_of);
-// The name of a row or a document for people.
-std::string ShownItem(const std::string& item);
 
 struct WantedPackage {
   // Its `dangling` files are what the package needs, and the log never had. Its places are those of

@@ -67,5 +67,19 @@ TEST_F(AgentCopy, UnseenDeletionsAreNotedWithTheirCommandsForOverAWeek) {
   EXPECT_EQ(DecodeUnseen("{\"rows\":1}").deletions.rows, 0u);
 }
 
+TEST(SuspectTableTest, ItIsStoredAndCountsRowsOutsideThePackagesOnlyIfAsked) {
+  const UnseenNote stored{.index = 9, .suspect = SuspectTable{{"s.1", "a"}, {"s", "b"}, true}};
+  const UnseenNote note = DecodeUnseen(EncodeUnseen(stored));
+  EXPECT_TRUE(note.IsAbout(stored) && !note.is_counted());
+  SuspectTable suspect = note.suspect.value_or(SuspectTable());
+  EXPECT_EQ(suspect.heir.Display(), "s.b");
+  const std::map<std::string, history::GoneRows::Count> gone = {
+      {"-", {4, 0}}, {"paket/1", {2, 1}}, {"paket/2", {0, 1}}};
+  EXPECT_EQ(suspect.Among(gone).rows, 6u);
+  suspect.outside = false;
+  EXPECT_EQ(suspect.Among(gone).rows, 2u);
+  EXPECT_THAT(suspect.Among(gone).packages, ::testing::ElementsAre("paket/1"));
+}
+
 }  // namespace
 }  // namespace kembar::agent

@@ -1,0 +1,93 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Common parts of the tests about a table that is reloaded from a dump, or rebuilt by a migration."""
+import json
+import re
+import shlex
+
+from cluster import run, wait_for
+from pg_case import DATABASE
+from vanished_case import VanishedCase
+
+BIDS = "SELECT id, paket_id, harga FROM tawaran ORDER BY id"
+ADD_KEY = "ALTER TABLE tawaran ADD PRIMARY KEY (id)"
+
+
+class ReloadCase(VanishedCase):
+    next_bid = 1000
+
+    def tool(self, name, *words):
+        done = run(f"{self.server.programs}/{name}", *words)
+        self.assertEqual(done.code, 0, done)
+        return done.out
+
+    def dump_and_bid(self):
+        """Makes last night's dump. Then paket/1 gets one more bid, and paket/2 two."""
+        self.dump = self.path("night.dump")
+        self.tool("pg_dump", "-Fc", "-f", self.dump, self.server.dsn(DATABASE))
+        self.late, self.next_bid = self.next_bid, self.next_bid + 10
+        self.sql(f"INSERT INTO tawaran SELECT {self.late} + n, least(n, 2), {self.late} + n "
+                 "FROM generate_series(1, 3) n")
+        self.good = self.sql(BIDS)
+        self.wait_captured(self.agent)
+
+    def pg_restore(self, *words):
+        self.tool("pg_restore", "-d", self.server.dsn(DATABASE), "-t", "tawaran", *words, self.dump)
+
+    def said_by(self, *words):
+        done = self.cluster.ctl(*words)
+        return done.err + done.out
+
+    def notes(self):
+        return [one["text"] for one in self.cluster.status()["notes"] if one["id"] == "deletions-unseen"]
+
+    def counts(self):
+        """How many rows the agent has counted for each suspect table. None: it is still counting."""
+        counts = {}
+        for record in self.cluster.ctl("--output", "json", "log", "read").json_lines():
+            if record["item"].endswith("/unseen-deletions"):
+                note = json.loads(record["payload"])
+                counts[note["index"]] = note["rows"] if note["suspect"]["counted"] else None
+        return list(counts.values())
+
+    def assert_silent(self):
+        self.audit()
+        wait_for("the count", lambda: not any(rows != 0 for rows in self.counts()), 60)
+        wait_for("the end of the note", lambda: not self.notes())
+        for package in ("paket/1", "paket/2", "paket/3"):
+            self.assertIsNone(self.cluster.ctl_json("package", "show", package)["deleted"], package)
+
+    def commands_in(self, text):
+        """The restores of packages that it names, without --dsn and --dir."""
+        return [shlex.split(one) for one in re.findall(r"kembarctl (restore package \S+(?: --as-of \d+ --keep-newer)?)",
+                                                       " ".join(text.split()))]
+
+    def assert_found(self, follow):
+        """Every command leads to the three bids. The commands of `follow` bring them back."""
+        self.audit()
+        wait_for("the note", lambda: [one[:6] for one in self.notes()] == ["3 rows"], 60)
+        note, = self.notes()
+        self.assertIn("It concerns paket/1, paket/2.", note)
+        listed = self.said_by("change", "list")
+        self.assertNotIn("No change", listed)
+        shown = {package: self.said_by("package", "show", package) for package in ("paket/1", "paket/2")}
+        self.assertEqual([len(self.cluster.ctl_json("package", "show", one)["deleted"]["items"]) for one in shown],
+                         [1, 2])
+        self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/3")["deleted"])
+        tried = {one: self.said_by("restore", "package", one, "--dry-run", "--dsn", self.dsn) for one in shown}
+        self.assertNotRegex("".join(tried.values()), "lacks nothing|paket/3")
+        of_note, = self.commands_in(note)
+        commands = {"note": [[one if word == "paket/1" else word for word in of_note] for one in shown],
+                    "change list": self.commands_in(listed),
+                    "package show": self.commands_in("".join(shown.values()))}[follow]
+        self.assertEqual([one[2] for one in commands], list(shown), listed)
+        for command in commands:
+            self.assertNotIn("paket/3", self.said_by(*command, "--dsn", self.dsn))
+        self.assertEqual(self.sql(BIDS), self.good)
+        self.assert_silent()
+        self.assertEqual(self.cluster.ctl_json("change", "list")["reconciliations"], [])
+
+    def open_reloads(self, more="", programs=None):
+        self.capture(more, programs)
+        self.dsn = self.server.dsn(DATABASE)
+        # A table that stays empty while the test waits for the agent would be a mass loss.
+        self.cluster.ctl("incident", "expect", "--for", "1h")
