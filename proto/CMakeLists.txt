@@ -50,4 +50,4 @@ target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto)
 
 # What both ends of a connection share: status codes, conversions, limits, settings, credentials.
 kembar_libraries(proto/wire PCH kembar_grpc_pch)
-target_link_libraries(kembar_wire PRIVATE OpenSSL::Crypto)
+target_link_libraries(kembar_wire PRIVATE OpenSSL::SSL OpenSSL::Crypto)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// errno_cause.h — what an error number says about the disk.
+// errno_cause.h — what an error number says about the server.
 //
 // Pure.
 #pragma once
@@ -22,6 +22,8 @@ inline Cause CauseOfErrno(int error) {
     case ENOMEDIUM:
     case ESTALE:  // a file server has lost the folder
     case EREMOTEIO: return Cause::kDiskError;
+    case EMFILE:
+    case ENFILE: return Cause::kTooManyFiles;
     default: return Cause::kNone;
   }
 }

@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cerrno>
 #include <chrono>
 #include <condition_variable>
 #include <cstdlib>
@@ -52,9 +53,11 @@ constexpr unsigned kReloadSeconds = 2;
 constexpr size_t kPemBytesMax = size_t{16} << 20;
 
 Result<std::string> ReadPem(const std::string& path) {
-  Result<std::string> text = ReadFile(path, kPemBytesMax);
-  if (text.ok() || text.status().code() == Code::kInvalid) return text;
-  return Status(Code::kIo, Msg("{} cannot be read", {path}));
+  const Msg unreadable = Msg("{} cannot be read", {path});
+  const Fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.ok()) return SystemError(unreadable);
+  Result<std::string> text = ReadToEnd(file.get(), path, kPemBytesMax);
+  return text.status().code() == Code::kInvalid ? text : std::move(text).Prepend(unreadable);
 }
 
 std::string_view TextOf(grpc::string_ref text) { return {text.data(), text.size()}; }
@@ -68,6 +71,11 @@ class Trust {
     if (authorities == cas_) return;
     cas_ = authorities;
     known_.clear();
+  }
+
+  std::string Cas() {
+    const std::lock_guard lock(mutex_);
+    return cas_;
   }
 
   Result<Identity> Recognise(std::string_view certificate) {
@@ -155,7 +163,8 @@ class MemoryFile {
     if (!fresh.ok() ||
         ::write(fresh.get(), text.data(), text.size()) != static_cast<ssize_t>(text.size()) ||
         (fd_ >= 0 && ::dup3(fresh.get(), fd_, O_CLOEXEC) < 0)) {
-      return {Code::kIo, Msg("no memory for certificates")};
+      const int error = errno;
+      return {Code::kIo, Msg("no memory for certificates") + ": " + ErrnoMsg(error)};
     }
     if (fd_ < 0) fd_ = fresh.Release();
     text_ = text;
@@ -333,6 +342,12 @@ Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
       connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
   if (shown.size() == 1 && Current()) return Current()->trust->Recognise(TextOf(shown.front()));
   return Status(Code::kInvalid, Msg("the other end has shown no certificate"));
+}
+
+Result<TlsTexts> OwnTlsTexts() {
+  if (!Current()) return TlsTexts();
+  ASSIGN_OR_RETURN(std::string pair, Current()->Pair());
+  return TlsTexts{std::move(pair), Current()->trust->Cas()};
 }
 
 Result<std::string> SignOrder(std::string_view text) {

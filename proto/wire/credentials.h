@@ -53,6 +53,13 @@ std::map<std::string, int64_t> CaExpiriesInUse();
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);
 
+// What this program shows and trusts, as PEM texts. Both are empty without TLS.
+struct TlsTexts {
+  std::string key_and_certificate;
+  std::string authorities;
+};
+Result<TlsTexts> OwnTlsTexts();
+
 // `access` checks each TLS call before its handler runs; null: every call is allowed.
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
     const std::shared_ptr<grpc::AuthMetadataProcessor>& access);

@@ -164,6 +164,14 @@ std::string KeyIdOfCa(X509* ca_certificate) {
   return ToHex(Sha256({std::string_view(pem, size)})).substr(0, kDigits);
 }
 
+std::string DistinguishedName(const X509_NAME* name) {
+  const Input out(BIO_new(BIO_s_mem()));
+  if (!out || X509_NAME_print_ex(out.get(), name, 0, XN_FLAG_RFC2253) <= 0) return {};
+  char* text = nullptr;
+  const auto size = static_cast<size_t>(BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &text));
+  return {text, size};
+}
+
 }  // namespace
 
 Result<Identity> Identify(std::string_view certificate, std::string_view trusted_cas) {
@@ -186,6 +194,14 @@ Status CheckRevocations(std::string_view trusted_cas) {
 Result<Identity> ClaimedIdentity(std::string_view certificate) {
   ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
   return IdentityIn(leaf.get());
+}
+
+Result<CertificateFacts> FactsOfCertificate(std::string_view certificate) {
+  ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
+  return CertificateFacts{DistinguishedName(X509_get_subject_name(leaf.get())),
+                          DistinguishedName(X509_get_issuer_name(leaf.get())),
+                          CertificateTimeUs(X509_get0_notBefore(leaf.get())),
+                          NotAfterUs(leaf.get())};
 }
 
 std::vector<TrustedCa> ListCas(std::string_view trusted_cas) {

@@ -29,6 +29,14 @@ Status CheckRevocations(std::string_view trusted_cas);
 // The name in a certificate. It proves nothing, because no signature is checked.
 Result<Identity> ClaimedIdentity(std::string_view certificate);
 
+// What a certificate says of itself. The names are those of RFC 2253, such as
+// "CN=tebo,O=tebo.go.id". Anybody can choose them, and they may be long.
+struct CertificateFacts {
+  std::string subject, issuer;
+  int64_t valid_from_us = 0, valid_until_us = 0;
+};
+Result<CertificateFacts> FactsOfCertificate(std::string_view certificate);
+
 struct TrustedCa {
   std::string institution;
   std::string key_id;  // as kembar-certificates computes it; a renewal does not change it

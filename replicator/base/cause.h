@@ -16,9 +16,12 @@ enum class Cause : uint8_t {
   kNoFormatNumber,  // a database has data, but no format
   kNoHeader,        // a table to import has no header
   // The server.
-  kNoSpace,     // a disk or a quota is full
-  kDiskError,   // a disk answers with I/O errors, or has become read-only
-  kClockWrong,  // the clock contradicts a certificate, or the clock of another site
+  kNoSpace,       // a disk or a quota is full
+  kDiskError,     // a disk answers with I/O errors, or has become read-only
+  kClockWrong,    // the clock contradicts a certificate, or the clock of another site
+  kNoInodes,      // a disk has free bytes, but no file can be made on it
+  kMountSilent,   // a folder does not respond, or its file server has lost it
+  kTooManyFiles,  // a program, or the whole system, may open no more files
   // Kembar's services, and the link between them.
   kDamagedLog,          // the store of the log is damaged
   kServiceDown,         // kembard or kembar-agent is not running
@@ -26,6 +29,10 @@ enum class Cause : uint8_t {
   kMisfit,              // this end does not accept the certificate of the other
   kVersionsDiffer,      // two programs have no protocol in common
   kNodeUnreachable,     // a node does not respond
+  kNameUnresolved,      // the resolver gives no address for a host name
+  kNoRoute,             // the kernel or a router knows no way to an address
+  kNotKembar,           // another program answers there, or a firewall that inspects TLS
+  kRefusedThere,        // a node with a valid certificate hangs up when it has seen this end's
   // PostgreSQL.
   kServerDown,         // it does not run, or is starting or stopping
   kServerUnreachable,  // its host does not respond
@@ -53,6 +60,12 @@ enum class Cause : uint8_t {
 
 constexpr bool IsBacklog(Cause cause) {
   return cause == Cause::kBacklog || cause == Cause::kUploadLimit || cause == Cause::kLinkLimit;
+}
+
+// Whether nothing has answered at a node's address.
+constexpr bool IsUnreachable(Cause cause) {
+  return cause == Cause::kNodeUnreachable || cause == Cause::kNameUnresolved ||
+         cause == Cause::kNoRoute;
 }
 
 // The name by which programs and records tell each other of a cause; empty for kNone.

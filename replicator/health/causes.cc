@@ -64,6 +64,10 @@ constexpr CauseRow kCauseRows[] = {
     {Cause::kMisfit, {Layer::kCertificates, kCertificates}},
     {Cause::kVersionsDiffer, {Layer::kNode}},
     {Cause::kNodeUnreachable, {Layer::kLink, kLinkDown}},
+    {Cause::kNameUnresolved, {Layer::kLink, kLinkDown}},
+    {Cause::kNoRoute, {Layer::kLink, kLinkDown}},
+    {Cause::kNotKembar, {Layer::kLink, kLinkDown}},
+    {Cause::kRefusedThere, {Layer::kCertificates, kCertificates}},
     // A stopped server looks the same as a lost one, and as one that SPSE has left.
     {Cause::kServerDown,
      {Layer::kPostgres,

@@ -82,7 +82,7 @@ const LocalFault* FirstFault(const SituationFacts& facts, const std::vector<Loca
 
 // A finding does not name its site, so every site that is away must have been left out.
 bool IsOfLeftOutSite(const SituationFacts& facts, const Status& found) {
-  if (found.cause() != Cause::kNodeUnreachable) return false;
+  if (!IsUnreachable(found.cause())) return false;
   const std::vector<Situation> situations = SituationsOf(facts);
   const auto is_left_out = [](const Situation& one) {
     return one.kind == Situation::Kind::kMirrorAway && one.layer == Layer::kUpkeep;

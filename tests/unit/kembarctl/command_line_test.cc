@@ -132,7 +132,8 @@ TEST(CommandLine, CheckNeverCallsItsOwnTroubleCritical) {
 TEST(CommandLine, NobodyAnswersIsExitCode1) {
   const Ran ran = RunTool({"--node", "127.0.0.1:1", "--timeout", "1", "status"});
   EXPECT_EQ(ran.code, 1);
-  EXPECT_THAT(ran.err, HasSubstr("error: 127.0.0.1:1: nothing listens there (hint: "));
+  EXPECT_THAT(ran.err,
+              HasSubstr("error: 127.0.0.1:1: nothing listens there: Connection refused (hint: "));
 }
 
 TEST(CommandLine, EveryCommandHasHelp) {

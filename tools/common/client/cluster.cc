@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "proto/wire/credentials.h"
+#include "proto/wire/probe.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/cause.h"
@@ -142,7 +143,15 @@ grpc::StatusCode CallStatus(ChannelPool* channels, const std::string& log, Milli
 NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, Millis longest,
                  const std::stop_token& stop = {}) {
   const Deadline end = channels->BeginToAsk(view.address).Within(longest);
+  // The probe runs beside the last call, so it adds nothing to the wait for a silent node.
+  std::optional<SideProbe> probe;
+  if (end.expired()) probe.emplace(view.address, kSilentNodeWait);
   grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, stop, &view);
+  const auto is_unreached = [&code] {
+    return code == grpc::UNAVAILABLE || code == grpc::DEADLINE_EXCEEDED;
+  };
+  if (!probe && is_unreached() && (code == grpc::UNAVAILABLE || !end.expired()))
+    probe.emplace(view.address, std::max(end.remaining(), kSilentNodeWait));
   if (code == grpc::UNAVAILABLE) Backoff(kSecondCallPause).Wait(Deadline::Never());
   if (code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
       (code == grpc::DEADLINE_EXCEEDED && !end.expired())) {
@@ -153,6 +162,11 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, M
   // A connection that was given up after its time counts as silence, and not as a refusal.
   const bool silent = code == grpc::DEADLINE_EXCEEDED ||
                       (code == grpc::UNAVAILABLE && end.remaining() < kSilentNodeWait);
+  if (probe && is_unreached()) {
+    const bool may_wait = !silent && !stop.stop_requested();
+    view.error = probe->Explain(view.error,
+                                may_wait ? std::min(end.remaining(), kRoundTripWait) : Millis(0));
+  }
   if (!silent) channels->EndWaitFor(view.address);
   // Ask about all logs: the node may spell this one differently, and we need the node's name.
   const bool refused = view.error.code() == Code::kNotFound || view.error.code() == Code::kDenied;
