@@ -24,6 +24,7 @@
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/target/file.h"
 #include "tools/notify/round.h"
+#include "tools/notify/state_file.h"
 #include "tools/notify/watch.h"
 
 namespace kembar::notify {
@@ -127,7 +128,8 @@ Status LeaveNote(const NotifyOptions& options, const std::vector<std::string>& f
     if (!log.empty()) note += "\n" + log + "\t";
     note += PlainLine(Join(texts, "; "));
   }
-  return WriteFile(std::filesystem::path(options.state).replace_filename(kUndeliveredNote), note);
+  const auto path = std::filesystem::path(options.state).replace_filename(kUndeliveredNote);
+  return StateFile{path.string(), ""}.Write(note);
 }
 
 // The usual name is Kembar's own, so a damaged memory there is replaced.
@@ -137,6 +139,13 @@ Status CheckStateFile(const std::string& state) {
   return common::CheckFileIsFree(state, [](std::string_view start) {
     return start.starts_with('{') && start.substr(0, 16).find("\"alarms\"") != start.npos;
   });
+}
+
+// systemd makes the folder of the spare file for the service, which uses the usual state file.
+StateFile StateFileOf(const NotifyOptions& options) {
+  const char* const folder = std::getenv("RUNTIME_DIRECTORY");
+  const bool has_spare = folder != nullptr && options.state == NotifyOptions().state;
+  return {options.state, has_spare ? std::string(folder) + "/notify.json" : ""};
 }
 
 int Notify(const NotifyOptions& options) {
@@ -154,14 +163,18 @@ int Notify(const NotifyOptions& options) {
   if (config.ok()) {
     for (const Status& warning : config->warnings) Complain(warning.ToMsg(), false);
     // Without its memory it tells everything again, which is better than silence.
-    if (!options.test) memory = DecodeNotifyState(ContentOrNothing(options.state));
+    const StateFile file = StateFileOf(options);
+    const Result<std::string> stored =
+        options.test ? Result<std::string>(std::string()) : file.Read();
+    if (stored.ok()) memory = DecodeNotifyState(*stored);
+    if (!stored.ok() && writes) Complain(stored.status().ToMsg(), false);
     const Observation seen = WatchLogs(*config, memory);
     RunRound(*config, seen, WallUs() / 1'000'000, &memory);
     for (const auto& [name, reason] : memory.undelivered) {
       const auto notice = UndeliveredNotice(name, reason);
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
     }
-    if (writes) written.push_back(WriteFile(options.state, EncodeNotifyState(memory)));
+    if (writes) written.push_back(file.Write(EncodeNotifyState(memory)));
   }
   if (writes) written.push_back(LeaveNote(options, troubles, memory));
   std::erase_if(written, [](const Status& status) { return status.ok(); });

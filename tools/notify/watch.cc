@@ -167,6 +167,13 @@ void AddPeersWithoutLog(const client::NodeView& node, Observation* seen) {
   }
 }
 
+// Better evidence for the same fault is no news, and an upgrade must not repeat a message.
+Cause CauseInKey(Cause cause) {
+  if (IsUnreachable(cause)) return Cause::kNodeUnreachable;
+  if (cause == Cause::kNoInodes) return Cause::kNoSpace;
+  return cause == Cause::kMountSilent ? Cause::kDiskError : cause;
+}
+
 // A receiver whose log is missing must not believe that all is well.
 std::set<std::string> WatchedByName(const NotifierConfig& config) {
   std::set<std::string> logs(config.logs.begin(), config.logs.end());
@@ -217,7 +224,8 @@ Observation PollLogs(const NotifierConfig& config, const Status& certified) {
 // two servers are two alarms.
 std::string KeyOfRow(const std::string& log, const common::AlarmRow& row) {
   if (!row.alarm) return AlarmKey(log, row.id, ReadableText(row.text));
-  const Alarm& alarm = *row.alarm;
+  Alarm alarm = *row.alarm;
+  alarm.cause = CauseInKey(alarm.cause);
   const std::string begin = log + " " + row.id + " ";
   if (IsAboutIncident(alarm)) return begin + alarm.source + " " + alarm.Get(Field::kIncident);
   if (!alarm.subjects.empty()) return begin + alarm.source;
