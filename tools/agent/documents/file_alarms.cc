@@ -32,7 +32,9 @@ std::vector<Alarm> FileAlarms(const documents::SourceStatus& status, const std::
   std::vector<Alarm> alarms;
   if (const uint64_t count = status.unreadable + status.restless; count > 0) {
     // The names are a part of a value, so that a node of an earlier release shows them too.
-    const std::string names = SomeFilesText(status.unrecorded);
+    std::string names = SomeFilesText(status.unrecorded);
+    if (!status.unreadable_error.empty())
+      names += (names.empty() ? "" : ": ") + status.unreadable_error;
     alarms.push_back(
         {.condition = Condition::kFilesNotRecorded,
          .values = {std::to_string(count), names.empty() ? dir : dir + " (" + names + ")"},

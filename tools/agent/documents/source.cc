@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <thread>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -184,7 +185,9 @@ class DocumentsSource::Capture {
       writer_.Recheck();
     }
     const std::set<std::string> mounts = files::MountsBelow(tree.root());
-    if (std::exchange(last_mounts_, mounts) != mounts) reconcile_at_ns_ = 0;
+    if (std::exchange(last_mounts_, mounts) == mounts) return;
+    reconcile_at_ns_ = 0;
+    source_->folder_watch_.SetMounts(mounts, std::bind_front(&Capture::Skips, this));
   }
 
   Status CheckWriter(const Tree& tree) {
@@ -576,25 +579,10 @@ class DocumentsSource::Capture {
   Status canary_trouble_;
 };
 
-DocumentsSource::DocumentsSource(files::SourceOptions options, std::vector<std::string> nodes,
-                                 std::string log, mapping::Mapping mapping)
-    : options_(std::move(options)),
-      nodes_(std::move(nodes)),
-      log_(std::move(log)),
-      mapping_(std::move(mapping)),
-      shown_{.source = options_.Source(), .started_us = WallUs()} {}
-
 void DocumentsSource::Run(const std::stop_token& stop) {
   const std::stop_callback wake(stop, [this] { watcher_.Wake(); });
+  const std::jthread asking([this](const std::stop_token& ends) { folder_watch_.Run(ends); });
   Capture(this, stop).Run(stop);
-}
-
-SourceStatus DocumentsSource::status() const {
-  const std::lock_guard lock(mutex_);
-  SourceStatus status = shown_;
-  // Run's thread may hang, as on a file server that is gone.
-  status.backlog = status.backlog.Aged((MonoNs() - status.measured_ns) / kMsNs, /*flows=*/true);
-  return status;
 }
 
 }  // namespace kembar::documents

@@ -25,6 +25,7 @@
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
 #include "tools/agent/documents/disk_sync.h"
+#include "tools/agent/documents/folder_watch.h"
 #include "tools/agent/documents/watcher.h"
 #include "tools/common/files/known_files.h"
 #include "tools/common/files/options.h"
@@ -59,7 +60,8 @@ struct SourceStatus {
   uint64_t special = 0;     // pipes, sockets and devices that it skipped
   uint64_t unreadable = 0;  // files and directories that could not be read
   Cause unreadable_cause = {};
-  uint64_t restless = 0;  // files that do not settle
+  std::string unreadable_error = {};  // the system's reason for one with that cause; may be empty
+  uint64_t restless = 0;              // files that do not settle
   // The first paths of these two, and all damaged files. They are percent-encoded.
   // Behind one that is recorded stand a blank, and the options that restore its trusted version.
   std::vector<std::string> unrecorded = {}, damaged = {};
@@ -130,6 +132,7 @@ class DocumentsSource {
   const mapping::Mapping mapping_;
   files::ConfiguredTree directory_{options_.dir};
   InotifyWatcher watcher_;
+  FolderWatch folder_watch_{options_.dir};
   std::atomic<bool> audit_asked_ = false;
   mutable std::mutex mutex_;
   SourceStatus shown_;  // guarded by mutex_

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/documents/troubles.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "replicator/base/cause.h"
@@ -11,6 +12,7 @@ namespace kembar::documents {
 
 void CaptureTroubles::NoteUnreadable(const std::string& path, const Status& why) {
   causes_[path] = why.cause();
+  errors_[path] = files::SystemReasonIn(why);
   if (!unreadable_.insert(path).second) return;
   on_note_(false, EncodePath(path) + " cannot be recorded: " + why.message());
 }
@@ -30,6 +32,7 @@ void CaptureTroubles::NoteLongPath(const std::string& path) {
 void CaptureTroubles::NoteScan(const files::TreeScan& scan) {
   unreadable_.insert(scan.unreadable.begin(), scan.unreadable.end());
   for (const auto& [path, cause] : scan.causes) causes_[path] = cause;
+  for (const auto& [path, error] : scan.errors) errors_[path] = error;
   for (const std::string& path : scan.linked) NoteLink(path);
 }
 
@@ -47,6 +50,11 @@ void CaptureTroubles::CountUnreadable() {
   std::erase_if(causes_, [this](const auto& one) { return !unreadable_.contains(one.first); });
   facts_.unreadable = unreadable_.size();
   facts_.unreadable_cause = files::CauseOfUnreadable(causes_);
+  std::erase_if(errors_, [this](const auto& one) { return !causes_.contains(one.first); });
+  const auto error = std::ranges::find_if(errors_, [this](const auto& one) {
+    return !one.second.empty() && causes_.at(one.first) == facts_.unreadable_cause;
+  });
+  facts_.unreadable_error = error == errors_.end() ? "" : error->second;
 }
 
 // Logs the text `over` when the trouble ends.

@@ -37,7 +37,8 @@ class CaptureTroubles {
   const NoteFn& on_note_;
   SourceStatus& facts_;
   std::set<std::string>& unreadable_;
-  std::map<std::string, Cause> causes_;  // of unreadable paths
+  std::map<std::string, Cause> causes_;        // of unreadable paths
+  std::map<std::string, std::string> errors_;  // of those for which the system has given a reason
 };
 
 }  // namespace kembar::documents

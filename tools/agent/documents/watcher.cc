@@ -49,8 +49,10 @@ Status InotifyWatcher::Reset() {
   if (!wake_.ok()) return {Code::kIo, Msg("the process could not create an eventfd")};
   Fd fd(inotify_init1(IN_CLOEXEC | IN_NONBLOCK));
   if (!fd.ok()) {
-    const Msg hint = errno == EMFILE ? Msg("raise fs.inotify.max_user_instances") : Msg();
-    return SystemError(Msg("inotify")).WithHint(hint);
+    if (errno != EMFILE) return SystemError(Msg("inotify"));
+    // The limit of open files gives the same error, but this one is far lower.
+    return {Code::kIo, Msg("inotify") + ": " + ErrnoMsg(EMFILE),
+            Msg("raise fs.inotify.max_user_instances")};
   }
   pump_.emplace(fd.get());
   inotify_ = std::move(fd);

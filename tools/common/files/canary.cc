@@ -2,12 +2,14 @@
 #include "tools/common/files/canary.h"
 
 #include <fcntl.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstdio>
 
 #include "node/service/clock.h"
+#include "replicator/base/cause.h"
 
 namespace kembar::files {
 
@@ -31,7 +33,16 @@ Result<bool> PutCanary(const Tree& tree, const std::string& source, int64_t* beh
   const std::string text = source + " " + std::to_string(now_ns / kSecondNs) + "\n";
   const bool written = fd.ok() && write(fd.get(), text.data(), text.size()) == std::ssize(text) &&
                        renameat(tree.root(), kTemporary, tree.root(), kCanaryFile) == 0;
-  if (!written) return SystemError(Msg("write"));
+  if (!written) {
+    const bool cannot_create = !fd.ok() && errno == ENOSPC;
+    Status failure = SystemError(Msg("write"));
+    struct statvfs disk {};
+    if (!cannot_create || fstatvfs(tree.root(), &disk) != 0 || disk.f_files == 0 ||
+        disk.f_favail > 0 || disk.f_bavail == 0)
+      return failure;
+    return Status(failure.code(), failure.what() + ": " + Msg("it has no free inodes"))
+        .Because(Cause::kNoInodes);
+  }
   ASSIGN_OR_RETURN(const FileFacts canary, tree.Stat(kCanaryFile));
   *behind_us = now_ns / 1'000 - canary.mtime_ns / 1'000;
   return true;

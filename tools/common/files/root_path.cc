@@ -142,6 +142,9 @@ bool IsGoneError(int error) {
 }
 
 Cause CauseOfReading(int error) {
+  // NFS, CIFS and FUSE say these when their server is gone, or has lost the folder.
+  if (error == ESTALE || error == ENOTCONN || error == EHOSTDOWN || error == ETIMEDOUT)
+    return Cause::kMountSilent;
   return error == EACCES || error == EPERM ? Cause::kFilesUnreadable : CauseOfErrno(error);
 }
 

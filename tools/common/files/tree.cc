@@ -80,7 +80,11 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
     return note(directory, Cause::kPathTooLong);
   if (visitor.entered) visitor.entered(directory, at);
   if (struct stat own; fstat(at, &own) == 0) scan->directories[directory] = FactsOf(own);
-  const auto note_errno = [&note](const std::string& path) { note(path, CauseOfReading(errno)); };
+  const auto note_errno = [&note, scan](const std::string& path) {
+    const int error = errno;
+    note(path, CauseOfReading(error));
+    scan->errors[path] = ErrnoMsg(error).English();
+  };
   std::vector<std::string> names;
   if (!ListNames(at, &names)) note_errno(directory);
   for (const std::string& name : names) {
@@ -170,6 +174,12 @@ Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes) {
   return found;
 }
 
+std::string SystemReasonIn(const Status& failure) {
+  const size_t colon = failure.message().rfind(": ");
+  if (failure.code() != Code::kIo || colon == std::string::npos) return {};
+  return failure.message().substr(colon + 2);
+}
+
 Result<Tree> Tree::Of(Fd root, std::string real_path) {
   struct stat facts;
   if (fstat(root.get(), &facts) != 0) return Failed(Msg("directory {}", {real_path}));
@@ -236,6 +246,7 @@ TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
   if (fd.status().code() == Code::kIo) {
     scan.unreadable.push_back(path);
     scan.causes[path] = fd.status().cause();
+    scan.errors[path] = SystemReasonIn(fd.status());
   }
   return scan;
 }

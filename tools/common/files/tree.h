@@ -76,9 +76,13 @@ struct TreeScan {
   // The directories that were read, by path, also the one where the scan began.
   std::unordered_map<std::string, FileFacts> directories = {};
   std::map<std::string, Cause> causes = {};  // of those in `unreadable` that gave an error
+  std::map<std::string, std::string> errors =
+      {};  // the system's reason, such as "Stale file handle"
 };
 // One cause for them all. A disk that answers with errors comes first.
 Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes);
+// Of an error of the system, the reason without the path. Empty for any other error.
+std::string SystemReasonIn(const Status& failure);
 
 class Tree {
  public:

@@ -38,6 +38,17 @@ std::string ClientAddressIn(std::string_view error) {
   return {};
 }
 
+// The part of libpq's error that says so; empty: it has none. The resolver's error ends its line.
+std::string_view WhyServerIsUnreachable(std::string_view error) {
+  if (const size_t at = error.find("could not translate host name"); at != error.npos)
+    return error.substr(at, error.find_first_of(";\n", at) - at);
+  for (const std::string_view words :
+       {"timeout expired", "Connection timed out", "No route to host", "Network is unreachable"}) {
+    if (error.find(words) != error.npos) return words;
+  }
+  return {};
+}
+
 struct LoginVerdict {
   Code code = Code::kUnavailable;
   Cause cause = Cause::kNone;
@@ -60,10 +71,7 @@ LoginVerdict JudgeSilence(const FailedLogin& login) {
     if (!mentions("timeout")) return verdict;
   }
   // A login through a socket hangs only behind a lock.
-  const bool is_silent =
-      !login.over_socket &&
-      HasAnyOf(login.error, {"timeout expired", "Connection timed out", "No route to host",
-                             "Network is unreachable", "could not translate host name"});
+  const bool is_silent = !login.over_socket && !WhyServerIsUnreachable(login.error).empty();
   verdict.cause = is_silent ? Cause::kServerUnreachable : Cause::kNone;
   return verdict;
 }
@@ -125,7 +133,7 @@ Status BriefLoginError(const Status& error) {
     brief = Msg(kCannotConnect,
                 {server, text.substr(from, text.find("; connection to ", from) - from)});
   } else if (error.cause() == Cause::kServerUnreachable) {
-    brief = Msg("{} is unreachable", {server});
+    brief = Msg("{} is unreachable", {server}) + ": " + Msg::Plain(WhyServerIsUnreachable(text));
   } else if (error.cause() == Cause::kServerDown && advice == Msg(kIsServerRunning)) {
     // Over TCP, a firewall or listen_addresses gives the same error.
     brief = place.starts_with("host=/")

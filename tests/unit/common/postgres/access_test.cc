@@ -81,7 +81,10 @@ TEST(FailedLogin, IsOneLineInAnAlarm) {
   EXPECT_EQ(brief("failed: No such file or directory", kLocalPlace),
             "PostgreSQL on port 5433 is not running");
   EXPECT_EQ(brief("failed: No route to host", kRemotePlace),
-            "PostgreSQL on db.local, port 5432 is unreachable");
+            "PostgreSQL on db.local, port 5432 is unreachable: No route to host");
+  EXPECT_THAT(
+      brief("could not translate host name \"db.local\" to address: Try again", kRemotePlace),
+      EndsWith("unreachable: could not translate host name \"db.local\" to address: Try again"));
   EXPECT_EQ(brief("failed: FATAL:  no\nconnection to server failed: FATAL:  no", kLocalPlace),
             "cannot connect to PostgreSQL on port 5433: no");
   EXPECT_THAT(brief("failed: SSL error", kLocalPlace), EndsWith("failed: SSL error"));
