@@ -112,6 +112,7 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
       facts.refused_links[name] = peer.refused;
       if (peer.refused_cause == Cause::kVersionsDiffer) facts.versions_differ.insert(name);
     }
+    if (!peer.unreached.ok()) facts.unreached[name] = peer.unreached;
     if (peer.linked) facts.clocks_apart_ms[name] = peer.clocks_apart_ms;
     if (OwnIdentity() != nullptr && peer.institution != OwnIdentity()->institution) {
       facts.foreign_peers[name] = peer.institution;
@@ -141,6 +142,7 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
   facts.disk_fill = space.fill;
   const ProcessUse use = ReadProcessUse();
   facts.no_connections = listener->full() || use.no_descriptors;
+  facts.no_descriptors = use.no_descriptors;
   // The node's own threads count too, so the alarm comes a little before the first refusal.
   facts.no_threads = use.threads >= uint64_t{kCallThreadsMax};
   facts.store_error = engine->stats().store_error;

@@ -22,7 +22,6 @@
 #include "replicator/base/time.h"
 #include "replicator/content/chunk_rule.h"
 #include "replicator/health/disk_space.h"
-#include "replicator/schema/released_phrases.h"
 
 namespace kembar {
 namespace {
@@ -322,7 +321,7 @@ void NodeParts::CheckDisk() {
                          one.contents_refused};
   }
   if (std::exchange(reported_space, space_by_log) == space_by_log && !changed) return;
-  engine->SetRefused({space.full ? kDiskNearlyFull : ""}, std::move(space_by_log));
+  engine->SetRefused({space.full ? WhyDiskRefuses(space) : ""}, std::move(space_by_log));
 }
 
 // Tells the ledgers whose carried chunks must give way. Chunks in a bucket take no space on the

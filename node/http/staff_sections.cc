@@ -37,6 +37,7 @@ void StepsForStaff(const std::vector<NextStep>& steps, HtmlPage* page) {
     page->Html("<li>{} ", {TextIn(page->language, Capitalised(StepSentence(steps[i])))});
     if (!steps[i].command.empty())
       page->Trusted("<pre>" + WithWholeOptions(EscapeHtml(steps[i].command)) + "</pre>");
+    if (!steps[i].seen.empty()) page->Paragraph(TextIn(page->language, steps[i].seen));
     if (i + 1 == steps.size() || steps[i + 1].page != steps[i].page)
       LinkToRunbook(steps[i].page, page);
   }

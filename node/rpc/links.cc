@@ -12,6 +12,7 @@
 #include "node/service/refusals.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/probe.h"
 #include "proto/wire/release.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
@@ -25,6 +26,8 @@ constexpr int64_t kBackoffMinMs = 100;
 constexpr int64_t kBackoffMaxMs = 2'000;
 // After a link that lived this long, the next dial waits no longer than the first one.
 constexpr int64_t kSettledMs = 2'000;
+constexpr std::chrono::seconds kDialProbeWait{8};
+constexpr int64_t kDialProbeEveryMs = 20'000;
 // The texts of a hello are stored, logged and shown, so their size is limited.
 constexpr size_t kHelloBytesMax = 4'096;
 constexpr size_t kUuidBytesMax = 64;
@@ -49,6 +52,7 @@ void Links::Configure(const std::vector<PeerConfig>& peers, std::vector<LinkLimi
       if (!peer.listed || std::ranges::count(peers, peer.config) != 0) continue;
       peer.listed = false;
       peer.refused.clear();
+      peer.unreached = {};
       for (const Stream& stream : {peer.link, peer.dialling}) {
         if (stream) stream->Close({Code::kUnavailable, Msg("the configuration has changed")});
       }
@@ -72,6 +76,8 @@ void Links::Stop() {
       stream->Close({Code::kUnavailable, Msg("node {} is stopping", {options_.node})});
     }
   });
+  stop_probes_.request_stop();
+  probes_.Stop();
 }
 
 void Links::Send(const std::string& to, const std::string& log, LinkPayload payload) {
@@ -94,7 +100,8 @@ PeerViews Links::Peers() const {
                      .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0,
                      .release = peer.release,
                      .dialled_at = peer.listed ? peer.config.address : "",
-                     .refused_cause = peer.refused_cause};
+                     .refused_cause = peer.refused_cause,
+                     .unreached = peer.unreached};
     }
   });
   return views;
@@ -151,6 +158,7 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
     LogWarning("link_failed peer=\"{}\" why=\"{}\"", name, peer.logged);
   }
   if (peer.link || peer.dialling) return;
+  if (stream->dialled() && !stream->was_link()) ExplainFailedDial(&peer, why);
   ScheduleDial(&peer, std::uniform_int_distribution(peer.backoff_ms / 2, peer.backoff_ms)(random_));
   peer.backoff_ms = std::min(peer.backoff_ms * 2, kBackoffMaxMs);
 }
@@ -351,6 +359,7 @@ void Links::SetLink(const std::string& name, Stream link) {
   const bool up = link != nullptr;
   Peer* const peer = &peers_.at(name);
   peer->link = std::move(link);
+  peer->unreached = {};
   server_->loop()->Cancel(peer->endpoint_timer);
   if (!up) {
     peer->endpoint_timer =
@@ -368,6 +377,30 @@ bool Links::NoteFailure(const std::string& name, const Status& why) {
     peers_[name].refused_cause = why.cause();
   }
   return !stopping_ && why.code() != Code::kExists;
+}
+
+// A peer that merely restarts is back before the pauses have grown to their longest.
+void Links::ExplainFailedDial(Peer* peer, const Status& why) {
+  if (stopping_ || !peer->listed || why.code() == Code::kExists) return;
+  const std::string& address = peer->config.address;
+  if (why.code() != Code::kUnavailable && why.code() != Code::kTimeout) {
+    peer->unreached = why.Prepend(Msg::Plain(address));  // a node has given its reason
+    return;
+  }
+  if (peer->backoff_ms < kBackoffMaxMs || MonoMs() < peer->probe_at_ms) return;
+  peer->probe_at_ms = INT64_MAX;
+  probes_.Run([this, peer, why, address] {
+    const Status probed = ProbeAddress(address, kDialProbeWait, stop_probes_.get_token());
+    const bool explains = !probed.ok() && probed.code() != Code::kInvalid;
+    server_->loop()->Run([this, peer, address, seen = explains ? probed : why] {
+      peer->probe_at_ms = MonoMs() + kDialProbeEveryMs;
+      if (stopping_ || peer->link || peer->config.address != address) return;
+      const Status before = std::exchange(peer->unreached, seen.Prepend(Msg::Plain(address)));
+      if (before.message() == peer->unreached.message()) return;
+      LogWarning("peer_unreachable peer=\"{}\" why=\"{}\"", peer->config.name,
+                 peer->unreached.ToString());
+    });
+  });
 }
 
 void Links::ScheduleDial(Peer* peer, int64_t delay_ms) {

@@ -29,6 +29,7 @@
 #include <optional>
 #include <random>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -74,6 +75,7 @@ struct PeerView {
   std::optional<Release> release = {};  // at its last link; unset: none since this node started
   std::string dialled_at = {};          // its address in the configuration; empty: it has none
   Cause refused_cause = {};
+  Status unreached = {};  // without a link: what the last dial, or its probe, has seen
 };
 using PeerViews = std::map<std::string, PeerView>;
 
@@ -118,6 +120,8 @@ class Links final : public v1::Replication::AsyncService {
     std::string refused;  // why this node or the peer refuses the link; empty: neither does
     std::string logged;   // what was logged last, so that each problem is logged once
     Cause refused_cause = {};
+    Status unreached;         // as in PeerView
+    int64_t probe_at_ms = 0;  // no probe begins before this steady time
 
     const std::string& institution() const {
       return config.institution.empty() ? identity.institution : config.institution;
@@ -149,6 +153,7 @@ class Links final : public v1::Replication::AsyncService {
   void RenewEndpoint(Peer* peer, const v1::LinkHello& hello);
   void SetLink(const std::string& name, Stream link);
   bool NoteFailure(const std::string& name, const Status& why);
+  void ExplainFailedDial(Peer* peer, const Status& why);
   void ScheduleDial(Peer* peer, int64_t delay_ms);
 
   const LinkOptions options_;
@@ -157,6 +162,8 @@ class Links final : public v1::Replication::AsyncService {
   Engine* const engine_;
   Workers workers_{"kembar-link", 2};
   Workers disk_{"kembar-peers", 1};
+  std::stop_source stop_probes_;
+  Workers probes_{"kembar-probe", 1};
   RateLimit rate_{std::vector<LinkLimit>()};
 
   // Only the server's loop uses these.

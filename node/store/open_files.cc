@@ -99,7 +99,7 @@ Status OpenFiles::Check(const ReadThrottle& throttle) const {
   for (const auto& [path, written] : Now()) {
     DropFromCache(path);
     const Fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-    if (!fd.ok() && errno != ENOENT) return {Code::kIo, Msg("cannot open {}", {path})};
+    if (!fd.ok() && errno != ENOENT) return SystemError(Msg("cannot open {}", {path}));
     Appended found;
     while (fd.ok() && found.bytes < written.bytes) {
       const size_t wanted = std::min<uint64_t>(piece.size(), written.bytes - found.bytes);

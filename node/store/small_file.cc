@@ -22,7 +22,11 @@ Status SaveSmallFile(const std::string& path, const std::string& text) {
 Result<std::string> LoadSmallFile(const std::string& path) {
   if (::access(path.c_str(), F_OK) != 0)
     return Status(Code::kNotFound, Msg("{} is missing", {path}));
-  const std::string sealed = ContentOrNothing(path);  // a file that cannot be read is damaged
+  const Result<std::string> read = ReadFile(path);
+  // A file that cannot be read counts as damaged.
+  if (!read.ok())
+    return Status(Code::kCorrupt, Msg("{} is damaged", {path}) + ": " + read.status().what());
+  const std::string& sealed = *read;
   const size_t seal_bytes = SealOf({}).size();
   std::string text = sealed.substr(0, sealed.size() - std::min(sealed.size(), seal_bytes));
   if (sealed != text + SealOf(text)) return Status(Code::kCorrupt, Msg("{} is damaged", {path}));

@@ -19,14 +19,17 @@ namespace {
 constexpr std::chrono::seconds kHookPollEvery{1};
 constexpr int64_t kTryAgainNs = 60 * kSecondNs;
 
-Status JudgeExit(int code, int64_t timeout_s) {
+Status JudgeExit(const siginfo_t& ended, int64_t timeout_s) {
+  const int code = ended.si_status;
+  if (ended.si_code != CLD_EXITED) return {Code::kIo, Msg("it was ended by signal {}", {code})};
   constexpr int kTimedOut = 124, kNotStarted = 126, kNotFound = 127;
   if (code == 0) return {};
   if (code == kTimedOut) {
     return {Code::kTimeout, Msg("it did not end within {} s", {timeout_s})};
   }
-  const bool started = code != kNotStarted && code != kNotFound;
-  return {Code::kIo, started ? Msg("exit status {}", {code}) : Msg("it cannot be started")};
+  if (code != kNotStarted && code != kNotFound) return {Code::kIo, Msg("exit status {}", {code})};
+  return {Code::kIo, Msg("it cannot be started") + ": " +
+                         (code == kNotFound ? ErrnoMsg(ENOENT) : Msg("it is not executable"))};
 }
 
 }  // namespace
@@ -74,7 +77,7 @@ Status RunHook(const HookConfig& hook, const std::vector<std::string>& change,
     waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT);
   }
   WaitForProgram(child);
-  return JudgeExit(ended.si_status, hook.timeout_s);
+  return JudgeExit(ended, hook.timeout_s);
 }
 
 void Hooks::Start() {

@@ -87,14 +87,17 @@ DiskWatch::DiskWatch(const std::string& dir)
 bool DiskWatch::Poll(const DiskLimits& limits, const Result<FileSystemSpace>& file_system,
                      const Logs& logs) {
   const DiskUse before = Space();
-  if (!file_system.ok()) LogError("disk_unknown error=\"{}\"", file_system.status().ToString());
+  const std::string unmeasured = file_system.status().message();
+  if (!file_system.ok() && unmeasured != before.fill.unmeasured)
+    LogError("disk_unknown error=\"{}\"", unmeasured);
   const FileSystemSpace disk =
       file_system.ok() ? *file_system : FileSystemSpace();  // a check that could not run has failed
   DiskUse now{.free_bytes = disk.free_bytes, .full_us = before.full_us};
   now.fill = {.id = disk.id,
               .used_bytes = disk.used_bytes,
               .used_inodes = disk.used_inodes,
-              .free_inodes = disk.free_inodes};
+              .free_inodes = disk.free_inodes,
+              .unmeasured = unmeasured};
   for (const auto& [log, space] : before.logs) now.logs[log].bytes = space.bytes;
   const bool filling = now.free_bytes + limits.reserve_bytes / kMeasureDivisor < measured_free_;
   if (filling || MonoMs() >= measure_at_ms_) {

@@ -156,7 +156,9 @@ Status ConnectFailure(int error) {
       return Finding(Cause::kNodeUnreachable, Msg("the connection is closed at once") + seen,
                      Msg("check each firewall or proxy on the way, and which program has that "
                          "port"));
-    default: return Finding(CauseOfErrno(error), Msg("cannot connect: {}", {ErrnoMsg(error)}));
+    default:
+      return Finding(CauseOfErrno(error), Msg("cannot connect: {}", {ErrnoMsg(error)}),
+                     Msg("this error comes from the system of this server"));
   }
 }
 
@@ -341,8 +343,10 @@ class Handshake {
 
   static Status TlsFailure() {
     const char* const reason = ERR_reason_error_string(ERR_peek_last_error());
-    return Finding(Cause::kNone, Msg("the TLS handshake fails: {}",
-                                     {reason == nullptr ? Msg("not known") : Msg::Plain(reason)}));
+    return Finding(Cause::kNone,
+                   Msg("the TLS handshake fails: {}",
+                       {reason == nullptr ? Msg("not known") : Msg::Plain(reason)}),
+                   Msg("check each firewall or proxy on the way, and which program has that port"));
   }
 
   // A node gives no reason. But its own certificate is good, so it is the node that hangs up.

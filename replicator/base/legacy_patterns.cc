@@ -20,6 +20,8 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "comes back\")",
      "a new server needs only kembard: it fetches the log by itself (runbook, \"The server comes "
      "back\")"},
+    {"SPSE seems to fail at saving bids, or to work somewhere else: {}",
+     "SPSE seems to work somewhere else: {}"},
     {"a rehearsal in {} would touch a warm standby", "a rehearsal in {} would touch a warm copy"},
     {"A site is new, or was away. It fetches the files that it lacks from another site. Until they "
      "have come, it cannot restore them on its own.",
@@ -516,6 +518,12 @@ constexpr RewordedPattern kRewordedPatterns[] = {
 };
 
 constexpr RewordedPattern kCorrectedPatterns[] = {
+    {"A bid has rows and files, but Kembar receives only one of the two. Either SPSE cannot write "
+     "the other half, or it has moved to another database or folder, which has no second copy. The "
+     "recovery point has gone back to before the first such bid.",
+     "A bid has rows and files, but Kembar receives only one of the two. SPSE has probably moved "
+     "to another database or folder, which has no second copy. The recovery point has gone back to "
+     "before the first such bid."},
     {"A line of kembard.toml is well formed, but can never apply. If it names a peer's "
      "institution, that peer is refused. The node ignores any other such line.",
      "A line of kembard.toml is well formed, but can never apply. The node runs as if it were not "

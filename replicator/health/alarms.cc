@@ -121,7 +121,10 @@ class AlarmJudge {
     if (!facts_.config_mistake.empty()) Raise(Condition::kConfigMistaken, {facts_.config_mistake});
     if (!facts_.not_mounted.empty()) Raise(Condition::kDiskNotMounted, {facts_.not_mounted});
     if (facts_.stopping) Raise(Condition::kStopping);
-    if (facts_.no_connections) Raise(Condition::kNoConnections);
+    if (facts_.no_connections) {
+      Raise(Condition::kNoConnections).cause =
+          facts_.no_descriptors ? Cause::kTooManyFiles : Cause::kNone;
+    }
     if (facts_.no_threads) Raise(Condition::kNoThreads);
     if (!facts_.page_fault.empty()) Raise(Condition::kPageFault, {facts_.page_fault});
     for (const auto& [hook, why] : facts_.failed_hooks) Raise(Condition::kHookFailed, {hook, why});
@@ -249,7 +252,8 @@ class AlarmJudge {
   }
 
   void JudgeQuota(const LogSpace& space) {
-    if (!space.refused.empty()) Raise(Condition::kNoSpace, {facts_.node, space.refused});
+    if (!space.refused.empty())
+      Raise(Condition::kNoSpace, {facts_.node, space.refused}).cause = CauseOfFullDisk(facts_);
     if (space.quota_bytes != 0 && space.bytes > space.quota_bytes) {
       Raise(Condition::kQuotaFull, {Mebibytes(space.quota_bytes)});
       return;

@@ -134,6 +134,8 @@ struct NodeFacts {
   // Why the link with a peer is refused, by name: one of the two nodes has a wrong identity.
   std::map<std::string, std::string> refused_links;
   std::set<std::string> versions_differ = {};  // of these peers, those without a common protocol
+  // Why this node's last attempt to link with a peer has failed, while there is no link.
+  std::map<std::string, Status> unreached = {};
   // By how many milliseconds, at least, the clock of a linked peer differs from this one's.
   std::map<std::string, int64_t> clocks_apart_ms;
   // The institution of each peer that belongs to another one than this node.
@@ -166,6 +168,7 @@ struct NodeFacts {
   uint64_t blob_limit = 0;  // link_limit.blobs at this time of day; 0: none
   bool stopping = false;
   bool no_connections = false;  // no client can connect, from any address
+  bool no_descriptors = false;  // that is because no file can be opened
   bool no_threads = false;      // calls that need a thread are refused
 };
 

@@ -58,6 +58,23 @@ constexpr CauseRow kCauseRows[] = {
                MsgPattern("mount a new, empty one in its place, and test again"), At::kSite,
                kTypeDoctor}
            .If(Only::kNotForUploads)}}},
+    {Cause::kNoInodes, {Layer::kServer, kFullDisk, kFreeUpInodes}},
+    {Cause::kMountSilent,
+     {Layer::kServer,
+      kDiskErrors,
+      {Do(MsgPattern("bring back the file server or the disk of that folder, and the network to "
+                     "it. The kernel may tell more"),
+          At::kSite, "journalctl -k -n 20"),
+       {MsgPattern("it works again, and the error stays"),
+        MsgPattern("stop what uses the folder, unmount it, and mount it again"), At::kSite}}}},
+    {Cause::kTooManyFiles,
+     {Layer::kServer,
+      kNoSection,
+      {Do(MsgPattern("no more files can be opened. See the limits of Kembar's services"), At::kSite,
+          "systemctl show -p Id -p LimitNOFILE kembard kembar-agent"),
+       Do(MsgPattern("raise LimitNOFILE of that service, and restart it. If the limit of the whole "
+                     "system is reached, raise fs.file-max"),
+          At::kSite)}}},
     {Cause::kClockWrong, {Layer::kServer}},
     {Cause::kDamagedLog, {Layer::kNode, kDiskErrors}},
     {Cause::kCertificateExpired, {Layer::kCertificates, kCertificates, {kRenew, kReplaceCa}}},
@@ -168,8 +185,9 @@ const Remedy* RemedyOfCause(Cause cause) {
 }
 
 const Remedy& RemedyOf(const Alarm& alarm) {
-  const bool by_cause =
-      alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause) || alarm.cause == Cause::kClone;
+  const bool by_cause = alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause) ||
+                        alarm.cause == Cause::kClone || alarm.cause == Cause::kNoInodes ||
+                        alarm.cause == Cause::kTooManyFiles;
   const Remedy* const own = by_cause ? RemedyOfCause(alarm.cause) : nullptr;
   return own != nullptr && own->steps.size() > 0 ? *own : InfoOf(alarm.condition).remedy;
 }

@@ -27,8 +27,9 @@ struct Row {
     info.fields = fields;
     return *this;
   }
-  constexpr Row& SaysOfBacklog(MsgPattern sentence) {
-    info.backlog_sentence = sentence;
+  constexpr Row& SaysOf(Cause cause, MsgPattern sentence) {
+    info.other_cause = cause;
+    info.other_sentence = sentence;
     return *this;
   }
   constexpr Row& Means(MsgPattern meaning) {
@@ -90,6 +91,12 @@ inline constexpr FixedList<StepRow, 7> kFreeUpSpace = {
            "free up space on that disk, enlarge it, or raise the quota. Never delete anything in "
            "Kembar's own folder. Waiting data is then sent automatically"),
        At::kSite)};
+inline constexpr FixedList<StepRow, 7> kFreeUpInodes = {
+    Do(MsgPattern("find the folder with very many files"), At::kSite,
+       "du --inodes -x / | sort -n | tail"),
+    Do(MsgPattern("remove those that are not needed. Never delete anything in Kembar's own "
+                  "folder"),
+       At::kSite)};
 inline constexpr StepRow kRenew = {MsgPattern("you have the disk with the CA key"),
                                    MsgPattern("attach it, and renew"), At::kSite,
                                    "kembar-certificates renew /DISK/authority.key", kCertificates};
@@ -116,9 +123,10 @@ inline constexpr StepRow kRestoreNewest = {
     "kembarctl restore documents --to {place} --as-of newest{log}"};
 
 // While the log takes no records, no agent can report.
-inline constexpr Effects kLogTakesNothing = {trait::kLinkLag | trait::kCaptureLag,
-                                             {kCaptureFails, kNotCopied, kInitialSync},
-                                             {Cause::kNodeUnreachable}};
+inline constexpr Effects kLogTakesNothing = {
+    trait::kLinkLag | trait::kCaptureLag,
+    {kCaptureFails, kNotCopied, kInitialSync},
+    {Cause::kNodeUnreachable, Cause::kNameUnresolved, Cause::kNoRoute, Cause::kNotKembar}};
 inline constexpr Effects kCaptureIsLate = {trait::kCaptureLag, {kNotCopied, kInitialSync}};
 inline constexpr Effects kCaptureIsStalled = {
     trait::kCaptureLag,

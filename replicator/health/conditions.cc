@@ -167,9 +167,10 @@ Msg AlarmMsg(const Alarm& alarm) {
                                      : Msg::Finished(value));
   }
   const ConditionInfo& info = InfoOf(alarm.condition);
-  const bool arriving = IsBacklog(alarm.cause) && !info.backlog_sentence.english.empty();
+  const Cause cause = IsBacklog(alarm.cause) ? Cause::kBacklog : alarm.cause;
+  const bool is_other = cause != Cause::kNone && cause == info.other_cause;
   Msg text(Msg::Kind::kPattern,
-           std::string((arriving ? info.backlog_sentence : info.sentence).english),
+           std::string((is_other ? info.other_sentence : info.sentence).english),
            std::move(values));
   if (!alarm.source.empty()) text = Msg::Plain(alarm.source) + ": " + text;
   return alarm.since_us == 0

@@ -251,8 +251,9 @@ struct ConditionInfo {
   Severity severity;
   MsgPattern sentence = {};
   FixedList<Field, 7> fields = {};  // one for each "{}" of the sentence
-  MsgPattern backlog_sentence =
-      {};                   // with the same values, if the cause is a backlog; may be empty
+  // With the same values, for an alarm with this cause. Each backlog counts as kBacklog.
+  Cause other_cause = {};
+  MsgPattern other_sentence = {};
   MsgPattern meaning = {};  // for the office's data, in full sentences without values
   Traits traits = 0;
   Demand demand = Demand::kAct;

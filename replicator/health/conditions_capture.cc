@@ -121,7 +121,7 @@ constexpr Row kCaptureRows[] = {
               At::kSite, kTypeDoctor),
     Row(kSourceStale, "source-stale", kWarning, Layer::kCapture, kNothingSent)
         .Says(MsgPattern("nothing proves that the newest data of {} is recorded"), {Field::kSource})
-        .SaysOfBacklog(MsgPattern("{} has a backlog of new uploads"))
+        .SaysOf(Cause::kBacklog, MsgPattern("{} has a backlog of new uploads"))
         .Means(MsgPattern(
             "The recovery point of this database or folder is old, because the agent has "
             "stopped or is still sending large uploads. What SPSE has accepted since then "

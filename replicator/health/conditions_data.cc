@@ -36,6 +36,7 @@ constexpr MsgPattern kFindServer =
 constexpr MsgPattern kHasLeft = MsgPattern("that server is a copy, or SPSE has left it");
 constexpr MsgPattern kRecordThere =
     MsgPattern("stop any other SPSE, and tell Kembar on that server");
+constexpr MsgPattern kCannotSave = MsgPattern("SPSE has not moved, and cannot save a bid");
 constexpr StepRow kConfirmPlace = {
     MsgPattern("SPSE's configuration still names the recorded place"), MsgPattern("confirm that"),
     At::kSpse, kSpseIsHere};
@@ -288,15 +289,24 @@ constexpr Row kDataRows[] = {
                            "unfinished until then"),
                 At::kAny)}),
     Row(kSourceInDoubt, "source-in-doubt", kCritical, Layer::kData, kSpseMoved)
-        .Says(MsgPattern("SPSE seems to work somewhere else: {}"), {Field::kReason})
+        .Says(MsgPattern("SPSE seems to fail at saving bids, or to work somewhere else: {}"),
+              {Field::kReason})
         .Means(MsgPattern(
-            "A bid has rows and files, but Kembar receives only one of the two. SPSE has "
-            "probably moved to another database or folder, which has no second copy. The "
-            "recovery point has gone back to before the first such bid."))
+            "A bid has rows and files, but Kembar receives only one of the two. Either SPSE cannot "
+            "write the other half, or it has moved to another database or folder, which has no "
+            "second copy. The recovery point has gone back to before the first such bid."))
         .Explains({0, {kPackagesIncomplete, kSourceStale}})
-        .Steps({kFindDatabase.If(Only::kNotForUploads), kDatabaseMoved.If(Only::kNotForUploads),
-                kFindFolder.If(Only::kForUploads), kFolderMoved.If(Only::kForUploads),
-                kConfirmPlace}),
+        .Steps(
+            {kFindDatabase.If(Only::kNotForUploads), kDatabaseMoved.If(Only::kNotForUploads),
+             kFindFolder.If(Only::kForUploads), kFolderMoved.If(Only::kForUploads),
+             StepRow{kCannotSave, MsgPattern("see the last error in PostgreSQL's log"), At::kSpse,
+                     kTypeDoctor}
+                 .If(Only::kNotForUploads),
+             StepRow{kCannotSave,
+                     MsgPattern("check the free space and the permissions of the uploads folder"),
+                     At::kSpse}
+                 .If(Only::kForUploads),
+             kConfirmPlace}),
     Row(kFilesWithoutRows, "files-without-rows", kWarning, Layer::kData)
         .Says(MsgPattern(
             "new files keep arriving while no table changes, and the mapping cannot tell "

@@ -92,6 +92,9 @@ constexpr Row kServerRows[] = {
                   "the disk is full, and only what frees space is stored here: {} MiB are free, "
                   "{} MiB are needed"),
               {Field::kNumber, Field::kNumber})
+        .SaysOf(Cause::kNoInodes,
+                MsgPattern("the disk has run out of inodes, and only what frees space is stored "
+                           "here, although {} MiB are free and only {} MiB are needed"))
         .Means(MsgPattern(
             "This site stores only the deletions of files and the steps of an erasure, so "
             "new data of SPSE gets no second copy. What is stored stays intact. The site "
@@ -165,12 +168,7 @@ constexpr Row kServerRows[] = {
             "Each file on a disk needs an inode. When none is left, nothing can be stored "
             "there, although bytes are free. The alarm comes 60 days before that, or when "
             "90 % are used and fewer than 100,000 are free."))
-        .Steps({Do(MsgPattern("find the folder with very many files"), At::kSite,
-                   "du --inodes -x / | sort -n | tail"),
-                Do(MsgPattern(
-                       "remove those that are not needed. Never delete anything in Kembar's own "
-                       "folder"),
-                   At::kSite)}),
+        .Steps(kFreeUpInodes),
     Row(kFilesDamaged, "files-damaged", kCritical, Layer::kServer, kDiskErrors)
         .Says(MsgPattern("the disk has damaged files of this server: {}"), {Field::kReason})
         .Means(MsgPattern(

@@ -29,9 +29,14 @@ constexpr Row kSiteRows[] = {
             "what it once confirmed, so the sites exchange nothing."))
         .Is(trait::kRefusal)
         .Explains({trait::kSiteSilent})
-        .Step(MsgPattern(
-            "call that site; find out which server has an old or a copied data folder, and "
-            "rebuild that one")),
+        .Steps(
+            {{MsgPattern("the message names a wrong configuration or clock"),
+              MsgPattern("correct that"), At::kAny},
+             {MsgPattern("it names an identity or a copy"),
+              MsgPattern(
+                  "call that site; find out which server has an old or a copied data folder, and "
+                  "rebuild that one"),
+              At::kSite}}),
     Row(kPeerTrouble, "peer-trouble", kCritical, Layer::kLink)
         .Says(MsgPattern("something is wrong with {}: {}"), {Field::kSite, Field::kReason})
         .Means(MsgPattern(

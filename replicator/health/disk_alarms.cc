@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 
+#include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 
 namespace kembar {
@@ -25,8 +26,14 @@ std::optional<int64_t> FewDaysUntil(int64_t full_us, int64_t now_us) {
 // The worst that can be said of the free bytes.
 std::optional<Alarm> JudgeFreeBytes(const NodeFacts& facts) {
   const std::string free = std::to_string(facts.disk_free_bytes >> 20);
+  if (const std::string& error = facts.disk_fill.unmeasured; !error.empty()) {
+    const Msg why = Msg("the free disk space cannot be measured: {}", {Msg::Finished(error)});
+    return Alarm{Condition::kStatusUnreadable, {why.English()}};
+  }
   if (facts.disk_full) {
-    return Alarm{Condition::kDiskFull, {free, std::to_string(facts.disk_reserve_bytes >> 20)}};
+    return Alarm{.condition = Condition::kDiskFull,
+                 .values = {free, std::to_string(facts.disk_reserve_bytes >> 20)},
+                 .cause = CauseOfFullDisk(facts)};
   }
   if (facts.documents_refused) return Alarm{Condition::kDocumentsRefused, {free}};
   if (const auto days = FewDaysUntil(facts.disk_full_us, facts.wall_us)) {
@@ -50,6 +57,12 @@ bool LacksInodes(const DiskFill& fill, int64_t now_us) {
 }
 
 }  // namespace
+
+Cause CauseOfFullDisk(const NodeFacts& facts) {
+  const bool lacks_only_inodes = facts.disk_full && IsOutOfInodes(facts.disk_fill, true) &&
+                                 facts.disk_free_bytes >= facts.disk_reserve_bytes;
+  return lacks_only_inodes ? Cause::kNoInodes : Cause::kNone;
+}
 
 std::vector<Alarm> DiskSpaceAlarms(const NodeFacts& facts) {
   std::vector<Alarm> alarms;

@@ -14,5 +14,7 @@ namespace kembar {
 std::vector<Alarm> DiskSpaceAlarms(const NodeFacts& facts);
 // A large disk that other programs have filled may stay so for years. That is only a note.
 std::vector<Alarm> DiskSpaceNotes(const NodeFacts& facts);
+// kNoInodes if the disk refuses records although it has enough free bytes; otherwise kNone.
+Cause CauseOfFullDisk(const NodeFacts& facts);
 
 }  // namespace kembar

@@ -57,11 +57,22 @@ LogShare DiskLimits::Of(const std::string& log) const {
   return others;
 }
 
+// Released programs look for "nearly full" in it.
+std::string WhyDiskRefuses(const DiskUse& disk) {
+  if (!disk.fill.unmeasured.empty()) {
+    return Msg("the disk counts as nearly full, because it cannot be measured: {}",
+               {Msg::Finished(disk.fill.unmeasured)})
+        .English();
+  }
+  if (!IsOutOfInodes(disk.fill, /*was_full=*/true)) return kDiskNearlyFull;
+  return Msg("disk nearly full: it has no free inodes").English();
+}
+
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
   const uint64_t reserve = limits.reserve_bytes;
   const uint64_t slack = reserve / kSlackDivisor;
   now->full = now->free_bytes < reserve + (before.full ? slack : 0) ||
-              now->fill.free_inodes < kInodesReserve + (before.full ? kInodesReserve / 2 : 0);
+              IsOutOfInodes(now->fill, before.full);
   const bool has_spare = now->free_bytes >= std::min(reserve / kSpareDivisor, kLastFreeBytes) &&
                          now->fill.free_inodes >= kInodesReserve / 2;
   uint64_t owed = 0;
@@ -81,7 +92,7 @@ void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now) {
     if (is_over) space.contents_refused = Msg(kOverQuota, {SizeText(share.quota_bytes)}).English();
     uint64_t spare = reserve / kSpareDivisor;
     if (now->full) {
-      space.refused = kDiskNearlyFull;
+      space.refused = WhyDiskRefuses(*now);
     } else if (is_over && space.bytes > share.quota_bytes + allowance) {
       space.refused = space.contents_refused;
       spare = allowance;

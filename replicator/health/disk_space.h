@@ -46,7 +46,8 @@ struct DiskFill {
   uint64_t used_bytes = 0;
   uint64_t own_bytes = 0;  // the size of all logs
   uint64_t used_inodes = 0, free_inodes = UINT64_MAX;
-  int64_t inodes_full_us = 0;  // when the inodes will be used up; 0: not known
+  int64_t inodes_full_us = 0;   // when the inodes will be used up; 0: not known
+  std::string unmeasured = {};  // why the disk cannot be measured; then it counts as full
 };
 
 // The share that is used, rounded down.
@@ -63,6 +64,13 @@ struct DiskUse {
 // Fills in `now`, in which the caller has set only the bytes. A log that was refused in `before`
 // needs some extra space to be accepted again, so that its state does not flap.
 void JudgeDisk(const DiskLimits& limits, const DiskUse& before, DiskUse* now);
+
+// Why a full disk refuses all logs. It has no numbers, so it stays the same while that lasts.
+std::string WhyDiskRefuses(const DiskUse& disk);
+// Whether the disk is too short of inodes to take records.
+constexpr bool IsOutOfInodes(const DiskFill& fill, bool was_full) {
+  return fill.free_inodes < kInodesReserve + (was_full ? kInodesReserve / 2 : 0);
+}
 
 // Estimates when less than `reserve_bytes` will be free. `free_by_day` maps days since 1970 to the
 // free bytes on that day. The pace is that of all days without the fastest tenth, unless two of the

@@ -79,6 +79,7 @@ void HideOtherPeers(const std::set<std::string>& own, NodeFacts* facts) {
   });
   const auto is_of_other = [&is_other](const auto& entry) { return is_other(entry.first); };
   std::erase_if(facts->refused_links, is_of_other);
+  std::erase_if(facts->unreached, is_of_other);
   std::erase_if(facts->versions_differ, is_other);
   std::erase_if(facts->clocks_apart_ms, is_of_other);
   std::erase_if(facts->foreign_peers, is_of_other);

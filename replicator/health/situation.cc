@@ -7,12 +7,37 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/health/causes.h"
+#include "replicator/health/condition_table.h"
 #include "replicator/health/site_contacts.h"
 #include "replicator/health/situation_sites.h"
 #include "replicator/health/steps.h"
 
 namespace kembar {
 namespace {
+
+// The steps for a site that cannot be reached begin with what was seen. An outage alone proves no
+// cause, so only other evidence brings its own remedy. `doctor` gives that remedy itself.
+void AddWhatWasSeen(const SituationFacts& facts, Situation* one) {
+  using enum Condition;
+  const bool is_about_reach = one->kind == Situation::Kind::kPrimaryAway ||
+                              one->kind == Situation::Kind::kMirrorAway ||
+                              one->cause == kNodeSilent || one->cause == kNeededNodeSilent ||
+                              one->cause == kCertificateRefused;
+  const SituationFacts::Site* const site = facts.Find(one->site);
+  if (!is_about_reach || site == nullptr || site->unreached.ok() || one->steps.empty()) return;
+  const Status& found = site->unreached;
+  const bool is_outage = found.cause() == Cause::kNodeUnreachable ||
+                         found.cause() == Cause::kNoRoute || found.cause() == Cause::kNone;
+  // The steps after a break-in fill a screen, and a site that is left out may be gone for good.
+  if (is_outage && (NewestIsSpoiled(facts) || site->left_out)) return;
+  std::vector<NextStep>& steps = one->steps;
+  if (!is_outage && !found.advice().empty() &&
+      steps.front().command != condition_table::kTypeDoctor) {
+    const Runbook page = steps.front().page;
+    steps.insert(steps.begin(), NextStep{.text = found.advice(), .page = page});
+  }
+  steps.front().seen = Msg("Seen from here: {}", {found.what()});
+}
 
 // Each possible cause, without its effects yet, in the order of dependency. A silent primary site
 // comes first: no fault of a third site may hide it.
@@ -26,6 +51,7 @@ std::vector<Situation> PossibleCauses(const SituationFacts& facts) {
                       .steps = StepsOfAlarm(facts, raised),
                       .cause = raised.alarm.condition});
   }
+  for (Situation& one : causes) AddWhatWasSeen(facts, &one);
   std::ranges::stable_sort(causes, {}, [&facts](const Situation& one) {
     return std::tuple(one.kind != Situation::Kind::kPrimaryAway, one.layer, one.OnlyWaits(facts),
                       one.cause ? InfoOf(*one.cause).rank : 0);
@@ -158,6 +184,8 @@ SituationFacts SituationAtNode(const NodeFacts& node, const std::string& log,
       .names_log = node.logs.size() > 1};
   for (const SiteContact& site : SiteContacts(node, known)) {
     facts.sites.push_back({site.name, site.responds, !site.member});
+    if (const auto why = node.unreached.find(site.name); why != node.unreached.end())
+      facts.sites.back().unreached = why->second;
     if (site.primary) facts.primary = site.name;
   }
   for (const SourceSeen& source : known.sources) facts.places[source.source] = source.place;

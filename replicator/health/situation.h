@@ -32,6 +32,7 @@ struct SituationFacts {
     bool hub = false;       // it cannot run SPSE
     bool diverged = false;  // its log contradicts that of the primary site, so it has stopped
     bool refused = false;   // it runs, but its version does not fit
+    Status unreached = {};  // what the reader saw when he could not connect to it
   };
   struct Raised {
     Alarm alarm;
@@ -66,6 +67,7 @@ struct NextStep {
   std::string at;       // the site; empty: any, or the text names the server
   std::string command;  // for root's shell. A word in capitals stands for what only a person knows
   Runbook page = Runbook::kNoSection;
+  Msg seen = {};  // the evidence that has led to this step; may be empty
 
   bool operator==(const NextStep&) const = default;
 };

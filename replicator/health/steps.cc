@@ -209,6 +209,7 @@ std::vector<Msg> StepLines(const std::vector<NextStep>& steps) {
     const NextStep& step = steps[i];
     lines.push_back(i == 0 ? StepSentence(step) : "- " + Capitalised(StepSentence(step)));
     if (!step.command.empty()) lines.push_back("    " + Msg::Plain(step.command));
+    if (!step.seen.empty()) lines.push_back("  " + step.seen);
     const RunbookEntry* const page = FindInRunbook(step.page);
     if (page != nullptr && (i + 1 == steps.size() || steps[i + 1].page != step.page))
       lines.push_back("  " + page->Reference());

@@ -48,6 +48,16 @@ void Replicates(LinkedNode& primary, const std::string& a, const std::string& b)
   }
 }
 
+TEST(Link, AFailedDialHasItsEvidenceUntilThereIsALink) {
+  const int a = FreePort(), b = FreePort();
+  LinkedNode tebo("tebo", a, {{"jambi", AddressOf(b)}});
+  ASSERT_TRUE(WaitUntil([&] { return !tebo.Unreached("jambi").ok(); }));
+  EXPECT_THAT(tebo.Unreached("jambi").message(), HasSubstr("Connection refused"));
+  LinkedNode jambi("jambi", b, {{"tebo", AddressOf(a)}});
+  ASSERT_TRUE(Linked(tebo, jambi));
+  EXPECT_OK(tebo.Unreached("jambi"));
+}
+
 TEST(Link, ThePrimaryDials) {
   const int a = FreePort(), b = FreePort();
   LinkedNode jambi("jambi", b, {{"tebo", ""}});

@@ -90,6 +90,7 @@ class LinkedNode {
     }
     return reasons;
   }
+  Status Unreached(const std::string& peer) const { return links_->Peers()[peer].unreached; }
   int64_t ClocksApartMs(const std::string& peer) const {
     return links_->Peers()[peer].clocks_apart_ms;
   }

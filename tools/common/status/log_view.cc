@@ -151,6 +151,9 @@ NodeRole RoleOf(const NodeRow& row, const NodeReport* own, const LogView& view) 
 NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, const LogView& view) {
   NodeRow row{.name = node.label(), .address = node.address, .reachable = node.reachable};
   row.misfit = !node.reachable && node.error.cause() == Cause::kMisfit;
+  // An error without a cause or a hint says only that the node is silent.
+  if (node.error.cause() != Cause::kNone || !node.error.advice().empty())
+    row.error = node.error.Prepend(Msg::Plain(node.address));
   row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
   row.version = node.status.version();
   if (node.error.cause() == Cause::kVersionsDiffer)
@@ -273,6 +276,15 @@ bool HasPrimaryLostData(const LogView& view) {
          primary->durable_index.value_or(0) < view.commit_index;
 }
 
+// The agent finds the primary site by the same name, and reports every 30 seconds.
+bool IsCutOffFromAgent(const NodeRow& row, const LogView& view) {
+  const auto is_late = [](const v1::SourceStatus& one) {
+    return !one.retired() && AgeSeconds(one) > 60;
+  };
+  return row.name == view.primary && row.error.cause() == Cause::kNameUnresolved &&
+         std::ranges::any_of(view.sources, is_late);
+}
+
 void JudgeReach(LogView* view) {
   size_t mirrors_in_contact = 0;
   for (const NodeRow& row : view->nodes) {
@@ -299,8 +311,8 @@ void JudgeReach(LogView* view) {
     // If another node is in contact with it, only we cannot reach it. Its alarms are then unknown.
     const bool needed = !row.linked && (row.name == view->primary ||
                                         mirrors_in_contact < view->config.sync_mirrors());
-    Raise(strict && needed ? Condition::kNeededNodeSilent : Condition::kNodeSilent, {row.name},
-          view);
+    const bool is_critical = (strict && needed) || IsCutOffFromAgent(row, *view);
+    Raise(is_critical ? Condition::kNeededNodeSilent : Condition::kNodeSilent, {row.name}, view);
   }
 }
 

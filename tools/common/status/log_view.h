@@ -54,6 +54,7 @@ struct NodeRow {
   std::optional<v1::DocumentsHeld> documents = {};
   bool hub = false;       // it says that it cannot run the SPSE of this log
   bool diverged = false;  // it has stopped, because its log contradicts that of the primary
+  Status error = {};      // why it is not reachable
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
 };

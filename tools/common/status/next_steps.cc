@@ -22,7 +22,7 @@ SituationFacts FactsOfView(const LogView& view) {
     if (!row.counts && !left_out && row.name != view.primary && &row != best) continue;
     facts.sites.insert(&row == best ? facts.sites.begin() : facts.sites.end(),
                        {row.name, row.answers(), left_out, row.hub, row.diverged,
-                        row.versions_differ.has_value()});
+                        row.versions_differ.has_value(), row.error});
   }
   for (const v1::SourceStatus& source : view.sources)
     facts.places[source.source()] = source.place();

@@ -37,7 +37,7 @@ class DoubtTest(DoubtCase, NotifyCase):
         self.wait_reports()
         self.assertTrue(self.said("alarms", ALARM))
         self.assertLess(self.recovery_point(), first)
-        self.assertIn("SPSE seems to work somewhere else", self.cluster["jambi"].get("/?lang=en")[1])
+        self.assertIn("or to work somewhere else", self.cluster["jambi"].get("/?lang=en")[1])
 
         for number in (4, 5, 6):
             self.save(f"2026/08/{number}.pdf", self.sent[f"2026/08/{number}.pdf"])

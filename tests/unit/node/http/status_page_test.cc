@@ -136,7 +136,7 @@ TEST(StatusPage, AsksNobodyToRepairAnAlarmOnALostServer) {
   const std::string page =
       Page(NodeWithAgentAlarm(LogState::kNoPrimary, Condition::kSourceInDoubt), "en");
   const std::string alarms = page.substr(page.find(">Open alarms<"));
-  EXPECT_TRUE(Shows(alarms, "SPSE seems to work somewhere else")) << alarms;
+  EXPECT_TRUE(Shows(alarms, "or to work somewhere else")) << alarms;
   EXPECT_TRUE(Shows(alarms, "must wait until Tebo responds"));
   EXPECT_FALSE(Shows(alarms, "In Tebo:"));
   EXPECT_TRUE(Shows(page, "kembarctl takeover"));

@@ -60,6 +60,22 @@ TEST_F(DiskWatchTest, WhatAFirstCopyTakesIsTakenFromEarlierDaysToo) {
   EXPECT_NEAR(static_cast<double>(use.full_us - WallUs()) / kDayUs, 59, 0.1);
 }
 
+TEST_F(DiskWatchTest, ARefusalSaysWhatTheDiskLacks) {
+  DiskWatch watch(dir_);
+  const auto refusal = [&watch](const Result<FileSystemSpace>& disk) {
+    watch.Poll({.reserve_bytes = kGiB}, disk,
+               {[] {
+                  return std::map<std::string, uint64_t>{{"lpse", 1}};
+                },
+                nullptr});
+    return watch.Space().logs.at("lpse").refused;
+  };
+  EXPECT_EQ(refusal(FileSystemSpace{.free_bytes = 1}), "disk nearly full");
+  EXPECT_EQ(refusal(FileSystemSpace{.free_bytes = 9 * kGiB, .free_inodes = 3}),
+            "disk nearly full: it has no free inodes");
+  EXPECT_TRUE(refusal(Status(Code::kIo, ErrnoMsg(EIO))).ends_with("measured: Input/output error"));
+}
+
 TEST_F(DiskWatchTest, InodesHaveAForecastOfTheirOwn) {
   WriteDays("/used-inodes-by-day", {1'000, 2'000, 3'000});
   const DiskUse use = PollInodes(4'000, 5'064);

@@ -86,7 +86,8 @@ TEST_F(HookTest, ARunSaysWhyItFailed) {
   EXPECT_OK(run(Script("echo \"$1,$2\" > $out")));
   EXPECT_EQ(Out(), "a b,$HOME\n") << "no shell reads the arguments";
   EXPECT_EQ(run(Script("exit 3")).message(), "exit status 3");
-  EXPECT_EQ(run({.program = "/no/such"}).message(), "it cannot be started");
+  EXPECT_EQ(run({.program = "/no/such"}).message(),
+            "it cannot be started: No such file or directory");
   EXPECT_EQ(run(Script("sleep 1000", 1)).message(), "it did not end within 1 s");
 }
 

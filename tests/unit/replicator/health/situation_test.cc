@@ -72,6 +72,44 @@ TEST_F(SituationTest, ALostServerIsTakenOverOrFilledByItsHub) {
   EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl doctor", "jambi: kembarctl invite tebo"));
 }
 
+TEST_F(SituationTest, TheStepsForASilentSiteBeginWithWhatWasSeen) {
+  const Status seen(Code::kUnavailable, Msg::Plain("issued by Gateway"), Msg::Plain("exempt it"));
+  tebo().answers = false;
+  tebo().unreached = seen.Because(Cause::kNotKembar);
+  Raise(Condition::kNoPrimary);
+  EXPECT_THAT(Text(), StartsWith("exempt it.\n  Seen from here: issued by Gateway\n"));
+  EXPECT_EQ(Commands().back(), "jambi: kembarctl takeover --to jambi --without tebo");
+  tebo().unreached = seen.Because(Cause::kNoRoute);
+  EXPECT_THAT(Text(), StartsWith("call the server room in Tebo.\n  Seen from here: "));
+  facts_.here = "tebo";
+  tebo().unreached = seen.Because(Cause::kNameUnresolved);
+  EXPECT_THAT(Text(), ContainsRegex("^the node on this server.*doctor\n  Seen from here: "));
+}
+
+TEST_F(SituationTest, ADiskWithoutInodesIsNotCalledFull) {
+  NodeFacts node;
+  node.disk_free_bytes = uint64_t{15} << 30;
+  node.disk_reserve_bytes = uint64_t{2} << 30;
+  node.disk_full = true;
+  node.disk_fill.free_inodes = 3;
+  for (const Alarm& alarm : NodeAlarms(node)) facts_.alarms.push_back({alarm, {"tebo"}});
+  const Alarm& first = facts_.alarms.front().alarm;
+  EXPECT_EQ(first.condition, Condition::kDiskFull);
+  EXPECT_THAT(AlarmText(first), StartsWith("the disk has run out of inodes"));
+  EXPECT_THAT(Commands(), ElementsAre(StartsWith("tebo: du --inodes")));
+  EXPECT_EQ(IdentityOf(first), IdentityOf({Condition::kDiskFull}));
+}
+
+TEST_F(SituationTest, ADiskThatCannotBeMeasuredHasItsErrorAndNoNumbers) {
+  NodeFacts node;
+  node.disk_full = true;
+  node.disk_fill.unmeasured = "/data: Input/output error";
+  const std::vector<Alarm> alarms = NodeAlarms(node);
+  ASSERT_EQ(alarms.size(), 1U);
+  EXPECT_THAT(AlarmText(alarms.front()), HasSubstr("measured: /data: Input/output error"));
+  EXPECT_TRUE(IsUnhealthy(alarms));
+}
+
 TEST_F(SituationTest, ALostPrimarySiteWithoutSpseNeedsNoTakeover) {
   facts_.primary = "jambi";
   jambi().answers = false;
@@ -110,8 +148,9 @@ TEST_F(SituationTest, ADoubtedSourceAsksWhereSpseWorksAndHidesItsIncompletePacka
   EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl protect --spse-is-here --documents DIR",
                                       "tebo: kembarctl protect --spse-is-here"));
   facts_.alarms.back().alarm.source = "postgres/epns";
-  EXPECT_THAT(Commands(), ElementsAre("tebo: kembarctl protect --spse-is-here --dsn DSN",
-                                      "tebo: kembarctl protect --spse-is-here"));
+  EXPECT_THAT(Commands(),
+              ElementsAre("tebo: kembarctl protect --spse-is-here --dsn DSN",
+                          "tebo: kembarctl doctor", "tebo: kembarctl protect --spse-is-here"));
 }
 
 TEST_F(SituationTest, AnUnreadSourceMayHaveMoved) {
