@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <sstream>
 
 #include "kembar/v1/admin.grpc.pb.h"
@@ -37,12 +38,15 @@ namespace kembar {
 namespace {
 
 constexpr auto kAnswerWait = std::chrono::seconds(3);
+// A new connection takes four round trips, of up to two seconds each on a slow link.
+constexpr auto kPeerAnswerWait = std::chrono::seconds(9);
 
 // Asks the node at `address` for its name and its time.
-Result<v1::StatusResponse> Ask(const std::string& address) {
-  const auto admin = v1::Admin::NewStub(Connect(address));
+Result<v1::StatusResponse> Ask(const std::string& address,
+                               std::chrono::seconds wait = kAnswerWait) {
+  const auto admin = v1::Admin::NewStub(Connect(address, static_cast<int>(wait.count() * 1'000)));
   grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + kAnswerWait);
+  context.set_deadline(std::chrono::system_clock::now() + wait);
   v1::StatusResponse response;
   const grpc::Status status = admin->Status(&context, {}, &response);
   if (!status.ok()) return FromGrpc(status, context);
@@ -185,7 +189,7 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
                 {peer.name})};
   }
   const int64_t asked_us = WallUs();
-  const Result<v1::StatusResponse> answer = Ask(peer.address);
+  const Result<v1::StatusResponse> answer = Ask(peer.address, kPeerAnswerWait);
   if (!answer.ok()) {
     const bool is_misfit = answer.status().cause() == Cause::kMisfit;
     return Status(answer.status().code(),
@@ -244,31 +248,58 @@ Status WithRecoveryHint(const NodeConfig& config, const Status& damage) {
           "deletes nothing, and fetches everything from there"));
 }
 
-std::vector<CheckResult> CheckNode(const NodeConfig& config) {
-  std::vector<CheckResult> checks = {{"certificate", CheckCertificate(config)}};
-  if (Status mistake = RevocationMistake(); !mistake.ok())
-    checks.push_back({"authorities", std::move(mistake)});
-  if (!checks.front().result.ok()) return checks;  // the other checks need the certificate
+void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
+  using Results = std::vector<CheckResult>;
+  const Awaited files{Awaited::kPath, config.tls.certificate};
+  const CheckId tls =
+      run->AddOne({"certificate", files}, [&config] { return CheckCertificate(config); });
+  run->Add({"authorities", files, {tls}}, [] {
+    const Status mistake = RevocationMistake();
+    return mistake.ok() ? Results() : Results{{"authorities", mistake}};
+  });
+  // The other checks need the certificate.
+  const auto add = [run, tls](const std::string& what, const Awaited& awaited,
+                              const CheckRun::Work& work, std::vector<CheckId> wants = {}) {
+    return run->Add({what, awaited, {tls}, std::move(wants)}, [all = *run, tls, work] {
+      return all.ResultsOf({tls}).front().result.ok() ? work() : Results();
+    });
+  };
+  const auto add_one = [&add](const std::string& what, const Awaited& awaited,
+                              const std::function<Status()>& work) {
+    return add(what, awaited, [what, work] { return Results{{what, work()}}; });
+  };
   if (!config.mistake.ok())
-    checks.push_back({Msg("names in the configuration").English(), config.mistake});
-  if (OwnIdentity() != nullptr)
-    checks.push_back({"access", CheckAccess(config), FindExcessRights(config)});
-  checks.push_back({"port", CheckPort(config)});
+    add_one(Msg("names in the configuration").English(), files,
+            [&config] { return config.mistake; });
+  add("access", {Awaited::kPath, config.access}, [&config] {
+    if (OwnIdentity() == nullptr) return Results();
+    return Results{{"access", CheckAccess(config), FindExcessRights(config)}};
+  });
+  add_one("port", {Awaited::kNode, config.listen}, [&config] { return CheckPort(config); });
   if (!config.page.listen.empty()) {
-    checks.push_back({Msg("certificate of the page").English(), CheckPageCertificate(config.page)});
+    add_one(Msg("certificate of the page").English(), {Awaited::kPath, config.page.certificate},
+            [&config] { return CheckPageCertificate(config.page); });
   }
-  checks.push_back({Msg("data directory").English(), CheckData(config)});
-  if (Status bucket = CheckChunkBucket(config); config.blobs.store == "s3" || !bucket.ok()) {
-    checks.push_back({"bucket", std::move(bucket)});
-  }
-  const std::string authorities = ContentOrNothing(config.tls.authorities);
+  const Awaited data{Awaited::kPath, config.data};
+  add_one(Msg("data directory").English(), data, [&config] { return CheckData(config); });
+  const bool has_bucket = config.blobs.store == "s3";
+  add("bucket", has_bucket ? Awaited{Awaited::kBucket, config.blobs.bucket.endpoint} : data,
+      [&config, has_bucket] {
+        const Status bucket = CheckChunkBucket(config);
+        return has_bucket || !bucket.ok() ? Results{{"bucket", bucket}} : Results();
+      });
+  std::vector<CheckId> peers;
   for (const PeerConfig& peer : config.peers) {
-    if (!peer.address.empty())
-      checks.push_back({"node " + peer.name, CheckPeer(peer, authorities)});
+    if (peer.address.empty()) continue;
+    peers.push_back(add_one("node " + peer.name, {Awaited::kNode, peer.address}, [&config, &peer] {
+      return CheckPeer(peer, ContentOrNothing(config.tls.authorities));
+    }));
   }
-  if (OwnIdentity() != nullptr)
-    checks.push_back({Msg("other certificates").English(), CheckRenewals(config)});
-  return checks;
+  const std::string others = Msg("other certificates").English();
+  const auto renewals = [&config, others] {
+    return OwnIdentity() == nullptr ? Results() : Results{{others, CheckRenewals(config)}};
+  };
+  add(others, files, renewals, peers);
 }
 
 }  // namespace kembar

@@ -464,10 +464,11 @@ class Node final : public Daemon {
     return {};
   }
   std::vector<ConfigTable> Tables() override { return NodeTables(&config_); }
-  std::vector<CheckResult> Checks() override {
-    std::vector<CheckResult> checks = CheckNode(config_);
-    if (older_.check) checks.push_back(older_.check(config_.data));
-    return checks;
+  void AddChecks(CheckRun* run) override {
+    AddNodeChecks(config_, run);
+    if (!older_.check) return;
+    run->Add({"data format", {Awaited::kPath, config_.data}},
+             [this] { return std::vector{older_.check(config_.data)}; });
   }
   std::string LogLevel() const override { return config_.log_level; }
 

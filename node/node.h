@@ -26,9 +26,10 @@ namespace kembar {
 // Checks that the certificate belongs to this node. Without one, the node must listen on loopback.
 Status CheckExposure(const NodeConfig& config);
 
-// Runs the tests of `kembard --check`: certificates, port, data directory, and each peer with its
+// Adds the tests of `kembard --check`: certificates, port, data directory, and each peer with its
 // clock. Another kembard may be running with this configuration. Do not call UseTls before this.
-std::vector<CheckResult> CheckNode(const NodeConfig& config);
+// `config` must live until the process ends.
+void AddNodeChecks(const NodeConfig& config, CheckRun* run);
 
 // Returns `damage` with the remedy that fits. It advises --rebuild only if a peer answers and holds
 // a copy.

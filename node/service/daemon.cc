@@ -27,13 +27,16 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <sstream>
+#include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/expendable_process.h"
 #include "node/service/language.h"
 #include "node/service/refusals.h"
 #include "node/service/users.h"
 #include "node/service/wrap_text.h"
 #include "replicator/base/cause.h"
+#include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
@@ -261,18 +264,38 @@ int FailToStart(const Status& why) {
   return Fail(why, kExitFailed);
 }
 
+std::vector<CheckResult> CheckInTime(const std::string& file, Daemon* daemon) {
+  int64_t limit_ms = kChecksUsualMs;
+  const char* const given = std::getenv(kCheckLimitVariable);
+  const bool for_doctor = given != nullptr && ReadNumber(given, &limit_ms);
+  Awaited told;
+  const auto tell = [for_doctor, &told](const std::vector<Awaited>& awaited) {
+    if (!for_doctor || std::exchange(told, awaited.front()) == awaited.front()) return;
+    std::fputs(LineOfJson({{"awaited", told.name}, {"kind", told.kind}}).c_str(), stderr);
+  };
+  CheckRun loading(limit_ms);
+  const CheckId load = loading.AddOne({"configuration", {Awaited::kPath, file}},
+                                      [file, daemon] { return daemon->Load(file); });
+  std::vector<CheckResult> checks = loading.Wait(tell);
+  if (!loading.HasEnded(load) || !checks.front().result.ok()) return checks;
+  CheckRun run(loading.left_ms());
+  daemon->AddChecks(&run);
+  for (CheckResult& check : run.Wait(tell)) checks.push_back(std::move(check));
+  return checks;
+}
+
 int RunChecks(const CommandLine& line, const DaemonInfo& info, Daemon* daemon) {
   setenv("GRPC_VERBOSITY", "NONE", /*replace=*/0);  // the checks say what is wrong
   std::vector<CheckResult> checks = {{"rights", BecomeServiceUser(info.reads_all_files)}};
-  if (checks.front().result.ok()) checks = {{"configuration", daemon->Load(line.config)}};
   if (checks.front().result.ok()) {
-    for (CheckResult& check : daemon->Checks()) checks.push_back(std::move(check));
+    ContinueInExpendableProcess();
+    checks = CheckInTime(line.config, daemon);
   }
   std::fputs((line.json ? ChecksJson(checks) : ChecksText(checks)).c_str(), stdout);
-  return std::all_of(checks.begin(), checks.end(),
-                     [](const CheckResult& one) { return one.result.ok(); })
-             ? 0
-             : kExitFailed;
+  const auto passes = [](const CheckResult& one) { return one.result.ok(); };
+  const int exit_status = std::ranges::all_of(checks, passes) ? 0 : kExitFailed;
+  if (!HasLateChecks()) return exit_status;
+  ExitDespiteThreads(std::fflush(stdout) == 0 ? exit_status : kExitFailed);
 }
 
 void Reload(const std::string& file, Daemon* daemon) {

@@ -12,13 +12,17 @@
 #include <utility>
 #include <vector>
 
-#include "node/service/check_result.h"
+#include "node/service/check_run.h"
 #include "node/service/config_file.h"
 #include "replicator/base/status.h"
 
 namespace kembar {
 
-// The part that each daemon implements. RunDaemon calls all methods from its own thread.
+// `doctor` sets this variable to the milliseconds that --check may take. Then --check also writes a
+// line {"awaited": NAME, "kind": NUMBER} to standard error whenever it waits for something else.
+inline constexpr char kCheckLimitVariable[] = "KEMBAR_CHECK_MS";
+
+// The part that each daemon implements. RunDaemon never calls two methods at once.
 class Daemon {
  public:
   virtual ~Daemon() = default;
@@ -27,8 +31,8 @@ class Daemon {
   virtual Status Load(const std::string& file) = 0;
   // Returns the configuration that was read, for --print-config and for the log.
   virtual std::vector<ConfigTable> Tables() = 0;
-  // Tests everything that the program will need. Nothing is changed.
-  virtual std::vector<CheckResult> Checks() = 0;
+  // Adds the tests of everything that the program will need. They change nothing.
+  virtual void AddChecks(CheckRun* run) = 0;
   virtual std::string LogLevel() const = 0;
 
   // Begins all work. `options` are those of DaemonInfo that were given. The result is printed when

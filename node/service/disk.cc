@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "replicator/base/digest.h"
 
@@ -13,6 +14,7 @@ namespace kembar {
 
 Result<FileSystemSpace> MeasureDisk(const std::string& path) {
   static const std::string boot = FirstLineOf("/proc/sys/kernel/random/boot_id");
+  const Awaiting awaiting(Awaited::kPath, path);
   struct statvfs disk {};
   struct stat file {};
   if (::statvfs(path.c_str(), &disk) != 0 || ::stat(path.c_str(), &file) != 0) {

@@ -17,6 +17,7 @@
 #include <cstring>
 #include <memory>
 
+#include "node/service/awaiting.h"
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
 #include "replicator/base/config_text.h"
@@ -60,6 +61,7 @@ ListeningSocket::ListeningSocket(Fd fd, std::string address)
 
 Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
   ASSIGN_OR_RETURN(const HostPort where, ParseHostPort(listen));
+  const Awaiting awaiting(Awaited::kHostName, where.host);
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// passwd_entry.h — looks up a user of this machine by name.
+// passwd_entry.h — looks up a user of this machine.
 //
 // Thread-safety: any thread.
 #pragma once
@@ -17,5 +17,6 @@ struct PasswdEntry {
 };
 // Unset: this machine has no such user.
 std::optional<PasswdEntry> FindPasswdEntry(const std::string& name);
+std::optional<std::string> NameOfUser(uid_t user);
 
 }  // namespace kembar

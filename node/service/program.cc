@@ -2,7 +2,6 @@
 #include "node/service/program.h"
 
 #include <fcntl.h>
-#include <pwd.h>
 #include <spawn.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -15,8 +14,10 @@
 #include <sstream>
 #include <utility>
 
+#include "node/service/awaiting.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "node/service/passwd_entry.h"
 #include "replicator/base/msg.h"
 
 namespace kembar {
@@ -55,10 +56,7 @@ ProcessUse ReadProcessUse() {
   return use;
 }
 
-std::string UserName() {
-  const passwd* const user = ::getpwuid(::geteuid());
-  return user == nullptr ? std::to_string(::geteuid()) : user->pw_name;
-}
+std::string UserName() { return NameOfUser(::geteuid()).value_or(std::to_string(::geteuid())); }
 
 Result<pid_t> StartProgram(Program program) {
   std::vector<char*> argv, variables;
@@ -111,14 +109,16 @@ std::string WaitForProgram(pid_t child) {
 }
 
 Result<ProgramEnd> RunProgram(Program program, const std::stop_token& stop) {
+  const Awaiting awaiting(Awaited::kProgram, program.argv[0]);
+  const std::stop_token end_it = stop.stop_possible() ? stop : StopOfCheck();
   // Files, because a program would wait when a pipe is full.
   ASSIGN_OR_RETURN(const Fd output, MakeOutputFile());
   ASSIGN_OR_RETURN(const Fd errors, MakeOutputFile());
   program.output = output.get();
   program.errors = errors.get();
   ASSIGN_OR_RETURN(const pid_t child, StartProgram(program));
-  if (stop.stop_possible()) {
-    const std::stop_callback kill(stop, [child] { ::kill(child, SIGKILL); });
+  if (end_it.stop_possible()) {
+    const std::stop_callback kill(end_it, [child] { ::kill(child, SIGKILL); });
     siginfo_t ended{};  // with WNOWAIT, no other process can get its number meanwhile
     while (::waitid(P_PID, static_cast<id_t>(child), &ended, WEXITED | WNOWAIT) < 0) {
       if (errno != EINTR) break;

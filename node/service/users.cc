@@ -2,7 +2,6 @@
 #include "node/service/users.h"
 
 #include <grp.h>
-#include <pwd.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -44,8 +43,8 @@ std::optional<SystemUser> ServiceUser() {
 
 Status AsUser(const SystemUser& who, const std::function<Status()>& work) {
   if (::geteuid() == who.user) return work();
-  const passwd* const user = ::getpwuid(who.user);
-  const std::string name = user != nullptr ? user->pw_name : std::to_string(who.user);
+  const std::optional<std::string> known = NameOfUser(who.user);
+  const std::string name = known.value_or(std::to_string(who.user));
   const auto refused = [&name] {
     return Status(Code::kDenied, Msg("cannot become user {}", {name}), Msg("use sudo"));
   };
@@ -53,7 +52,7 @@ Status AsUser(const SystemUser& who, const std::function<Status()>& work) {
   std::vector<gid_t> own_groups(static_cast<size_t>(std::max(::getgroups(0, nullptr), 0)));
   if (::geteuid() != 0 || ::getgroups(static_cast<int>(own_groups.size()), own_groups.data()) < 0)
     return refused();
-  if (!SetGroupsOfThread(user != nullptr ? GroupsOfUser(name, who.group) : std::vector<gid_t>()))
+  if (!SetGroupsOfThread(known ? GroupsOfUser(name, who.group) : std::vector<gid_t>()))
     return refused();
   Status done = SetGroupOfThread(who.group) && SetUserOfThread(who.user) ? work() : refused();
   const bool returned =

@@ -2,10 +2,16 @@
 // checks.cc — see tasks.h: what an agent tests before it starts, and before a reload.
 #include <unistd.h>
 
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "node/service/awaiting.h"
 #include "node/service/clock.h"
 #include "node/service/program.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/join.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
 #include "tools/agent/postgres/setup_checks.h"
@@ -19,10 +25,27 @@
 namespace kembar::agent {
 namespace {
 
-Status CheckLog(const common::AgentConfig& config) {
-  LogClient log(config, config.postgres ? config.postgres->Source() : "");
-  RETURN_IF_ERROR(log.Connect());
-  return config.postgres ? log.CheckOnlyDatabase() : Status::Ok();
+using AgentResults = std::vector<CheckResult>;
+
+// What several checks use, one after the other.
+struct CheckedByAgent {
+  explicit CheckedByAgent(const common::AgentConfig& config)
+      : nodes(config.nodes), log(config, config.postgres ? config.postgres->Source() : "", kWait) {}
+  // For a primary. The check must have the time to say that there is none.
+  static constexpr client::Millis kWait{5'000};
+  client::Cluster nodes;
+  LogClient log;
+  bool has_tls = false, nodes_answer = false;
+  std::optional<Status> log_result;  // unset: the log was not asked
+  std::optional<SourceDatabase> database;
+
+  bool log_answers() const { return log_result && log_result->ok(); }
+  bool is_connected() { return database && database->connection() != nullptr; }
+};
+
+Status CheckLog(const common::AgentConfig& config, LogClient* log) {
+  RETURN_IF_ERROR(log->Connect());
+  return config.postgres ? log->CheckOnlyDatabase() : Status::Ok();
 }
 
 // All nodes were asked at the same time, between `asked_us` and `answered_us`.
@@ -40,33 +63,26 @@ Status CheckMapping(const common::PostgresConfig& config, postgres::Connection* 
   return inventory.mapping_mistake;
 }
 
-void CheckPostgres(const common::AgentConfig& agent, bool log_answers,
-                   std::vector<CheckResult>* checks) {
-  const common::PostgresConfig& config = *agent.postgres;
-  SourceDatabase database(config);
-  const Status connected = database.Connect();
-  if (database.connection() == nullptr) {
+AgentResults CheckDatabase(const common::PostgresConfig& config, SourceDatabase* database) {
+  const Status connected = database->Connect();
+  if (database->connection() == nullptr) {
     std::map<std::string, std::string> dsn = postgres::KeywordsOf(config.dsn);
     const std::string role = dsn.emplace("user", UserName()).first->second;
-    checks->push_back(
-        {"database",
-         postgres::WithRepairOfLogin(connected, role, dsn.emplace("dbname", role).first->second,
-                                     postgres::RepairOf(postgres::PlaceOfDsn(config.dsn), role))});
-    return;
+    return {{"database", postgres::WithRepairOfLogin(
+                             connected, role, dsn.emplace("dbname", role).first->second,
+                             postgres::RepairOf(postgres::PlaceOfDsn(config.dsn), role))}};
   }
-  const Result<postgres::PostgresFacts> facts = database.ReadAccess();
+  const Result<postgres::PostgresFacts> facts = database->ReadAccess();
   const CheckResult access =
-      facts.ok() ? database.JudgeAccess(*facts) : CheckResult{"", facts.status()};
-  checks->push_back({"database", connected.ok() ? access.result : connected, access.warning});
-  checks->push_back(
-      {"tables", facts.ok() ? postgres::JudgeForeignTables(*facts, database.connection()->where())
+      facts.ok() ? database->JudgeAccess(*facts) : CheckResult{"", facts.status()};
+  AgentResults checks = {{"database", connected.ok() ? access.result : connected, access.warning}};
+  checks.push_back(
+      {"tables", facts.ok() ? postgres::JudgeForeignTables(*facts, database->connection()->where())
                             : facts.status()});
   if (!config.mapping_file.empty()) {
-    checks->push_back({"mapping", CheckMapping(config, database.connection())});
+    checks.push_back({"mapping", CheckMapping(config, database->connection())});
   }
-  for (CheckResult& check : CheckCapture(agent, &database, log_answers)) {
-    checks->push_back(std::move(check));
-  }
+  return checks;
 }
 
 // Opens each file, because access() does not count capabilities.
@@ -84,6 +100,7 @@ Status CheckReadable(const std::string& dir) {
   files::TreeScan scan = tree->Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
   for (const auto& [path, facts] : scan.files) {
+    NoteProgress(path);
     const Status opened = tree->OpenFile(path).status();
     if (opened.code() != Code::kIo) continue;
     unreadable.push_back(path);
@@ -112,42 +129,137 @@ Status CheckStandbyDirectory(const std::string& dir) {
           Msg("sudo chown {} {}", {UserName(), ShellWord(dir)})};
 }
 
-}  // namespace
+// Adds the checks of an agent to a run.
+class AgentChecks {
+ public:
+  AgentChecks(const common::AgentConfig& config, CheckRun* run)
+      : config_(config),
+        run_(run),
+        shared_(std::make_shared<CheckedByAgent>(config)),
+        at_nodes_{Awaited::kNode, Join(config.nodes, ", ")} {}
 
-std::vector<CheckResult> CheckAgent(const common::AgentConfig& config) {
-  std::vector<CheckResult> checks = {{"certificate", UseTls(config.tls)}};
-  client::Cluster nodes(config.nodes);
-  if (checks.front().result.ok()) {
-    nodes.LimitToLog(config.log);
-    const int64_t asked_us = WallUs();
-    checks.push_back({"nodes", nodes.Refresh()});
-    if (checks.back().result.ok()) {
-      checks.push_back({"clock", CheckClocks(nodes, asked_us, WallUs())});
-      checks.push_back({"log", CheckLog(config)});
+  void AddAll() {
+    AddSites();
+    if (config_.postgres) AddPostgres();
+    if (config_.documents) {
+      Add({"documents", {Awaited::kPath, config_.documents->options.dir}},
+          [](const common::AgentConfig& config, CheckedByAgent*) {
+            return AgentResults{{"documents", CheckReadable(config.documents->options.dir)}};
+          });
+    }
+    if (config_.postgres || config_.documents) {
+      Add({.what = Msg("disk space at the sites").English(),
+           .awaited = at_nodes_,
+           .after = before_space_,
+           .only_warns = true},
+          [](const common::AgentConfig& config, CheckedByAgent* shared) {
+            return shared->nodes_answer && shared->log_answers()
+                       ? CheckSpaceAtSites(config, &shared->nodes)
+                       : AgentResults();
+          });
+    }
+    AddStandbys();
+  }
+
+ private:
+  using Work = std::function<AgentResults(const common::AgentConfig&, CheckedByAgent*)>;
+
+  CheckId Add(CheckSpec spec, const Work& work) {
+    return run_->Add(std::move(spec), [config = &config_, shared = shared_, work] {
+      AgentResults checks = work(*config, shared.get());
+      for (CheckResult& check : checks)
+        check.result = check.result.Because(client::CauseOf(check.result));
+      return checks;
+    });
+  }
+
+  // A silent site holds up the first check, but not the search for the primary.
+  void AddSites() {
+    const Awaited pem{Awaited::kPath, config_.tls.certificate};
+    const CheckId tls =
+        Add({"certificate", pem}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+          const Status usable = UseTls(config.tls);
+          shared->has_tls = usable.ok();
+          return AgentResults{{"certificate", usable}};
+        });
+    const CheckId nodes = Add(
+        {"nodes", at_nodes_, {tls}}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+          if (!shared->has_tls) return AgentResults();
+          shared->nodes.LimitToLog(config.log);
+          const int64_t asked_us = WallUs();
+          AgentResults checks = {{"nodes", shared->nodes.Refresh()}};
+          shared->nodes_answer = checks.front().result.ok();
+          if (shared->nodes_answer)
+            checks.push_back({"clock", CheckClocks(shared->nodes, asked_us, WallUs())});
+          return checks;
+        });
+    log_ = Add({"log", at_nodes_, {tls}},
+               [](const common::AgentConfig& config, CheckedByAgent* shared) {
+                 if (shared->has_tls) shared->log_result = CheckLog(config, &shared->log);
+                 return AgentResults();
+               });
+    before_space_ = {nodes, log_};
+    Add({"log", at_nodes_, {nodes, log_}}, [](const common::AgentConfig&, CheckedByAgent* shared) {
+      return shared->nodes_answer ? AgentResults{{"log", shared->log_result.value_or(Status())}}
+                                  : AgentResults();
+    });
+    Add({"authorities", pem, {tls}}, [](const common::AgentConfig&, CheckedByAgent*) {
+      const Status mistake = RevocationMistake();
+      return mistake.ok() ? AgentResults() : AgentResults{{"authorities", mistake}};
+    });
+  }
+
+  // These share one connection. The check that needs the log runs last.
+  void AddPostgres() {
+    const Awaited server{Awaited::kPostgres, postgres::PlaceOfDsn(config_.postgres->dsn)};
+    const CheckId database =
+        Add({"database", server}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+          return CheckDatabase(*config.postgres, &shared->database.emplace(*config.postgres));
+        });
+    const CheckId start = Add({"start", at_nodes_, {log_}}, [](const common::AgentConfig& config,
+                                                               CheckedByAgent* shared) {
+      if (!shared->is_connected()) return AgentResults();
+      LogClient* const log = shared->log_answers() ? &shared->log : nullptr;
+      return AgentResults{{"start", CheckStart(config, &*shared->database, log)}};
+    });
+    const CheckId capture = Add(
+        {Msg("disk space for WAL").English(), server, {database}},
+        [](const common::AgentConfig& config, CheckedByAgent* shared) {
+          return shared->is_connected() ? CheckCapture(config, &*shared->database) : AgentResults();
+        });
+    run_->Sequence(capture, start);
+    before_space_.push_back(capture);
+  }
+
+  // A cause would lead to the steps for SPSE's own database or folder.
+  void AddStandbys() {
+    if (const std::string what = Msg("warm database").English(); config_.sink) {
+      Add({what, {Awaited::kPostgres, postgres::PlaceOfDsn(config_.sink->dsn)}},
+          [what](const common::AgentConfig& config, CheckedByAgent*) {
+            return AgentResults{{what, CheckDatabaseStandby(*config.sink).Because(Cause::kNone)}};
+          });
+    }
+    if (const std::string what = Msg("warm directory").English(); config_.documents_sink) {
+      Add({what, {Awaited::kPath, config_.documents_sink->options.dir}},
+          [what](const common::AgentConfig& config, CheckedByAgent*) {
+            const std::string& dir = config.documents_sink->options.dir;
+            return AgentResults{{what, CheckStandbyDirectory(dir).Because(Cause::kNone)}};
+          });
     }
   }
-  const bool log_answers = checks.back().what == "log" && checks.back().result.ok();
-  if (Status mistake = RevocationMistake(); !mistake.ok())
-    checks.push_back({"authorities", std::move(mistake)});
-  if (config.postgres) CheckPostgres(config, log_answers, &checks);
-  if (config.documents) {
-    checks.push_back({"documents", CheckReadable(config.documents->options.dir)});
-  }
-  if (log_answers && (config.postgres || config.documents)) {
-    for (CheckResult& check : CheckSpaceAtSites(config, &nodes)) checks.push_back(std::move(check));
-  }
-  // A cause would lead to the steps for SPSE's own database or folder.
-  if (config.sink)
-    checks.push_back(
-        {Msg("warm database").English(), CheckDatabaseStandby(*config.sink).Because(Cause::kNone)});
-  if (config.documents_sink) {
-    checks.push_back(
-        {Msg("warm directory").English(),
-         CheckStandbyDirectory(config.documents_sink->options.dir).Because(Cause::kNone)});
-  }
-  for (CheckResult& check : checks)
-    check.result = check.result.Because(client::CauseOf(check.result));
-  return checks;
+
+  const common::AgentConfig& config_;
+  CheckRun* const run_;
+  const std::shared_ptr<CheckedByAgent> shared_;
+  const Awaited at_nodes_;
+  CheckId log_ = 0;
+  std::vector<CheckId> before_space_;
+};
+
+}  // namespace
+
+void AddAgentChecks(const common::AgentConfig& config, CheckRun* run) {
+  AgentChecks(config, run).AddAll();
 }
 
 Status CheckReload(const common::AgentConfig& running, const common::AgentConfig& next) {
@@ -156,7 +268,8 @@ Status CheckReload(const common::AgentConfig& running, const common::AgentConfig
   if (!database && !files) return {};
   const bool renamed = database && next.postgres->name != running.postgres->name;
   if (renamed || next.nodes != running.nodes || next.log != running.log) {
-    RETURN_IF_ERROR(CheckLog(next));
+    LogClient log(next, next.postgres ? next.postgres->Source() : "");
+    RETURN_IF_ERROR(CheckLog(next, &log));
   }
   if (database && next.postgres->dsn != running.postgres->dsn) {
     RETURN_IF_ERROR(SourceDatabase(*next.postgres).Connect());

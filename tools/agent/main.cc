@@ -48,7 +48,7 @@ class AgentDaemon final : public Daemon {
     return PrepareRemoval(config_, file, step);
   }
   std::vector<ConfigTable> Tables() override { return common::AgentTables(&config_); }
-  std::vector<CheckResult> Checks() override { return CheckAgent(config_); }
+  void AddChecks(CheckRun* run) override { AddAgentChecks(config_, run); }
   std::string LogLevel() const override { return config_.log_level; }
 
   Result<std::string> Start(const std::set<std::string>& options) override {

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "node/service/check_run.h"
 #include "tools/agent/base/component.h"
 #include "tools/agent/documents/source.h"
 #include "tools/agent/postgres/session_start.h"
@@ -30,9 +31,10 @@ ComponentReport ReportOf(const restore::DatabaseStandbyStatus& status,
 ComponentReport ReportOf(const restore::DirectoryStandbyStatus& status,
                          const common::StandbyConfig& config, int64_t now_us, MetricsPage* page);
 
-// Runs the tests of `kembar-agent --check`: certificate, nodes, log, clocks, database, uploads
-// directory, and the standbys. UseTls must not have been called before.
-std::vector<CheckResult> CheckAgent(const common::AgentConfig& config);
+// Adds the tests of `kembar-agent --check`: certificate, nodes, log, clocks, database, uploads
+// directory, and the standbys. UseTls must not have been called before. `config` must live until
+// the process ends.
+void AddAgentChecks(const common::AgentConfig& config, CheckRun* run);
 // Tests the log, the database and the directory that `next` gives to a running capture, if they
 // differ from those of `running`. After an error, the reload must be refused.
 Status CheckReload(const common::AgentConfig& running, const common::AgentConfig& next);

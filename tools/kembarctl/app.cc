@@ -7,6 +7,8 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "node/service/check_run.h"
+#include "node/service/expendable_process.h"
 #include "node/service/wrap_text.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
@@ -223,6 +225,16 @@ Result<Answer> RunCommand(const CommandLine::Run& run, const CommandTraits& trai
   Result<Answer> answer = run(context);
   if (traits.restores && answer.ok()) NameIgnored(context->handle, ignored.get(), &*answer);
   return WithLosses(std::move(answer), losses->list());
+}
+
+// A check that hangs may still use the command's context, so nothing is destroyed then.
+int EndCommand(int code) {
+  if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
+    PrintError(Status(Code::kIo, Msg("standard output could not be written")));
+    if (code == kExitOk) code = kExitFailed;
+  }
+  if (HasLateChecks()) ExitDespiteThreads(code);
+  return code;
 }
 
 // Fills what the command line leaves open from this server's settings, and loads the certificate.
@@ -559,14 +571,13 @@ int Main(int argc, char** argv) {
   }
   const CLI::App* const command = Chosen(&app);
   const CommandTraits traits = line.TraitsOf(command);
+  if (traits.runs_checks) ContinueInExpendableProcess();
+  globals.has_timeout = app.count("--timeout") > 0;
   const Status settled = CompleteGlobals(traits, &globals);
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
   if (OnlyReadsData(command)) context.handle = context.handle.NotAwaitingAbsentSites();
-  const int code = Show(traits, context, RunCommand(line.RunOf(command), traits, &context));
-  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
-  PrintError(Status(Code::kIo, Msg("standard output could not be written")));
-  return code == kExitOk ? kExitFailed : code;
+  return EndCommand(Show(traits, context, RunCommand(line.RunOf(command), traits, &context)));
 }
 
 }  // namespace kembar::ctl

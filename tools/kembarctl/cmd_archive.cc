@@ -4,7 +4,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <map>
+#include <memory>
+#include <optional>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "tools/common/target/folder.h"
 #include "tools/copies/archive/config.h"
@@ -297,6 +300,7 @@ Status CheckArchiveStore(ObjectStore* store, const archive::ArchiveSetup& setup,
   std::map<std::string, uint8_t> formats;  // the newest one, by the digits of the log
   RETURN_IF_ERROR(archive::ListHeads(store, setup.key,
                                      [&formats](const archive::StepName& step, const ObjectInfo&) {
+                                       NoteProgress();
                                        std::string digits = step.folder;
                                        std::ranges::replace(digits, '/', '_');
                                        formats[digits] = std::max(formats[digits], step.format());
@@ -319,30 +323,54 @@ Status CheckArchiveStore(ObjectStore* store, const archive::ArchiveSetup& setup,
   return {};
 }
 
+CheckResult CheckOfArchive(const std::string& what, const Status& result, Status warning = {}) {
+  return {what, result.Prepend(Msg("archive")), std::move(warning), "archive", /*blocks=*/false};
+}
+
+std::vector<CheckResult> CheckStoreAndLock(const archive::ArchiveSetup& setup) {
+  const Awaiting awaiting(setup.on_disk() ? Awaited::kPath : Awaited::kBucket,
+                          setup.on_disk() ? setup.config.directory : setup.config.bucket.endpoint);
+  const auto store = setup.OpenStore();
+  Status warning;
+  const Status listed =
+      store.ok() ? CheckArchiveStore(store->get(), setup, &warning) : store.status();
+  if (!listed.ok()) return {CheckOfArchive("store", listed)};
+  std::vector<CheckResult> checks = {CheckOfArchive("store", {}, warning)};
+  NoteProgress();
+  if (setup.lock_us() != 0) {
+    checks.push_back(
+        CheckOfArchive(Msg("object lock").English(), archive::ProveLock(store->get(), WallUs())));
+  }
+  return checks;
+}
+
 }  // namespace
 
-std::vector<CheckResult> ArchiveChecks(const std::string& dir) {
-  std::vector<CheckResult> checks;
-  std::error_code error;
-  if (!std::filesystem::exists(dir + kArchiveFile, error)) return checks;
-  const auto add = [&checks](const std::string& what, const Status& result) {
-    checks.push_back(
-        {.what = what, .result = result.Prepend(Msg("archive")), .program = "archive"});
-    return result.ok();
-  };
-  const Result<archive::ArchiveSetup> setup = archive::ReadSetup(dir + kArchiveFile);
-  if (!add(Msg("configuration and key").English(), setup.status())) return checks;
-  if (dir == common::kConfigDir && !setup->config.directory.empty())
-    add("service", office::CheckServiceReaches("kembar-archive", setup->config.directory));
-  const auto store = setup->OpenStore();
-  Status warning;
-  if (!add("store",
-           store.ok() ? CheckArchiveStore(store->get(), *setup, &warning) : store.status()))
-    return checks;
-  checks.back().warning = warning;
-  if (setup->lock_us() != 0)
-    add(Msg("object lock").English(), archive::ProveLock(store->get(), WallUs()));
-  return checks;
+std::vector<CheckId> AddArchiveChecks(const std::string& dir, CheckRun* run) {
+  using Results = std::vector<CheckResult>;
+  const auto setup = std::make_shared<std::optional<archive::ArchiveSetup>>();
+  const std::string file = dir + kArchiveFile;
+  CheckSpec spec{.what = Msg("configuration and key").English(),
+                 .awaited = {Awaited::kPath, file},
+                 .program = "archive",
+                 .blocks = false};
+  const CheckId read = run->Add(spec, [setup, file, what = spec.what] {
+    if (std::error_code error; !std::filesystem::exists(file, error) && !error) return Results();
+    Result<archive::ArchiveSetup> found = archive::ReadSetup(file);
+    if (found.ok()) *setup = *found;
+    return Results{CheckOfArchive(what, found.status())};
+  });
+  spec.after = {read};
+  spec.what = "service";
+  const CheckId service = run->Add(spec, [setup, dir] {
+    if (!*setup || dir != common::kConfigDir || !(*setup)->on_disk()) return Results();
+    const std::string& folder = (*setup)->config.directory;
+    return Results{
+        CheckOfArchive("service", office::CheckServiceReaches("kembar-archive", folder))};
+  });
+  spec.what = "store";
+  return {read, service,
+          run->Add(spec, [setup] { return *setup ? CheckStoreAndLock(**setup) : Results(); })};
 }
 
 void AddArchiveCommands(CommandLine* line) {

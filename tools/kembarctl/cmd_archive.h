@@ -3,16 +3,17 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
-#include "node/service/check_result.h"
+#include "node/service/check_run.h"
 #include "tools/kembarctl/commands.h"
 
 namespace kembar::ctl {
 
 AddCommands AddArchiveCommands;
 
-// Tests the archive that `dir`/archive.toml sets up, and returns checks as CheckDaemons does. There
-// are none without that file.
-std::vector<CheckResult> ArchiveChecks(const std::string& dir);
+// Adds the tests of the archive that `dir`/archive.toml sets up. They find nothing without that
+// file.
+std::vector<CheckId> AddArchiveChecks(const std::string& dir, CheckRun* run);
 
 }  // namespace kembar::ctl

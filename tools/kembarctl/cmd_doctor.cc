@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_doctor.cc — `doctor`: says what is wrong with Kembar on this server, and what to type.
-#include <absl/strings/ascii.h>
+
+#include <unistd.h>
 
 #include <algorithm>
-#include <filesystem>
+#include <memory>
+#include <optional>
+#include <utility>
 
+#include "node/service/check_run.h"
 #include "node/service/host.h"
 #include "node/service/program.h"
 #include "proto/wire/identity.h"
@@ -18,11 +22,14 @@
 #include "tools/kembarctl/page_commands.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/kembarctl/status_recovery.h"
+#include "tools/kembarctl/terminal/screen.h"
 #include "tools/office/move/doubt_evidence.h"
 #include "tools/office/site/addresses.h"
+#include "tools/office/site/daemons.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/mappings.h"
+#include "tools/office/site/node_answers.h"
 #include "tools/office/site/postgres_probe.h"
 #include "tools/office/site/system_checks.h"
 #include "tools/office/takeover/leave.h"
@@ -55,8 +62,7 @@ Result<common::LogView> AskForView(Context* context) {
   if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
     RETURN_IF_ERROR(context->handle.Open());
     common::LogView view = common::MakeLogView(cluster->nodes(), context->handle.log());
-    AddWhatReaderKnows(*context, &view);
-    AddLastTakeover(context->handle, &view);
+    view.here = context->globals.here;
     return view;
   }
   std::vector<std::pair<std::string, LogVerdict>> verdicts;
@@ -78,22 +84,14 @@ Result<common::LogView> AskForView(Context* context) {
   return view;
 }
 
-// Returns the evidence of each alarm `source-in-doubt` as text, and adds it to the list `json`.
-std::string ExplainDoubts(const Context& context, const common::LogView& view,
-                          const std::string& dir, common::Json* json,
-                          std::vector<NextStep>* steps) {
+// The evidence of each alarm `source-in-doubt`.
+std::vector<office::DoubtEvidence> GatherDoubts(const Context& context, const common::LogView& view,
+                                                const std::string& dir) {
   // `protect` moves only the installed agent. The checks report a file that cannot be read.
   const Result<common::AgentFile> file = common::ReadAgentFile(dir + "/agent.toml");
   const common::AgentConfig* const own =
       dir == common::kConfigDir && file.ok() ? &file->config : nullptr;
-  const client::LogHandle handle = context.handle.OfLog(view.log);
-  std::string text;
-  for (const office::DoubtEvidence& evidence : office::GatherDoubtEvidence(handle, view, own)) {
-    json->push_back(office::DoubtEvidenceJson(evidence));
-    text += "\n" + Say(office::DoubtEvidenceText(evidence));
-    office::AddLikelyPlaces(evidence, steps);
-  }
-  return text;
+  return office::GatherDoubtEvidence(context.handle.OfLog(view.log), view, own);
 }
 
 // The agent's own checks would advise to take the source back.
@@ -114,61 +112,242 @@ CheckResult CheckOfDeparture(const office::Departure& departure) {
   return check;
 }
 
-// A long transaction or a busy PostgreSQL is no fault while everything works.
-bool HasTrouble(const Result<common::LogView>& view, const std::vector<CheckResult>& checks) {
-  return !view.ok() || !view->verdict.safe ||
-         std::ranges::any_of(checks, [](const CheckResult& check) { return !check.result.ok(); });
-}
+// One run of `doctor`. To add a check, call Add in one of the methods that begin with that word.
+class Doctor : public std::enable_shared_from_this<Doctor> {
+ public:
+  Doctor(Context* context, std::string dir)
+      : context_(context),
+        dir_(std::move(dir)),
+        agent_file_(dir_ + "/agent.toml"),
+        at_nodes_{Awaited::kNode, context->globals.node},
+        run_(std::max(kChecksUsualMs,
+                      context->globals.has_timeout ? context->handle.timeout().count() : 0)),
+        answers_(
+            [wait = client::PatienceFor(context->handle.timeout())](const std::string& address) {
+              return office::StatusAtAddress(address, wait);
+            }) {}
+
+  Result<Answer> Run() {
+    AddServices();
+    AddCertificate();
+    AddSites();
+    AddPostgres();
+    office::AddSystemChecks(dir_, &run_);
+    AddAddresses();
+    std::vector<CheckResult> checks = WaitForChecks();
+    // A server may do nothing but write the archive.
+    if (run_.ResultsOf(of_services_).empty() && run_.HasEnded(node_.own))
+      return office::NotSetUpIn(dir_);
+    return AnswerOf(std::move(checks));
+  }
+
+ private:
+  using Results = std::vector<CheckResult>;
+
+  // `work` may use all of this object. What it writes there is read only if it has ended.
+  CheckId Add(CheckSpec spec, const CheckRun::Work& work) {
+    if (spec.program.empty()) spec.program = "kembarctl";
+    return run_.Add(std::move(spec), [alive = shared_from_this(), work] { return work(); });
+  }
+
+  void AddServices() {
+    node_ = office::AddDaemonChecks("kembard", dir_ + "/kembard.toml", &run_);
+    agent_ = office::AddDaemonChecks("kembar-agent", agent_file_, &run_);
+    of_services_ = AddArchiveChecks(dir_, &run_);
+    of_services_.insert(of_services_.end(), {node_.own, node_.running, agent_.own, agent_.running});
+  }
+
+  // No address is asked before this, because it may choose the certificate.
+  void AddCertificate() {
+    certificate_ = Add({"certificate", {Awaited::kPath, dir_}}, [this] {
+      Results checks = {{"certificate", CheckOwnCertificate(*context_), {}, "kembarctl"}};
+      if (const Status usable = office::UseSavedCertificate(dir_); !usable.ok())
+        checks.push_back({"address", {}, usable, "kembarctl"});
+      can_dial_ = checks.size() == 1;
+      return checks;
+    });
+  }
+
+  // The first three share the connection of the context, one after the other.
+  void AddSites() {
+    sites_ = Add({"sites", at_nodes_, {certificate_}}, [this] {
+      view_ = AskForView(context_);
+      has_sites_ = context_->handle.cluster() != nullptr;
+      return Results();
+    });
+    source_ = Add({.what = "source", .awaited = at_nodes_, .after = {sites_}, .only_warns = true},
+                  [this] { return has_sites_ ? CheckSources() : Results(); });
+    takeover_ = Add(
+        {.what = "takeover", .awaited = at_nodes_, .after = {source_}, .only_warns = true}, [this] {
+          full_view_ = view_;
+          if (full_view_.ok() && !full_view_->names_log) {  // otherwise it is one log of a hub
+            AddWhatReaderKnows(*context_, &*full_view_);
+            AddLastTakeover(context_->handle, &*full_view_);
+          }
+          return Results();
+        });
+    doubt_ = Add(
+        {.what = "source-in-doubt", .awaited = at_nodes_, .after = {sites_}, .only_warns = true},
+        [this] {
+          if (view_.ok()) doubts_ = GatherDoubts(*context_, *view_, dir_);
+          return Results();
+        });
+  }
+
+  // If the sites cannot tell, the checks of the daemons say why.
+  Results CheckSources() {
+    const Result<office::Departure> departure = office::FindDeparture(context_->handle, dir_);
+    if (departure.ok() && !departure->elsewhere.empty()) departure_ = *departure;
+    if (context_->globals.here.empty() || dir_ != common::kConfigDir) return {};
+    const Status kept = office::CheckAgentFileKept(context_->handle);
+    if (kept.command().empty()) return {};
+    return {{.what = "configuration", .result = kept, .program = "kembar-agent"}};
+  }
+
+  // If PostgreSQL or the uploads do not answer, the agent's own checks report the fault.
+  void AddPostgres() {
+    const Awaited file{Awaited::kPath, agent_file_};
+    Add({.what = "mapping", .awaited = file, .only_warns = true}, [this] {
+      Results checks = office::MappingChecks(agent_file_);
+      for (CheckResult& check : checks) check.blocks = false;
+      return checks;
+    });
+    const CheckId access =
+        Add({.what = "access", .awaited = file, .only_warns = true, .program = "kembar-agent"},
+            [this] { return office::ProbePostgres(agent_file_); });
+    const std::vector<CheckId> symptoms = {sites_,     node_.own,      node_.running,
+                                           agent_.own, agent_.running, access};
+    diagnosis_ = Add({.what = "PostgreSQL",
+                      .awaited = file,
+                      .wants = symptoms,
+                      .only_warns = true,
+                      .program = "kembar-agent"},
+                     [this, symptoms] {
+                       const Results checks = run_.ResultsOf(symptoms);
+                       if (HasTrouble(checks))
+                         in_postgres_ = office::DiagnosePostgres(agent_file_, checks);
+                       return Results();
+                     });
+  }
+
+  // A long transaction or a busy PostgreSQL is no fault while everything works.
+  bool HasTrouble(const Results& checks) const {
+    return !run_.HasEnded(sites_) || !view_.ok() || !view_->verdict.safe ||
+           std::ranges::any_of(checks, [](const CheckResult& check) { return !check.result.ok(); });
+  }
+
+  // Where an address is silent, the node's own checks report the fault.
+  void AddAddresses() {
+    const Awaited in_dir{Awaited::kPath, dir_};
+    CheckSpec spec{
+        .what = "address", .awaited = in_dir, .after = {certificate_}, .only_warns = true};
+    Add(spec, [this] {
+      if (can_dial_) office::AskAllAddresses(dir_, context_->globals.node, &answers_);
+      return Results();
+    });
+    spec.wants = {node_.own};
+    spec.what = "access";
+    Add(spec, [this] {
+      return office::AccessChecks(dir_, context_->globals.node, run_.ResultsOf({node_.own}),
+                                  &answers_);
+    });
+    Add({"address", in_dir}, [this] { return office::PageAddressChecks(dir_); });
+    spec.what = "address";
+    addresses_ = Add(spec, [this] {
+      if (can_dial_)
+        of_addresses_ = office::AddressChecks(dir_, run_.ResultsOf({node_.own}), &answers_);
+      return of_addresses_.checks;
+    });
+  }
+
+  Results WaitForChecks() {
+    if (::isatty(STDERR_FILENO) != 1) return run_.Wait();
+    const int64_t begun_ms = MonoMs();
+    int64_t shown_s = 0;
+    Results checks = run_.Wait([&](const std::vector<Awaited>& awaited) {
+      const int64_t waited_s = (MonoMs() - begun_ms) / 1'000;
+      if (std::exchange(shown_s, waited_s) == waited_s) return;
+      context_->terminal.Step(Msg::Plain(WaitingLine(awaited, waited_s, ColumnsOf(STDERR_FILENO))));
+    });
+    if (shown_s > 0) context_->terminal.Step({});
+    return checks;
+  }
+
+  Result<common::LogView> View() const {
+    if (run_.HasEnded(takeover_)) return full_view_;
+    if (run_.HasEnded(sites_)) return view_;
+    return Status(Code::kTimeout, Msg("no site can be asked whether the data is safe"));
+  }
+
+  // Applies what some checks have found out about others. Returns the faults inside PostgreSQL.
+  std::vector<LocalFault> Reconcile(Results* checks) const {
+    for (const CheckResult& better :
+         run_.HasEnded(addresses_) ? of_addresses_.instead : Results()) {
+      for (CheckResult& check : *checks) {
+        if (check.program == better.program && check.what == better.what) check = better;
+      }
+    }
+    if (!run_.HasEnded(source_) || !departure_)
+      return run_.HasEnded(diagnosis_) ? in_postgres_ : std::vector<LocalFault>();
+    std::erase_if(*checks, [](const CheckResult& check) {
+      return check.program == "kembar-agent" || check.what == "mapping";
+    });
+    checks->push_back(CheckOfDeparture(*departure_));
+    return {};
+  }
+
+  Answer AnswerOf(Results checks) const {
+    const std::vector<LocalFault> in_postgres = Reconcile(&checks);
+    const Result<common::LogView> view = View();
+    std::vector<NextStep> steps = DoctorSteps(view, context_->globals.here, checks, in_postgres);
+    // For a refused login, the agent only guesses at `protect`. The server has given the reason.
+    for (CheckResult& check : checks) {
+      const Status& found = check.result;
+      if (!in_postgres.empty() && found.cause() == Cause::kLoginRefused && !found.command().empty())
+        check.result = found.WithHint({});
+    }
+    for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
+    common::Json in_doubt = common::Json::array();
+    std::string doubts;
+    for (const office::DoubtEvidence& evidence :
+         run_.HasEnded(doubt_) ? doubts_ : std::vector<office::DoubtEvidence>()) {
+      in_doubt.push_back(office::DoubtEvidenceJson(evidence));
+      doubts += "\n" + Say(office::DoubtEvidenceText(evidence));
+      office::AddLikelyPlaces(evidence, &steps);
+    }
+    Answer answer = DoctorAnswer(view, checks, doubts, steps);
+    answer.json["in_doubt"] = std::move(in_doubt);
+    return answer;
+  }
+
+  Context* const context_;
+  const std::string dir_, agent_file_;
+  const Awaited at_nodes_;
+  CheckRun run_;
+  office::NodeAnswers answers_;
+  office::DaemonChecks node_{}, agent_{};
+  std::vector<CheckId> of_services_;
+
+  // Each of these checks writes the values that follow it.
+  CheckId certificate_ = 0;
+  bool can_dial_ = false;
+  CheckId sites_ = 0;
+  Result<common::LogView> view_ = common::LogView();
+  bool has_sites_ = false;
+  CheckId source_ = 0;
+  std::optional<office::Departure> departure_;
+  CheckId takeover_ = 0;
+  Result<common::LogView> full_view_ = common::LogView();
+  CheckId doubt_ = 0;
+  std::vector<office::DoubtEvidence> doubts_;
+  CheckId diagnosis_ = 0;
+  std::vector<LocalFault> in_postgres_;
+  CheckId addresses_ = 0;
+  office::AddressFindings of_addresses_;
+};
 
 Result<Answer> RunDoctor(Context* context, const DoctorOptions& options) {
-  // If that cannot be found out, the checks of the daemons say why.
-  Result<office::Departure> departure = context->globals.node.empty()
-                                            ? office::Departure()
-                                            : office::FindDeparture(context->handle, options.dir);
-  const bool departed = departure.ok() && !departure->elsewhere.empty();
-  const Result<std::vector<CheckResult>> daemons = office::CheckDaemons(options.dir, departed);
-  const std::vector<CheckResult> of_archive = ArchiveChecks(options.dir);
-  // A server may do nothing but write the archive.
-  if (daemons.status().code() != Code::kNotFound || of_archive.empty())
-    RETURN_IF_ERROR(daemons.status());
-  std::vector<CheckResult> checks = daemons.ok() ? *daemons : std::vector<CheckResult>();
-  for (const CheckResult& check : of_archive) checks.emplace_back(check).blocks = false;
-  for (CheckResult& check : departed ? std::vector{CheckOfDeparture(*departure)}
-                                     : office::MappingChecks(options.dir + "/agent.toml"))
-    checks.emplace_back(std::move(check)).blocks = departed;
-  if (!departed)
-    std::ranges::move(office::ProbePostgres(options.dir + "/agent.toml"),
-                      std::back_inserter(checks));
-  // If no site can be asked, other checks say so.
-  if (!context->globals.here.empty() && options.dir == common::kConfigDir) {
-    if (Status kept = office::CheckAgentFileKept(context->handle); !kept.command().empty())
-      checks.push_back(
-          {.what = "configuration", .result = std::move(kept), .program = "kembar-agent"});
-  }
-  for (CheckResult& check : office::SystemChecks(options.dir)) checks.push_back(std::move(check));
-  checks.push_back(
-      {.what = "certificate", .result = CheckOwnCertificate(*context), .program = "kembarctl"});
-  std::ranges::move(office::AccessChecks(options.dir, context->globals.node, checks),
-                    std::back_inserter(checks));
-  office::AddAddressChecks(options.dir, &checks);
-  const Result<common::LogView> view = AskForView(context);
-  std::vector<LocalFault> in_postgres;
-  if (!departed && HasTrouble(view, checks))
-    in_postgres = office::DiagnosePostgres(options.dir + "/agent.toml", checks);
-  std::vector<NextStep> steps = DoctorSteps(view, context->globals.here, checks, in_postgres);
-  // For a refused login, the agent only guesses at `protect`. The server has given the reason.
-  for (CheckResult& check : checks) {
-    const Status& found = check.result;
-    if (!in_postgres.empty() && found.cause() == Cause::kLoginRefused && !found.command().empty())
-      check.result = found.WithHint({});
-  }
-  for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
-  common::Json in_doubt = common::Json::array();
-  const std::string doubts =
-      view.ok() ? ExplainDoubts(*context, *view, options.dir, &in_doubt, &steps) : "";
-  Answer answer = DoctorAnswer(view, checks, doubts, steps);
-  answer.json["in_doubt"] = std::move(in_doubt);
-  return answer;
+  return std::make_shared<Doctor>(context, options.dir)->Run();
 }
 
 }  // namespace
@@ -177,7 +356,7 @@ void AddDoctorCommand(CommandLine* line) {
   const auto o = std::make_shared<DoctorOptions>();
   line->Add("doctor", Msg("Test Kembar on this server, and say what to type for each fault"),
             RunDoctor, o)
-      .Is({.brief = MsgPattern("Test this server, and say what to type")})
+      .Is({.brief = MsgPattern("Test this server, and say what to type"), .runs_checks = true})
       .Option("--dir", &o->dir, Msg("Where the configuration is stored"));
 }
 

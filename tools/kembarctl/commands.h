@@ -45,6 +45,7 @@ struct CommandTraits {
   bool despite_settings = false;  // it also runs if they, or the certificate, are broken
   bool verbatim = false;          // it prints a file, or for a program, so its lines are not folded
   bool plugin = false;            // a monitoring system reads its errors, too
+  bool runs_checks = false;       // it uses a CheckRun, which may leave threads behind
 };
 
 // Defines the commands. Is, Option, Shared and Footer apply to the command that was added last.

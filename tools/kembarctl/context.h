@@ -31,6 +31,7 @@ struct GlobalOptions {
   std::string output;  // "table", "json", or empty: the command's default
   bool yes = false;
   double timeout_s = 30;
+  bool has_timeout = false;  // the command line gives it
   TlsFiles tls;
 };
 

@@ -63,6 +63,23 @@ std::vector<CheckResult> WithoutHintsForLeftOutSites(const common::LogView& view
 
 }  // namespace
 
+std::string WaitingLine(const std::vector<Awaited>& awaited, int64_t waited_s, size_t columns) {
+  std::string line;
+  std::vector<Msg> names;
+  for (const Awaited& one : awaited) {
+    names.push_back(one.ToMsg());
+    const std::string longer =
+        Printable(Say("{} s: waiting for {}", {waited_s, Msg::Join(names, "; ")}));
+    if (!line.empty() && DisplayWidth(longer) >= columns) break;
+    line = longer;
+  }
+  while (!line.empty() && DisplayWidth(line) >= columns) {
+    while (line.size() > 1 && (line.back() & 0xC0) == 0x80) line.pop_back();  // within a character
+    line.pop_back();
+  }
+  return line;
+}
+
 Answer FaultsOf(const std::vector<CheckResult>& checks) {
   common::Json faults = common::Json::array(), notes = common::Json::array();
   // `key` is "fault", or "warning" for a risk that a check names although it passes.

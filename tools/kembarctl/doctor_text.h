@@ -4,15 +4,22 @@
 // Thread-safety: as in tools/kembarctl/terminal/format.h.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "node/service/awaiting.h"
 #include "node/service/check_result.h"
 #include "replicator/health/local_faults.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::ctl {
+
+// The line that shows what `doctor` is waiting for, in the reader's language. It is narrower than
+// `columns`. `awaited` is not empty, and has the most important first.
+std::string WaitingLine(const std::vector<Awaited>& awaited, int64_t waited_s, size_t columns);
 
 // The answer for these checks alone, without a verdict.
 Answer FaultsOf(const std::vector<CheckResult>& checks);

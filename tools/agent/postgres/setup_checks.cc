@@ -44,40 +44,6 @@ Status CheckRunningCapture(const common::PostgresConfig& source, SourceDatabase*
   }
 }
 
-// Makes the tests with which a session begins.
-Status CheckStart(const common::AgentConfig& config, SourceDatabase* database, bool log_answers) {
-  const common::PostgresConfig& source = *config.postgres;
-  ASSIGN_OR_RETURN(const auto stream,
-                   postgres::ReplicationStream::Open(database->Options("check")));
-  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, stream->IdentifySystem());
-  LogClient log(config, source.Source());
-  if (log_answers) {
-    RETURN_IF_ERROR(log.Connect());
-    ASSIGN_OR_RETURN(const auto recorded, log.Get(kNoPackage, kIdentityPrefix + source.Source()));
-    bool moving = false;
-    RETURN_IF_ERROR(log.Read([&](history::LogReader* reader, const v1::AsOf&) -> Status {
-      ASSIGN_OR_RETURN(const WriterItems writer, common::ReadWriterItems(reader, source.Source()));
-      moving = writer.IsMoving(WallUs());
-      return {};
-    }));
-    if (recorded && !moving) {
-      const postgres::SystemIdentity known = common::DecodeIdentity(*recorded);
-      if (Status same = common::CheckSameDatabase(source.Source(), known, server); !same.ok()) {
-        const Result<common::StartFacts> facts =
-            log.CompareWith(source, database->connection(), known, server);
-        if (!facts.ok() || !common::IsSuccessor(*facts)) return database->ExplainOther(same);
-      }
-    }
-    ASSIGN_OR_RETURN(const SourceCursor cursor, log.ReadCursor());
-    const bool captured_before = cursor.marker.lsn != 0;
-    RETURN_IF_ERROR(database->ReadPublication(/*ours=*/captured_before).status());
-    if (captured_before && !moving) RETURN_IF_ERROR(database->CheckNotEmptied());
-  }
-  RETURN_IF_ERROR(database->CheckKeys());
-  RETURN_IF_ERROR(database->ReadSlot().status());
-  return log_answers ? CheckRunningCapture(source, database, &log) : Status::Ok();
-}
-
 // A command is the fix only if it can be typed on this server.
 Status WithNewSettings(const Status& fault, const std::string& place,
                        std::vector<std::string> statements) {
@@ -212,11 +178,40 @@ CheckResult CheckStatements(const ServerFacts& facts, const common::PostgresConf
 
 }  // namespace
 
-std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database,
-                                      bool log_answers) {
+Status CheckStart(const common::AgentConfig& config, SourceDatabase* database, LogClient* log) {
+  const common::PostgresConfig& source = *config.postgres;
+  ASSIGN_OR_RETURN(const auto stream,
+                   postgres::ReplicationStream::Open(database->Options("check")));
+  ASSIGN_OR_RETURN(const postgres::SystemIdentity server, stream->IdentifySystem());
+  if (log != nullptr) {
+    ASSIGN_OR_RETURN(const auto recorded, log->Get(kNoPackage, kIdentityPrefix + source.Source()));
+    bool moving = false;
+    RETURN_IF_ERROR(log->Read([&](history::LogReader* reader, const v1::AsOf&) -> Status {
+      ASSIGN_OR_RETURN(const WriterItems writer, common::ReadWriterItems(reader, source.Source()));
+      moving = writer.IsMoving(WallUs());
+      return {};
+    }));
+    if (recorded && !moving) {
+      const postgres::SystemIdentity known = common::DecodeIdentity(*recorded);
+      if (Status same = common::CheckSameDatabase(source.Source(), known, server); !same.ok()) {
+        const Result<common::StartFacts> facts =
+            log->CompareWith(source, database->connection(), known, server);
+        if (!facts.ok() || !common::IsSuccessor(*facts)) return database->ExplainOther(same);
+      }
+    }
+    ASSIGN_OR_RETURN(const SourceCursor cursor, log->ReadCursor());
+    const bool captured_before = cursor.marker.lsn != 0;
+    RETURN_IF_ERROR(database->ReadPublication(/*ours=*/captured_before).status());
+    if (captured_before && !moving) RETURN_IF_ERROR(database->CheckNotEmptied());
+  }
+  RETURN_IF_ERROR(database->CheckKeys());
+  RETURN_IF_ERROR(database->ReadSlot().status());
+  return log != nullptr ? CheckRunningCapture(source, database, log) : Status::Ok();
+}
+
+std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database) {
   const common::PostgresConfig& source = *config.postgres;
   std::vector<CheckResult> checks = {
-      {"start", CheckStart(config, database, log_answers)},
       {"pg_dump", postgres::FindPgDump(database->connection()->server_version()).status()}};
   const Result<ServerFacts> facts = ReadServerFacts(database->connection(), source);
   if (!facts.ok()) {

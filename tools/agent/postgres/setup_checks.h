@@ -8,12 +8,15 @@
 #include <vector>
 
 #include "node/service/daemon.h"
+#include "tools/agent/base/log_client.h"
 #include "tools/agent/postgres/database.h"
 
 namespace kembar::agent {
 
-// `database` is connected. Without `log_answers`, the tests that need the log are left out.
-std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database,
-                                      bool log_answers);
+// In both, `database` is connected.
+//
+// Makes the tests with which a session begins. Without `log`, those that need it are left out.
+Status CheckStart(const common::AgentConfig& config, SourceDatabase* database, LogClient* log);
+std::vector<CheckResult> CheckCapture(const common::AgentConfig& config, SourceDatabase* database);
 
 }  // namespace kembar::agent

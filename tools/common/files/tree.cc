@@ -12,6 +12,7 @@
 #include <cstring>
 #include <memory>
 
+#include "node/service/awaiting.h"
 #include "node/service/clock.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
@@ -89,6 +90,7 @@ void Walk(const std::string& directory, int at, const Tree::Visitor& visitor, Mo
   if (!ListNames(at, &names)) note_errno(directory);
   for (const std::string& name : names) {
     const std::string path = directory.empty() ? name : directory + "/" + name;
+    NoteProgress(path);
     if (visitor.skip && visitor.skip(path)) continue;
     struct stat facts;
     if (!IsPlainPath(path)) {
@@ -187,6 +189,7 @@ Result<Tree> Tree::Of(Fd root, std::string real_path) {
 }
 
 Result<Tree> Tree::Open(const std::string& root, bool create) {
+  const Awaiting awaiting(Awaited::kPath, root);
   ASSIGN_OR_RETURN(OpenedRoot opened, OpenRootPath(root, create));
   return Of(std::move(opened.fd), std::move(opened.path));
 }
@@ -238,6 +241,7 @@ Result<Fd> Tree::OpenDirectory(const std::string& path) const {
 
 TreeScan Tree::Scan(const std::string& path, const Visitor& visitor) const {
   if (!path.empty() && !IsPlainPath(path)) return {.unreadable = {ShortPath(path)}};
+  const Awaiting awaiting(Awaited::kPath, real_path_);
   TreeScan scan;
   const Result<Fd> fd = OpenDirectory(path);
   MountFinder mounts(root());

@@ -10,10 +10,12 @@
 #include <filesystem>
 #include <utility>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/check.h"
+#include "tools/common/postgres/access_facts.h"
 #include "tools/common/postgres/login_errors.h"
 
 namespace kembar::postgres {
@@ -239,6 +241,7 @@ Result<std::string> Connection::ForServer(std::string_view text) {
 }
 
 Result<Rows> Connection::Drain(RowsOfStatements wanted) {
+  const Awaiting awaiting(Awaited::kPostgres, where_);
   Result<Rows> rows = Rows();
   while (const ResultPtr result{PQgetResult(conn_), PQclear}) {
     const ExecStatusType status = PQresultStatus(result.get());
@@ -275,6 +278,7 @@ Result<std::unique_ptr<Connection>> Connection::Open(const ConnectOptions& optio
 
 Status Connection::Connect(const ConnectOptions& options, bool replication) {
   RETURN_IF_ERROR(CheckDsn(options.dsn));
+  const Awaiting awaiting(Awaited::kPostgres, PlaceOfDsn(options.dsn));
   conn_ = CallServer(PQconnectdbParams, options, replication);
   CHECK_MSG(conn_ != nullptr, "libpq is out of memory");
   if (PQstatus(conn_) != CONNECTION_OK) RETURN_IF_ERROR(ExplainOrLogInAgain(conn_));
@@ -487,12 +491,14 @@ Status Connection::ExecuteOne(const std::string& sql) {
 Status Connection::CopyOut(const std::string& sql, const EachRow& each) {
   sqlstate_.clear();
   ASSIGN_OR_RETURN(const std::string text, ForServer(sql));
+  const Awaiting awaiting(Awaited::kPostgres, where_);
   const ResultPtr result(PQexec(conn_, text.c_str()), PQclear);
   if (PQresultStatus(result.get()) != PGRES_COPY_OUT) return Failure(result.get());
   std::vector<std::string> storage;
   char* buffer = nullptr;
   int size = 0;
   while ((size = PQgetCopyData(conn_, &buffer, /*async=*/0)) > 0) {
+    NoteProgress();
     std::string_view line(buffer, static_cast<size_t>(size));
     if (line.ends_with('\n')) line.remove_suffix(1);
     const std::string converted = charset_ ? charset_->ToUtf8(line) : std::string();

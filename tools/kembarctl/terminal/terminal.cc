@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/mutex.h"
 #include "node/service/wrap_text.h"
 #include "tools/kembarctl/terminal/screen.h"
 
@@ -24,6 +25,9 @@ bool FitsOnOneLine(const std::string& text) {
   return DisplayWidth(text) < ColumnsOf(STDERR_FILENO);
 }
 
+// The checks of `doctor` may print a note while its main thread shows what they wait for.
+Mutex screen_mutex;
+
 // The step or update on the screen's last line, which is not ended yet. Empty: there is none.
 std::string& OpenLine() {
   static std::string line;
@@ -31,6 +35,7 @@ std::string& OpenLine() {
 }
 
 void ReplaceOpenLine(const std::string& text) {
+  const MutexLock lock(&screen_mutex);
   std::fflush(stdout);
   OpenLine() = text;
   RedrawLine(text, stderr);
@@ -38,6 +43,7 @@ void ReplaceOpenLine(const std::string& text) {
 
 // Leaves that line above what is printed next. A progress line may have covered it.
 void EndOpenLine() {
+  const MutexLock lock(&screen_mutex);
   const std::string text = std::exchange(OpenLine(), {});
   if (text.empty()) return;
   if (FitsOnOneLine(text)) RedrawLine(text, stderr);

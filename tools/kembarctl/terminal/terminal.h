@@ -3,7 +3,7 @@
 //
 // Standard output is for data only. Everything else goes to standard error. An error is one line.
 //
-// Thread-safety: none; kembarctl runs one command on one thread.
+// Thread-safety: any thread may print a note or an error. The rest is for the command's own thread.
 #pragma once
 
 #include <string>

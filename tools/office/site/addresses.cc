@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "node/config/config.h"
+#include "node/service/awaiting.h"
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
@@ -24,15 +25,8 @@ namespace {
 
 constexpr MsgPattern kSeeAddressChanges("see docs/more/move.md, \"An address changes\"");
 
-Result<v1::StatusResponse> StatusAtAddress(const std::string& address) {
-  client::ChannelPool channels;
-  return client::Call(channels.Get(address)->admin.get(), &v1::Admin::Stub::Status,
-                      v1::StatusRequest(), client::kUsualPatience, Msg::Plain(address));
-}
-
 // A node that refuses this person was reached all the same.
-bool CanDial(const std::string& site, const std::string& address) {
-  const Result<v1::StatusResponse> answer = StatusAtAddress(address);
+bool WasDialled(const std::string& site, const Result<v1::StatusResponse>& answer) {
   return answer.ok() ? answer->node() == site : answer.status().code() == Code::kDenied;
 }
 
@@ -70,24 +64,34 @@ CheckResult AddressFault(Status fault) {
   return {.what = "address", .result = std::move(fault), .program = "kembarctl"};
 }
 
-// Another name of a node is no fault, so an unknown address is dialled first.
-void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
-                           const v1::StatusResponse& here, std::vector<CheckResult>* checks) {
-  std::map<std::string, bool> good = {{node.address, true}, {LocalAddressOf(node.listen), true}};
-  for (const PeerConfig& peer : node.peers) good[peer.address] = true;
-  for (const auto& [name, address] : LinkedSites(here)) good[address] = true;
-  std::set<std::string> files;
+// The addresses of nodes in each configuration file of `dir`.
+std::map<std::string, std::vector<std::string>> AddressesInFiles(const std::string& dir) {
+  std::map<std::string, std::vector<std::string>> files;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
-    if (entry.path().extension() == ".toml") files.insert(entry.path());
+    if (entry.path().extension() == ".toml")
+      files[entry.path()] = NodeAddressesIn(ContentOrNothing(entry.path()));
   }
-  for (const std::string& file : files) {
-    for (const std::string& address : NodeAddressesIn(ContentOrNothing(file))) {
-      if (!good.contains(address)) {
-        const Status asked = StatusAtAddress(address).status();
-        good[address] = asked.ok() || asked.code() == Code::kDenied;
-      }
-      if (good[address]) continue;
+  return files;
+}
+
+std::set<std::string> AddressesInConfig(const NodeConfig& node) {
+  std::set<std::string> known = {node.address, LocalAddressOf(node.listen)};
+  for (const PeerConfig& peer : node.peers) known.insert(peer.address);
+  return known;
+}
+
+// Another name of a node is no fault, so an unknown address is dialled first.
+void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
+                           const v1::StatusResponse& here, NodeAnswers* answers,
+                           std::vector<CheckResult>* checks) {
+  std::set<std::string> known = AddressesInConfig(node);
+  for (const auto& [name, address] : LinkedSites(here)) known.insert(address);
+  for (const auto& [file, addresses] : AddressesInFiles(dir)) {
+    for (const std::string& address : addresses) {
+      if (known.contains(address)) continue;
+      const Status asked = answers->Of(address).status();
+      if (asked.ok() || asked.code() == Code::kDenied) continue;
       checks->push_back(AddressFault({Code::kPrecondition,
                                       Msg("{} has the address {}, which no site has in "
                                           "kembard.toml, and where nothing responds",
@@ -103,6 +107,7 @@ void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
 
 // Asks a peer to dial this node. One of an older version cannot do that.
 CheckResult CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
+  const Awaiting awaiting(Awaited::kNode, peer.address);
   v1::DialBackRequest request;
   request.set_node(node.name);
   client::ChannelPool channels;
@@ -123,27 +128,36 @@ CheckResult CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
 }
 
 void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
-                         std::vector<CheckResult>* checks) {
+                         const std::vector<CheckResult>& of_node, NodeAnswers* answers,
+                         AddressFindings* found) {
   const std::map<std::string, std::string> linked = LinkedSites(here);
   for (const PeerConfig& peer : node.peers) {
     const auto link = linked.find(peer.name);
     if (link == linked.end()) continue;
     const std::string& announced = link->second;
-    const auto own = std::ranges::find(*checks, "node " + peer.name, &CheckResult::what);
-    if (own == checks->end()) {
+    const auto own = std::ranges::find(of_node, "node " + peer.name, &CheckResult::what);
+    if (own == of_node.end()) {
       // The configuration has no address of this peer, so people have chosen one direction.
-      if (!CanDial(peer.name, announced))
-        checks->emplace_back(AddressFault({})).warning =
+      if (!WasDialled(peer.name, answers->Of(announced)))
+        found->checks.emplace_back(AddressFault({})).warning =
             CannotDialBack(node.name, peer.name, announced);
     } else if (own->result.ok()) {
       // A hub does not ask all its offices.
-      if (here.logs_size() == 1) checks->push_back(CheckWayBack(node, peer));
-    } else if (!CanDial(peer.name, peer.address)) {
-      own->result = peer.address == announced
-                        ? CannotDialBack(node.name, peer.name, announced)
-                        : OldAddressAt(node.name, peer.name, peer.address, announced);
+      if (here.logs_size() == 1) found->checks.push_back(CheckWayBack(node, peer));
+    } else if (!WasDialled(peer.name, answers->Of(peer.address))) {
+      found->instead.emplace_back(*own).result =
+          peer.address == announced ? CannotDialBack(node.name, peer.name, announced)
+                                    : OldAddressAt(node.name, peer.name, peer.address, announced);
     }
   }
+}
+
+}  // namespace
+
+Result<v1::StatusResponse> StatusAtAddress(const std::string& address, client::Millis wait) {
+  client::ChannelPool channels(wait);
+  return client::Call(channels.Get(address)->admin.get(), &v1::Admin::Stub::Status,
+                      v1::StatusRequest(), wait, Msg::Plain(address));
 }
 
 Status UseSavedCertificate(const std::string& dir) {
@@ -151,8 +165,6 @@ Status UseSavedCertificate(const std::string& dir) {
   if (OwnIdentity() != nullptr || saved.certificate.empty()) return {};
   return UseTls({saved.certificate, "", saved.authorities});
 }
-
-}  // namespace
 
 std::vector<std::string> NodeAddressesIn(const std::string& text) {
   const Result<ConfigFile> file = ConfigFile::Parse(text, "", {kTopOfFile, "[sites]", "[agent]"});
@@ -168,7 +180,8 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   const client::Deadline deadline = own.deadline();
   for (client::Backoff backoff(client::Millis(200), client::Millis(1'000));;) {
     ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
-    if (CanDial(other.name(), other.address())) return {};
+    if (WasDialled(other.name(), StatusAtAddress(other.address(), client::kUsualPatience)))
+      return {};
     if (backoff.Wait(deadline)) continue;
     if (LinkedSites(here).contains(other.name()))
       return CannotDialBack(here.node(), other.name(), other.address());
@@ -179,27 +192,55 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   }
 }
 
-void AddAddressChecks(const std::string& dir, std::vector<CheckResult>* checks) {
-  // If the file is wrong, or the node does not run, the node's own checks say so.
+void AskAllAddresses(const std::string& dir, const std::string& nodes, NodeAnswers* answers) {
+  std::set<std::string> all = absl::StrSplit(nodes, ',', absl::SkipEmpty());
+  const auto begin_all = [&all, answers] {
+    all.erase("");
+    for (const std::string& address : all) answers->Begin(address);
+  };
+  if (const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml"); node.ok()) {
+    const std::set<std::string> known = AddressesInConfig(*node);
+    for (const auto& [file, addresses] : AddressesInFiles(dir)) {
+      for (const std::string& address : addresses) {
+        if (!known.contains(address)) all.insert(address);
+      }
+    }
+    for (const PeerConfig& peer : node->peers) all.insert(peer.address);
+    begin_all();
+    const Result<v1::StatusResponse> here = answers->Of(LocalAddressOf(node->listen));
+    const auto linked = LinkedSites(here.ok() ? *here : v1::StatusResponse());
+    for (const PeerConfig& peer : node->peers) {
+      if (peer.address.empty() && linked.contains(peer.name)) all.insert(linked.at(peer.name));
+    }
+  }
+  begin_all();
+  for (const std::string& address : all) answers->Of(address).status().IgnoreError();
+}
+
+// If the file is wrong, or the node does not run, the node's own checks say so.
+AddressFindings AddressChecks(const std::string& dir, const std::vector<CheckResult>& of_node,
+                              NodeAnswers* answers) {
   const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
-  if (!node.ok()) return;
-  if (!node->page.listen.empty() && !IsOfThisMachine(node->page.listen)) {
-    checks->push_back(AddressFault(
-        {Code::kPrecondition,
-         Msg("{} has {}, which is no address of this server", {"kembard.toml", node->page.listen}),
-         kSeeAddressChanges}));
-  }
-  if (Status usable = UseSavedCertificate(dir); !usable.ok()) {
-    checks->emplace_back(AddressFault({})).warning = std::move(usable);
-    return;
-  }
+  if (!node.ok()) return {};
   v1::StatusResponse here;
-  if (IsOfThisMachine(node->listen)) {
-    if (const auto answer = StatusAtAddress(LocalAddressOf(node->listen)); answer.ok())
-      here = *answer;
+  // Another machine may have taken over an address that this one has lost.
+  const auto port = std::ranges::find(of_node, "port", &CheckResult::what);
+  if (port != of_node.end() && port->result.ok()) {
+    if (const auto answer = answers->Of(LocalAddressOf(node->listen)); answer.ok()) here = *answer;
   }
-  CheckAddressesInFiles(dir, *node, here, checks);
-  CheckBothDirections(*node, here, checks);
+  AddressFindings found;
+  CheckAddressesInFiles(dir, *node, here, answers, &found.checks);
+  CheckBothDirections(*node, here, of_node, answers, &found);
+  return found;
+}
+
+std::vector<CheckResult> PageAddressChecks(const std::string& dir) {
+  const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
+  if (!node.ok() || node->page.listen.empty() || IsOfThisMachine(node->page.listen)) return {};
+  return {AddressFault(
+      {Code::kPrecondition,
+       Msg("{} has {}, which is no address of this server", {"kembard.toml", node->page.listen}),
+       kSeeAddressChanges})};
 }
 
 }  // namespace kembar::office

@@ -10,6 +10,7 @@
 #include "kembar/v1/join.pb.h"
 #include "node/service/check_result.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/office/site/node_answers.h"
 
 namespace kembar::office {
 
@@ -20,8 +21,25 @@ std::vector<std::string> NodeAddressesIn(const std::string& text);
 // node. The error says what fails without that direction, and what to do.
 Status DialNewcomer(const client::LogHandle& own, const v1::Site& other);
 
-// Adds the faults of the server that is set up in `dir` to the `checks` of its daemons. Where the
-// node has only found that a peer does not answer, the real cause takes the place of that fault.
-void AddAddressChecks(const std::string& dir, std::vector<CheckResult>* checks);
+// Asks the node at this address, on a connection of its own.
+Result<v1::StatusResponse> StatusAtAddress(const std::string& address, client::Millis wait);
+
+// These are for `doctor` on the server that is set up in `dir`, in this order.
+//
+// Takes the certificate that is saved there, if this program has none yet.
+Status UseSavedCertificate(const std::string& dir);
+// Asks all addresses at once that AddressChecks will need, and those of `nodes`.
+void AskAllAddresses(const std::string& dir, const std::string& nodes, NodeAnswers* answers);
+struct AddressFindings {
+  std::vector<CheckResult> checks;
+  // Where the node has only found that a peer does not answer, these have the real cause. Each
+  // takes the place of the node's check with the same name.
+  std::vector<CheckResult> instead;
+};
+// `of_node` has the node's own checks.
+AddressFindings AddressChecks(const std::string& dir, const std::vector<CheckResult>& of_node,
+                              NodeAnswers* answers);
+// Whether the committee's page could listen on its address. It needs none of the above.
+std::vector<CheckResult> PageAddressChecks(const std::string& dir);
 
 }  // namespace kembar::office

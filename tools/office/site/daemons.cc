@@ -1,11 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/daemons.h"
 
-#include <algorithm>
-#include <filesystem>
+#include <fcntl.h>
+#include <unistd.h>
 
+#include <algorithm>
+#include <array>
+#include <csignal>
+#include <filesystem>
+#include <iterator>
+#include <optional>
+#include <stop_token>
+
+#include "node/service/daemon.h"
+#include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/cause.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 #include "tools/office/site/initial_sync.h"
@@ -91,30 +103,115 @@ CheckResult CheckRunning(const std::string& program, const std::string& file) {
                  Msg("sudo kembarctl protect    (it shows the time that is left)"));
 }
 
+// What a daemon's --check has written.
+class SelfTestOutput {
+ public:
+  void Take(std::string_view bytes) {
+    rest_ += bytes;
+    for (size_t end = 0; (end = rest_.find('\n')) != std::string::npos; rest_.erase(0, end + 1))
+      TakeLine(rest_.substr(0, end));
+  }
+  const common::Json& checks() const { return checks_; }
+  const std::string& last_error() const { return last_error_; }
+
+ private:
+  void TakeLine(const std::string& line) {
+    const common::Json json = ParseJson<common::Json>(line);
+    if (json.is_array()) {
+      checks_ = json;
+    } else if (json.is_object() && json.contains("awaited")) {
+      const int kind = std::clamp<int>(json.value("kind", 0), 0, Awaited::kLast);
+      awaiting_.emplace(static_cast<Awaited::Kind>(kind), json.value("awaited", ""));
+    } else if (!line.empty()) {
+      last_error_ = line;
+    }
+  }
+
+  std::string rest_, last_error_;
+  common::Json checks_;
+  std::optional<Awaiting> awaiting_;
+};
+
+// The output is read while it comes, because it tells what the daemon is waiting for.
+Result<common::Json> RunSelfTest(const std::string& program, const std::string& file,
+                                 int64_t limit_ms) {
+  const Awaiting awaiting(Awaited::kProgram, program + " --check");
+  std::array<int, 2> ends{};
+  if (::pipe2(ends.data(), O_CLOEXEC) != 0) return SystemError(Msg::Plain(program + " --check"));
+  const Fd from(ends[0]);
+  Fd to(ends[1]);
+  ASSIGN_OR_RETURN(
+      const pid_t child,
+      StartProgram({.argv = {InstalledProgram(program), "--config", file, "--check", "--json"},
+                    .environment = {kCheckLimitVariable + ("=" + std::to_string(limit_ms))},
+                    .output = to.get(),
+                    .errors = to.get()}));
+  to = Fd();
+  SelfTestOutput output;
+  {
+    const std::stop_callback kill(StopOfCheck(), [child] { ::kill(child, SIGKILL); });
+    std::array<char, 4'096> buffer{};
+    for (ssize_t got = 0;
+         (got = TEMP_FAILURE_RETRY(::read(from.get(), buffer.data(), buffer.size()))) > 0;)
+      output.Take({buffer.data(), static_cast<size_t>(got)});
+  }
+  output.Take("\n");
+  const std::string failure = WaitForProgram(child);
+  if (output.checks().is_array()) return output.checks();
+  const std::string said = output.last_error().empty() ? "" : ": " + output.last_error();
+  return Status(Code::kInternal,
+                Msg("{} --check: {}{}", {program, Msg::Finished(failure), PlainLine(said)}));
+}
+
+std::vector<CheckResult> SelfTestOf(const std::string& program, const std::string& file,
+                                    int64_t limit_ms) {
+  const Result<common::Json> found = RunSelfTest(program, file, limit_ms);
+  if (!found.ok()) return {{"configuration", found.status(), {}, program}};
+  std::vector<CheckResult> checks;
+  for (const common::Json& check : *found) checks.push_back(CheckOfDaemon(program, check));
+  return checks;
+}
+
+// If that cannot be told, the daemon's own check says why it cannot read the file.
+bool MayBeConfigured(const std::string& file) {
+  std::error_code error;
+  return std::filesystem::exists(file, error) || error;
+}
+
 }  // namespace
 
-Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir, bool without_agent) {
+Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir) {
   std::vector<CheckResult> checks;
   for (const auto& [program, config] : kDaemons) {
     const std::string file = dir + "/" + config;
-    std::error_code error;
-    if (!std::filesystem::exists(file, error)) continue;
-    if (without_agent && std::string_view(program) == "kembar-agent") continue;
-    ASSIGN_OR_RETURN(
-        const ProgramEnd ended,
-        RunProgram({{InstalledProgram(program), "--config", file, "--check", "--json"}}));
-    const common::Json found = ParseJson<common::Json>(ended.output);
-    if (!found.is_array()) {
-      return Status(Code::kInternal,
-                    Msg("{} --check: {}{}", {program, ended.output, ended.errors}));
-    }
-    for (const common::Json& check : found) checks.push_back(CheckOfDaemon(program, check));
+    if (!MayBeConfigured(file)) continue;
+    std::ranges::move(SelfTestOf(program, file, kChecksUsualMs), std::back_inserter(checks));
     checks.push_back(CheckRunning(program, file));
   }
-  if (!checks.empty() || without_agent) return checks;
-  return Status(Code::kNotFound,
-                Msg("Kembar is not set up on this server: {} has no kembard.toml", {dir}),
-                Msg("sudo kembarctl init"));
+  if (checks.empty()) return NotSetUpIn(dir);
+  return checks;
+}
+
+Status NotSetUpIn(const std::string& dir) {
+  return {Code::kNotFound,
+          Msg("Kembar is not set up on this server: {} has no kembard.toml", {dir}),
+          Msg("sudo kembarctl init")};
+}
+
+DaemonChecks AddDaemonChecks(const std::string& program, const std::string& file, CheckRun* run) {
+  using Results = std::vector<CheckResult>;
+  // The daemon ends early enough for the checks that want its results.
+  const int64_t limit_ms = run->left_ms() - kCheckLastCallMs - 1'500;
+  const Awaited its_file{Awaited::kPath, file};
+  return {run->Add({.what = program, .awaited = its_file, .program = program},
+                   [=] {
+                     return MayBeConfigured(file) ? SelfTestOf(program, file, limit_ms) : Results();
+                   }),
+          run->Add({.what = "running", .awaited = its_file, .program = program}, [=] {
+            if (!MayBeConfigured(file)) return Results();
+            const Awaiting awaiting(Awaited::kProgram, program);
+            return Results{CheckRunning(program, file)};
+          })};
 }
 
 }  // namespace kembar::office

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // daemons.h — tests the daemons that are configured on this server.
 //
-// Thread-safety: none.
+// Thread-safety: any thread.
 #pragma once
 
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "node/service/check_result.h"
+#include "node/service/check_run.h"
 
 namespace kembar::office {
 
@@ -17,7 +17,14 @@ inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "
                                                                    {"kembar-agent", "agent.toml"}};
 
 // Lets the daemons that are configured in `dir` test themselves, and looks whether they run.
-// kNotFound: none is configured. With `without_agent`, only the node is looked at.
-Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir, bool without_agent = false);
+// kNotFound: none is configured.
+Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir);
+Status NotSetUpIn(const std::string& dir);
+
+// The same for one of kDaemons, as two checks of a run. They find nothing if `file` does not exist.
+struct DaemonChecks {
+  CheckId own, running;
+};
+DaemonChecks AddDaemonChecks(const std::string& program, const std::string& file, CheckRun* run);
 
 }  // namespace kembar::office

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <map>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
 #include "replicator/base/cause.h"
@@ -69,14 +70,14 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
 
 // A refusal in the TLS handshake gives no reason. It shows when a site answers this server's node,
 // but repeatedly hangs up on kembarctl.
-Status CheckOperatorAccepted(const std::string& address, bool answers_node) {
+Status CheckOperatorAccepted(const std::string& address, bool answers_node, NodeAnswers* answers) {
   const auto is_refusal = [answers_node](const Status& answer) {
     return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable &&
                                               answer.cause() != Cause::kNodeUnreachable);
   };
-  const std::chrono::seconds wait(answers_node ? 8 : 2);  // any other site may be down
-  if (!is_refusal(CheckNodeAnswers(address, wait))) return {};
-  const Status answer = CheckNodeAnswers(address, wait);
+  if (!is_refusal(answers->Of(address).status())) return {};
+  const Awaiting awaiting(Awaited::kNode, address);
+  const Status answer = CheckNodeAnswers(address, std::chrono::seconds(answers_node ? 8 : 2));
   if (!is_refusal(answer)) return {};
   return {Code::kDenied,
           Msg("the node at {} refuses {}, the certificate of kembarctl: {}",
@@ -133,7 +134,7 @@ Msg AdviceToReviewAccess() {
 }  // namespace
 
 std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
-                                      const std::vector<CheckResult>& done) {
+                                      const std::vector<CheckResult>& done, NodeAnswers* answers) {
   Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
   const std::map<std::string, bool> reached = ReachedByNode(site, done);
   const auto is_silent = [&reached](const std::string& address) {
@@ -143,7 +144,8 @@ std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string&
   const std::vector<std::string> addresses = absl::StrSplit(nodes, ',', absl::SkipEmpty());
   for (const std::string& address : addresses) {
     if (OwnIdentity() == nullptr || is_silent(address)) continue;
-    if (Status accepted = CheckOperatorAccepted(address, reached.contains(address)); !accepted.ok())
+    if (Status accepted = CheckOperatorAccepted(address, reached.contains(address), answers);
+        !accepted.ok())
       checks.push_back(
           {.what = "certificate", .result = std::move(accepted), .program = "kembarctl"});
   }
@@ -152,6 +154,7 @@ std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string&
     if (is_silent(peer.address)) peer.address.clear();
   }
   std::vector<Status> notes = FindMisplacedKeys(*site);
+  const Awaiting awaiting(Awaited::kNode, nodes);
   const std::vector<MemberSite> members = FindMemberSites(*site).sites;
   for (const CaUse& use : UsesOfCas(site->cas, members)) {
     // A node without logs may have lost its disk, and then needs its peers more than ever.

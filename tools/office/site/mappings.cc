@@ -3,6 +3,7 @@
 
 #include <filesystem>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
@@ -103,6 +104,7 @@ std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
   const Result<mapping::Mapping> mapping = ReadMappingFile(file);
   const common::Application application = {agent->dsn, agent->documents};
   if (!mapping.ok() || !postgres::OpenForOperator(application.dsn).ok()) return {};
+  const Awaiting awaiting(Awaited::kPath, application.dir.empty() ? file : application.dir);
   const auto survey = OpenSurvey(application, propose::TablesOfMapping(*mapping));
   // The documents may have a mapping of their own. Then this one says nothing about them.
   const bool own_files =

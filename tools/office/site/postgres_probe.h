@@ -2,7 +2,7 @@
 // postgres_probe.h — inspects, as superuser, the database that the agent records. The agent cannot
 // tell a server that shuts it out from an empty one, and it cannot read pg_hba.conf.
 //
-// Thread-safety: none. The whole process briefly runs as another user.
+// Thread-safety: any thread. It briefly runs as another user.
 #pragma once
 
 #include <string>

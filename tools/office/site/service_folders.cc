@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <map>
 
+#include "node/service/awaiting.h"
 #include "node/service/data_mount.h"
 #include "node/service/files.h"
 #include "replicator/base/join.h"
@@ -115,6 +116,7 @@ Result<std::vector<std::string>> LinesToReach(std::string_view shown, const std:
 
 Status CheckServiceReaches(const std::string& unit, const std::string& folder) {
   if (!HasSystemd()) return {};
+  const Awaiting awaiting(Awaited::kPath, folder);
   ASSIGN_OR_RETURN(const std::string shown, OutputOf({.argv = {"systemctl", "show", unit}}));
   ASSIGN_OR_RETURN(const std::vector<std::string> lines, LinesForPath(shown, folder));
   if (lines.empty()) return {};

@@ -68,15 +68,22 @@ std::vector<CheckResult> FirewallAndSelinuxChecks(const std::string& listen,
   return checks;
 }
 
-std::vector<CheckResult> SystemChecks(const std::string& dir) {
-  // If the file is wrong, the node's own checks say so.
-  const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
-  if (!node.ok()) return FirewallAndSelinuxChecks("", "");
-  std::vector<CheckResult> checks = FirewallAndSelinuxChecks(node->listen, node->page.listen);
-  const Status hidden =
-      dir == common::kConfigDir ? CheckServiceReaches("kembard", node->data) : Status();
-  if (!hidden.ok()) checks.push_back({.what = "service", .result = hidden, .program = "kembard"});
-  return checks;
+// If the file is wrong, the node's own checks say so.
+void AddSystemChecks(const std::string& dir, CheckRun* run) {
+  const std::string file = dir + "/kembard.toml";
+  run->Add({.what = "firewalld", .awaited = {Awaited::kPath, file}, .program = "kembard"}, [file] {
+    const Result<NodeConfig> node = LoadConfig(file);
+    return node.ok() ? FirewallAndSelinuxChecks(node->listen, node->page.listen)
+                     : FirewallAndSelinuxChecks("", "");
+  });
+  if (dir != common::kConfigDir) return;
+  run->Add({.what = "service", .awaited = {Awaited::kPath, file}, .program = "kembard"}, [file] {
+    const Result<NodeConfig> node = LoadConfig(file);
+    const Status hidden = node.ok() ? CheckServiceReaches("kembard", node->data) : Status();
+    std::vector<CheckResult> checks;
+    if (!hidden.ok()) checks.push_back({.what = "service", .result = hidden, .program = "kembard"});
+    return checks;
+  });
 }
 
 }  // namespace kembar::office

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "node/service/check_result.h"
+#include "node/service/check_run.h"
 
 namespace kembar::office {
 
@@ -20,7 +20,7 @@ CheckResult JudgeSelinux(const std::string& program, const std::string& label);
 // is returned, so the list is empty on most servers.
 std::vector<CheckResult> FirewallAndSelinuxChecks(const std::string& listen,
                                                   const std::string& page);
-// All checks for the server that is set up in `dir`.
-std::vector<CheckResult> SystemChecks(const std::string& dir);
+// Adds all checks for the server that is set up in `dir`.
+void AddSystemChecks(const std::string& dir, CheckRun* run);
 
 }  // namespace kembar::office

@@ -59,7 +59,8 @@ OldPlaces PlacesOfAgent(const common::AgentFile& file, const std::string& site) 
 }  // namespace
 
 client::LogHandle HandleOfAgent(const client::LogHandle& handle, const common::AgentFile& file) {
-  return file.config.log.empty() || file.config.log == handle.options().log
+  return file.config.log.empty() || file.config.log == handle.options().log ||
+                 file.config.log == handle.log()
              ? handle
              : handle.OfLog(file.config.log);
 }
