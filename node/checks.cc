@@ -7,10 +7,12 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <functional>
 #include <sstream>
+#include <system_error>
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/certificate_files.h"
@@ -18,6 +20,7 @@
 #include "node/config/access_rules.h"
 #include "node/http/https_server.h"
 #include "node/service/clock.h"
+#include "node/service/disk.h"
 #include "node/service/errno_cause.h"
 #include "node/service/fd.h"
 #include "node/service/files.h"
@@ -27,6 +30,7 @@
 #include "node/store/rocks_database.h"
 #include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/probe.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/cause.h"
@@ -44,13 +48,16 @@ constexpr auto kPeerAnswerWait = std::chrono::seconds(9);
 // Asks the node at `address` for its name and its time.
 Result<v1::StatusResponse> Ask(const std::string& address,
                                std::chrono::seconds wait = kAnswerWait) {
+  SideProbe probe(address, wait);
   const auto admin = v1::Admin::NewStub(Connect(address, static_cast<int>(wait.count() * 1'000)));
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + wait);
   v1::StatusResponse response;
   const grpc::Status status = admin->Status(&context, {}, &response);
-  if (!status.ok()) return FromGrpc(status, context);
-  return response;
+  if (status.ok()) return response;
+  Status failure = FromGrpc(status, context);
+  if (failure.code() != Code::kUnavailable && failure.code() != Code::kTimeout) return failure;
+  return probe.Explain(failure, kAnswerWait);
 }
 
 Status CheckCertificate(const NodeConfig& config) {
@@ -115,55 +122,88 @@ Status FindExcessRights(const NodeConfig& config) {
 
 // The port must be free, or be used by a running kembard that is this node.
 Status CheckPort(const NodeConfig& config) {
-  const Status free = ListeningSocket::Open(config.listen).status();
-  if (free.ok()) return {};
-  if (!IsOfThisMachine(config.listen)) {
-    return {Code::kPrecondition,
-            Msg("{} has {}, which is no address of this server", {"kembard.toml", config.listen}),
-            Msg("see docs/more/move.md, \"An address changes\"")};
-  }
-  const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen));
+  int error = 0;
+  Status free = ListeningSocket::Open(config.listen, &error).status();
+  if (error == EADDRNOTAVAIL) return NoAddressOfThisServer("kembard.toml", config.listen);
+  if (error != EADDRINUSE) return free;
+  const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen), kPeerAnswerWait);
   if (user.ok() && user->node() == config.name) return {};
   const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
-  return {Code::kPrecondition, free.what(),
-          Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
-              {port})};
+  const Msg seen = user.ok() ? Msg("node {} answers there", {user->node()}) : user.status().what();
+  // Silence, or a certificate that is refused, may well come from this node itself.
+  const bool is_other = user.ok() || user.status().cause() == Cause::kNotKembar;
+  return {
+      Code::kPrecondition, free.what() + "; " + seen,
+      is_other
+          ? Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
+                {port})
+          : Msg("it could not be told whether this node has the port. This names the "
+                "program: sudo ss -ltnp 'sport = :{}'",
+                {port})};
 }
 
-// Writes to a file without a name. A disk that cannot make one may still be sound.
+// Writes to a file without a name. A disk that cannot make one may still be sound. A folder that is
+// missing, closed or full has a check of its own.
 Status CheckDiskWrites(const std::string& folder) {
   const Fd file(::open(folder.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600));
   if (file.ok() && ::write(file.get(), "k", 1) == 1 && ::fsync(file.get()) == 0) return {};
   const int error = errno;
-  if (CauseOfErrno(error) != Cause::kDiskError) return {};
+  const Cause cause = CauseOfErrno(error);
+  if (cause == Cause::kNone) return {};
+  if (cause != Cause::kDiskError)
+    return FileError(Msg("write {}", {folder}), {error, std::generic_category()});
   return Status(Code::kIo, Msg("the disk with {} fails: {}", {folder, ErrnoMsg(error)}),
-                Msg("check that disk, and replace it if it is dead"))
+                error == EROFS || error == ESTALE
+                    ? Msg("see how it is mounted, and why: findmnt -T {}; journalctl -k -n 20",
+                          {ShellWord(folder)})
+                    : Msg("check that disk, and replace it if it is dead"))
       .Because(Cause::kDiskError);
+}
+
+Status CheckFreeSpace(const std::string& folder, uint64_t needed) {
+  const Result<FileSystemSpace> disk = MeasureDisk(folder);
+  if (!disk.ok()) {
+    return disk.status().Prepend(Msg("cannot read the free space of the disk with {}", {folder}));
+  }
+  if (disk->free_inodes == 0) {
+    return Status(Code::kPrecondition,
+                  Msg("all {} inodes of the disk with {} are in use, so no file can be created",
+                      {disk->used_inodes, folder}),
+                  Msg("delete files there that nobody needs. This finds folders with many: sudo "
+                      "du --inodes -x -t 10000 $(stat -c %m {})",
+                      {ShellWord(folder)}))
+        .Because(Cause::kNoInodes);
+  }
+  if (disk->free_bytes >= needed) return {};
+  return Status(Code::kPrecondition,
+                Msg("only {} MiB are free on the disk with {}, and {} are needed",
+                    {disk->free_bytes >> 20, folder, needed >> 20}),
+                Msg("free up disk space there, enlarge the disk, or lower node.disk_reserve"))
+      .Because(Cause::kNoSpace);
 }
 
 Status CheckData(const NodeConfig& config) {
   namespace fs = std::filesystem;
-  RETURN_IF_ERROR(CheckDiskWrites(config.data));
+  Status written = CheckDiskWrites(config.data);
+  if (!written.ok() && written.code() != Code::kFull) return written;
   RETURN_IF_ERROR(CheckDirectoryOwner(config.data));
   std::error_code error;
   fs::path folder = fs::absolute(config.data, error);
+  if (error) return FileError(Msg("cannot use {}", {config.data}), error);
   // A directory that is missing will be created.
-  while (!fs::exists(folder, error) && folder.has_relative_path()) folder = folder.parent_path();
-  if (::access(folder.c_str(), R_OK | W_OK | X_OK) != 0) {
-    return Status(Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), folder.string()}))
-        .Fix("sudo install -d -o " + ShellWord(UserName()) + " -m 700 " + ShellWord(config.data));
+  int refusal = 0;
+  while ((refusal = ::access(folder.c_str(), R_OK | W_OK | X_OK) == 0 ? 0 : errno) == ENOENT &&
+         folder.has_relative_path())
+    folder = folder.parent_path();
+  if (refusal != 0) {
+    Status closed = FileError(Msg("{} cannot write to {}", {UserName(), folder.string()}),
+                              {refusal, std::generic_category()});
+    if (refusal != EACCES) return closed;
+    return closed.Fix("sudo install -d -o " + ShellWord(UserName()) + " -m 700 " +
+                      ShellWord(config.data));
   }
-  const Result<uint64_t> free = FreeBytesAt(folder.string());
-  if (!free.ok()) {
-    return {Code::kIo, Msg("cannot read the free space of the disk with {}", {folder.string()})};
-  }
-  const uint64_t needed = kBlobReserves * config.disk_reserve_bytes;
-  if (*free >= needed) return {};
-  return Status(Code::kPrecondition,
-                Msg("only {} MiB are free on the disk with {}, and {} are needed",
-                    {*free >> 20, folder.string(), needed >> 20}),
-                Msg("free up disk space there, enlarge the disk, or lower node.disk_reserve"))
-      .Because(Cause::kNoSpace);
+  RETURN_IF_ERROR(CheckFreeSpace(folder.string(), kBlobReserves * config.disk_reserve_bytes));
+  return written;  // a quota is not seen in the free space
 }
 
 // `kembar-certificates distrust` leaves a comment in the place of a CA. Nobody must be advised to
@@ -191,14 +231,13 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
   const int64_t asked_us = WallUs();
   const Result<v1::StatusResponse> answer = Ask(peer.address, kPeerAnswerWait);
   if (!answer.ok()) {
-    const bool is_misfit = answer.status().cause() == Cause::kMisfit;
-    return Status(answer.status().code(),
-                  Msg("{} is not responding: {}", {peer.address, answer.status().what()}),
-                  is_misfit ? Msg("trust its CA here: kembar-certificates trust FILE. Has its "
-                                  "certificate expired? Renew it there")
-                            : Msg("start kembard there, let this server through its firewall, and "
-                                  "trust this site's CA there"))
-        .Because(is_misfit ? Cause::kMisfit : Cause::kNodeUnreachable);
+    const Status failure = answer.status();
+    const bool is_away = failure.cause() == Cause::kNone &&
+                         (failure.code() == Code::kUnavailable || failure.code() == Code::kTimeout);
+    return Status(failure.code(), Msg("{} is not responding: {}", {peer.address, failure.what()}),
+                  failure.advice().empty() ? Msg("find the fault at that site: kembarctl doctor")
+                                           : failure.advice())
+        .Because(is_away ? Cause::kNodeUnreachable : failure.cause());
   }
   if (answer->node() != peer.name) {
     return {Code::kPrecondition,

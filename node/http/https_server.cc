@@ -19,6 +19,7 @@
 #include "node/service/log.h"
 #include "replicator/base/bytes.h"
 #include "replicator/base/digest.h"
+#include "replicator/base/time.h"
 
 namespace kembar {
 namespace {
@@ -169,7 +170,10 @@ void OnBrowserRequestEnd(void* /*unused*/, MHD_Connection* /*connection*/, void*
 Status CheckPageCertificate(const PageConfig& config) {
   ASSIGN_OR_RETURN(const PagePem keys, ReadPemOfPage(config));
   if (keys.ends_us > WallUs()) return {};
-  return {Code::kPrecondition, Msg("{} has ended", {config.certificate}),
+  return {Code::kPrecondition,
+          Msg("{} has ended", {config.certificate}) + ": " +
+              Msg("it was valid until {}, and this server's clock says {}",
+                  {FormatTime(keys.ends_us, "%Y-%m-%d"), FormatTime(WallUs(), "%Y-%m-%d")}),
           Msg("kembar-certificates page HOST")};
 }
 

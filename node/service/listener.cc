@@ -19,6 +19,7 @@
 
 #include "node/service/awaiting.h"
 #include "node/service/clock.h"
+#include "node/service/errno_cause.h"
 #include "node/service/refusals.h"
 #include "replicator/base/config_text.h"
 
@@ -34,7 +35,8 @@ constexpr int kSilentSeconds = 5;
 
 constexpr MsgPattern kListenReasons[] = {
     MsgPattern("address already in use"), MsgPattern("permission denied"),
-    MsgPattern("cannot assign requested address"), MsgPattern("name or service not known")};
+    MsgPattern("cannot assign requested address"), MsgPattern("name or service not known"),
+    MsgPattern("temporary failure in name resolution")};
 
 Status CannotListen(const std::string& listen, const char* reason) {
   std::string lower = reason;
@@ -59,23 +61,32 @@ uint64_t SocketNumberOf(int fd) {
 ListeningSocket::ListeningSocket(Fd fd, std::string address)
     : fd_(std::move(fd)), spare_(MakeSignal()), address_(std::move(address)) {}
 
-Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
+Result<ListeningSocket> ListeningSocket::Open(const std::string& listen, int* error) {
   ASSIGN_OR_RETURN(const HostPort where, ParseHostPort(listen));
   const Awaiting awaiting(Awaited::kHostName, where.host);
+  const auto failed = [&listen, error] {
+    const int number = errno;
+    if (error != nullptr) *error = number;
+    return CannotListen(listen, std::strerror(number)).Because(CauseOfErrno(number));
+  };
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = AI_PASSIVE | AI_NUMERICSERV;
   addrinfo* found = nullptr;
   const std::string port = std::to_string(where.port);
-  if (const int error = ::getaddrinfo(where.host.c_str(), port.c_str(), &hints, &found);
-      error != 0) {
-    return CannotListen(listen, ::gai_strerror(error));
+  if (const int code = ::getaddrinfo(where.host.c_str(), port.c_str(), &hints, &found); code != 0) {
+    if (code == EAI_SYSTEM) return failed();
+    return CannotListen(listen, ::gai_strerror(code))
+        .WithHint(Msg("the name {} cannot be resolved. Check the DNS servers in /etc/resolv.conf, "
+                      "or add the name to /etc/hosts",
+                      {where.host}));
   }
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(found, ::freeaddrinfo);
   // "localhost" has an IPv4 and an IPv6 address. Every client tries the IPv4 one.
   while (found->ai_family != AF_INET && found->ai_next != nullptr) found = found->ai_next;
   Fd fd(::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+  if (!fd.ok()) return failed();
   Set(fd.get(), SOL_SOCKET, SO_REUSEADDR, 1);
   Set(fd.get(), IPPROTO_TCP, TCP_NODELAY, 1);  // accepted connections have it too
   // A tunnel with a wrong MTU drops large packets without a word. Both ends keep to this size,
@@ -87,7 +98,7 @@ Result<ListeningSocket> ListeningSocket::Open(const std::string& listen) {
   if (::bind(fd.get(), found->ai_addr, found->ai_addrlen) != 0 ||
       ::listen(fd.get(), kBacklog) != 0 ||
       ::getsockname(fd.get(), reinterpret_cast<sockaddr*>(&bound), &size) != 0) {
-    return CannotListen(listen, std::strerror(errno));
+    return failed();
   }
   const in_port_t chosen = bound.ss_family == AF_INET6
                                ? reinterpret_cast<sockaddr_in6*>(&bound)->sin6_port

@@ -27,7 +27,9 @@ namespace kembar {
 class ListeningSocket {
  public:
   // Listens on HOST:PORT (port 0: any free port). kIo says why it cannot.
-  static Result<ListeningSocket> Open(const std::string& listen);
+  // A system call that fails sets `error` (may be null) to its errno; a name without an address
+  // does not.
+  static Result<ListeningSocket> Open(const std::string& listen, int* error = nullptr);
 
   const Fd& fd() const { return fd_; }
   const std::string& address() const { return address_; }  // has the port that was really chosen

@@ -1,14 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/service/own_address.h"
 
+#include <cerrno>
+
 #include "node/service/listener.h"
 #include "replicator/base/config_text.h"
 
 namespace kembar {
 
-bool IsOfThisMachine(const std::string& address) {
-  const Result<HostPort> at = ParseHostPort(address);
-  return at.ok() && ListeningSocket::Open(JoinHostPort(at->host, 0)).ok();
+Status CheckOwnAddress(const std::string& where, const std::string& address) {
+  ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(address));
+  int error = 0;
+  const Status opened = ListeningSocket::Open(JoinHostPort(at.host, 0), &error).status();
+  return error == EADDRNOTAVAIL ? NoAddressOfThisServer(where, address) : opened;
+}
+
+Status NoAddressOfThisServer(const std::string& where, const std::string& address) {
+  return {Code::kNotFound, Msg("{} has {}, which is no address of this server", {where, address}),
+          Msg("see docs/more/move.md, \"An address changes\"")};
 }
 
 std::string LocalAddressOf(const std::string& listen) {

@@ -6,10 +6,16 @@
 
 #include <string>
 
+#include "replicator/base/status.h"
+
 namespace kembar {
 
-// Whether this machine could listen on the host of this HOST:PORT.
-bool IsOfThisMachine(const std::string& address);
+// Whether this machine could listen on the host of this HOST:PORT. `where` has the address, such as
+// "kembard.toml". kNotFound: the kernel says that it is not of this machine. With any other error,
+// that could not be told.
+Status CheckOwnAddress(const std::string& where, const std::string& address);
+// That kNotFound.
+Status NoAddressOfThisServer(const std::string& where, const std::string& address);
 // Where programs of this machine reach a server that listens there. A router may not lead them to
 // the address that other sites use. Pure.
 std::string LocalAddressOf(const std::string& listen);

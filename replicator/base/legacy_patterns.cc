@@ -234,9 +234,6 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "decided.",
      "SPSE has lost much at once. The warm copy does not follow that until a person has decided."},
     {"SPSE must not touch the warm standby.", "SPSE must not touch the warm copy."},
-    {"start kembard there, let this server through its firewall, and trust this site's CA there",
-     "start kembard there, let this server through its firewall, and trust the authority of this "
-     "site there"},
     {"start the agent of that warm standby", "start the agent of that warm copy"},
     {"stop the agent of this warm standby; a new one begins with an empty database",
      "stop the agent of this warm copy; a new one begins with an empty database"},
@@ -420,10 +417,6 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "This site stores only the deletions of files and the steps of an erasure, so new data of "
      "SPSE gets no second copy. What is stored stays intact. The site goes on by itself when there "
      "is room. The alarm comes when less than disk_reserve is free, or fewer than 64 inodes."},
-    {"trust its CA here: kembar-certificates trust FILE. Has its certificate expired? Renew it "
-     "there",
-     "trust its authority here: kembar-certificates trust FILE. Has its certificate ended? Renew "
-     "it there"},
     {"try again when the network is back. If the primary site is lost, first type: kembarctl "
      "failover",
      "try again when the line works. If the primary site is lost, first type: kembarctl failover"},
@@ -528,6 +521,12 @@ constexpr RewordedPattern kCorrectedPatterns[] = {
      "institution, that peer is refused. The node ignores any other such line.",
      "A line of kembard.toml is well formed, but can never apply. The node runs as if it were not "
      "there."},
+    {"find the fault at that site: kembarctl doctor",
+     "start kembard there, let this server through its firewall, and trust the authority of this "
+     "site there"},
+    {"if that site is new or has a new CA, trust its CA here: kembar-certificates trust FILE",
+     "trust its authority here: kembar-certificates trust FILE. Has its certificate ended? Renew "
+     "it there"},
     {"wait. New data has no second copy", "wait. Nothing is lost"},
 };
 

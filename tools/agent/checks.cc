@@ -1,13 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 // checks.cc — see tasks.h: what an agent tests before it starts, and before a reload.
+#include <fcntl.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <system_error>
 
 #include "node/service/awaiting.h"
 #include "node/service/clock.h"
+#include "node/service/fd.h"
+#include "node/service/files.h"
 #include "node/service/program.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
@@ -18,6 +23,7 @@
 #include "tools/agent/postgres/space_checks.h"
 #include "tools/agent/tasks.h"
 #include "tools/common/client/failure_cause.h"
+#include "tools/common/files/file_system.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/restore/rows/standby.h"
@@ -94,8 +100,11 @@ Status CheckReadable(const std::string& dir) {
       "a file server ignores the capability CAP_DAC_READ_SEARCH: run the agent as the user who "
       "owns the files (User= in sudo systemctl edit kembar-agent), or on the file server itself");
   const Result<files::Tree> tree = files::Tree::Open(dir);
-  if (tree.status().cause() == Cause::kFilesUnreadable)
-    return tree.status().WithHint(kByCapability);
+  if (tree.status().cause() == Cause::kFilesUnreadable) {
+    const Fd closed(::open(dir.c_str(), O_PATH | O_CLOEXEC));
+    return tree.status().WithHint(closed.ok() && files::IsRemote(closed.get()) ? kByOwner
+                                                                               : kByCapability);
+  }
   RETURN_IF_ERROR(tree.status());
   files::TreeScan scan = tree->Scan("", {});
   std::vector<std::string> unreadable = std::move(scan.unreadable);
@@ -108,13 +117,18 @@ Status CheckReadable(const std::string& dir) {
   }
   if (unreadable.empty()) return {};
   const Cause cause = files::CauseOfUnreadable(scan.causes);
-  const Msg by_rights = scan.remote ? Msg(kByOwner) : Msg(kByCapability);
-  return Status(Code::kPrecondition,
-                Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
-                    {UserName(), unreadable.size(), dir, unreadable.front()}),
-                cause == Cause::kDiskError ? Msg("its disk answers with errors; see journalctl -k")
-                                           : by_rights)
-      .Because(cause);
+  const auto has_cause = [&](const std::string& path) { return scan.causes[path] == cause; };
+  const auto found = std::ranges::find_if(unreadable, has_cause);
+  const std::string& example = found == unreadable.end() ? unreadable.front() : *found;
+  Msg what = Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
+                 {UserName(), unreadable.size(), dir, example});
+  // A scan keeps no error numbers.
+  if (const Status again = tree->OpenFile(example).status(); again.code() == Code::kIo)
+    what += " (" + again.what() + ")";
+  Msg hint;
+  if (cause == Cause::kDiskError) hint = Msg("its disk answers with errors; see journalctl -k");
+  if (cause == Cause::kFilesUnreadable) hint = scan.remote ? kByOwner : kByCapability;
+  return Status(Code::kPrecondition, what, hint).Because(cause);
 }
 
 Status CheckDatabaseStandby(const common::DatabaseStandbyConfig& config) {
@@ -125,8 +139,10 @@ Status CheckDatabaseStandby(const common::DatabaseStandbyConfig& config) {
 Status CheckStandbyDirectory(const std::string& dir) {
   RETURN_IF_ERROR(files::Tree::Open(dir).status());
   if (::access(dir.c_str(), R_OK | W_OK | X_OK) == 0) return {};
-  return {Code::kPrecondition, Msg("{} cannot write to {}", {UserName(), dir}),
-          Msg("sudo chown {} {}", {UserName(), ShellWord(dir)})};
+  const std::error_code error(errno, std::generic_category());
+  Status closed = FileError(Msg("{} cannot write to {}", {UserName(), dir}), error);
+  if (error.value() != EACCES) return closed;
+  return closed.WithHint(Msg("sudo chown {} {}", {UserName(), ShellWord(dir)}));
 }
 
 // Adds the checks of an agent to a run.

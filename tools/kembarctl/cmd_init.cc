@@ -86,16 +86,23 @@ Status AskCode(const Context& context, InitOptions* site) {
 // An address that this server does not have is that of a router.
 Status ChooseListen(const Context& context, InitOptions* site) {
   ASSIGN_OR_RETURN(const HostPort announced, ParseHostPort(site->address));
-  if (site->listen.empty() && IsOfThisMachine(site->address)) site->listen = site->address;
+  const Status own = site->listen.empty() ? CheckOwnAddress("--address", site->address) : Status();
+  if (site->listen.empty() && own.ok()) site->listen = site->address;
   if (site->listen.empty()) {
-    Note(Msg("{} is no address of this server. Go on only if it is that of a router.",
-             {announced.host}));
+    Note(own.code() == Code::kNotFound
+             ? Msg("{} is no address of this server. Go on only if it is that of a router.",
+                   {announced.host})
+             : Msg("It is not known whether {} is an address of this server: {}.",
+                   {announced.host, own.ToMsg()}));
     const char* const all = announced.host.find(':') == std::string::npos ? "0.0.0.0" : "::";
     RETURN_IF_ERROR(AskFor(context, Msg("Address to which the router forwards"), "--listen",
                            JoinHostPort(all, announced.port), &site->listen, &site->answered));
   }
   if (!ParseHostPort(site->listen).ok()) site->listen = JoinHostPort(site->listen, announced.port);
-  if (!IsOfThisMachine(site->listen) || ParseHostPort(site->listen)->port == 0) {
+  const Status usable = CheckOwnAddress("--listen", site->listen);
+  if (!usable.ok() && usable.code() != Code::kNotFound)
+    return WrongUsage(usable.what(), usable.advice());
+  if (!usable.ok() || ParseHostPort(site->listen)->port == 0) {
     return WrongUsage(
         Msg("{} has {}, which is no address of this server", {"--listen", site->listen}),
         Msg("name the router's address with --address"));

@@ -148,6 +148,15 @@ Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<Check
       view.ok() ? common::RecoveryPointSummary(*view, ReaderNowUs(), ReaderLanguage()) : "";
   std::string head = recovery_point.empty() ? "" : Printable(recovery_point) + "\n";
   if (faultless) head = DoctorHeadline(asked, recovery_point, answer.json["passed"].get<size_t>());
+  if (!faultless && !view.ok())
+    head = Say("It is not known whether the data is safe, because no site has given its status.") +
+           "\n";
+  // Without a site's verdict, an agent that reaches no node is known to record nothing.
+  const auto is_cut_off = [](const CheckResult& check) {
+    return check.program == "kembar-agent" && check.what == "nodes" && !check.result.ok();
+  };
+  const bool is_critical = verdict.severity == Severity::kCritical ||
+                           (!view.ok() && std::ranges::any_of(checks, is_cut_off));
   // A fault is a warning at least, and the first word is never milder than that of `status`.
   const Layout critical = Line("Critical: {count} {fault|faults}, {passed} {check|checks} passed.");
   answer.json["next"] = common::StepsJson(steps);
@@ -155,8 +164,7 @@ Answer DoctorAnswer(const Result<common::LogView>& view, const std::vector<Check
   answer.layout = [=, faults = answer.layout](const common::Json& json) {
     const std::string text = faults(WithoutHintsOf(steps, json));
     const size_t second_line = text.find('\n') + 1;
-    const std::string count =
-        verdict.severity == Severity::kCritical ? critical(json) : text.substr(0, second_line);
+    const std::string count = is_critical ? critical(json) : text.substr(0, second_line);
     return (faultless ? "" : count) + head + text.substr(second_line) + next;
   };
   return answer;

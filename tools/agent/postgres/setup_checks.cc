@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/disk.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/schema/writer.h"
 #include "tools/agent/base/log_client.h"
@@ -87,8 +88,10 @@ CheckResult CheckSpaceForWal(const ServerFacts& facts, const common::PostgresCon
     return check;
   }
   if (!config.wal_dir.empty() && !facts.disk) {
+    const Status why = MeasureDisk(config.wal_dir).status();  // it names the directory
     check.result = {Code::kInvalid,
-                    Msg("postgres.wal_dir cannot be measured: {}", {config.wal_dir}),
+                    Msg("postgres.wal_dir cannot be measured: {}",
+                        {why.ok() ? Msg::Plain(config.wal_dir) : why.what()}),
                     Msg("name a directory on the disk of pg_wal that the agent's user can reach")};
   }
   if (facts.limits_wal || !check.result.ok()) return check;

@@ -15,6 +15,9 @@
 #include "node/service/files.h"
 #include "node/service/own_address.h"
 #include "proto/wire/credentials.h"
+#include "proto/wire/probe.h"
+#include "proto/wire/rpc_status.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/text/texts.h"
 #include "tools/common/settings/saved_sites.h"
@@ -50,6 +53,14 @@ Status CannotDialBack(const std::string& from, const std::string& to, const std:
               {SiteName(from), SiteName(to), address, SiteName(to), SiteName(from)}),
           Msg("open that port in the firewall, forward it in the router, or use a VPN. See "
               "docs/more/move.md, \"An office behind a router\"")};
+}
+
+// `fault` with what was seen at the address. If a name is not resolved, no other remedy can help.
+Status WithAnswer(const Status& fault, const Result<v1::StatusResponse>& answer) {
+  const Status failure = answer.status();
+  const Msg seen = answer.ok() ? Msg("node {} answers there", {answer->node()}) : failure.what();
+  return {fault.code(), fault.what() + " (" + seen + ")",
+          failure.cause() == Cause::kNameUnresolved ? failure.advice() : fault.advice()};
 }
 
 Status OldAddressAt(const std::string& site, const std::string& of, const std::string& old,
@@ -90,13 +101,14 @@ void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
   for (const auto& [file, addresses] : AddressesInFiles(dir)) {
     for (const std::string& address : addresses) {
       if (known.contains(address)) continue;
-      const Status asked = answers->Of(address).status();
-      if (asked.ok() || asked.code() == Code::kDenied) continue;
-      checks->push_back(AddressFault({Code::kPrecondition,
-                                      Msg("{} has the address {}, which no site has in "
-                                          "kembard.toml, and where nothing responds",
-                                          {file, address}),
-                                      kSeeAddressChanges}));
+      const Result<v1::StatusResponse> answer = answers->Of(address);
+      if (answer.ok() || answer.status().code() == Code::kDenied) continue;
+      const Status fault(Code::kPrecondition,
+                         Msg("{} has the address {}, which no site has in kembard.toml, and where "
+                             "nothing responds",
+                             {file, address}),
+                         kSeeAddressChanges);
+      checks->push_back(AddressFault(WithAnswer(fault, answer)));
       // Any other file may be a copy that no program reads.
       const std::string name = std::filesystem::path(file).filename();
       if (name != common::kSavedSitesFile && name != "agent.toml" && name != "notify.toml")
@@ -121,9 +133,9 @@ CheckResult CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
                             : OldAddressAt(peer.name, node.name, back->address(), node.address));
   }
   CheckResult unknown = AddressFault({});
-  unknown.warning = {Code::kUnavailable,
-                     Msg("it is not known whether {} can dial this server", {SiteName(peer.name)}),
-                     Msg("type there: kembarctl doctor")};
+  Msg what = Msg("it is not known whether {} can dial this server", {SiteName(peer.name)});
+  if (!back.ok()) what += ": " + back.status().what();
+  unknown.warning = {Code::kUnavailable, what, Msg("type there: kembarctl doctor")};
   return unknown;
 }
 
@@ -138,16 +150,21 @@ void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
     const auto own = std::ranges::find(of_node, "node " + peer.name, &CheckResult::what);
     if (own == of_node.end()) {
       // The configuration has no address of this peer, so people have chosen one direction.
-      if (!WasDialled(peer.name, answers->Of(announced)))
+      if (const auto answer = answers->Of(announced); !WasDialled(peer.name, answer))
         found->checks.emplace_back(AddressFault({})).warning =
-            CannotDialBack(node.name, peer.name, announced);
+            WithAnswer(CannotDialBack(node.name, peer.name, announced), answer);
     } else if (own->result.ok()) {
       // A hub does not ask all its offices.
       if (here.logs_size() == 1) found->checks.push_back(CheckWayBack(node, peer));
-    } else if (!WasDialled(peer.name, answers->Of(peer.address))) {
-      found->instead.emplace_back(*own).result =
+    } else if (const auto answer = answers->Of(peer.address); !WasDialled(peer.name, answer)) {
+      // A name without an address, or a foreign certificate, is the real cause already.
+      const Cause cause = own->result.cause();
+      if (cause == Cause::kNameUnresolved || (peer.address == announced && !IsUnreachable(cause)))
+        continue;
+      found->instead.emplace_back(*own).result = WithAnswer(
           peer.address == announced ? CannotDialBack(node.name, peer.name, announced)
-                                    : OldAddressAt(node.name, peer.name, peer.address, announced);
+                                    : OldAddressAt(node.name, peer.name, peer.address, announced),
+          answer);
     }
   }
 }
@@ -155,9 +172,16 @@ void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
 }  // namespace
 
 Result<v1::StatusResponse> StatusAtAddress(const std::string& address, client::Millis wait) {
+  SideProbe probe(address, wait);
   client::ChannelPool channels(wait);
-  return client::Call(channels.Get(address)->admin.get(), &v1::Admin::Stub::Status,
-                      v1::StatusRequest(), wait, Msg::Plain(address));
+  grpc::ClientContext call;
+  client::Deadline::After(wait).ApplyTo(&call);
+  v1::StatusResponse response;
+  const Status failure = FromGrpc(channels.Get(address)->admin->Status(&call, {}, &response), call);
+  if (failure.ok()) return response;
+  const bool is_unreached =
+      failure.code() == Code::kUnavailable || failure.code() == Code::kTimeout;
+  return is_unreached ? probe.Explain(failure, client::Millis(1'000)) : failure;
 }
 
 Status UseSavedCertificate(const std::string& dir) {
@@ -180,11 +204,11 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   const client::Deadline deadline = own.deadline();
   for (client::Backoff backoff(client::Millis(200), client::Millis(1'000));;) {
     ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
-    if (WasDialled(other.name(), StatusAtAddress(other.address(), client::kUsualPatience)))
-      return {};
+    const auto answer = StatusAtAddress(other.address(), client::kUsualPatience);
+    if (WasDialled(other.name(), answer)) return {};
     if (backoff.Wait(deadline)) continue;
     if (LinkedSites(here).contains(other.name()))
-      return CannotDialBack(here.node(), other.name(), other.address());
+      return WithAnswer(CannotDialBack(here.node(), other.name(), other.address()), answer);
     return {Code::kUnavailable,
             Msg("the node of {} is not responding at {} yet",
                 {SiteName(other.name()), other.address()}),
@@ -236,11 +260,10 @@ AddressFindings AddressChecks(const std::string& dir, const std::vector<CheckRes
 
 std::vector<CheckResult> PageAddressChecks(const std::string& dir) {
   const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
-  if (!node.ok() || node->page.listen.empty() || IsOfThisMachine(node->page.listen)) return {};
-  return {AddressFault(
-      {Code::kPrecondition,
-       Msg("{} has {}, which is no address of this server", {"kembard.toml", node->page.listen}),
-       kSeeAddressChanges})};
+  if (!node.ok() || node->page.listen.empty()) return {};
+  const Status own = CheckOwnAddress("kembard.toml", node->page.listen);
+  if (own.ok()) return {};
+  return {AddressFault(own)};
 }
 
 }  // namespace kembar::office

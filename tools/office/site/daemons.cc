@@ -43,31 +43,33 @@ CheckResult CheckOfDaemon(const std::string& program, const common::Json& json) 
 }
 
 // Empty if systemd does not run, or does not know the unit.
-std::string UnitProperty(const std::string& unit, const std::string& name) {
-  if (!HasSystemd()) return "";
-  const Result<std::string> shown = OutputOf({.argv = {"systemctl", "show", "-p", name, unit}});
-  if (!shown.ok() || !shown->starts_with(name + "=")) return "";
-  return shown->substr(name.size() + 1, shown->find('\n') - name.size() - 1);
+Result<std::string> UnitProperty(const std::string& unit, const std::string& name) {
+  if (!HasSystemd()) return std::string();
+  ASSIGN_OR_RETURN(const std::string shown,
+                   OutputOf({.argv = {"systemctl", "show", "-p", name, unit}}));
+  if (!shown.starts_with(name + "=")) return std::string();
+  return shown.substr(name.size() + 1, shown.find('\n') - name.size() - 1);
 }
 
-// A daemon whose start fails leaves the reason with systemd (daemon.cc), which keeps trying.
-Status WhyNotRunning(const std::string& program) {
-  const bool agent = program == "kembar-agent";
-  const Status down =
-      Status(Code::kPrecondition, agent ? Msg("the agent does not run, so it records nothing")
-                                        : Msg("the node does not run"))
-          .Because(Cause::kServiceDown);
-  const common::Json failure = ParseJson<common::Json>(UnitProperty(program, "StatusText"));
-  if (failure.is_object() && UnitProperty(program, "SubState") == "auto-restart") {
-    const Status why = CheckOfDaemon(program, failure).result.Prepend(down.what());
-    if (!why.ok()) return why.cause() == Cause::kNone ? why.Because(down.cause()) : why;
-  }
-  if (agent && CanProtect().ok()) return down.Fix("sudo kembarctl protect");
-  const std::string state = UnitProperty(program, "UnitFileState");
-  const std::string enable = "sudo systemctl enable --now " + program;
-  if (state.starts_with("masked"))
-    return down.Fix("sudo systemctl unmask " + program + " && " + enable);
-  return down.Fix(state == "disabled" ? enable : "sudo systemctl restart " + program);
+Result<UnitFacts> ReadUnitFacts(const std::string& unit) {
+  UnitFacts facts;
+  ASSIGN_OR_RETURN(facts.status_text, UnitProperty(unit, "StatusText"));
+  ASSIGN_OR_RETURN(facts.sub_state, UnitProperty(unit, "SubState"));
+  ASSIGN_OR_RETURN(facts.file_state, UnitProperty(unit, "UnitFileState"));
+  ASSIGN_OR_RETURN(facts.result, UnitProperty(unit, "Result"));
+  return facts;
+}
+
+// The state follows the program's name, which is in parentheses. A process that has just ended has
+// none.
+Status CheckNotStopped(const std::string& program, int process) {
+  const std::string id = std::to_string(process);
+  const std::string stat = FirstLineOf("/proc/" + id + "/stat");
+  const size_t name_end = stat.rfind(')');
+  if (name_end == std::string::npos || stat.compare(name_end, 3, ") T") != 0) return {};
+  return Status(Code::kPrecondition,
+                Msg("process {} of {} was stopped by a signal, and does nothing", {id, program}))
+      .Fix("sudo kill -CONT " + id);
 }
 
 // A daemon that passes all its own checks still protects nothing while it does not run.
@@ -78,7 +80,15 @@ CheckResult CheckRunning(const std::string& program, const std::string& file) {
   const auto reports = [&program](const Msg& what, const Msg& hint) {
     return CheckResult{"running", {Code::kPrecondition, what, hint}, {}, program, /*blocks=*/false};
   };
-  if (!DaemonRuns(program, file)) return blocks(WhyNotRunning(program));
+  // A process is recognised by its file.
+  if (std::error_code error; !std::filesystem::exists(file, error) && error) {
+    const Msg unknown = Msg("it is not known whether {} runs", {program});
+    return blocks(FileError(Msg::Plain(file), error).Prepend(unknown));
+  }
+  const int process = DaemonProcess(program, file);
+  if (process == 0)
+    return blocks(WhyNotRunning(program, ReadUnitFacts(program), CanProtect().ok()));
+  if (Status stopped = CheckNotStopped(program, process); !stopped.ok()) return blocks(stopped);
   if (program != "kembar-agent") return blocks({});
   const Result<common::AgentFile> config = common::ReadAgentFile(file);
   if (!config.ok() || config->http.empty()) return blocks(config.status());
@@ -179,6 +189,32 @@ bool MayBeConfigured(const std::string& file) {
 }
 
 }  // namespace
+
+// A daemon whose start fails leaves the reason with systemd (daemon.cc), which keeps trying.
+Status WhyNotRunning(const std::string& program, const Result<UnitFacts>& unit, bool can_protect) {
+  const bool agent = program == "kembar-agent";
+  Msg what =
+      agent ? Msg("the agent does not run, so it records nothing") : Msg("the node does not run");
+  if (!unit.ok()) {
+    return Status(Code::kPrecondition,
+                  what + "; " + Msg("systemd could not be asked why: {}", {unit.status().what()}),
+                  Msg::Plain("sudo journalctl -n 20 -u " + program))
+        .Because(Cause::kServiceDown);
+  }
+  const common::Json failure = ParseJson<common::Json>(unit->status_text);
+  if (failure.is_object() && unit->sub_state == "auto-restart") {
+    const Status why = CheckOfDaemon(program, failure).result.Prepend(what);
+    if (!why.ok()) return why.cause() == Cause::kNone ? why.Because(Cause::kServiceDown) : why;
+  }
+  if (!unit->result.empty() && unit->result != "success")
+    what += "; " + Msg("systemd says that it has ended with the result {}", {unit->result});
+  const Status down = Status(Code::kPrecondition, what).Because(Cause::kServiceDown);
+  if (agent && can_protect) return down.Fix("sudo kembarctl protect");
+  const std::string enable = "sudo systemctl enable --now " + program;
+  if (unit->file_state.starts_with("masked"))
+    return down.Fix("sudo systemctl unmask " + program + " && " + enable);
+  return down.Fix(unit->file_state == "disabled" ? enable : "sudo systemctl restart " + program);
+}
 
 Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir) {
   std::vector<CheckResult> checks;

@@ -16,6 +16,15 @@ namespace kembar::office {
 inline constexpr std::pair<const char*, const char*> kDaemons[] = {{"kembard", "kembard.toml"},
                                                                    {"kembar-agent", "agent.toml"}};
 
+// The properties StatusText, SubState, UnitFileState and Result of a service. Empty: systemd does
+// not run, or does not know it.
+struct UnitFacts {
+  std::string status_text = {}, sub_state = {}, file_state = {}, result = {};
+};
+// The fault of a daemon that has no process. `unit` is an error if systemd could not be asked.
+// Pure.
+Status WhyNotRunning(const std::string& program, const Result<UnitFacts>& unit, bool can_protect);
+
 // Lets the daemons that are configured in `dir` test themselves, and looks whether they run.
 // kNotFound: none is configured.
 Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir);

@@ -66,16 +66,21 @@ std::map<std::string, FirewallZone> ReadFirewallZones(const std::string& text) {
   return zones;
 }
 
-// Empty: the answer is "no", or firewalld does not run.
-std::string AskFirewalld(std::vector<std::string> words, bool permanent = false) {
+Result<std::string> ReadFirewalld(std::vector<std::string> words, bool permanent) {
   if (permanent) words.insert(words.begin(), "--permanent");
   words.insert(words.begin(), "firewall-cmd");
-  const Result<std::string> output = OutputOf({.argv = std::move(words)});
-  return output.ok() ? std::string(absl::StripAsciiWhitespace(*output)) : "";
+  ASSIGN_OR_RETURN(const std::string output, OutputOf({.argv = std::move(words)}));
+  return std::string(absl::StripAsciiWhitespace(output));
+}
+
+// For a question to which firewall-cmd says "no" by failing. Then it is empty.
+std::string AskFirewalld(std::vector<std::string> words, bool permanent = false) {
+  const Result<std::string> output = ReadFirewalld(std::move(words), permanent);
+  return output.ok() ? *output : "";
 }
 
 // The zone of the interface that has this address, or else the default one.
-std::string FirewallZoneOf(const std::string& host) {
+Result<std::string> FirewallZoneOf(const std::string& host) {
   ifaddrs* all = nullptr;
   std::string zone;
   if (::getifaddrs(&all) != 0) all = nullptr;
@@ -92,7 +97,8 @@ std::string FirewallZoneOf(const std::string& host) {
     if (its == host)
       zone = AskFirewalld({"--get-zone-of-interface=" + label.substr(0, label.find(':'))});
   }
-  return zone.empty() ? AskFirewalld({"--get-default-zone"}) : zone;
+  if (zone.empty()) return ReadFirewalld({"--get-default-zone"}, /*permanent=*/false);
+  return zone;
 }
 
 }  // namespace
@@ -122,28 +128,32 @@ bool ZonesLetIn(const std::string& zones, const std::string& zone, uint16_t port
   return false;
 }
 
-Status CheckFirewall(const std::string& listen) {
+Result<FirewallFinding> CheckFirewall(const std::string& listen) {
   ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(listen));
-  if (IsLoopback(at.host) || ::geteuid() != 0 || AskFirewalld({"--state"}).empty()) return {};
-  const std::string zone = FirewallZoneOf(at.host), port = std::to_string(at.port) + "/tcp";
-  const auto ports_of = [](const std::string& service) {
-    return AskFirewalld({"--service=" + service, "--get-ports"}, /*permanent=*/true);
-  };
-  const auto is_open = [&](bool permanent) {
-    return !AskFirewalld({"--zone=" + zone, "--query-port=" + port}, permanent).empty() ||
-           ZonesLetIn(AskFirewalld({"--list-all-zones"}, permanent), zone, at.port, ports_of);
+  if (IsLoopback(at.host) || ::geteuid() != 0 || AskFirewalld({"--state"}).empty())
+    return FirewallFinding();
+  ASSIGN_OR_RETURN(const std::string zone, FirewallZoneOf(at.host));
+  const std::string port = std::to_string(at.port) + "/tcp";
+  const auto is_open = [&](bool permanent) -> Result<bool> {
+    if (!AskFirewalld({"--zone=" + zone, "--query-port=" + port}, permanent).empty()) return true;
+    ASSIGN_OR_RETURN(const std::string zones, ReadFirewalld({"--list-all-zones"}, permanent));
+    return ZonesLetIn(zones, zone, at.port, [](const std::string& service) {
+      return AskFirewalld({"--service=" + service, "--get-ports"}, /*permanent=*/true);
+    });
   };
   // A reload would also open the port, but it drops the rules that others have not saved.
   const std::string add = "--zone=" + zone + " --add-port=" + port;
-  if (!is_open(false)) {
-    return Status(Code::kPrecondition,
-                  Msg("firewalld lets no other machine reach port {}", {at.port}))
-        .Fix("sudo firewall-cmd " + add + " && sudo firewall-cmd --permanent " + add);
+  ASSIGN_OR_RETURN(const bool is_open_now, is_open(false));
+  if (!is_open_now) {
+    return FirewallFinding{
+        Status(Code::kPrecondition, Msg("firewalld lets no other machine reach port {}", {at.port}))
+            .Fix("sudo firewall-cmd " + add + " && sudo firewall-cmd --permanent " + add)};
   }
-  if (is_open(true)) return {};
-  return Status(Code::kPrecondition,
-                Msg("firewalld will close port {} at its next start", {at.port}))
-      .Fix("sudo firewall-cmd --permanent " + add);
+  ASSIGN_OR_RETURN(const bool stays_open, is_open(true));
+  if (stays_open) return FirewallFinding();
+  return FirewallFinding{
+      Status(Code::kPrecondition, Msg("firewalld will close port {} at its next start", {at.port}))
+          .Fix("sudo firewall-cmd --permanent " + add)};
 }
 
 }  // namespace kembar::office

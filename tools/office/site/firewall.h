@@ -19,8 +19,12 @@ namespace kembar::office {
 bool ZonesLetIn(const std::string& zones, const std::string& zone, uint16_t port,
                 const std::function<std::string(const std::string& service)>& ports_of);
 
-// Checks the port of HOST:PORT, for now and for the next start. The hint has the commands. It
-// passes if firewalld does not run, if this process is not root and cannot ask, and for loopback.
-Status CheckFirewall(const std::string& listen);
+struct FirewallFinding {
+  Status closed = {};  // its hint has the commands
+};
+// Checks the port of HOST:PORT, for now and for the next start. It finds nothing if firewalld does
+// not run, if this process is not root and cannot ask, and for loopback. An error: firewalld runs,
+// but could not be asked.
+Result<FirewallFinding> CheckFirewall(const std::string& listen);
 
 }  // namespace kembar::office

@@ -72,8 +72,10 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
 // but repeatedly hangs up on kembarctl.
 Status CheckOperatorAccepted(const std::string& address, bool answers_node, NodeAnswers* answers) {
   const auto is_refusal = [answers_node](const Status& answer) {
-    return answer.code() == Code::kDenied || (answers_node && answer.code() == Code::kUnavailable &&
-                                              answer.cause() != Cause::kNodeUnreachable);
+    const Cause cause = answer.cause();
+    return answer.code() == Code::kDenied ||
+           (answers_node && answer.code() == Code::kUnavailable &&
+            (cause == Cause::kRefusedThere || cause == Cause::kMisfit || cause == Cause::kNone));
   };
   if (!is_refusal(answers->Of(address).status())) return {};
   const Awaiting awaiting(Awaited::kNode, address);

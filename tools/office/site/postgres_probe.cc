@@ -22,10 +22,16 @@ Result<CheckResult> ProbeDatabase(const common::PostgresConfig& config,
                                   const FoundDatabase& database, const std::string& role,
                                   bool is_installed) {
   ASSIGN_OR_RETURN(const auto connection, ConnectToLocal(database));
-  ASSIGN_OR_RETURN(PostgresFacts facts,
-                   postgres::ReadAccessOfAgent(
-                       connection.get(), role, config.publication, config.slot,
-                       [&](const TableName& table) { return common::Captures(config, table); }));
+  Result<PostgresFacts> read = postgres::ReadAccessOfAgent(
+      connection.get(), role, config.publication, config.slot,
+      [&](const TableName& table) { return common::Captures(config, table); });
+  if (!read.ok()) {
+    return CheckResult{
+        "access",
+        {},
+        read.status().Prepend(Msg("the agent's access to PostgreSQL could not be tested"))};
+  }
+  PostgresFacts& facts = *read;
   if (!facts.has_tables) return DatabaseIsGone(database.name, database.port);
   if (facts.standby) return PlanPostgres(facts).status();
   postgres::AccessRepair repair = postgres::RepairOf(postgres::PlaceOfDsn(config.dsn), role);

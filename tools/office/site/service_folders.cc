@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <map>
 
@@ -135,6 +136,7 @@ Status CheckDataFolder(const std::string& data) {
     above = above.parent_path();
   return AsUser(*service, [&]() -> Status {
     if (::faccessat(AT_FDCWD, above.c_str(), X_OK, AT_EACCESS) == 0) return {};
+    if (errno != EACCES) return SystemError(Msg("cannot use {}", {above}));
     return {Code::kPrecondition, Msg("the user kembar may not enter {}", {above}),
             Msg("choose a folder outside the home of another user, such as /home/kembar")};
   });

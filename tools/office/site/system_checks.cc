@@ -53,10 +53,20 @@ CheckResult JudgeSelinux(const std::string& program, const std::string& label) {
 std::vector<CheckResult> FirewallAndSelinuxChecks(const std::string& listen,
                                                   const std::string& page) {
   std::vector<CheckResult> checks;
-  if (const Status closed = listen.empty() ? Status() : CheckFirewall(listen); !closed.ok())
+  const auto closed_port = [&checks](const std::string& address) -> Status {
+    if (address.empty()) return {};
+    const Result<FirewallFinding> found = CheckFirewall(address);
+    if (found.ok()) return found->closed;
+    const Msg unknown =
+        Msg("it is not known whether firewalld lets other machines reach {}", {address});
+    checks.push_back(
+        {.what = "firewalld", .warning = found.status().Prepend(unknown), .program = "kembard"});
+    return {};
+  };
+  if (const Status closed = closed_port(listen); !closed.ok())
     checks.push_back({.what = "firewalld", .result = closed, .program = "kembard"});
   // An office may choose to show the page to nobody.
-  if (const Status closed = page.empty() ? Status() : CheckFirewall(page); !closed.ok()) {
+  if (const Status closed = closed_port(page); !closed.ok()) {
     checks.push_back({.what = "firewalld",
                       .warning = closed.Prepend(Msg("the committee's page")),
                       .program = "kembard"});

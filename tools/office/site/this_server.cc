@@ -60,7 +60,7 @@ Result<std::string> FetchPage(const std::string& address, const std::string& pat
   std::string page;
   transfer.KeepAnswer(&page, size_t{16} << 20);
   if (transfer.Run() == CURLE_OK) return page;
-  return Status(Code::kUnavailable, Msg("{} is not responding", {address}));
+  return Status(Code::kUnavailable, Msg("{} is not responding: {}", {address, transfer.Failure()}));
 }
 
 }  // namespace kembar::office

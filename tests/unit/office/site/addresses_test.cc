@@ -43,5 +43,14 @@ TEST(NodeAnswers, AsksAllAddressesAtTheSameTimeAndEachOnce) {
   EXPECT_EQ(calls, 2);
 }
 
+TEST(SiteAddressesTest, ANameWithoutAnAddressIsNoChangedAddress) {
+  EXPECT_TRUE(CheckOwnAddress("kembard.toml", "127.0.0.1:7401").ok());
+  EXPECT_EQ(CheckOwnAddress("kembard.toml", "203.0.113.7:7401").code(), Code::kNotFound);
+  // This label is too long for DNS, so no server is asked.
+  const Status unresolved = CheckOwnAddress("kembard.toml", std::string(70, 'a') + ".invalid:7401");
+  EXPECT_EQ(unresolved.code(), Code::kIo);
+  EXPECT_THAT(unresolved.hint(), ::testing::HasSubstr("cannot be resolved"));
+}
+
 }  // namespace
 }  // namespace kembar::office

@@ -7,6 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/assert_ok.h"
+#include "tools/office/site/daemons.h"
 #include "tools/office/site/firewall.h"
 #include "tools/office/site/service_folders.h"
 
@@ -77,6 +78,16 @@ TEST(Selinux, AProgramWithAForeignLabelIsAFault) {
   EXPECT_THAT(JudgeSelinux("/opt/kembar/bin/kembard", "unconfined_u:object_r:admin_home_t:s0")
                   .result.ToString(),
               ::testing::HasSubstr("sudo restorecon -R /opt/kembar"));
+}
+
+TEST(WhyNotRunning, PassesOnWhatSystemdSaysOrThatItCouldNotBeAsked) {
+  const Status killed = WhyNotRunning("kembard", UnitFacts{.result = "oom-kill"}, false);
+  EXPECT_THAT(killed.message(), ::testing::HasSubstr("oom-kill"));
+  EXPECT_EQ(killed.command(), "sudo systemctl restart kembard");
+  const Status no_bus(Code::kIo, Msg::Plain("Failed to connect to bus"));
+  const Status unknown = WhyNotRunning("kembard", no_bus, false);
+  EXPECT_THAT(unknown.message(), ::testing::HasSubstr("Failed to connect to bus"));
+  EXPECT_EQ(unknown.command(), "");
 }
 
 }  // namespace
