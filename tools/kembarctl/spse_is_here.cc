@@ -4,9 +4,10 @@
 #include "tools/kembarctl/next_step.h"
 #include "tools/office/move/move.h"
 #include "tools/office/move/plan_text.h"
-#include "tools/office/move/revert_takeover.h"
 #include "tools/office/site/protect.h"
+#include "tools/office/switching/failover.h"
 #include "tools/office/switching/late_data.h"
+#include "tools/office/switching/split_brain.h"
 
 namespace kembar::ctl {
 namespace {
@@ -53,8 +54,9 @@ Result<Answer> PlanAndMove(Context* context, const office::NamedPlaces& named, b
   RETURN_IF_ERROR(context->terminal.Confirm(Msg("Type {} to continue:", {"here"}), "here"));
   const std::string reason = "the takeover is taken back";
   if (!plan.diverged.empty()) {
-    RETURN_IF_ERROR(office::EndSplitBrain(plan.handle, plan.site, reason));
-    Note(Msg("The sites have one log again."));
+    RETURN_IF_ERROR(office::RepairSite(plan.handle, plan.site, reason).status());
+    RETURN_IF_ERROR(plan.handle.cluster()->Refresh());
+    if (office::DivergedSite(plan.handle).empty()) Note(Msg("The sites have one log again."));
     return PlanAndMove(context, named, dry_run);
   }
   ASSIGN_OR_RETURN(office::MoveOutcome done, office::CarryOutMove(plan, reason));

@@ -20,6 +20,7 @@
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/this_server.h"
 #include "tools/office/switching/late_data.h"
+#include "tools/office/switching/split_brain.h"
 #include "tools/office/takeover/leave.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/remote_plan.h"

@@ -54,7 +54,7 @@ struct MovePlan {
   // The site at which the log says that SPSE works, if that is not this one.
   std::string other_site = {};
   // After a split brain: the site whose log has stopped. No agent can record then, so the plan is
-  // only a preview, made with the other site's log. It must be made again after EndSplitBrain.
+  // only a preview, made with the other site's log. It must be made again after RepairSite.
   std::string diverged = {};
   // The sources whose agents at the other site must still be stopped. The plan knows their work up
   // to record `seen_to`, which was the newest one at `seen_ms` of the monotonic clock.

@@ -7,7 +7,6 @@
 
 #include "replicator/log/record.h"
 #include "tools/common/settings/writer_instance.h"
-#include "tools/common/status/log_view.h"
 #include "tools/common/target/evidence.h"
 #include "tools/common/target/handover.h"
 #include "tools/office/switching/late_data.h"
@@ -64,31 +63,6 @@ Status StopOtherAgents(const client::LogHandle& handle, const std::set<std::stri
   const restore::Loss* const work = restore::FindLoss(losses, restore::LossKind::kStillWorks);
   if (work == nullptr) return RefusalOfSilence(losses.front());
   return {Code::kPrecondition, Msg("{}; nothing was changed", {work->what}), work->hint};
-}
-
-std::string DivergedSite(const client::LogHandle& handle) {
-  for (const client::NodeView& node : handle.cluster()->nodes()) {
-    const v1::LogStatus* const log = node.Log(handle.log());
-    if (log != nullptr && !log->hard().alarm().empty()) return node.name;
-  }
-  return {};
-}
-
-Status EndSplitBrain(const client::LogHandle& handle, const std::string& diverged,
-                     const std::string& reason) {
-  RETURN_IF_ERROR(RepairSite(handle, diverged, reason).status());
-  const auto refuses_appends = [](const common::AlarmRow& row) {
-    return row.alarm && row.alarm->condition == Condition::kTwoHistories;
-  };
-  const client::Deadline deadline = handle.deadline();
-  for (client::Backoff backoff; backoff.Wait(deadline);) {
-    RETURN_IF_ERROR(handle.cluster()->Refresh());
-    const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
-    if (DivergedSite(handle).empty() && std::ranges::none_of(view.alarms, refuses_appends))
-      return {};
-  }
-  return {Code::kTimeout, Msg("the sites of log {} still contradict each other", {handle.log()}),
-          Msg::Plain("kembarctl status")};
 }
 
 Status BringPrimaryHere(const client::LogHandle& handle, const std::string& site,

@@ -29,11 +29,6 @@ Status AwaitOtherAgents(const client::LogHandle& handle, const std::set<std::str
 Status StopOtherAgents(const client::LogHandle& handle, const std::set<std::string>& sources,
                        uint64_t index);
 
-// The site whose log has stopped, because it contradicts that of the primary site; empty: none.
-std::string DivergedSite(const client::LogHandle& handle);
-// Moves the own records of that site to quarantine, and waits until the log takes records again.
-Status EndSplitBrain(const client::LogHandle& handle, const std::string& diverged,
-                     const std::string& reason);
 // Switches over to `site`, unless it is the primary one.
 Status BringPrimaryHere(const client::LogHandle& handle, const std::string& site,
                         const std::string& reason);

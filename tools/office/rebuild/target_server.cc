@@ -23,7 +23,7 @@ namespace {
 using postgres::QuoteIdent;
 
 constexpr client::Millis kReloadWait{10'000};
-constexpr int kRenameAttempts = 5;
+constexpr client::Millis kRenameWait{20'000};
 
 Result<std::string> ChooseLocalPort(const std::string& wanted) {
   const std::vector<std::string> ports = LocalPostgresPorts();
@@ -305,12 +305,11 @@ Result<bool> TargetServer::Rename(const std::string& database, const std::string
     // The statements of one text are one transaction.
     return admin_->Execute((taken ? rename(name, aside) : "") + rename(database, name));
   };
+  // A session that was told to end keeps its slot until it has ended.
+  const client::Deadline deadline = client::Deadline::After(kRenameWait);
   Status renamed = attempt();
-  client::Backoff backoff;
-  for (int i = 1; i < kRenameAttempts && renamed.code() == Code::kUnavailable; ++i) {
-    backoff.Wait(client::Deadline::Never());
+  for (client::Backoff backoff; renamed.code() == Code::kUnavailable && backoff.Wait(deadline);)
     renamed = attempt();
-  }
   RETURN_IF_ERROR(renamed.WithHint(Msg("stop SPSE on this server, and type the command again")));
   return taken;
 }

@@ -15,6 +15,7 @@
 #include "replicator/failover/proposer.h"
 #include "tools/common/status/verdict_facts.h"
 #include "tools/office/switching/failover_summary.h"
+#include "tools/office/switching/split_brain.h"
 
 namespace kembar::office {
 namespace {
@@ -395,6 +396,13 @@ Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std:
     handle.audience()->Note(Msg("note: the repair is done, but its note in the log is {}: {}",
                                 {why, noted.status().ToMsg()}));
   }
+  if (const std::string other = DivergedSite(handle, node->name); !other.empty()) {
+    handle.audience()->Note(
+        Msg("note: the log of {} has diverged too; see kembarctl status", {SiteName(other)}));
+    return done;
+  }
+  RETURN_IF_ERROR(AwaitRecordsAccepted(handle, primary->name, {node->name, done.index()})
+                      .Prepend(Msg("the repair is done")));
   return done;
 }
 

@@ -47,7 +47,8 @@ Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request
 Status Approve(const client::LogHandle& handle, const std::string& node, bool ask, bool remove);
 
 // Gives the primary's log to the site `name`, whose log has stopped. Its own records from the first
-// difference on go to quarantine. It does not ask.
+// difference on go to quarantine. It does not ask. It returns when the primary accepts records
+// again, unless a further site has diverged.
 Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std::string& name,
                                      const std::string& reason);
 
