@@ -40,14 +40,16 @@ def postgresql_stopped_in_jambi(day):
 
 @cell
 def postgresql_refused_in_tebo(day):
-    """A setting has a typing mistake, so it does not start. He can correct only what Kembar has shown him."""
+    """A typing mistake stops its start, and only logging_collector's file has the error. He can correct only what
+    Kembar has shown him."""
     day.morning()
-    file = f"/etc/postgresql/{POSTGRES}/main/conf.d/tuning.conf"
-    day.tebo.shell(f"echo 'work_mem = 8mb' >{file}; chmod 644 {file}; ! systemctl restart {SERVICE}")
+    file = f"/etc/postgresql/{POSTGRES}/main/pg_hba.conf"
+    day.tebo.shell(f"pg_conftool {POSTGRES} main set logging_collector on;"
+                   f"echo 'host all all 10.0.0.7/32 md6' >>{file}; ! systemctl restart {SERVICE}")
 
     def correct():
-        assert "work_mem" in day.person.typed[-1].shown, "the error was not shown"
-        day.tebo.shell(f"rm {file}")
+        assert "md6" in day.person.typed[-1].shown, "the error was not shown"
+        day.tebo.shell(f"sed -i /md6/d {file}")
 
     sees(day, SERVER_WORKS, SPSE_STAYS)
     can(day, day.tebo, "correct the (last )?error", correct, until_then=[r"^(it|PostgreSQL) does not start"])

@@ -159,8 +159,7 @@ Result<Answer> RunSupport(Context* context, const SupportOptions& options) {
     add(config, all.ok() ? Result<std::string>(FilterConfig(*all)) : all);
     if (std::string_view(program) == "kembar-agent") add("metrics", DescribeAgent(options.dir));
   }
-  for (const char* unit : {"kembard", "kembar-agent", "kembar-guard", "kembar-notify",
-                           "kembar-drill", "kembar-readiness", "kembar-archive"}) {
+  for (const char* unit : office::kServiceUnits) {
     if (office::HasSystemd())
       add(std::string("journal of ") + unit, DescribeJournal(unit, wording));
   }

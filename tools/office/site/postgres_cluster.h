@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// postgres_cluster.h — explains from its files why a PostgreSQL cluster accepts no connections. It
-// knows the layouts of Debian and Red Hat, and any service of systemd that sets PGDATA.
+// postgres_cluster.h — explains from its files why a PostgreSQL cluster accepts no connections.
 //
-// Thread-safety: none. The whole process briefly runs as the user postgres.
+// Thread-safety: any thread.
 #pragma once
 
 #include <optional>

@@ -1,0 +1,269 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/log_evidence.h"
+
+#include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <optional>
+#include <sstream>
+#include <utility>
+
+#include "node/service/files.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
+#include "replicator/base/time.h"
+#include "replicator/text/texts.h"
+#include "tools/common/postgres/access_facts.h"
+#include "tools/office/site/this_server.h"
+
+namespace kembar::office {
+namespace {
+
+// Each start rewrites this file once it has read its configuration.
+std::filesystem::path MarkOfLastStart(const InstalledCluster& cluster) {
+  return cluster.data_dir / "postmaster.opts";
+}
+
+bool IsWrittenSinceStart(const InstalledCluster& cluster, const std::filesystem::path& file) {
+  return LastModified(file) >= LastModified(MarkOfLastStart(cluster));
+}
+
+// Follows current_logfiles, whose lines are like "stderr log/postgresql-Mon.log". False: the
+// collector has not written one.
+bool AddCurrentLogFile(const InstalledCluster& cluster, ServerLogPlaces* places) {
+  std::error_code error;
+  const std::filesystem::path list = cluster.data_dir / "current_logfiles";
+  if (!std::filesystem::is_regular_file(list, error)) return false;
+  std::istringstream lines(ContentOrNothing(list));
+  for (std::string format, file; lines >> format >> std::ws && std::getline(lines, file);) {
+    if (format == "stderr") {
+      places->files.push_back(cluster.data_dir / file);
+      places->unparsed.clear();
+      return true;
+    }
+    places->unparsed = cluster.data_dir / file;
+  }
+  return !places->unparsed.empty();
+}
+
+// A start that fails may end before its collector has written current_logfiles.
+void AddNewestLogFile(const InstalledCluster& cluster, bool is_plain, ServerLogPlaces* places) {
+  const std::filesystem::path dir = cluster.data_dir / cluster.settings.Get("log_directory", "log");
+  const std::string pattern = cluster.settings.Get("log_filename", "postgresql-");
+  std::vector<std::filesystem::path> files = EntriesOfDirectory(dir);
+  std::erase_if(files, [&](const std::filesystem::path& file) {
+    const std::filesystem::path kind = file.extension();
+    return !file.filename().string().starts_with(pattern.substr(0, pattern.find('%'))) ||
+           kind == ".csv" || kind == ".json" || kind == ".gz" || file == cluster.startup_log ||
+           !IsWrittenSinceStart(cluster, file);
+  });
+  if (is_plain && !files.empty()) {
+    places->files.push_back(std::ranges::max(files, {}, LastModified));
+  } else {
+    places->unparsed = dir;
+  }
+}
+
+Result<std::string> TailOfLogFile(const std::filesystem::path& file) {
+  constexpr uintmax_t kTailBytes = 1 << 20;
+  std::error_code error;
+  const uintmax_t size = std::filesystem::file_size(file, error);  // it fails for a pipe
+  if (error) return FileError(Msg::Plain(file.native()), error);
+  std::ifstream in(file);
+  if (!in) return SystemError(Msg::Plain(file.native()));
+  in.seekg(static_cast<std::streamoff>(size - std::min(size, kTailBytes)));
+  std::string tail(kTailBytes, '\0');
+  tail.resize(static_cast<size_t>(in.read(tail.data(), kTailBytes).gcount()));
+  if (in.bad()) return SystemError(Msg::Plain(file.native()));
+  if (size > kTailBytes) tail.erase(0, tail.find('\n'));  // the rest of a line may be a statement's
+  return tail;
+}
+
+Result<std::string> JournalOfUnit(const std::string& unit, std::vector<std::string> options,
+                                  const std::stop_token& stop) {
+  options.insert(options.begin(), {"journalctl", "--boot", "--quiet", "--lines=2000", "-u", unit});
+  ASSIGN_OR_RETURN(ProgramEnd ended, RunProgram({.argv = std::move(options)}, stop));
+  if (!ended.failure.empty()) {
+    const std::string why = PlainLine(std::string(absl::StripAsciiWhitespace(ended.errors)));
+    return Status(Code::kIo, Msg("{}: {}", {"journalctl", why.empty() ? ended.failure : why}));
+  }
+  // Other users see only their own entries.
+  if (ended.output.empty() && ::geteuid() != 0)
+    return Status(Code::kDenied, Msg("only root can do this"));
+  return std::move(ended.output);
+}
+
+struct ReadServerLog {
+  std::string where;  // a file, a folder or a command
+  Result<postgres::ServerErrors> errors;
+};
+
+// The last one has the entries of a server that has started. There is at least one.
+std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster,
+                                          const std::stop_token& stop) {
+  struct stat mark {};
+  const int64_t started_s =
+      ::stat(MarkOfLastStart(cluster).c_str(), &mark) == 0 ? mark.st_mtime : 0;
+  // The day before, because the log may have any time zone.
+  const std::string first_day =
+      started_s == 0 ? "" : JsonTime(started_s * 1'000'000 - kDayUs).substr(0, 10);
+  const auto parsed = [&](const Result<std::string>& text) -> Result<postgres::ServerErrors> {
+    RETURN_IF_ERROR(text.status());
+    return postgres::FindServerErrors(*text, first_day);
+  };
+  const std::string postmaster = cluster.Postmaster();
+  std::string standard_error;
+  if (std::error_code error; !postmaster.empty()) {
+    standard_error = std::filesystem::read_symlink("/proc/" + postmaster + "/fd/2", error);
+    if (error) standard_error = cluster.startup_log.empty() ? "?" : cluster.startup_log;
+  }
+
+  std::vector<ReadServerLog> logs;
+  ServerLogPlaces places;
+  // The user postgres may have made any of these files a link to one that only root may read.
+  const auto read_files = [&] {
+    places = FindServerLogs(cluster, standard_error);
+    for (const auto& file : places.files) logs.push_back({file, parsed(TailOfLogFile(file))});
+    return Status();
+  };
+  const std::optional<SystemUser> user = FindUser("postgres");
+  const Status became = user ? AsUser(*user, read_files)
+                             : Status(Code::kNotFound, Msg("this server has no user postgres"));
+  if (!became.ok()) {
+    return {{cluster.startup_log.empty() ? cluster.data_dir : cluster.startup_log, became}};
+  }
+  // A start may fail before any file is opened.
+  if (!cluster.service.empty() && (places.in_journal || postmaster.empty())) {
+    const Result<std::string> journal = JournalOfUnit(
+        cluster.service, {"--output=cat", "--since=@" + std::to_string(started_s)}, stop);
+    logs.insert(places.in_journal ? logs.end() : logs.begin(),
+                ReadServerLog{"journalctl -u " + ShellWord(cluster.service), parsed(journal)});
+  }
+  if (!places.unparsed.empty()) {
+    logs.push_back({places.unparsed,
+                    Status(Code::kUnimplemented, Msg("Kembar reads only logs in plain text"))});
+  } else if (places.in_journal && cluster.service.empty()) {
+    logs.push_back({"stderr, syslog", Status(Code::kNotFound, Msg("it is not in a file"))});
+  }
+  return logs;
+}
+
+CheckResult NoteOfLog(const std::string& program, const Msg& what) {
+  return {.what = "log",
+          .result = {},
+          .warning = {Code::kPrecondition, what},
+          .program = program,
+          .blocks = false};
+}
+
+}  // namespace
+
+ServerLogPlaces FindServerLogs(const InstalledCluster& cluster, const std::string& standard_error) {
+  const std::string formats =
+      absl::AsciiStrToLower(cluster.settings.Get("log_destination", "stderr"));
+  const std::string collector =
+      absl::AsciiStrToLower(cluster.settings.Get("logging_collector", "off"));
+  const bool is_plain = absl::StrContains(formats, "stderr");
+  const bool runs = !standard_error.empty();
+  ServerLogPlaces places;
+  if (!runs && !cluster.startup_log.empty() && IsWrittenSinceStart(cluster, cluster.startup_log))
+    places.files.push_back(cluster.startup_log);
+  if (!is_plain && absl::StrContains(formats, "syslog")) {
+    places.in_journal = true;
+  } else if (!AddCurrentLogFile(cluster, &places)) {
+    if (standard_error.starts_with('/')) {  // a collector would have made it a pipe
+      places.files.push_back(standard_error);
+    } else if (collector == "on" || collector.find_first_of("ty1") == 0) {
+      AddNewestLogFile(cluster, is_plain, &places);
+    }
+    places.in_journal = places.files.empty() && places.unparsed.empty();
+  }
+  return places;
+}
+
+Msg WhatServerLogSays(const InstalledCluster& cluster) {
+  const std::vector<ReadServerLog> logs = ReadServerLogs(cluster, {});
+  const ReadServerLog* found = nullptr;
+  for (const ReadServerLog& log : logs) {
+    if (!log.errors.ok() || log.errors->stopped_by.empty()) continue;
+    // Debian copies a failed start into the journal. The file is the better place to name.
+    if (found == nullptr || found->errors->stopped_by == log.errors->stopped_by) found = &log;
+  }
+  if (found == nullptr)
+    return Msg("the reason may be in PostgreSQL's log ({})", {logs.back().where});
+  return Msg("the last error in PostgreSQL's log ({}) is: {}",
+             {found->where, found->errors->stopped_by});
+}
+
+std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir, const std::stop_token& stop) {
+  // The agent's own checks report a file that cannot be read.
+  const Result<common::AgentFile> file = common::ReadAgentFile(dir + "/agent.toml");
+  if (!file.ok() || !file->config.postgres) return {};
+  const auto note = [](const Msg& what) { return std::vector{NoteOfLog("kembar-agent", what)}; };
+  const std::string place = postgres::PlaceOfDsn(file->config.postgres->dsn);
+  if (const std::string host = RemoteHostOf(place); !host.empty())
+    return note(Msg("PostgreSQL's log is on {}", {host}));
+  const std::optional<InstalledCluster> cluster = ClusterAtPlace(place);
+  if (!cluster) {
+    return note(
+        Msg("PostgreSQL's log was not found. It is usually in /var/log/postgresql, in the "
+            "folder log of its data directory, or in the journal of its service"));
+  }
+  // ExplainServerDown says what has stopped it. The errors of its clients would only mislead.
+  if (cluster->Postmaster().empty() && ::geteuid() == 0) return {};
+  const ReadServerLog log = ReadServerLogs(*cluster, stop).back();
+  if (!log.errors.ok()) {
+    return note(Msg("look for errors in PostgreSQL's log ({}), which was not read: {}",
+                    {log.where, log.errors.status().what()}));
+  }
+  const postgres::RepeatedError& error = log.errors->repeated;
+  if (error.line.empty()) return {};
+  return note(Msg("the last repeated error in PostgreSQL's log ({}) occurred {} {time|times}: {}",
+                  {log.where, CountMsg(error.count), error.line}));
+}
+
+postgres::RepeatedError RepeatedErrorOfService(std::string_view journal) {
+  postgres::ErrorTally tally;
+  std::istringstream lines{std::string(journal)};
+  // A line is "TIME HOST PROGRAM[PID]: MESSAGE". Further lines of a message are indented.
+  for (std::string line; std::getline(lines, line);) {
+    const size_t end = line.find("]: ");
+    if (end == line.npos || line.starts_with(' ')) continue;
+    const std::string message = line.substr(end + 3);
+    if (line.substr(0, end).ends_with(" systemd[1")) {
+      if (message.starts_with("Started ") || message.starts_with("Finished ")) tally = {};
+      continue;
+    }
+    for (const char* level : {"level=warning ", "level=error ", "level=critical ", "error: "}) {
+      if (message.starts_with(level))
+        tally.Add(message, line.substr(0, line.find(' ') + 1) + message);
+    }
+  }
+  return tally.last_repeated();
+}
+
+std::vector<CheckResult> EvidenceOfJournals(const std::string& dir, const std::stop_token& stop) {
+  if (dir != common::kConfigDir || !HasSystemd()) return {};
+  std::vector<CheckResult> notes;
+  for (const char* unit : kServiceUnits) {
+    const Result<std::string> journal = JournalOfUnit(unit, {"--output=short-iso"}, stop);
+    if (!journal.ok()) {
+      notes.push_back(
+          NoteOfLog(unit, Msg("look for errors in the journal ({}), which was not read: {}",
+                              {"sudo journalctl -u 'kembar*'", journal.status().what()})));
+      break;
+    }
+    const postgres::RepeatedError error = RepeatedErrorOfService(*journal);
+    if (error.line.empty()) continue;
+    notes.push_back(NoteOfLog(
+        unit, Msg("the last repeated error in the journal of {} occurred {} {time|times}: {}",
+                  {unit, CountMsg(error.count), error.line})));
+  }
+  return notes;
+}
+
+}  // namespace kembar::office

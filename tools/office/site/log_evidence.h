@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+// log_evidence.h — quotes PostgreSQL's log and the journal of Kembar's services for `doctor`. It
+// never says that a log has no error. PostgreSQL's lines may hold bids, so they are only for the
+// person who has typed the command: never for mail, the page or the support file.
+//
+// Thread-safety: any thread. It briefly runs as the user postgres.
+#pragma once
+
+#include <filesystem>
+#include <stop_token>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/service/check_result.h"
+#include "tools/common/postgres/server_log.h"
+#include "tools/office/site/installed_cluster.h"
+
+namespace kembar::office {
+
+// The error that has stopped this cluster, or else where to look for it.
+Msg WhatServerLogSays(const InstalledCluster& cluster);
+
+// The last repeated error of each log, or where to look if it cannot be read. These checks always
+// pass, and have it as their warning. `dir` has Kembar's configuration.
+std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir, const std::stop_token& stop);
+std::vector<CheckResult> EvidenceOfJournals(const std::string& dir, const std::stop_token& stop);
+
+// The rest is public only for tests.
+
+// Where a cluster has logged since its last start.
+struct ServerLogPlaces {
+  // Plain text. What a start writes before logging_collector takes over comes first.
+  std::vector<std::filesystem::path> files = {};
+  bool in_journal = false;              // the server's entries go there, and to none of the files
+  std::filesystem::path unparsed = {};  // or they go only to this CSV or JSON file, or this folder
+};
+// `standard_error` is that of the running server; empty: it does not run.
+ServerLogPlaces FindServerLogs(const InstalledCluster& cluster, const std::string& standard_error);
+
+// Since the service's last successful start. `journal` is in journalctl's format short-iso. Pure.
+postgres::RepeatedError RepeatedErrorOfService(std::string_view journal);
+
+}  // namespace kembar::office
