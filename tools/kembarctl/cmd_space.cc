@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_space.cc — `space`: the disk space at each site, and what uses it.
 #include <algorithm>
+#include <optional>
 
 #include "replicator/health/disk_space.h"
+#include "replicator/text/texts.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/office/site/wal_use.h"
 
 namespace kembar::ctl {
 namespace {
@@ -18,17 +21,31 @@ uint64_t BytesOfLog(const v1::LogStatus& log) {
   return std::max(log.stored_bytes(), log.chunk_bytes());
 }
 
+using MeasuredWal = Result<std::optional<office::WalUse>>;
+
+bool HasWalOnItsDisk(const client::NodeView& node, const MeasuredWal& wal) {
+  const std::string& disk = node.status.disk().id();
+  return wal.ok() && wal->has_value() && !disk.empty() && disk == (*wal)->disk.id;
+}
+
 // An empty `log` stands for all logs of the node.
-common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log) {
+common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log,
+                           const MeasuredWal& wal) {
   const v1::DiskStatus& disk = node.status.disk();
   const v1::LogStatus* const held = node.Log(log);
-  uint64_t used = 0;
+  const bool has_wal = HasWalOnItsDisk(node, wal);
+  const uint64_t wal_bytes = has_wal ? (*wal)->files.bytes : 0;
+  uint64_t used = 0, explained = wal_bytes;
   for (const v1::LogStatus& one : node.status.logs()) {
     if (log.empty() || one.log() == log) used += BytesOfLog(one);
+    explained += BytesOfLog(one) - (disk.has_bucket() ? one.chunk_bytes() : 0);
   }
   const bool reports_disk = node.status.has_disk();
   return {{"name", node.label()},
           {"used_bytes", common::OrNull(node.reachable, used)},
+          {"wal_bytes", common::OrNull(has_wal, wal_bytes)},
+          {"other_bytes", common::OrNull(reports_disk, disk.used_bytes() -
+                                                           std::min(disk.used_bytes(), explained))},
           {"free_bytes", common::OrNull(reports_disk, disk.free_bytes())},
           {"days_left", common::OrNull(common::DaysUntilFull(
                             node.status, held != nullptr ? *held : v1::LogStatus()))},
@@ -36,11 +53,33 @@ common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log)
            common::OrNull(reports_disk, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
 }
 
+// What the table of the sites cannot say about the WAL.
+common::Json WalNotesJson(const client::Cluster& cluster, const MeasuredWal& wal) {
+  std::vector<Msg> notes;
+  if (!wal.ok()) {
+    notes.push_back(Msg("PostgreSQL's WAL could not be measured: {}.", {wal.status().what()}));
+  } else if (wal->has_value()) {
+    const office::WalUse& use = **wal;
+    notes = office::ExplainWalUse(use);
+    const auto shares = [&wal](const client::NodeView& node) { return HasWalOnItsDisk(node, wal); };
+    if (std::ranges::none_of(cluster.nodes(), shares)) {
+      const uint64_t other = use.disk.used_bytes - std::min(use.disk.used_bytes, use.files.bytes);
+      notes.insert(notes.begin(),
+                   Msg("The disk of {} has {} of WAL and {} of other data, and {} are free.",
+                       {use.dir, BytesMsg(use.files.bytes), BytesMsg(other),
+                        BytesMsg(use.disk.free_bytes)}));
+    }
+  }
+  return common::ListOf(notes, [](const Msg& note) -> common::Json { return {{"text", note}}; });
+}
+
 Layout SpaceLayout() {
   return Stack(
       {Rows("sites",
-            "SITE {name} | STORED {used_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % "
-            "{disk_used_percent} | DAYS LEFT {days_left}"),
+            "SITE {name} | KEMBAR {used_bytes:bytes} | WAL {wal_bytes:bytes} | OTHER "
+            "{other_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % {disk_used_percent} | "
+            "DAYS LEFT {days_left}"),
+       Each("wal_notes", Line("\n{text}")),
        If("largest", Line("\nThe largest, with all their versions:")),
        Rows("largest", "SIZE {bytes:bytes} | KIND {kind:word} | NAME {name}"),
        If("growing", Line("\nWhat has grown fastest in the last week:")),
@@ -48,11 +87,11 @@ Layout SpaceLayout() {
 }
 
 // A hub has too many logs to read them all, so it names the largest.
-Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
+Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top, const MeasuredWal& wal) {
   common::Json sites = common::Json::array();
   std::map<std::string, uint64_t> sizes;
   for (const client::NodeView& node : cluster.nodes()) {
-    sites.push_back(SiteSpaceJson(node, ""));
+    sites.push_back(SiteSpaceJson(node, "", wal));
     for (const v1::LogStatus& log : node.status.logs()) {
       sizes[log.log()] = std::max(sizes[log.log()], BytesOfLog(log));
     }
@@ -64,6 +103,7 @@ Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top) {
     return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
   };
   return {{{"sites", sites},
+           {"wal_notes", WalNotesJson(cluster, wal)},
            {"largest", common::ListOf(logs, entry)},
            {"growing", common::Json::array()}},
           Stack({SpaceLayout(), Line("\n"
@@ -118,18 +158,20 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
   const bool brief = given_top == 0 && context->globals.output != "json";
   const client::LogHandle& handle = context->handle;
   ASSIGN_OR_RETURN(const client::Cluster* const cluster, handle.Connect());
+  const MeasuredWal wal = office::MeasureWalUse();
   if (context->globals.log.empty() && cluster->Logs().size() > 1) {
-    return SpaceOfManyLogs(*cluster, top);
+    return SpaceOfManyLogs(*cluster, top, wal);
   }
   RETURN_IF_ERROR(handle.Open());
   const common::Json sites = common::ListOf(
       client::OfLog(cluster->nodes(), handle.log()),
-      [&handle](const client::NodeView& node) { return SiteSpaceJson(node, handle.log()); });
+      [&](const client::NodeView& node) { return SiteSpaceJson(node, handle.log(), wal); });
   // The disk space at the sites is worth showing also if the log cannot be read.
   const Result<v1::SpaceResponse> lists = AskForSpace(handle, brief ? kSpaceTopOfText : top);
   const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
   const Layout more = If("largest", Line("\n--top 10 lists more tables, folders and files."));
   return Answer{{{"sites", sites},
+                 {"wal_notes", WalNotesJson(*cluster, wal)},
                  {"largest", TakersJson(known.largest(), "bytes")},
                  {"growing", TakersJson(known.growing(), "bytes_per_day")}},
                 brief ? Stack({SpaceLayout(), more}) : SpaceLayout(),

@@ -2,11 +2,11 @@
 #include "tools/common/disk_space/survey.h"
 
 #include <algorithm>
-#include <filesystem>
 #include <set>
 #include <utility>
 
 #include "node/service/disk.h"
+#include "tools/common/disk_space/wal_files.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/mapping/path_pattern.h"
 #include "tools/common/postgres/catalog.h"
@@ -30,19 +30,6 @@ SiteSpace SpaceOfMember(const std::string& name, const client::NodeView* node,
     site.record_bytes = held->stored_bytes() - std::min(held->stored_bytes(), held->chunk_bytes());
   }
   return site;
-}
-
-// 0: this is only some directory on the same disk, or it may not be read.
-uint64_t WalWrittenIn(const std::filesystem::path& dir) {
-  namespace fs = std::filesystem;
-  std::error_code error;
-  if (!fs::is_directory(dir / "archive_status", error)) return 0;
-  uint64_t bytes = 0;
-  for (fs::directory_iterator at(dir, error), end; !error && at != end; at.increment(error)) {
-    std::error_code gone;
-    if (const uintmax_t size = at->file_size(gone); !gone) bytes += size;
-  }
-  return bytes;
 }
 
 // Schema, name, rows and bytes of each table. The exact size waits for a table that is locked. The
@@ -95,7 +82,8 @@ Status SpaceSurvey::AddPostgres(postgres::Connection* connection, const std::str
                                      "'max_slot_wal_keep_size', true), '-1'))"));
   PostgresSpace server{.disk = disk.id, .wal_bytes = postgres::Number(rows.at(0)[0])};
   if (rows.at(0)[1]) server.slot_bytes = postgres::Number(rows.at(0)[1]);
-  server.written_bytes = WalWrittenIn(wal_dir);
+  // It may be only some directory on the same disk. Then all of max_wal_size is still to come.
+  if (const Result<WalFiles> wal = MeasureWal(wal_dir); wal.ok()) server.written_bytes = wal->bytes;
   facts_.postgres = std::move(server);
   return {};
 }

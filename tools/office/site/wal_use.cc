@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/wal_use.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "replicator/base/postgres_command.h"
+#include "replicator/text/texts.h"
+#include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/office/site/installed_cluster.h"
+#include "tools/office/site/local_postgres.h"
+#include "tools/office/site/this_server.h"
+
+namespace kembar::office {
+namespace {
+
+Status AskWhatKeepsWal(const std::string& dsn, const std::string& own_slot, WalUse* wal) {
+  const std::optional<std::string> port = LocalPortOf(dsn);
+  if (!port) return {Code::kUnavailable, Msg("{} is not responding", {"PostgreSQL"})};
+  ASSIGN_OR_RETURN(const auto server, ConnectToLocal({"postgres", *port}));
+  ASSIGN_OR_RETURN(const postgres::Rows state, server->Query(R"sql(
+    SELECT current_setting('data_directory'),
+      last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver)sql"));
+  wal->dir = postgres::Text(state.at(0)[0]) + "/pg_wal";
+  wal->archiving_fails = postgres::Text(state.at(0)[1]) == "t";
+  ASSIGN_OR_RETURN(const postgres::Rows slots, server->Query(R"sql(
+    SELECT slot_name, greatest(0, pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery()
+      THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, restart_lsn))::bigint, active
+    FROM pg_replication_slots ORDER BY 2 DESC)sql"));
+  for (const auto& row : slots) {
+    const std::string name = postgres::Text(row[0]);
+    wal->slots.push_back({name, postgres::Number(row[1]),
+                          !own_slot.empty() && name.starts_with(own_slot),
+                          postgres::Text(row[2]) == "t"});
+  }
+  return {};
+}
+
+Msg WhatSlotKeeps(const WalUse::Slot& slot, const std::string& place) {
+  const Msg bytes = BytesMsg(slot.bytes);
+  if (slot.is_ours) {
+    return Msg("Kembar's replication slot {} keeps {} of WAL. See why: kembarctl doctor",
+               {slot.name, bytes});
+  }
+  if (slot.is_active) {
+    return Msg("The replication slot {} keeps {} of WAL, because its client is behind.",
+               {slot.name, bytes});
+  }
+  const std::string drop =
+      "SELECT pg_drop_replication_slot(" + postgres::QuoteLiteral(slot.name) + ")";
+  return Msg(
+      "The inactive replication slot {} keeps {} of WAL. If no standby or backup needs it "
+      "any more, drop it: {}",
+      {slot.name, bytes, PsqlCommand(place, {drop}, false)});
+}
+
+}  // namespace
+
+Result<std::optional<WalUse>> MeasureWalUse() {
+  const std::optional<WalUse> none;
+  if (IsKnownMissing(common::kConfigDir)) return none;
+  // A mirror's server has no source, but may have a PostgreSQL at the usual port.
+  const Result<common::AgentFile> file = common::ReadAgentFile(common::AgentFilePath());
+  const bool has_source = file.ok() && file->config.postgres;
+  const std::string dsn = has_source ? file->config.postgres->dsn : "";
+  WalUse wal{.place = postgres::PlaceOfDsn(dsn)};
+  if (!RemoteHostOf(wal.place).empty()) return none;
+  wal.asked = AskWhatKeepsWal(dsn, has_source ? file->config.postgres->slot : "", &wal);
+  if (wal.dir.empty()) {  // a full disk stops the server
+    const std::optional<InstalledCluster> cluster = ClusterAtPlace(wal.place);
+    if (!cluster) return none;
+    wal.dir = cluster->data_dir / "pg_wal";
+  }
+  ASSIGN_OR_RETURN(wal.files, common::MeasureWal(wal.dir));
+  ASSIGN_OR_RETURN(wal.disk, MeasureDisk(wal.dir));
+  return std::optional(std::move(wal));
+}
+
+std::vector<Msg> ExplainWalUse(const WalUse& wal) {
+  // A few segments are always on their way.
+  constexpr uint64_t kOrdinaryBytes = uint64_t{64} << 20;
+  const uint64_t much = std::max(kOrdinaryBytes, wal.files.bytes / 4);
+  std::vector<Msg> lines;
+  if (wal.files.unarchived_bytes > much) {
+    lines.push_back(
+        Msg(wal.archiving_fails
+                ? MsgPattern("{} of WAL are kept because PostgreSQL's archive_command fails. "
+                             "Correct it; PostgreSQL's log has its error.")
+                : MsgPattern("{} of WAL are waiting for PostgreSQL's archive_command. Check that "
+                             "it is set, and that it works."),
+            {BytesMsg(wal.files.unarchived_bytes)}));
+  }
+  const bool fills = wal.files.bytes > std::max(wal.disk.used_bytes / 4, wal.disk.free_bytes);
+  for (const WalUse::Slot& slot : wal.slots) {
+    // An active slot is often behind for a moment.
+    if (slot.bytes > much && (fills || !slot.is_active))
+      lines.push_back(WhatSlotKeeps(slot, wal.place));
+  }
+  if (lines.empty() && !fills) return {};
+  if (!wal.asked.ok()) {
+    lines.push_back(
+        Msg("Whether a replication slot keeps WAL is not known: {}.", {wal.asked.what()}));
+  } else if (lines.empty()) {
+    lines.push_back(
+        Msg("Neither archiving nor a slot keeps much WAL. See the settings max_wal_size and "
+            "wal_keep_size."));
+  }
+  lines.push_back(
+      Msg("Never delete anything in {}: that destroys the database. PostgreSQL removes "
+          "WAL at a checkpoint, when nothing keeps it any more.",
+          {wal.dir}));
+  return lines;
+}
+
+}  // namespace kembar::office
