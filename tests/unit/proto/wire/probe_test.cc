@@ -140,8 +140,10 @@ TEST_F(ProbeTest, OnlyACaOfKembarIsProposedForTrust) {
 
 TEST_F(ProbeTest, AnExpiredCertificateHasItsDates) {
   Shell(
-      "cd jambi && openssl x509 -in node-jambi.pem -CA authority.pem -CAkey authority.key "
-      "-days -1 -out old && openssl pkey -in node-jambi.pem >>old");
+      "cd jambi && openssl req -new -key node-jambi.pem -subj /CN=jambi "
+      "-addext subjectAltName=URI:spiffe://jambi.go.id/node/jambi | "
+      "openssl x509 -req -copy_extensions copy -CA authority.pem -CAkey authority.key -days 0 "
+      "-out old && openssl pkey -in node-jambi.pem >>old");
   const Status found = ProbeServer(Pem("jambi/old"), both_cas_);
   EXPECT_EQ(found.cause(), Cause::kMisfit) << "it is not this server's that must be renewed";
   EXPECT_THAT(found.message(), ::testing::ContainsRegex("valid from 20.* today is 20"));
