@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -28,6 +29,7 @@
 #include "tools/office/site/daemons.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/leftover_access.h"
+#include "tools/office/site/log_evidence.h"
 #include "tools/office/site/mappings.h"
 #include "tools/office/site/node_answers.h"
 #include "tools/office/site/postgres_probe.h"
@@ -134,6 +136,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
     AddPostgres();
     office::AddSystemChecks(dir_, &run_);
     AddAddresses();
+    AddLogs();
     std::vector<CheckResult> checks = WaitForChecks();
     // A server may do nothing but write the archive.
     if (run_.ResultsOf(of_services_).empty() && run_.HasEnded(node_.own))
@@ -230,6 +233,19 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
                      });
   }
 
+  // They are read at once, because the trouble that makes them matter may be found last.
+  void AddLogs() {
+    const CheckSpec spec{.what = "log", .awaited = {Awaited::kPath, dir_}, .only_warns = true};
+    server_log_ = Add(spec, [this] {
+      in_server_log_ = office::EvidenceOfServerLog(dir_);
+      return Results();
+    });
+    journals_ = Add(spec, [this] {
+      in_journals_ = office::EvidenceOfJournals(dir_);
+      return Results();
+    });
+  }
+
   // A long transaction or a busy PostgreSQL is no fault while everything works.
   bool HasTrouble(const Results& checks) const {
     return !run_.HasEnded(sites_) || !view_.ok() || !view_->verdict.safe ||
@@ -307,6 +323,10 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         check.result = found.WithHint({});
     }
     for (const LocalFault& fault : in_postgres) checks.push_back(CheckOfServerFault(fault, steps));
+    if (HasTrouble(checks)) {
+      if (run_.HasEnded(server_log_)) std::ranges::copy(in_server_log_, std::back_inserter(checks));
+      if (run_.HasEnded(journals_)) std::ranges::copy(in_journals_, std::back_inserter(checks));
+    }
     common::Json in_doubt = common::Json::array();
     std::string doubts;
     for (const office::DoubtEvidence& evidence :
@@ -342,6 +362,10 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   std::vector<office::DoubtEvidence> doubts_;
   CheckId diagnosis_ = 0;
   std::vector<LocalFault> in_postgres_;
+  CheckId server_log_ = 0;
+  Results in_server_log_;
+  CheckId journals_ = 0;
+  Results in_journals_;
   CheckId addresses_ = 0;
   office::AddressFindings of_addresses_;
 };

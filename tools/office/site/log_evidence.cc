@@ -12,6 +12,7 @@
 #include <sstream>
 #include <utility>
 
+#include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
@@ -53,6 +54,7 @@ bool AddCurrentLogFile(const InstalledCluster& cluster, ServerLogPlaces* places)
 // A start that fails may end before its collector has written current_logfiles.
 void AddNewestLogFile(const InstalledCluster& cluster, bool is_plain, ServerLogPlaces* places) {
   const std::filesystem::path dir = cluster.data_dir / cluster.settings.Get("log_directory", "log");
+  const Awaiting awaiting(Awaited::kPath, dir.native());
   const std::string pattern = cluster.settings.Get("log_filename", "postgresql-");
   std::vector<std::filesystem::path> files = EntriesOfDirectory(dir);
   std::erase_if(files, [&](const std::filesystem::path& file) {
@@ -70,6 +72,7 @@ void AddNewestLogFile(const InstalledCluster& cluster, bool is_plain, ServerLogP
 
 Result<std::string> TailOfLogFile(const std::filesystem::path& file) {
   constexpr uintmax_t kTailBytes = 1 << 20;
+  const Awaiting awaiting(Awaited::kPath, file.native());
   std::error_code error;
   const uintmax_t size = std::filesystem::file_size(file, error);  // it fails for a pipe
   if (error) return FileError(Msg::Plain(file.native()), error);
@@ -83,10 +86,9 @@ Result<std::string> TailOfLogFile(const std::filesystem::path& file) {
   return tail;
 }
 
-Result<std::string> JournalOfUnit(const std::string& unit, std::vector<std::string> options,
-                                  const std::stop_token& stop) {
+Result<std::string> JournalOfUnit(const std::string& unit, std::vector<std::string> options) {
   options.insert(options.begin(), {"journalctl", "--boot", "--quiet", "--lines=2000", "-u", unit});
-  ASSIGN_OR_RETURN(ProgramEnd ended, RunProgram({.argv = std::move(options)}, stop));
+  ASSIGN_OR_RETURN(ProgramEnd ended, RunProgram({.argv = std::move(options)}));
   if (!ended.failure.empty()) {
     const std::string why = PlainLine(std::string(absl::StripAsciiWhitespace(ended.errors)));
     return Status(Code::kIo, Msg("{}: {}", {"journalctl", why.empty() ? ended.failure : why}));
@@ -103,8 +105,7 @@ struct ReadServerLog {
 };
 
 // The last one has the entries of a server that has started. There is at least one.
-std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster,
-                                          const std::stop_token& stop) {
+std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster) {
   struct stat mark {};
   const int64_t started_s =
       ::stat(MarkOfLastStart(cluster).c_str(), &mark) == 0 ? mark.st_mtime : 0;
@@ -138,8 +139,8 @@ std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster,
   }
   // A start may fail before any file is opened.
   if (!cluster.service.empty() && (places.in_journal || postmaster.empty())) {
-    const Result<std::string> journal = JournalOfUnit(
-        cluster.service, {"--output=cat", "--since=@" + std::to_string(started_s)}, stop);
+    const Result<std::string> journal =
+        JournalOfUnit(cluster.service, {"--output=cat", "--since=@" + std::to_string(started_s)});
     logs.insert(places.in_journal ? logs.end() : logs.begin(),
                 ReadServerLog{"journalctl -u " + ShellWord(cluster.service), parsed(journal)});
   }
@@ -186,7 +187,7 @@ ServerLogPlaces FindServerLogs(const InstalledCluster& cluster, const std::strin
 }
 
 Msg WhatServerLogSays(const InstalledCluster& cluster) {
-  const std::vector<ReadServerLog> logs = ReadServerLogs(cluster, {});
+  const std::vector<ReadServerLog> logs = ReadServerLogs(cluster);
   const ReadServerLog* found = nullptr;
   for (const ReadServerLog& log : logs) {
     if (!log.errors.ok() || log.errors->stopped_by.empty()) continue;
@@ -199,7 +200,7 @@ Msg WhatServerLogSays(const InstalledCluster& cluster) {
              {found->where, found->errors->stopped_by});
 }
 
-std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir, const std::stop_token& stop) {
+std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir) {
   // The agent's own checks report a file that cannot be read.
   const Result<common::AgentFile> file = common::ReadAgentFile(dir + "/agent.toml");
   if (!file.ok() || !file->config.postgres) return {};
@@ -215,7 +216,7 @@ std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir, const std::
   }
   // ExplainServerDown says what has stopped it. The errors of its clients would only mislead.
   if (cluster->Postmaster().empty() && ::geteuid() == 0) return {};
-  const ReadServerLog log = ReadServerLogs(*cluster, stop).back();
+  const ReadServerLog log = ReadServerLogs(*cluster).back();
   if (!log.errors.ok()) {
     return note(Msg("look for errors in PostgreSQL's log ({}), which was not read: {}",
                     {log.where, log.errors.status().what()}));
@@ -246,11 +247,11 @@ postgres::RepeatedError RepeatedErrorOfService(std::string_view journal) {
   return tally.last_repeated();
 }
 
-std::vector<CheckResult> EvidenceOfJournals(const std::string& dir, const std::stop_token& stop) {
+std::vector<CheckResult> EvidenceOfJournals(const std::string& dir) {
   if (dir != common::kConfigDir || !HasSystemd()) return {};
   std::vector<CheckResult> notes;
   for (const char* unit : kServiceUnits) {
-    const Result<std::string> journal = JournalOfUnit(unit, {"--output=short-iso"}, stop);
+    const Result<std::string> journal = JournalOfUnit(unit, {"--output=short-iso"});
     if (!journal.ok()) {
       notes.push_back(
           NoteOfLog(unit, Msg("look for errors in the journal ({}), which was not read: {}",

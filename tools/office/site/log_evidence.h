@@ -7,7 +7,6 @@
 #pragma once
 
 #include <filesystem>
-#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,8 +22,8 @@ Msg WhatServerLogSays(const InstalledCluster& cluster);
 
 // The last repeated error of each log, or where to look if it cannot be read. These checks always
 // pass, and have it as their warning. `dir` has Kembar's configuration.
-std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir, const std::stop_token& stop);
-std::vector<CheckResult> EvidenceOfJournals(const std::string& dir, const std::stop_token& stop);
+std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir);
+std::vector<CheckResult> EvidenceOfJournals(const std::string& dir);
 
 // The rest is public only for tests.
 

@@ -93,6 +93,31 @@ class InsidePostgresTest(unittest.TestCase):
             tebo.type(f'echo "{line}" >{folder}/postgresql.conf')
             self.assertRegex(self.shown("doctor", fault), "set data_directory.*takeover")
 
+    def test_the_log_is_evidence_during_a_fault(self):
+        tebo = self.tebo
+        tebo.type("mkdir -p /var/lib/pgsql; ln -s /srv/pg /var/lib/pgsql/data")
+        self.restart_with("logging_collector = on", "log_directory = pg_log", "log_destination = 'stderr,csvlog'")
+        self.recovers()
+        self.shown("doctor", "Safe:")
+        for _ in range(2):
+            self.assertFalse(tebo.works("psql -U epns epns_prod -c \"INSERT INTO tawaran VALUES (9, 1, 'Rp 77')\""))
+        self.assertNotIn("duplicate key", self.shown("doctor", "Safe:"))
+        tebo.type("systemctl stop kembar-agent")
+        self.assertNotRegex(self.shown("doctor", "ERROR: duplicate key"), "Rp 77|already exists")
+
+        self.restart_with("log_destination = csvlog")
+        self.assertRegex(self.shown("doctor", "which was not read"), r"/pg_log/postgresql-\S+\.csv")
+
+    def test_space_says_what_keeps_the_wal(self):
+        tebo = self.tebo
+        self.restart_with("archive_mode = on", "archive_command = 'false'")
+        tebo.sql("SELECT pg_create_physical_replication_slot('forgotten', true)")
+        for _ in range(6):
+            tebo.sql("SELECT pg_logical_emit_message(false, 'test', '')")
+            tebo.sql("SELECT pg_switch_wal()")
+        self.assertRegex(self.shown("space", "archive_command fails"),
+                         r"inactive replication slot forgotten.*Never delete anything in /srv/pg/pg_wal")
+
     def test_a_superuser_with_a_password(self):
         tebo = self.tebo
         tebo.sql("ALTER ROLE postgres PASSWORD 'secret'")
