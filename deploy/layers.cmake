@@ -82,14 +82,16 @@ set(tool ${records} replicator/text node/service)
 set(client ${tool} ${wire} replicator/health common/client)
 kembar_layer(tools/common/json json USES ${tool} kembar/v1 proto/wire)
 kembar_layer(tools/common/mapping mapping USES ${tool})
-kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire replicator/health replicator/text)
+kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire replicator/health replicator/text
+  replicator/plan)
 kembar_layer(tools/common/postgres postgres USES ${tool})
-kembar_layer(tools/common/history history USES ${client})
-kembar_layer(tools/common/files files USES ${client})
+kembar_layer(tools/common/history history USES ${client} replicator/plan)
+kembar_layer(tools/common/files files USES ${client} common/history)
 kembar_layer(tools/common/sql sql USES ${client} common/postgres common/history)
 kembar_layer(tools/common/incidents incidents USES ${client} replicator/plan common/mapping common/history)
 kembar_layer(tools/common/settings settings USES ${tool} proto/wire common/mapping common/files)
-kembar_layer(tools/common/disk_space disk_space USES ${client} common/mapping common/postgres common/files common/settings)
+kembar_layer(tools/common/disk_space disk_space USES ${client} common/mapping common/postgres common/history
+  common/files common/settings)
 kembar_layer(tools/common/status status USES ${client} common/json)
 kembar_layer(tools/common/target target USES ${client} common/postgres common/history common/files common/settings)
 
@@ -112,9 +114,9 @@ kembar_layer(tools/office/rebuild rebuild USES ${client} common/json common/mapp
   common/settings common/status common/target restore/files restore/rows restore/plan office/switching office/site)
 kembar_layer(tools/office/leftovers leftovers USES ${client} common/json common/postgres common/history common/files
   common/target restore/files office/rebuild)
-kembar_layer(tools/office/takeover takeover USES ${client} common/json common/postgres common/files common/settings
-  common/target restore/files restore/rows restore/warm restore/plan office/switching office/site office/rebuild
-  office/leftovers)
+kembar_layer(tools/office/takeover takeover USES ${client} common/json common/postgres common/history common/files
+  common/settings common/target restore/files restore/rows restore/warm restore/plan office/switching office/site
+  office/rebuild office/leftovers)
 kembar_layer(tools/office/move move USES ${client} common/mapping common/postgres common/files common/settings
   common/history common/status common/target restore/rows restore/plan office/switching office/site office/rebuild
   office/takeover)
@@ -128,7 +130,7 @@ kembar_layer(tools/copies copies USES ${client} node/copy common/json common/map
 
 kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/history common/incidents common/settings
   common/target)
-kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/files agent/base)
+kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/history common/files agent/base)
 kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/history common/sql
   common/incidents common/settings common/disk_space common/target restore/rows agent/base)
 kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "node/service/log.h"
-#include "node/view/local_log_history.h"
+#include "replicator/content/local_log_history.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/plan/find_account.h"
 

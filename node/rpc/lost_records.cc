@@ -6,6 +6,7 @@
 
 #include "node/view/bulk_read.h"
 #include "replicator/base/utf8.h"
+#include "replicator/content/local_log_history.h"
 #include "replicator/core/damage.h"
 
 namespace kembar {
@@ -66,16 +67,9 @@ Status AddUnindexed(const ServiceParts& parts, const std::string& log, uint64_t 
 Result<Record> ReadStandIn(const Store& store, const std::string& log, const ItemVersion& version,
                            v1::LostItem* lost) {
   NameLostItem(version, lost);
-  const Status none(Code::kNotFound, Msg("no version of {} can be read", {version.item}));
-  for (ItemVersion older = version; older.kind == RecordKind::kPut;) {
-    ASSIGN_OR_RETURN(older, FindItem(store, log, older.index - 1, version.package, version.item));
-    if (older.kind != RecordKind::kPut) break;
-    Result<Record> record = ReadRecord(store, log, older.index);
-    if (record.status().code() == Code::kCorrupt) continue;
-    if (record.ok()) lost->set_stand_in(older.index);
-    return record;
-  }
-  return none;
+  Result<Record> record = ReadStandIn(store, log, version);
+  if (record.ok()) lost->set_stand_in(record->index);
+  return record;
 }
 
 Status ReadManyPastDamage(const Store& store, const std::string& log, const ItemQuery& query,

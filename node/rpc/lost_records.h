@@ -26,8 +26,7 @@ Status DescribeGap(const ServiceParts& parts, const std::string& log, uint64_t f
 Status AddUnindexed(const ServiceParts& parts, const std::string& log, uint64_t as_of,
                     const v1::ListItemsRequest& request, v1::ListItemsResponse* out);
 
-// For a version whose record cannot be read: describes it in `lost`, and returns the newest older
-// version that can be read. kNotFound: there is none, or the lost version is a deletion.
+// As ReadStandIn (local_log_history.h), and describes the damaged version in `lost`.
 Result<Record> ReadStandIn(const Store& store, const std::string& log, const ItemVersion& version,
                            v1::LostItem* lost);
 

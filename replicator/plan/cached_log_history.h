@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -27,9 +26,7 @@ class CachedLogHistory final : public LogHistory {
   explicit CachedLogHistory(LogHistory* log) : log_(log) {}
 
   Status Versions(const HistoryQuery& query, const Each& each) override {
-    const Key key(query.package, query.prefix, query.as_of, query.older, query.with_payload,
-                  query.living, query.strict);
-    if (const auto known = answers_.find(key); known != answers_.end()) {
+    if (const auto known = answers_.find(query); known != answers_.end()) {
       const Answer copy = known->second;  // `each` may query too, and so empty the cache
       for (const LoggedVersion& one : copy) {
         if (!each(one)) break;
@@ -48,7 +45,7 @@ class CachedLogHistory final : public LogHistory {
     }));
     if (!keeps) return {};
     if (answers_.size() >= kAnswersMax) answers_.clear();
-    answers_[key] = std::move(answer);
+    answers_[query] = std::move(answer);
     return {};
   }
 
@@ -64,11 +61,10 @@ class CachedLogHistory final : public LogHistory {
   }
 
  private:
-  using Key = std::tuple<std::string, std::string, uint64_t, bool, bool, bool, bool>;
   using Answer = std::vector<LoggedVersion>;
 
   LogHistory* const log_;
-  std::map<Key, Answer> answers_;
+  std::map<HistoryQuery, Answer> answers_;
 };
 
 }  // namespace kembar

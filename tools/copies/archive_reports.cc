@@ -6,6 +6,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/copies/archive/disks.h"
 
 namespace kembar::copies {
@@ -14,12 +15,9 @@ namespace {
 // Returns a report whose `begun_us` is 0 if the log has none, or the archive was given up.
 Result<ArchiveReport> ReadArchiveReport(const client::LogHandle& handle, const std::string& name) {
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.BestNode());
-  auto request = client::RequestFor<v1::GetItemRequest>(handle.log());
-  request.set_package(kNoPackage);
-  request.set_item(kArchivePrefix + name);
-  const auto item = client::GetItem(handle.cluster()->Stubs(node->address).get(), request);
-  if (item.status().code() != Code::kNotFound) RETURN_IF_ERROR(item.status());
-  ArchiveReport report = item.ok() ? DecodeArchiveReport(item->payload()) : ArchiveReport();
+  history::LogReader log(handle.cluster()->Stubs(node->address), handle.log());
+  ASSIGN_OR_RETURN(const auto item, log.Get(kNoPackage, kArchivePrefix + name, {}));
+  ArchiveReport report = item ? DecodeArchiveReport(item->payload) : ArchiveReport();
   if (report.given_up) report = {};
   report.name = name;
   return report;

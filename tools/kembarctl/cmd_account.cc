@@ -203,13 +203,14 @@ Status RequireColumns(Context* context, const TableName& table,
                       const std::vector<std::string>& columns) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   std::optional<capture::TableShape> shape;
-  const auto take = [&](const v1::ItemVersion& item) -> Status {
-    if (item.item() != TableItem(table)) return {};
-    ASSIGN_OR_RETURN(shape, capture::DecodeTable(item.payload()));
+  const auto take = [&](const LoggedVersion& item) -> Status {
+    if (item.item != TableItem(table)) return {};
+    ASSIGN_OR_RETURN(shape, capture::DecodeTable(item.payload));
     return {};
   };
-  RETURN_IF_ERROR(client::ForEachLiving(node.get(), context->handle.log(), {}, kNoPackage,
-                                        TableItem(table), take));
+  history::LogReader log(node, context->handle.log());
+  RETURN_IF_ERROR(log.List(
+      {.package = kNoPackage, .item_prefix = TableItem(table), .with_payload = true}, take));
   if (!shape)
     return {Code::kNotFound, Msg("the log does not hold the table {}", {table.Display()})};
   std::vector<std::string_view> known;

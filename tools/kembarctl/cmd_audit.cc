@@ -93,8 +93,8 @@ Answer ToAnswer(AuditFindings findings) {
 // documents, because a log has no list of its sources and the canary may be off.
 Result<std::set<std::string>> CapturedDirectories(Context* context) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  ASSIGN_OR_RETURN(const auto list,
-                   files::ListDocuments(node.get(), context->handle.log(), {}, {}));
+  history::LogReader reader(node, context->handle.log());
+  ASSIGN_OR_RETURN(const auto list, files::ListDocuments(&reader, {}, {}));
   std::set<std::string> sources;
   for (const files::PlacedDocument& placed : list) {
     const std::string& source = placed.document.source;
@@ -173,8 +173,8 @@ Status AuditDirectory(Context* context, const AuditOptions& options, AuditFindin
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(const std::string source, ChosenDirectory(context));
   files::AuditReport report{.time_us = WallUs()};
-  ASSIGN_OR_RETURN(const auto listed,
-                   files::ListDocuments(node.get(), context->handle.log(), {}, {.source = source}));
+  history::LogReader reader(node, context->handle.log());
+  ASSIGN_OR_RETURN(const auto listed, files::ListDocuments(&reader, {}, {.source = source}));
   uint64_t index = 0;
   for (const auto& placed : listed) index = std::max(index, placed.index);
   ASSIGN_OR_RETURN(

@@ -11,6 +11,7 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/files/upload.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/copies/attachments.h"
 #include "tools/copies/import/manual.h"
 #include "tools/copies/import/plan.h"
@@ -114,27 +115,30 @@ class Importer {
         .Prepend(Msg("read what the log already holds"));
   }
 
+  history::LogReader Reader() const {
+    return history::LogReader(node_, context_->handle.log()).AsOf({});
+  }
+
   // Reads the versions that the log holds of the items in the files.
   Status ReadKnown() {
-    auto request = client::RequestFor<v1::ListItemsRequest>(context_->handle.log());
-    request.set_package_prefix(import::CommonPackagePrefix(files_));
-    request.set_versions_max(import::VersionsNeeded(files_));
-    request.set_with_payload(options_.manual());
-    if (options_.manual()) request.set_item_prefix(kManualPrefix);
+    const HistoryQuery query{.prefix = options_.manual() ? kManualPrefix : "",
+                             .as_of = kNewestRecord,
+                             .older = true,
+                             .with_payload = options_.manual(),
+                             .older_max = import::VersionsNeeded(files_),
+                             .package_prefix = import::CommonPackagePrefix(files_)};
     known_.clear();
-    const auto add = [this](const v1::ItemVersion& version) {
-      const std::string& sha256 = version.payload_sha256();
+    const auto add = [this](const LoggedVersion& version) {
       Digest digest{};
-      if (version.kind() != v1::RECORD_KIND_DELETE && sha256.size() == digest.size()) {
-        digest = options_.manual() ? import::VersionDigest(options_.format, version.payload())
-                                   : DigestFromBytes(sha256);
+      if (!version.deleted) {
+        digest = options_.manual() ? import::VersionDigest(options_.format, version.payload)
+                                   : version.sha256;
       }
-      auto& versions = known_[{version.package(), version.item()}];
+      auto& versions = known_[{version.package, version.item}];
       versions.insert(versions.begin(), digest);  // the newest comes first
       return true;
     };
-    return client::ListItems(node_.get(), request, add)
-        .Prepend(Msg("read what the log already holds"));
+    return Reader().Versions(query, add).Prepend(Msg("read what the log already holds"));
   }
 
   // The log may hold a contract under a number with a pasted no-break space in it. Its row
@@ -155,17 +159,17 @@ class Importer {
   // The releases that the log holds of a package, in the order of the log, without their payloads.
   Result<std::vector<import::RowDraft>> ReadReleases(const std::string& package) {
     std::vector<import::RowDraft> releases;
-    const auto add = [&releases](const v1::ItemVersion& version) {
+    const auto add = [&releases](const LoggedVersion& version) {
       Result<import::MappedRow> mapped =
-          import::MapRow(import::ImportFormat::kOcds, version.payload(), {.compiled = true});
+          import::MapRow(import::ImportFormat::kOcds, version.payload, {.compiled = true});
       if (!mapped.ok()) return Status();  // somebody has appended something else under this name
       mapped->draft.payload.clear();
-      mapped->draft.row = version.index();
+      mapped->draft.row = version.index;
       releases.push_back(std::move(mapped->draft));
       return Status();
     };
     RETURN_IF_ERROR(
-        client::ForEachLiving(node_.get(), context_->handle.log(), {}, package, "release/", add));
+        Reader().List({.package = package, .item_prefix = "release/", .with_payload = true}, add));
     std::ranges::sort(releases, {}, &import::RowDraft::row);
     return releases;
   }
@@ -216,14 +220,13 @@ class Importer {
       const auto entry = known_otherwise_.try_emplace(row->package, false);
       if (!entry.second) continue;
       bool& found = entry.first->second;
-      auto brief = client::ItemsRequest(context_->handle.log(), {}, row->package);
-      brief.set_with_payload(false);
-      RETURN_IF_ERROR(client::ListItems(node_.get(), brief, [&found](const auto& version) {
-        const std::string& item = version.item();
-        found = found || (!item.starts_with(kManualPrefix) && !item.starts_with(kEnteredPrefix) &&
-                          !IsDocument(item));
-        return true;
-      }));
+      RETURN_IF_ERROR(
+          Reader().Versions({row->package, "", kNewestRecord}, [&found](const auto& version) {
+            const std::string& item = version.item;
+            found = found || (!item.starts_with(kManualPrefix) &&
+                              !item.starts_with(kEnteredPrefix) && !IsDocument(item));
+            return true;
+          }));
     }
     return {};
   }
@@ -329,38 +332,41 @@ struct ManualOptions {
 };
 
 struct Contract {
-  v1::ItemVersion record;
-  v1::ItemVersion entered;
-  bool is_entered() const { return entered.index() > record.index(); }
+  LoggedVersion record;
+  LoggedVersion entered;
+  bool is_entered() const { return entered.index > record.index; }
 };
 // (package, KEY) -> contract
 using Contracts = std::map<std::pair<std::string, std::string>, Contract>;
 
 // Reads the contracts of one package, or of all packages ("").
-Result<Contracts> ReadContracts(client::NodeStubs* node, const std::string& log,
-                                const std::string& package) {
+Result<Contracts> ReadContracts(const history::LogReader& log, const std::string& package) {
   Contracts contracts;
   for (const std::string_view prefix : {kManualPrefix, kEnteredPrefix}) {
-    const auto add = [&](const v1::ItemVersion& version) {
-      Contract& contract = contracts[{version.package(), version.item().substr(prefix.size())}];
+    const auto add = [&](const LoggedVersion& version) {
+      Contract& contract = contracts[{version.package, version.item.substr(prefix.size())}];
       (prefix == kManualPrefix ? contract.record : contract.entered) = version;
-      return Status::Ok();
+      return true;
     };
-    RETURN_IF_ERROR(client::ForEachLiving(node, log, {}, package, prefix, add)
-                        .Prepend(Msg("read manual procurement")));
+    const HistoryQuery query{.package = package,
+                             .prefix = std::string(prefix),
+                             .as_of = kNewestRecord,
+                             .with_payload = true,
+                             .living = true};
+    RETURN_IF_ERROR(log.AsOf({}).Versions(query, add).Prepend(Msg("read manual procurement")));
   }
-  std::erase_if(contracts, [](const auto& entry) { return entry.second.record.index() == 0; });
+  std::erase_if(contracts, [](const auto& entry) { return entry.second.record.index == 0; });
   return contracts;
 }
 
 common::Json ContractJson(const Contract& contract) {
-  const v1::ItemVersion& record = contract.record;
-  common::Json json = {{"package", record.package()}};
-  json.update(ParseJson<common::Json>(record.payload()));
-  json["index"] = record.index();
-  json["recorded"] = JsonTime(record.time_us());
+  const LoggedVersion& record = contract.record;
+  common::Json json = {{"package", record.package}};
+  json.update(ParseJson<common::Json>(record.payload));
+  json["index"] = record.index;
+  json["recorded"] = JsonTime(record.time_us);
   json["entered"] = contract.is_entered();
-  const common::Json entered = ParseJson<common::Json>(contract.entered.payload());
+  const common::Json entered = ParseJson<common::Json>(contract.entered.payload);
   for (const char* key : {"entered_by", "entered_at", "spse_code"}) {
     json[key] =
         contract.is_entered() && entered.contains(key) ? entered[key] : common::Json(nullptr);
@@ -370,15 +376,15 @@ common::Json ContractJson(const Contract& contract) {
 
 Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts(node.get(), context->handle.log(), ""));
+  ASSIGN_OR_RETURN(const Contracts contracts, ReadContracts({node, context->handle.log()}, ""));
   common::Json rows = common::Json::array();
   for (const auto& [key, contract] : contracts) {
-    const v1::ItemVersion& record = contract.record;
-    if (!ParseJson<common::Json>(record.payload()).is_object()) {
+    const LoggedVersion& record = contract.record;
+    if (!ParseJson<common::Json>(record.payload).is_object()) {
       Note(
           Msg("warning: item {} of package {} is not the record of a contract; see kembarctl "
               "package history",
-              {record.item(), record.package()}));
+              {record.item, record.package}));
     } else if (options.all || !contract.is_entered()) {
       rows.push_back(ContractJson(contract));
     }
@@ -393,7 +399,7 @@ Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
 Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Primary());
   ASSIGN_OR_RETURN(const Contracts contracts,
-                   ReadContracts(node.get(), context->handle.log(), options.package));
+                   ReadContracts({node, context->handle.log()}, options.package));
   const std::string key =
       ManualItem(options.contract).substr(std::string_view(kManualPrefix).size());
   const auto found = contracts.find({options.package, key});
@@ -403,7 +409,7 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
         Msg("no contract {} is recorded in package {}", {options.contract, options.package}),
         Msg("see kembarctl manual list --all"));
   }
-  common::Json json = ParseJson<common::Json>(found->second.entered.payload());
+  common::Json json = ParseJson<common::Json>(found->second.entered.payload);
   if (!json.is_object()) json = {{"spse_code", ""}};  // it was never entered
   const common::Json code =
       options.spse_code.empty() ? json["spse_code"] : common::Json(options.spse_code);

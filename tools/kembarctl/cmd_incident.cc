@@ -12,6 +12,7 @@
 #include "replicator/schema/percent.h"
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/history/folder_cover.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/next_step.h"
@@ -207,13 +208,13 @@ Result<std::string> PlaceOfRoutine(const client::LogHandle& handle, const Incide
   }
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
   bool found = false;
-  const auto note = [&found](const v1::ItemVersion& /*version*/) {
+  const auto note = [&found](const LoggedVersion& /*version*/) {
     found = true;
     return false;
   };
   for (const std::string& prefix : prefixes) {
-    RETURN_IF_ERROR(client::ListItems(
-        node.get(), client::ItemsRequest(handle.log(), {}, kNoPackage, prefix), note));
+    RETURN_IF_ERROR(
+        history::LogReader(node, handle.log()).Versions({kNoPackage, prefix, kNewestRecord}, note));
     if (found) return place;
   }
   return Status(

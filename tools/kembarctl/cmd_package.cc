@@ -149,16 +149,15 @@ constexpr const char* kBidTables[] = {"public.peserta", "ekontrak.peserta_nonlel
 Result<std::set<std::string>> FindInside(Context* context, const std::string& text) {
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
-  const std::string& log = context->handle.log();
+  history::LogReader log = history::LogReader(node, context->handle.log()).AsOf(as_of);
   std::set<std::string> found;
   std::set<std::string, std::less<>> tables;
-  RETURN_IF_ERROR(
-      client::ListItems(node.get(), client::ItemsRequest(log, as_of, kNoPackage, kTablePrefix),
-                        [&tables](const v1::ItemVersion& table) {
-                          if (IsOtherData(kNoPackage, table.item())) return true;
-                          tables.insert(table.item().substr(std::size(kTablePrefix) - 1));
-                          return true;
-                        }));
+  RETURN_IF_ERROR(log.Versions({kNoPackage, kTablePrefix, kNewestRecord},
+                               [&tables](const LoggedVersion& table) {
+                                 if (IsOtherData(kNoPackage, table.item)) return true;
+                                 tables.insert(table.item.substr(std::size(kTablePrefix) - 1));
+                                 return true;
+                               }));
   // Rows may also come from a client that describes no tables.
   const auto has = [&tables](const char* table) {
     return tables.empty() || tables.contains(table);
@@ -168,32 +167,31 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   for (const std::string& table : PageSettings().tenders) {
     if (!has(table.c_str()) || text.find(' ') != std::string::npos) continue;
     const std::string item = rows_of(table.c_str()) + text;
-    const auto take = [&](const v1::ItemVersion& row) {
-      if (row.item() == item) found.insert(row.package());
+    const auto take = [&](const LoggedVersion& row) {
+      if (row.item == item) found.insert(row.package);
       return true;
     };
-    RETURN_IF_ERROR(
-        client::ListItems(node.get(), client::ItemsRequest(log, as_of, "", item), take));
+    RETURN_IF_ERROR(log.Versions({"", item, kNewestRecord}, take));
   }
   const auto list = [&](const std::string& prefix, auto take) {
-    const auto each = [&](const v1::ItemVersion& item) {
-      if (take(item)) found.insert(item.package());
-      return Status::Ok();
+    const auto each = [&](const LoggedVersion& item) {
+      if (take(item)) found.insert(item.package);
+      return true;
     };
-    return client::ForEachLiving(node.get(), log, as_of, "", prefix, each);
+    return log.Versions(
+        {.prefix = prefix, .as_of = kNewestRecord, .with_payload = true, .living = true}, each);
   };
   RETURN_IF_ERROR(
-      list(kManualPrefix, [&](const auto& row) { return ContainsInAnyCase(row.payload(), text); }));
+      list(kManualPrefix, [&](const auto& row) { return ContainsInAnyCase(row.payload, text); }));
   if (!has(kVendorTable)) return found;
   std::set<std::string> vendors;
   const std::string vendor_rows = rows_of(kVendorTable);
   RETURN_IF_ERROR(list(vendor_rows, [&](const auto& row) {
-    if (ContainsInAnyCase(row.payload(), text))
-      vendors.insert(row.item().substr(vendor_rows.size()));
+    if (ContainsInAnyCase(row.payload, text)) vendors.insert(row.item.substr(vendor_rows.size()));
     return false;
   }));
-  const auto bids = [&](const v1::ItemVersion& item) {
-    const Result<capture::Row> row = capture::DecodeRow(item.payload());
+  const auto bids = [&](const LoggedVersion& item) {
+    const Result<capture::Row> row = capture::DecodeRow(item.payload);
     const capture::Value* vendor = row.ok() ? row->Find("rkn_id") : nullptr;
     return vendor != nullptr && *vendor && vendors.contains(**vendor);
   };
@@ -267,10 +265,10 @@ common::Json StoredIn(const common::Json& sites, const std::string& document) {
 // Adds the details of each document's file (not of its record), and the sites that store it.
 Status AddFiles(Context* context, const v1::ShowPackageRequest& request, common::Json* json) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
+  history::LogReader log(node, request.log());
   std::vector<files::DocumentTrouble> unreadable;  // the package's state already shows them
   ASSIGN_OR_RETURN(const auto placed,
-                   files::ListDocuments(node.get(), request.log(), request.as_of(),
-                                        {{request.package()}}, &unreadable));
+                   files::ListDocuments(&log, request.as_of(), {{request.package()}}, &unreadable));
   std::map<std::string, const files::PlacedDocument*> files;
   for (const files::PlacedDocument& file : placed) {
     files[DocumentItem(EncodePath(file.document.path))] = &file;

@@ -99,7 +99,8 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
     return true;
   };
   const auto node = context->handle.cluster()->Stubs(view->address);
-  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take));
+  RETURN_IF_ERROR(client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take,
+                                     client::Deadline::Never(), client::kMayBeSilent));
   if (context->globals.output != "json") {
     // It is a file, so it is not folded or coloured. But a node's text must not steer a terminal.
     for (size_t begin = 0, end = 0; begin < text.size(); begin = end + 1) {

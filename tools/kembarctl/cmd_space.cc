@@ -121,7 +121,8 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
     last = answer;
     return true;
   };
-  const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take);
+  const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take,
+                                         client::Deadline::Never(), client::kMayBeSilent);
   if (read.code() == Code::kUnimplemented) {
     return Status(read.code(), Msg("the node is too old to say what uses its disk space"),
                   Msg("upgrade it, or name another site with --at"));

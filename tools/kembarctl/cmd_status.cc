@@ -93,7 +93,8 @@ common::Json VerifyNode(client::Cluster* cluster, const std::string& log,
     return true;
   };
   const Status status =
-      view.reachable ? client::ReadStream(stubs->admin, &v1::Admin::Stub::Verify, request, take)
+      view.reachable ? client::ReadStream(stubs->admin, &v1::Admin::Stub::Verify, request, take,
+                                          client::Deadline::Never(), client::kMayBeSilent)
                      : view.error;
   // An unfinished check counts as failed.
   if (!status.ok()) errors.push_back(status.Prepend(Msg("could not be checked")).ToString());

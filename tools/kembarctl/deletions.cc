@@ -8,7 +8,7 @@
 #include "replicator/log/record.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/plan/remote_log_history.h"
+#include "tools/restore/plan/earlier_rows.h"
 #include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {

@@ -5,12 +5,13 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
+#include "tools/common/client/erased_contents.h"
 #include "tools/common/files/fetch.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/changes/former_documents.h"
-#include "tools/restore/plan/remote_log_history.h"
 
 namespace kembar::ctl {
 namespace {
@@ -31,7 +32,7 @@ Result<changes::FormerDocuments> AskForFormerDocuments(const client::LogHandle& 
   ASSIGN_OR_RETURN(auto former, changes::FindFormerDocuments(log.get(), package, as_of));
   if (former.removed.empty()) return former;
   ASSIGN_OR_RETURN(auto node, handle.Reader());
-  const auto erased = restore::RemoteLogHistory(handle, std::move(node)).ErasedRecords();
+  const auto erased = client::ErasedRecords(handle, node);
   std::erase_if(former.removed, [&erased](const auto& one) { return erased.contains(one.put); });
   return former;
 }

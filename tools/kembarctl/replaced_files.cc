@@ -7,10 +7,11 @@
 #include "replicator/base/escape.h"
 #include "replicator/plan/fitting_files.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/client/erased_contents.h"
 #include "tools/common/client/needs.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/repair/package_history.h"
 
 namespace kembar::ctl {
@@ -27,7 +28,7 @@ std::string CommandForFiles(const Context& context, const Spoiled& way, const st
 Result<std::vector<Spoiled>> AskForEarlierFits(const client::LogHandle& handle,
                                                const v1::ShowPackageResponse& shown) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  restore::RemoteLogHistory history(handle, node);
+  history::LogReader history(node, handle.log(), SkippingDamage());
   std::vector<NeededDocument> needed;
   for (const auto& one : shown.documents()) needed.push_back(client::NeededFrom(one));
   return FindEarlierFits(&history, shown.package().package(), needed, kNewestRecord);
@@ -47,7 +48,7 @@ common::Json ReplacedFilesJson(const Context& context, const std::string& packag
   std::erase_if(files,
                 [&](const restore::ReplacedFile& one) { return is_foreign(one.document.path); });
   if (const auto node = context.handle.Reader(); node.ok() && !files.empty()) {
-    const auto erased = restore::RemoteLogHistory(context.handle, *node).ErasedRecords();
+    const auto erased = client::ErasedRecords(context.handle, *node);
     std::erase_if(
         files, [&erased](const restore::ReplacedFile& one) { return erased.contains(one.index); });
   }

@@ -10,7 +10,6 @@
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
-#include "tools/common/client/reader.h"
 
 namespace kembar::agent {
 namespace {
@@ -25,7 +24,7 @@ class FileCensusReader {
   Result<FileCensus> Run() {
     RETURN_IF_ERROR(ReadReferences());
     RETURN_IF_ERROR(
-        List(Request("", kDocumentPrefix), [this](const v1::ItemVersion& one) { TakeFile(one); }));
+        List({.prefix = kDocumentPrefix}, [this](const LoggedVersion& one) { TakeFile(one); }));
     for (const auto& [id, file] : named_) {
       if (!known_.HasFile(file)) known_.Learn(file, FilePatterns::Kind::kNeverCame);
     }
@@ -34,16 +33,9 @@ class FileCensusReader {
   }
 
  private:
-  v1::ListItemsRequest Request(const std::string& package, std::string_view prefix) const {
-    v1::ListItemsRequest request =
-        client::ItemsRequest(log_->name(), history::AtIndex(as_of_), package, prefix);
-    request.set_past_damage(true);
-    return request;
-  }
-
-  Status List(const v1::ListItemsRequest& request,
-              const std::function<void(const v1::ItemVersion&)>& each) const {
-    RETURN_IF_ERROR(client::ListItems(log_->node(), request, [&](const v1::ItemVersion& version) {
+  Status List(HistoryQuery query, const std::function<void(const LoggedVersion&)>& each) const {
+    query.as_of = as_of_;
+    RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& version) {
       each(version);
       return !stop_.stop_requested();
     }));
@@ -58,30 +50,25 @@ class FileCensusReader {
   }
 
   Status ReadReferences() {
-    v1::ListItemsRequest rows = Request("", "");
-    rows.set_referring(true);
-    rows.set_living(true);
-    RETURN_IF_ERROR(List(rows, [this](const v1::ItemVersion& row) {
-      for (const std::string& file : row.documents()) TakeReference(row.item(), file);
+    const HistoryQuery rows{.living = true, .referring = true};
+    RETURN_IF_ERROR(List(rows, [this](const LoggedVersion& row) {
+      for (const std::string& file : row.documents) TakeReference(row.item, file);
     }));
-    v1::ListItemsRequest attachments = Request(kNoPackage, kAttachmentPrefix);
-    attachments.set_with_payload(true);
-    attachments.set_as_records(true);
-    attachments.set_living(true);
-    return List(attachments, [this](const v1::ItemVersion& one) {
-      VisitReferences(one.payload(), std::bind_front(&FileCensusReader::TakeReference, this));
+    const HistoryQuery attachments{
+        .package = kNoPackage, .prefix = kAttachmentPrefix, .living = true, .any_order = true};
+    return List(attachments, [this](const LoggedVersion& one) {
+      VisitReferences(one.payload, std::bind_front(&FileCensusReader::TakeReference, this));
     });
   }
 
   // A deleted file is known, but it is no example: its row was probably deleted with it.
-  void TakeFile(const v1::ItemVersion& file) {
-    if (file.item() == DocumentItem(kCanaryFile)) return;
-    known_.AddFile(file.item());
-    if (file.kind() != v1::RECORD_KIND_PUT) return;
-    if (known_.IsNamed(file.item())) return known_.Learn(file.item(), FilePatterns::Kind::kWithRow);
-    if (file.package() == kNoPackage)
-      return known_.Learn(file.item(), FilePatterns::Kind::kWithoutRow);
-    assigned_[file.index()] = {file.package(), file.item()};
+  void TakeFile(const LoggedVersion& file) {
+    if (file.item == DocumentItem(kCanaryFile)) return;
+    known_.AddFile(file.item);
+    if (file.deleted) return;
+    if (known_.IsNamed(file.item)) return known_.Learn(file.item, FilePatterns::Kind::kWithRow);
+    if (file.package == kNoPackage) return known_.Learn(file.item, FilePatterns::Kind::kWithoutRow);
+    assigned_[file.index] = {file.package, file.item};
     if (assigned_.size() > kAssignedFilesExamined) assigned_.erase(assigned_.begin());
   }
 
@@ -108,13 +95,13 @@ class FileCensusReader {
     const Result<Document> document = DecodeDocument(file.payload);
     if (!document.ok()) return false;
     const int64_t written_us = AppearedUs(*document);
-    v1::ListItemsRequest rows = Request(file.package, kRowPrefix);
-    rows.set_versions_max(kRowVersions);
+    const HistoryQuery rows{
+        .package = file.package, .prefix = kRowPrefix, .older = true, .older_max = kRowVersions};
     uint64_t newest = 0;
-    RETURN_IF_ERROR(List(rows, [&](const v1::ItemVersion& row) {
-      const bool near = row.time_us() > written_us - kRowBeforeFileUs &&
-                        row.time_us() < written_us + kOtherHalfWithinUs;
-      if (near) newest = std::max(newest, row.index());
+    RETURN_IF_ERROR(List(rows, [&](const LoggedVersion& row) {
+      const bool near = row.time_us > written_us - kRowBeforeFileUs &&
+                        row.time_us < written_us + kOtherHalfWithinUs;
+      if (near) newest = std::max(newest, row.index);
     }));
     return newest == 0 ? Result<bool>(false) : WasSynced(newest);
   }

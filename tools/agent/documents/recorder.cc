@@ -50,16 +50,28 @@ Recorder::Recorder(std::vector<std::string> nodes, std::string log, std::string 
       transfers_(&follower_, {upload.timeout, upload.bytes_per_s, &claims_},
                  &mapping->attachments(), &disk_, stop_) {}
 
-Status Recorder::ReadLog(const std::function<Status(client::NodeStubs*)>& read) {
-  const Status status = client::ReadCommitted(&follower_, client::Deadline::After(kPatience), read);
-  return status.Prepend(Msg("read what the log holds"));
+Status Recorder::ReadLog(const std::function<Status(history::LogReader*)>& read) {
+  const auto at = [&](client::NodeStubs* node) {
+    history::LogReader reader(cluster_.Stubs(node->address), follower_.log());
+    return read(&reader);
+  };
+  return client::ReadCommitted(&follower_, client::Deadline::After(kPatience), at)
+      .Prepend(Msg("read what the log holds"));
 }
 
 Status Recorder::ForEachLiving(const v1::AsOf& as_of, const std::string& package,
                                const std::string& prefix,
-                               const std::function<Status(const v1::ItemVersion&)>& each) {
-  return ReadLog([&](client::NodeStubs* node) {
-    return client::ForEachLiving(node, follower_.log(), as_of, package, prefix, each);
+                               const std::function<void(const LoggedVersion&)>& each) {
+  const HistoryQuery query{.package = package,
+                           .prefix = prefix,
+                           .as_of = kNewestRecord,
+                           .with_payload = true,
+                           .living = true};
+  return ReadLog([&](history::LogReader* log) {
+    return log->AsOf(as_of).Versions(query, [&each](const LoggedVersion& version) {
+      each(version);
+      return true;
+    });
   });
 }
 
@@ -95,17 +107,16 @@ Status Recorder::Load(const DiffersFn& differs) {
     }
   };
   std::vector<files::DocumentTrouble> unreadable;
-  RETURN_IF_ERROR(ReadLog([&](client::NodeStubs* node) {
+  RETURN_IF_ERROR(ReadLog([&](history::LogReader* reader) {
     unreadable.clear();
     others.clear();
     for (auto& [path, file] : known_) file.listed_at = 0;
-    return files::ForEachDocument(node, log, as_of, {.source = source_, .stop = stop_}, take,
+    return files::ForEachDocument(reader, as_of, {.source = source_, .stop = stop_}, take,
                                   &unreadable);
   }));
   std::string mounts;  // one encoded path on each line
-  const auto take_mounts = [&](const v1::ItemVersion& version) {
-    if (version.item() == kMountsPrefix + source_) mounts = version.payload();
-    return Status();
+  const auto take_mounts = [&](const LoggedVersion& version) {
+    if (version.item == kMountsPrefix + source_) mounts = version.payload;
   };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, kMountsPrefix + source_, take_mounts));
   RETURN_IF_ERROR(LoadSuspects(as_of));
@@ -169,12 +180,13 @@ Status Recorder::FindLookalikes(std::set<std::string>* paths) {
     knows_lookalikes_ = true;
     return {};
   }
-  v1::ListItemsRequest request =
-      client::ItemsRequest(follower_.log(), loaded_as_of_, "", kDocumentPrefix);
-  request.set_versions_max(kVersionsChecked);
-  request.set_with_payload(true);
-  const auto take = [&](const v1::ItemVersion& version) {
-    const Result<Document> old = DecodeDocument(version.payload());
+  const HistoryQuery query{.prefix = kDocumentPrefix,
+                           .as_of = kNewestRecord,
+                           .older = true,
+                           .with_payload = true,
+                           .older_max = kVersionsChecked};
+  const auto take = [&](const LoggedVersion& version) {
+    const Result<Document> old = DecodeDocument(version.payload);
     const auto file = old.ok() ? known_.find(old->path) : known_.end();
     if (file != known_.end() && lacks_ctime(*file) && file->second.size == old->size &&
         file->second.mtime_ns == old->mtime_ns && file->second.sha256 != old->sha256) {
@@ -182,8 +194,8 @@ Status Recorder::FindLookalikes(std::set<std::string>* paths) {
     }
     return !stop_.stop_requested();
   };
-  const Status listed =
-      ReadLog([&](client::NodeStubs* node) { return client::ListItems(node, request, take); });
+  const Status listed = ReadLog(
+      [&](history::LogReader* log) { return log->AsOf(loaded_as_of_).Versions(query, take); });
   // A damaged old version has an alarm of its own, and must not stop the capture.
   knows_lookalikes_ = listed.ok() || listed.code() == Code::kCorrupt;
   return knows_lookalikes_ ? Status() : listed;
@@ -191,16 +203,15 @@ Status Recorder::FindLookalikes(std::set<std::string>* paths) {
 
 // Most logs have one directory. Then this one question is all that a batch pays.
 Status Recorder::FindOtherDirectories() {
-  const auto find = [&](client::NodeStubs* node) -> Status {
+  const auto find = [&](history::LogReader* log) -> Status {
     std::map<std::string, std::pair<uint64_t, ItemKind>> newest;  // by source
-    const auto take = [&newest](const v1::ItemVersion& version) {
-      const ItemName name = ParseItem(version.item());
-      newest[name.key] = std::max(newest[name.key], {version.index(), name.kind});
+    const auto take = [&newest](const LoggedVersion& version) {
+      const ItemName name = ParseItem(version.item);
+      newest[name.key] = std::max(newest[name.key], {version.index, name.kind});
       return Status();
     };
     for (const std::string prefix : {kProgressPrefix, kRetiredPrefix}) {
-      RETURN_IF_ERROR(client::ForEachLiving(node, follower_.log(), {}, kNoPackage,
-                                            prefix + std::string(kDocumentsSources), take));
+      RETURN_IF_ERROR(log->List({kNoPackage, prefix + std::string(kDocumentsSources), {}}, take));
       newest.erase(source_);
       if (newest.empty()) break;
     }
@@ -211,9 +222,8 @@ Status Recorder::FindOtherDirectories() {
     if (others == others_) return {};
     packages_of_others_.clear();
     for (const std::string& other : others) {
-      ASSIGN_OR_RETURN(
-          const std::vector<files::PlacedDocument> listed,
-          files::ListDocuments(node, follower_.log(), {}, {.source = other, .stop = stop_}));
+      ASSIGN_OR_RETURN(const std::vector<files::PlacedDocument> listed,
+                       files::ListDocuments(log, {}, {.source = other, .stop = stop_}));
       for (const files::PlacedDocument& one : listed)
         packages_of_others_[one.document.path] = one.package;
     }
@@ -232,12 +242,11 @@ Result<std::optional<Document>> Recorder::OfOtherDirectory(const std::string& pa
     packages.insert(listed->second);
   }
   const std::string item = DocumentItem(EncodePath(path));
-  const auto take = [&](const v1::ItemVersion& version) {
-    Result<Document> document = DecodeDocument(version.payload());
-    if (version.item() == item && document.ok() && others_.contains(document->source)) {
+  const auto take = [&](const LoggedVersion& version) {
+    Result<Document> document = DecodeDocument(version.payload);
+    if (version.item == item && document.ok() && others_.contains(document->source)) {
       found = *std::move(document);
     }
-    return Status();
   };
   for (const std::string& package : packages) {
     RETURN_IF_ERROR(ForEachLiving({}, package, item, take));
@@ -254,23 +263,26 @@ bool Recorder::IsOutdated(const std::string& path, const files::KnownVersion& kn
 Result<std::vector<Document>> Recorder::ReadVersions(const std::string& package,
                                                      const std::string& path) {
   const std::string item = DocumentItem(EncodePath(path));
-  v1::ListItemsRequest request = client::ItemsRequest(follower_.log(), {}, package, item);
-  request.set_versions_max(kVersionsChecked);
-  request.set_with_payload(true);
+  const HistoryQuery query{.package = package,
+                           .prefix = item,
+                           .as_of = kNewestRecord,
+                           .older = true,
+                           .with_payload = true,
+                           .older_max = kVersionsChecked};
   std::vector<Document> versions;
-  const auto take = [&](const v1::ItemVersion& version) {
-    if (version.item() != item) return false;  // the shortest name comes first
-    if (version.kind() != v1::RECORD_KIND_PUT) {
+  const auto take = [&](const LoggedVersion& version) {
+    if (version.item != item) return false;  // the shortest name comes first
+    if (version.deleted) {
       versions.emplace_back();
-    } else if (Result<Document> document = DecodeDocument(version.payload()); document.ok()) {
-      document->received_us = document->ReceivedUs(version.time_us());
+    } else if (Result<Document> document = DecodeDocument(version.payload); document.ok()) {
+      document->received_us = document->ReceivedUs(version.time_us);
       versions.push_back(*std::move(document));
     }
     return true;
   };
-  RETURN_IF_ERROR(ReadLog([&](client::NodeStubs* node) {
+  RETURN_IF_ERROR(ReadLog([&](history::LogReader* log) {
     versions.clear();
-    return client::ListItems(node, request, take);
+    return log->Versions(query, take);
   }));
   return versions;
 }
@@ -283,9 +295,8 @@ Result<int64_t> Recorder::ReceivedBefore(const Document& document) {
   if (received_us != 0) return received_us;
   // This recorder has appended it. The answer to an append does not tell the time.
   const std::string item = DocumentItem(EncodePath(document.path));
-  const auto take = [&](const v1::ItemVersion& version) {
-    if (version.item() == item) received_us = version.time_us();
-    return Status();
+  const auto take = [&](const LoggedVersion& version) {
+    if (version.item == item) received_us = version.time_us;
   };
   RETURN_IF_ERROR(ForEachLiving({}, known->second.package, item, take));
   return received_us;
@@ -437,9 +448,8 @@ Status Recorder::RecordFacts(std::vector<v1::Draft> drafts) {
 
 Result<std::map<std::string, std::string>> Recorder::ReadFacts(const std::string& prefix) {
   std::map<std::string, std::string> facts;
-  const auto take = [&facts](const v1::ItemVersion& version) {
-    facts[version.item()] = version.payload();
-    return Status();
+  const auto take = [&facts](const LoggedVersion& version) {
+    facts[version.item] = version.payload;
   };
   RETURN_IF_ERROR(ForEachLiving(loaded_as_of_, kNoPackage, prefix, take));
   return facts;

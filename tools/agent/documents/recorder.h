@@ -23,6 +23,7 @@
 #include "tools/agent/documents/watcher.h"
 #include "tools/common/client/claims.h"
 #include "tools/common/files/known_files.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/mapping/mapping.h"
 
 namespace kembar::documents {
@@ -125,9 +126,9 @@ class Recorder {
   };
 
   // Calls `read` with the primary.
-  Status ReadLog(const std::function<Status(client::NodeStubs*)>& read);
+  Status ReadLog(const std::function<Status(history::LogReader*)>& read);
   Status ForEachLiving(const v1::AsOf& as_of, const std::string& package, const std::string& prefix,
-                       const std::function<Status(const v1::ItemVersion&)>& each);
+                       const std::function<void(const LoggedVersion&)>& each);
   // The newest versions of a document, the newest first. A deletion is a Document without a path.
   Result<std::vector<Document>> ReadVersions(const std::string& package, const std::string& path);
   void Adopt(files::KnownFiles listed, const DiffersFn& differs);

@@ -20,9 +20,8 @@ std::string SuspectsPrefix(const std::string& source) {
 
 Status Recorder::LoadSuspects(const v1::AsOf& as_of) {
   SuspectContents listed;
-  const auto take = [&listed](const v1::ItemVersion& version) {
-    if (const auto suspect = DecodeSuspect(version.payload())) listed.Add(*suspect);
-    return Status();
+  const auto take = [&listed](const LoggedVersion& version) {
+    if (const auto suspect = DecodeSuspect(version.payload)) listed.Add(*suspect);
   };
   RETURN_IF_ERROR(ForEachLiving(as_of, kNoPackage, SuspectsPrefix(source_), take));
   suspects_ = std::move(listed);

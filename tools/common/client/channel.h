@@ -27,6 +27,10 @@ namespace kembar::client {
 class IgnoredRecords;
 class DamageLosses;
 
+// A node whose disk hangs still answers pings, so its connection stays. A stream therefore ends if
+// the node sends nothing for so long. A search of a large log on a slow disk is silent for minutes.
+inline constexpr Millis kSilenceMax = std::chrono::minutes(10);
+
 struct NodeStubs {
   std::string address;
   std::unique_ptr<v1::Admin::Stub> admin;
@@ -40,6 +44,7 @@ struct NodeStubs {
   // If this is set, records that an older node has listed, but that do not count, are noted here.
   std::shared_ptr<IgnoredRecords> ignored = nullptr;
   std::unique_ptr<v1::ContentRelease::Stub> erasure = nullptr;
+  Millis silence = kSilenceMax;  // a longer --timeout extends it
 };
 
 // Returns an empty request for this log.
@@ -76,6 +81,7 @@ class ChannelPool {
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
       node->checkpoints = v1::Checkpoints::NewStub(channel);
       node->erasure = v1::ContentRelease::NewStub(channel);
+      node->silence = std::max(kSilenceMax, patience_ / 3 * 10);
       node->channel = channel;
     }
     return node;

@@ -21,6 +21,20 @@ bool WaitUnlessStopped(const std::stop_token& stop, std::chrono::steady_clock::t
   return !stop.stop_requested();
 }
 
+SilenceWatch::SilenceWatch(grpc::ClientContext* context, Millis limit) {
+  if (limit == Millis::max()) return;
+  thread_ = std::jthread([this, context, limit](const std::stop_token& stop) {
+    while (true) {
+      const Time now = std::chrono::steady_clock::now();
+      const Time until = std::min(since_.load(), now) + limit;
+      if (until <= now) break;
+      if (!WaitUnlessStopped(stop, until)) return;
+    }
+    cancelled_ = true;
+    context->TryCancel();
+  });
+}
+
 bool Backoff::Wait(const Deadline& deadline) {
   if (deadline.expired()) return false;
   thread_local std::mt19937 generator{std::random_device{}()};

@@ -5,8 +5,10 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <stop_token>
+#include <thread>
 
 namespace grpc {
 class ClientContext;
@@ -42,6 +44,24 @@ class Deadline {
 
 // Waits until `until`. False: a stop was requested before that.
 bool WaitUnlessStopped(const std::stop_token& stop, std::chrono::steady_clock::time_point until);
+
+// Cancels a call whose next message is awaited for longer than `limit`. The time that the caller
+// needs for a message does not count, so a call that makes progress is never cancelled.
+class SilenceWatch {
+ public:
+  // Millis::max() is no limit. `context` must outlive the watch.
+  SilenceWatch(grpc::ClientContext* context, Millis limit);
+
+  void Await() { since_ = std::chrono::steady_clock::now(); }
+  void Heard() { since_ = Time::max(); }
+  bool has_cancelled() const { return cancelled_; }
+
+ private:
+  using Time = std::chrono::steady_clock::time_point;
+  std::atomic<Time> since_ = Time::max();  // max: nothing is awaited
+  std::atomic<bool> cancelled_ = false;
+  std::jthread thread_;
+};
 
 // Waits longer after each failure, with jitter, so that clients that failed together do not all
 // retry at the same time.

@@ -106,4 +106,14 @@ Result<ErasedContents> ReadErasedContents(const Nodes& nodes, const std::string&
   return erased;
 }
 
+std::map<uint64_t, std::string> ErasedRecords(const LogHandle& handle,
+                                              const std::shared_ptr<NodeStubs>& node) {
+  const Result<ErasedContents> erased =
+      ReadErasedContents(handle.cluster()->Holders(handle.log(), node), handle.log());
+  if (erased.ok()) return {erased->here.begin(), erased->here.end()};
+  handle.audience()->Note(
+      Msg("warning: released contents will count as missing: {}", {erased.status().what()}));
+  return {};
+}
+
 }  // namespace kembar::client

@@ -8,15 +8,23 @@
 // Thread-safety: may be called from many threads.
 #pragma once
 
+#include <cstdint>
+#include <map>
+#include <memory>
 #include <string>
 
 #include "replicator/log/erasure_orders.h"
 #include "tools/common/client/fetcher.h"
+#include "tools/common/client/log_handle.h"
 
 namespace kembar::client {
 
 // The first of `nodes` is the one that is read. A log without orders costs one short listing, which
 // a node of any version answers.
 Result<ErasedContents> ReadErasedContents(const Nodes& nodes, const std::string& log);
+// The orders by which `node` has let contents go, by the records of these contents. A node that
+// cannot tell must not stop a restore, so that is only a warning.
+std::map<uint64_t, std::string> ErasedRecords(const LogHandle& handle,
+                                              const std::shared_ptr<NodeStubs>& node);
 
 }  // namespace kembar::client

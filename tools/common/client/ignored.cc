@@ -32,8 +32,9 @@ Result<std::optional<v1::Record>> NewestCounted(NodeStubs* node, const std::stri
     get.set_package(record.package());
     get.set_item(record.item());
     get.mutable_as_of()->set_index(index - 1);
-    const auto older = Call(node->tender.get(), &v1::Tender::Stub::GetItem, get,
-                            deadline.remaining(), Msg("read item {}", {record.item()}));
+    const auto older =
+        Call(node->tender.get(), &v1::Tender::Stub::GetItem, get,
+             deadline.Within(node->silence).remaining(), Msg("read item {}", {record.item()}));
     if (older.status().code() == Code::kNotFound) return std::optional<v1::Record>();
     RETURN_IF_ERROR(older.status());
     if (older->item().index() >= index) {
@@ -152,9 +153,9 @@ Status OlderListing::FindSuspects() {
   return unreadable;
 }
 
-Status CorrectOlderItem(NodeStubs* node, const std::string& log, v1::ItemVersion* version) {
-  ASSIGN_OR_RETURN(const auto counted,
-                   NewestCounted(node, log, version->index(), Deadline::Never()));
+Status CorrectOlderItem(NodeStubs* node, const std::string& log, const Deadline& deadline,
+                        v1::ItemVersion* version) {
+  ASSIGN_OR_RETURN(const auto counted, NewestCounted(node, log, version->index(), deadline));
   if (!counted) return {Code::kNotFound, Msg("no version of {} counts", {version->item()})};
   *version = VersionOfCounted(*counted, /*with_payload=*/true);
   return {};

@@ -61,6 +61,7 @@ class OlderListing {
 };
 
 // Corrects the answer of an older node. kNotFound: no version of the item counts.
-Status CorrectOlderItem(NodeStubs* node, const std::string& log, v1::ItemVersion* version);
+Status CorrectOlderItem(NodeStubs* node, const std::string& log, const Deadline& deadline,
+                        v1::ItemVersion* version);
 
 }  // namespace kembar::client

@@ -20,6 +20,11 @@ void DamageLosses::Add(const v1::LostRecords& records) {
   last = std::max(last, records.last_index());
 }
 
+void DamageLosses::Add(const v1::ListItemsResponse& answer) {
+  for (const v1::LostItem& item : answer.lost_items()) Add(item);
+  for (const v1::LostRecords& records : answer.lost()) Add(records);
+}
+
 void DamageLosses::AddPut(std::string_view package, std::string_view item, uint64_t index) {
   v1::LostItem lost;
   lost.set_package(std::string(package));

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "kembar/v1/record.pb.h"
+#include "kembar/v1/tender.pb.h"
 
 namespace kembar::client {
 
@@ -26,6 +27,7 @@ class DamageLosses {
 
   void Add(const v1::LostItem& item);
   void Add(const v1::LostRecords& records);
+  void Add(const v1::ListItemsResponse& answer);
   // Adds a version that was read, but whose content is not whole.
   void AddPut(std::string_view package, std::string_view item, uint64_t index);
   bool Has(const std::string& package, const std::string& item) const;

@@ -13,7 +13,6 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/file_walk.h"
 #include "replicator/schema/items.h"
-#include "tools/common/client/reader.h"
 
 namespace kembar::client {
 namespace {
@@ -24,10 +23,10 @@ constexpr size_t kHoldersAskedMax = 500;
 // Walks from packages to their files, with few calls for each round.
 class NeedsFinder {
  public:
-  NeedsFinder(const ItemLister& list, const v1::AsOf& as_of,
-              const std::vector<std::string>& packages)
-      : list_(list),
+  NeedsFinder(LogHistory* log, uint64_t as_of, const std::vector<std::string>& packages, bool older)
+      : log_(log),
         as_of_(as_of),
+        older_(older),
         all_rows_(packages == AllRows()),
         only_(all_rows_ ? std::vector<std::string>() : packages) {}
 
@@ -83,12 +82,11 @@ class NeedsFinder {
   Result<std::vector<NamedDocument>> ListNamedDocuments() const {
     std::vector<NamedDocument> named;
     for (const std::string& package : Scopes()) {
-      v1::ListItemsRequest request = ItemsRequest("", as_of_, package);
-      request.set_referring(true);
-      request.set_living(true);
-      RETURN_IF_ERROR(list_(request, [&named](const v1::ItemVersion& row) {
-        if (row.kind() != v1::RECORD_KIND_PUT) return true;
-        for (const std::string& item : row.documents()) named.push_back({item, row.package()});
+      const HistoryQuery rows{
+          .package = package, .as_of = as_of_, .older = older_, .living = true, .referring = true};
+      RETURN_IF_ERROR(log_->Versions(rows, [&named](const LoggedVersion& row) {
+        if (row.deleted) return true;
+        for (const std::string& item : row.documents) named.push_back({item, row.package});
         return true;
       }));
     }
@@ -97,15 +95,16 @@ class NeedsFinder {
 
   // Returns the attachments in the order of their names.
   Result<std::vector<Listed>> List(const std::string& prefix) const {
-    v1::ListItemsRequest request = ItemsRequest("", as_of_, kNoPackage, prefix);
-    request.set_with_payload(true);
-    request.set_as_records(true);
-    request.set_living(true);
+    const HistoryQuery query{.package = kNoPackage,
+                             .prefix = prefix,
+                             .as_of = as_of_,
+                             .older = older_,
+                             .living = true,
+                             .any_order = true};
     std::vector<Listed> listed;
-    RETURN_IF_ERROR(list_(request, [&listed](const v1::ItemVersion& version) {
-      const std::optional<AttachmentName> name = ParseAttachmentItem(version.item());
-      if (name && version.kind() == v1::RECORD_KIND_PUT)
-        listed.push_back({*name, version.index(), version.payload()});
+    RETURN_IF_ERROR(log_->Versions(query, [&listed](const LoggedVersion& version) {
+      const std::optional<AttachmentName> name = ParseAttachmentItem(version.item);
+      if (name && !version.deleted) listed.push_back({*name, version.index, version.payload});
       return true;
     }));
     std::ranges::sort(listed, {},
@@ -224,16 +223,14 @@ class NeedsFinder {
 
   // Gives each file below `prefix` to the folders that it lies in.
   Status ListFiles(const std::string& prefix) {
-    v1::ListItemsRequest request = ItemsRequest("", as_of_, "", prefix);
-    request.set_versions_max(2);
+    const HistoryQuery query{.prefix = prefix, .as_of = as_of_, .older = true, .older_max = 2};
     std::string package;
     FileInFolder file;
-    return list_(request, [&](const v1::ItemVersion& version) {
-      if (std::exchange(package, version.package()) != version.package() ||
-          file.item != version.item())
-        file = {version.item()};
+    return log_->Versions(query, [&](const LoggedVersion& version) {
+      if (std::exchange(package, version.package) != version.package || file.item != version.item)
+        file = {version.item};
       if (file.put != 0) return true;
-      (version.kind() == v1::RECORD_KIND_PUT ? file.put : file.deletion) = version.index();
+      (version.deleted ? file.deletion : file.put) = version.index;
       for (const std::string_view name : FoldersOfDocument(file.item)) {
         const auto folder = folders_.find(name);
         if (file.put != 0 && folder != folders_.end()) folder->second.files.push_back(file);
@@ -243,13 +240,11 @@ class NeedsFinder {
   }
 
   Result<std::optional<Document>> ReadFile(const FileInFolder& file) const {
-    v1::ListItemsRequest request = ItemsRequest("", {}, "", file.item);
-    request.mutable_as_of()->set_index(file.put);
-    request.set_with_payload(true);
+    const HistoryQuery query{.prefix = file.item, .as_of = file.put, .with_payload = true};
     std::optional<Document> found;
-    RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
-      Result<Document> document = DecodeDocument(version.payload());
-      if (version.index() == file.put && document.ok()) found = *std::move(document);
+    RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& version) {
+      Result<Document> document = DecodeDocument(version.payload);
+      if (version.index == file.put && document.ok()) found = *std::move(document);
       return true;
     }));
     return found;
@@ -257,13 +252,13 @@ class NeedsFinder {
 
   Result<uint64_t> FindSince(const WayToFolder& to, NameId folder) const {
     return NamedSince(to.record, folder, [&](uint64_t as_of) -> Result<AttachmentVersion> {
-      v1::ListItemsRequest request =
-          ItemsRequest("", {}, kNoPackage, AttachmentItem(to.attachment));
-      request.mutable_as_of()->set_index(as_of);
-      request.set_with_payload(true);
+      const HistoryQuery query{.package = kNoPackage,
+                               .prefix = AttachmentItem(to.attachment),
+                               .as_of = as_of,
+                               .with_payload = true};
       AttachmentVersion found;
-      RETURN_IF_ERROR(list_(request, [&](const v1::ItemVersion& version) {
-        if (version.item() == request.item_prefix()) found = {version.index(), version.payload()};
+      RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& version) {
+        if (version.item == query.prefix) found = {version.index, version.payload};
         return true;
       }));
       return found;
@@ -287,8 +282,9 @@ class NeedsFinder {
     return {};
   }
 
-  const ItemLister& list_;
-  const v1::AsOf& as_of_;
+  LogHistory* const log_;
+  const uint64_t as_of_;
+  const bool older_;
   const bool all_rows_;
   const std::vector<std::string> only_;
   Needs needs_;
@@ -305,18 +301,12 @@ const std::vector<std::string>& Needs::PackagesOf(std::string_view item) const {
   return found == packages.end() ? kNobody : found->second;
 }
 
-Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages) {
-  const auto list = [&](v1::ListItemsRequest request, const Each<v1::ItemVersion>& each) {
-    request.set_log(log);
-    return ListItems(node, request, each);
-  };
-  return FindNeeds(list, as_of, packages);
+Result<Needs> FindNeeds(LogHistory* log, uint64_t as_of, const std::vector<std::string>& packages) {
+  return NeedsFinder(log, as_of, packages, false).Run().Prepend(Msg("read what rows refer to"));
 }
 
-Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages) {
-  return NeedsFinder(list, as_of, packages).Run().Prepend(Msg("read what rows refer to"));
+Result<Needs> FindNeedsOfAllVersions(LogHistory* log, uint64_t as_of) {
+  return NeedsFinder(log, as_of, AllRows(), true).Run().Prepend(Msg("read what rows refer to"));
 }
 
 NeededDocument NeededFrom(const v1::NeededDocument& in) {

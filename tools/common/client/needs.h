@@ -6,7 +6,7 @@
 // Thread-safety: may be called from many threads.
 #pragma once
 
-#include <functional>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -15,9 +15,9 @@
 
 #include "kembar/v1/tender.pb.h"
 #include "replicator/base/status.h"
+#include "replicator/plan/log_history.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/needed.h"
-#include "tools/common/client/channel.h"
 
 namespace kembar::client {
 
@@ -52,14 +52,10 @@ struct Needs {
 // listed in `lost`.
 inline std::vector<std::string> AllRows() { return {""}; }
 
-// If `packages` is empty, all packages count, and `rows` stays empty.
-Result<Needs> FindNeeds(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages);
-// The same for any reader of one log. The requests that `list` gets do not name the log.
-using ItemLister = std::function<Status(const v1::ListItemsRequest&,
-                                        const std::function<bool(const v1::ItemVersion&)>&)>;
-Result<Needs> FindNeeds(const ItemLister& list, const v1::AsOf& as_of,
-                        const std::vector<std::string>& packages);
+// If `packages` is empty, all packages count, and `rows` stays empty. Two threads read `log`.
+Result<Needs> FindNeeds(LogHistory* log, uint64_t as_of, const std::vector<std::string>& packages);
+// The same for AllRows(), but every version of a row up to the record `as_of` counts.
+Result<Needs> FindNeedsOfAllVersions(LogHistory* log, uint64_t as_of);
 
 // Converts what ShowPackage answers, for the texts of replicator/text/package_texts.h.
 NeededDocument NeededFrom(const v1::NeededDocument& in);

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// reader.h — calls a node. Long answers are read as a stream, one record or one row at a time.
+// reader.h — calls a node. Long answers are read as a stream, one record or one row at a time. The
+// items of a log are read through history::LogReader, which is built on this.
 //
 // Each function asks one node. It blocks until the answer ends, `each` returns false, or an error
-// occurs. No function retries: the caller decides what to do after an error. A function without a
-// deadline has no time limit.
+// occurs. No function retries: the caller decides what to do after an error. A stream without a
+// deadline may take any time, but ends with kUnavailable if the node falls silent (kSilenceMax).
 //
 // Thread-safety: may be called from many threads.
 #pragma once
@@ -40,17 +41,27 @@ template <class Stub, class Request, class Response>
 using StreamMethod = std::unique_ptr<grpc::ClientReader<Response>> (Stub::*)(grpc::ClientContext*,
                                                                              const Request&);
 
+// For a stream that waits for new records, or for which the node reads its whole log.
+inline constexpr Millis kMayBeSilent = Millis::max();
+Status FellSilent(Millis silence);
+
 // Makes a call whose answer is a stream. Reads it to its end, or until `take` returns false.
 template <class Stub, class Request, class Response, class Take>
 Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request, Response> method,
                   const Request& request, const Take& take,
-                  const Deadline& deadline = Deadline::Never()) {
+                  const Deadline& deadline = Deadline::Never(), Millis silence = kSilenceMax) {
   grpc::ClientContext context;
   deadline.ApplyTo(&context);
+  SilenceWatch watch(&context, silence < deadline.remaining() ? silence : kMayBeSilent);
+  watch.Await();
   const std::unique_ptr<grpc::ClientReader<Response>> reader = (*stub.*method)(&context, request);
   Response response;
   bool stopped = false;
-  while (!stopped && reader->Read(&response)) stopped = !take(response);
+  while (!stopped && reader->Read(&response)) {
+    watch.Heard();
+    stopped = !take(response);
+    watch.Await();
+  }
   // Read also returns false for a message that gRPC cannot decode. Finish would then wait for ever.
   const bool torn = !stopped && reader->Read(&response);
   if (stopped || torn) {
@@ -59,6 +70,7 @@ Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request,
     }
   }
   const grpc::Status status = reader->Finish();
+  if (!stopped && !status.ok() && watch.has_cancelled()) return FellSilent(silence);
   if (torn) return {Code::kCorrupt, Msg("the answer is not whole: a message could not be decoded")};
   return stopped ? Status::Ok() : FromGrpc(status, context);
 }
@@ -66,13 +78,15 @@ Status ReadStream(const std::unique_ptr<Stub>& stub, StreamMethod<Stub, Request,
 // Reads a stream that fits into memory, and returns its messages merged into one.
 template <class Stub, class Request, class Response>
 Result<Response> ReadWhole(const std::unique_ptr<Stub>& stub,
-                           StreamMethod<Stub, Request, Response> method, const Request& request) {
+                           StreamMethod<Stub, Request, Response> method, const Request& request,
+                           const Deadline& deadline = Deadline::Never(),
+                           Millis silence = kSilenceMax) {
   Response whole;
   const auto add = [&whole](const Response& part) {
     whole.MergeFrom(part);
     return true;
   };
-  RETURN_IF_ERROR(ReadStream(stub, method, request, add));
+  RETURN_IF_ERROR(ReadStream(stub, method, request, add, deadline, silence));
   return whole;
 }
 
@@ -88,23 +102,12 @@ Status WatchRecords(NodeStubs* node, const v1::ReadRequest& request, const Deadl
 // Returns a request for the items of a package ("": of all) whose names begin with `item_prefix`.
 v1::ListItemsRequest ItemsRequest(const std::string& log, const v1::AsOf& as_of,
                                   const std::string& package, std::string_view item_prefix = {});
-// These two follow NodeStubs::losses, and give only versions that count (ignored.h). kNotFound: the
-// item is unknown, or no version can be read.
+// Gives only versions that count, also from an older node (ignored.h).
+Status ListCounted(NodeStubs* node, const v1::ListItemsRequest& request,
+                   const Each<v1::ListItemsResponse>& each, const Deadline& deadline);
+// The same, but NodeStubs::losses says what damage means.
 Status ListAnswers(NodeStubs* node, v1::ListItemsRequest request,
                    const Each<v1::ListItemsResponse>& each,
                    const Deadline& deadline = Deadline::Never());
-Result<v1::ItemVersion> GetItem(NodeStubs* node, v1::GetItemRequest request);
-// With `as_records`, the node reads its log once from front to back, which is much faster for many
-// payloads. Then the versions come in any order, and without the hash of the payload.
-Status ListItems(NodeStubs* node, const v1::ListItemsRequest& request,
-                 const Each<v1::ItemVersion>& each);
-// Lists the items of ItemsRequest that are not deleted, with payload. An error of `each` ends it.
-Status ForEachLiving(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                     const std::string& package, std::string_view item_prefix,
-                     const std::function<Status(const v1::ItemVersion&)>& each);
-// The same with `as_records`, for very many items.
-Status ForEachLivingInAnyOrder(NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                               const std::string& package, std::string_view item_prefix,
-                               const std::function<Status(const v1::ItemVersion&)>& each);
 
 }  // namespace kembar::client

@@ -8,6 +8,7 @@
 #include "node/service/disk.h"
 #include "tools/common/disk_space/wal_files.h"
 #include "tools/common/files/fetch.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/mapping/path_pattern.h"
 #include "tools/common/postgres/catalog.h"
 
@@ -108,9 +109,9 @@ Status SpaceSurvey::AddUploads(const files::SourceOptions& options) {
   files::TreeScan scan = tree.Scan("", {.skip = skip});
   directories_ = scan.directories.size();
   facts_.initial_sync_of_files = LacksInitialSync(options.Source());
-  ASSIGN_OR_RETURN(
-      const std::vector<files::PlacedDocument> listed,
-      files::ListDocuments(cluster_->Stubs(reader_->address).get(), log_->log(), {}, {}));
+  history::LogReader log(cluster_->Stubs(reader_->address), log_->log());
+  ASSIGN_OR_RETURN(const std::vector<files::PlacedDocument> listed,
+                   files::ListDocuments(&log, {}, {}));
   // A file that was moved keeps its size and its time, and is not stored again. Nor is a hard link.
   std::set<std::pair<uint64_t, int64_t>> stored;
   for (const files::PlacedDocument& placed : listed) {

@@ -8,29 +8,25 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/client/reader.h"
 
 namespace kembar::files {
 namespace {
 
 // Without this check, a misspelt package would look like a package without documents.
-Status CheckKnown(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-                  const std::string& package) {
+Status CheckKnown(history::LogReader* log, const v1::AsOf& as_of, const std::string& package) {
   bool known = package == kNoPackage;
   if (!known && !package.empty()) {
-    const auto take_first = [&known](const v1::ItemVersion&) {
-      known = true;
-      return false;
-    };
-    RETURN_IF_ERROR(client::ListItems(node, client::ItemsRequest(log, as_of, package), take_first)
-                        .Prepend(Msg("look for package {}", {package})));
+    const auto stop = [](const LoggedVersion& /*first*/) { return Status(Code::kExists, {}); };
+    const Status listed = log->List({.package = package, .as_of = as_of, .deleted = true}, stop);
+    known = listed.code() == Code::kExists;
+    if (!known) RETURN_IF_ERROR(listed.Prepend(Msg("look for package {}", {package})));
   }
   if (known) return Status::Ok();
   const bool then = as_of.at_case() != v1::AsOf::AT_NOT_SET;
-  return Status(
-      Code::kNotFound,
-      Msg("log {} has no package \"{}\"{}", {log, package, then ? Msg(" at that time") : Msg()}),
-      Msg("see kembarctl package list; for documents without a package, use -"));
+  return Status(Code::kNotFound,
+                Msg("log {} has no package \"{}\"{}",
+                    {log->name(), package, then ? Msg(" at that time") : Msg()}),
+                Msg("see kembarctl package list; for documents without a package, use -"));
 }
 
 }  // namespace
@@ -45,39 +41,41 @@ bool PosesAsUpload(std::string_view package, std::string_view item, const Docume
   return RuleOf(package, its_item).needs != WriteNeeds::kAppend;
 }
 
-Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+Status ForEachDocument(history::LogReader* log, const v1::AsOf& as_of,
                        const DocumentFilter& listing,
                        const std::function<void(PlacedDocument)>& each,
                        std::vector<DocumentTrouble>* unreadable) {
-  const auto take = [&](const v1::ItemVersion& version) {
+  const auto take = [&](const LoggedVersion& version) {
     if (listing.stop.stop_requested()) return Status(Code::kCancelled, Msg("stopping"));
-    Result<Document> document = DecodeDocument(version.payload());
-    if (!document.ok() || PosesAsUpload(version.package(), version.item(), *document)) {
+    Result<Document> document = DecodeDocument(version.payload);
+    if (!document.ok() || PosesAsUpload(version.package, version.item, *document)) {
       if (unreadable != nullptr) {
         unreadable->push_back(
-            {version.package(), PathOfItem(version.item()), Msg("its record cannot be read")});
+            {version.package, PathOfItem(version.item), Msg("its record cannot be read")});
       }
       return Status::Ok();
     }
     const std::string& by = document->source;
     if (!listing.source.empty() && !by.empty() && by != listing.source) return Status::Ok();
-    each({version.package(), version.index(), *std::move(document), version.time_us()});
+    each({version.package, version.index, *std::move(document), version.time_us});
     return Status::Ok();
   };
   const auto list = [&](const std::string& package) {
-    return client::ForEachLivingInAnyOrder(node, log, as_of, package, kDocumentPrefix, take)
+    return log
+        ->List(
+            {.package = package, .item_prefix = kDocumentPrefix, .as_of = as_of, .any_order = true},
+            take)
         .Prepend(Msg("list documents"));
   };
   if (listing.packages.empty()) RETURN_IF_ERROR(list(""));
   for (const std::string& package : listing.packages) {
-    RETURN_IF_ERROR(CheckKnown(node, log, as_of, package));
+    RETURN_IF_ERROR(CheckKnown(log, as_of, package));
     RETURN_IF_ERROR(list(package));
   }
   return {};
 }
 
-Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const std::string& log,
-                                                  const v1::AsOf& as_of,
+Result<std::vector<PlacedDocument>> ListDocuments(history::LogReader* log, const v1::AsOf& as_of,
                                                   const DocumentFilter& listing,
                                                   std::vector<DocumentTrouble>* unreadable) {
   std::map<std::string, PlacedDocument> by_path;
@@ -85,7 +83,7 @@ Result<std::vector<PlacedDocument>> ListDocuments(client::NodeStubs* node, const
     PlacedDocument& placed = by_path[listed.document.path];
     if (placed.index < listed.index) placed = std::move(listed);
   };
-  RETURN_IF_ERROR(ForEachDocument(node, log, as_of, listing, take, unreadable));
+  RETURN_IF_ERROR(ForEachDocument(log, as_of, listing, take, unreadable));
   std::vector<PlacedDocument> documents;
   documents.reserve(by_path.size());
   for (auto& [path, placed] : by_path) documents.push_back(std::move(placed));

@@ -18,11 +18,11 @@
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
-#include "tools/common/client/channel.h"
 #include "tools/common/client/deadline.h"
 #include "tools/common/client/fetcher.h"
 #include "tools/common/files/places.h"
 #include "tools/common/files/tree.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::files {
 
@@ -56,11 +56,11 @@ struct DocumentFilter {
 // not exist at `as_of`. Any client can append a record that cannot be read. Such records of any
 // source are added to `unreadable` (null: skipped) and do not stop the listing.
 Result<std::vector<PlacedDocument>> ListDocuments(
-    client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
-    const DocumentFilter& listing, std::vector<DocumentTrouble>* unreadable = nullptr);
+    history::LogReader* log, const v1::AsOf& as_of, const DocumentFilter& listing,
+    std::vector<DocumentTrouble>* unreadable = nullptr);
 
 // Calls `each` for these documents in any order, and keeps none in memory. A path may come twice.
-Status ForEachDocument(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of,
+Status ForEachDocument(history::LogReader* log, const v1::AsOf& as_of,
                        const DocumentFilter& listing,
                        const std::function<void(PlacedDocument)>& each,
                        std::vector<DocumentTrouble>* unreadable);

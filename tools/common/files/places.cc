@@ -12,7 +12,6 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/client/reader.h"
 #include "tools/common/files/tree.h"
 
 namespace kembar::files {
@@ -71,19 +70,20 @@ Place PlaceOf(const Places& places, std::string path, bool directory) {
   }
 }
 
-Result<Places> ListPlaces(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of) {
+Result<Places> ListPlaces(history::LogReader* log, const v1::AsOf& as_of) {
   Places places;
   std::map<std::string, uint64_t> indexes;  // a renamed source has left the same paths
-  const auto take = [&](const v1::ItemVersion& version) {
-    auto decoded = DecodePlace(version.payload());
-    if (decoded && indexes[decoded->first] < version.index()) {
-      indexes[decoded->first] = version.index();
+  const auto take = [&](const LoggedVersion& version) {
+    auto decoded = DecodePlace(version.payload);
+    if (decoded && indexes[decoded->first] < version.index) {
+      indexes[decoded->first] = version.index;
       places[decoded->first] = std::move(decoded->second);
     }
     return Status();
   };
-  RETURN_IF_ERROR(
-      client::ForEachLivingInAnyOrder(node, log, as_of, kNoPackage, kPlacePrefix, take));
+  RETURN_IF_ERROR(log->List(
+      {.package = kNoPackage, .item_prefix = kPlacePrefix, .as_of = as_of, .any_order = true},
+      take));
   return places;
 }
 

@@ -18,8 +18,8 @@
 
 #include "kembar/v1/tender.pb.h"
 #include "replicator/base/status.h"
-#include "tools/common/client/channel.h"
 #include "tools/common/files/owner.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::files {
 
@@ -42,7 +42,7 @@ std::optional<std::pair<std::string, Place>> DecodePlace(std::string_view payloa
 Place PlaceOf(const Places& places, std::string path, bool directory);
 
 // Reads the places of all sources. A record that cannot be read is skipped, so the rule applies.
-Result<Places> ListPlaces(client::NodeStubs* node, const std::string& log, const v1::AsOf& as_of);
+Result<Places> ListPlaces(history::LogReader* log, const v1::AsOf& as_of);
 
 // Finds an owner of the log among the accounts of this machine, by name. A group that is missing is
 // replaced by the user's own. nullopt: there is no such user, or it is root.

@@ -67,19 +67,19 @@ std::vector<std::string> IncidentDetector::Prefixes() const {
   return {kTablePrefix, kRowPrefix, kLargeObjectPrefix};
 }
 
-void IncidentDetector::Know(const v1::ItemVersion& version) {
-  const std::string& item = version.item();
-  if (version.kind() != v1::RECORD_KIND_PUT || IsOtherData(version.package(), item)) return;
+void IncidentDetector::Know(const LoggedVersion& version) {
+  const std::string& item = version.item;
+  if (version.deleted || IsOtherData(version.package, item)) return;
   if (const std::string_view table = TableOfItem(item); !table.empty()) {
-    ledger_.Know({item, version.package(), table, ContentNumber(version.payload_sha256())});
+    ledger_.Know({item, version.package, table, ContentNumber(AsBytes(version.sha256))});
   } else if (item.starts_with(kTablePrefix)) {
-    TakeTable(item, version.payload(), version.index(), 0);
+    TakeTable(item, version.payload, version.index, 0);
   } else if (IsOfficeFile(item)) {
     // The capture raises an alarm when a record cannot be read.
-    const Result<Document> document = DecodeDocument(version.payload());
+    const Result<Document> document = DecodeDocument(version.payload);
     if (!document.ok() || (!document->source.empty() && document->source != source_)) return;
     newest_file_ns_ = std::max(newest_file_ns_, document->mtime_ns);
-    ledger_.Know({item, version.package(), {}, ContentNumber(AsBytes(document->sha256))});
+    ledger_.Know({item, version.package, {}, ContentNumber(AsBytes(document->sha256))});
   }
 }
 

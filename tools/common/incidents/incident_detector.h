@@ -17,6 +17,7 @@
 
 #include "kembar/v1/record.pb.h"
 #include "kembar/v1/tender.pb.h"
+#include "replicator/plan/log_history.h"
 #include "replicator/schema/history.h"
 #include "replicator/schema/incident.h"
 #include "tools/common/incidents/losses.h"
@@ -53,7 +54,7 @@ class IncidentDetector {
   // The prefixes of the items that Know must get. It needs the payloads of tables and documents.
   std::vector<std::string> Prefixes() const;
   // Takes an item that exists at the start.
-  void Know(const v1::ItemVersion& version);
+  void Know(const LoggedVersion& version);
 
   // Takes the result of TakeoverRewindReader::Read. Call it after Know.
   void Expect(std::vector<TakeoverRewind> orders);

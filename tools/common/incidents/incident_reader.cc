@@ -107,17 +107,17 @@ Result<uint64_t> CountChangedFiles(const IncidentReader& incident_reader, const 
                                    const IncidentRegistry& registry, const LogPoint& newest) {
   ASSIGN_OR_RETURN(uint64_t from, IndexOfDayBefore(incident_reader, source, newest.time_us));
   from = BeforeIncidents(registry.AllAndExpiries(source), from);
-  auto request = client::ItemsRequest(incident_reader.log, history::AtIndex(newest.index), "",
-                                      kDocumentPrefix);
-  request.set_versions_max(2);
+  const HistoryQuery query{
+      .prefix = kDocumentPrefix, .as_of = newest.index, .older = true, .older_max = 2};
   uint64_t changed = 0;
   std::string recent;  // the item of the version before, if that came after `from`
-  const auto count = [&](const v1::ItemVersion& version) {
-    if (version.item() == recent) ++changed;
-    recent = version.index() > from ? version.item() : "";
+  const auto count = [&](const LoggedVersion& version) {
+    if (version.item == recent) ++changed;
+    recent = version.index > from ? version.item : "";
     return true;
   };
-  RETURN_IF_ERROR(client::ListItems(incident_reader.node.get(), request, count));
+  RETURN_IF_ERROR(
+      history::LogReader(incident_reader.node, incident_reader.log).Versions(query, count));
   return changed;
 }
 
@@ -246,14 +246,15 @@ Result<std::unique_ptr<IncidentDetector>> IncidentReader::Prepare(
 
   auto detector = std::make_unique<IncidentDetector>(source, note.rules, std::move(start));
   for (const std::string& prefix : detector->Prefixes()) {
-    auto request = client::ItemsRequest(log, as_of, "", prefix);
-    request.set_with_payload(prefix == kTablePrefix || prefix == kDocumentPrefix);
-    request.set_living(true);
-    const auto know = [&](const v1::ItemVersion& version) {
+    const HistoryQuery query{.prefix = prefix,
+                             .as_of = kNewestRecord,
+                             .with_payload = prefix == kTablePrefix || prefix == kDocumentPrefix,
+                             .living = true};
+    const auto know = [&](const LoggedVersion& version) {
       detector->Know(version);
       return !stop.stop_requested();
     };
-    RETURN_IF_ERROR(client::ListItems(node.get(), request, know));
+    RETURN_IF_ERROR(history::LogReader(node, log).AsOf(as_of).Versions(query, know));
   }
   if (source.starts_with(kDocumentsSources)) {
     ASSIGN_OR_RETURN(auto orders, ReadOrdersToMove(*this, source, from, newest.index, stop));
@@ -325,7 +326,7 @@ Status LossAppraiser::Describe(const IncidentReader& incident_reader,
     if (incident->source.starts_with(kDocumentsSources)) {
       ASSIGN_OR_RETURN(
           const client::Needs needs,
-          client::FindNeeds(incident_reader.node.get(), incident_reader.log, as_of, {}));
+          history::LogReader(incident_reader.node, incident_reader.log).NeedsOf(as_of, {}));
       for (const auto& [item, need] : needs.documents) needs_[LossId(item)] = need.package;
     }
     index_ = incident->last_good_index;

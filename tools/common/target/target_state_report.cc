@@ -11,6 +11,7 @@
 #include "replicator/schema/takeover_note.h"
 #include "tools/common/files/trace.h"
 #include "tools/common/history/captured.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
 #include "tools/common/target/evidence.h"
@@ -243,8 +244,8 @@ Result<files::KnownFiles> ReadLoggedFiles(const client::LogHandle& handle,
   const auto take = [&known](const files::PlacedDocument& one) {
     known[one.document.path] = files::KnownFrom(one.package, one.document, one.time_us * 1'000);
   };
-  RETURN_IF_ERROR(
-      files::ForEachDocument(node.get(), handle.log(), as_of, {.source = source}, take, nullptr));
+  history::LogReader log(node, handle.log());
+  RETURN_IF_ERROR(files::ForEachDocument(&log, as_of, {.source = source}, take, nullptr));
   return known;
 }
 

@@ -9,6 +9,7 @@
 
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/mapping/path_pattern.h"
 #include "tools/office/rebuild/directory_builder.h"
 #include "tools/restore/rows/compare.h"
@@ -68,9 +69,9 @@ Result<FilesOfFolder> CompareFilesAt(const client::LogHandle& handle,
   ASSIGN_OR_RETURN(const auto excluded, mapping::Exclusion::Parse(folder.exclude));
   ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(folder.dir));
   restore::FilesCopy logged;
-  ASSIGN_OR_RETURN(logged.found.documents,
-                   files::ListDocuments(node.get(), handle.log(), IndexOrNewest(index),
-                                        {.source = folder.Source()}));
+  history::LogReader reader(node, handle.log());
+  ASSIGN_OR_RETURN(logged.found.documents, files::ListDocuments(&reader, IndexOrNewest(index),
+                                                                {.source = folder.Source()}));
   std::erase_if(logged.found.documents, [&excluded](const files::PlacedDocument& one) {
     return files::IsOwnFile(one.document.path) || excluded.Covers(one.document.path);
   });

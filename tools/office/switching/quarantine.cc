@@ -10,6 +10,7 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"
 #include "tools/common/client/ignored.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::office {
 namespace {
@@ -50,30 +51,27 @@ Result<SourceInLog> AskAboutSource(const client::LogHandle& handle, client::Node
                                 handle.timeout(), Msg("position of {}", {source})));
   SourceInLog found{.last = last.index()};
   const std::string item = WriterItemName(source, WriterItem::kMove);
-  const auto take = [&](const v1::ItemVersion& version) {
-    if (version.item() == item && version.kind() == v1::RECORD_KIND_PUT &&
-        version.index() >= diverged_at)
-      found.moved = version.index();
+  const auto take = [&](const LoggedVersion& version) {
+    if (version.item == item && !version.deleted && version.index >= diverged_at)
+      found.moved = version.index;
     return true;
   };
-  v1::ListItemsRequest newest_first = client::ItemsRequest(handle.log(), {}, kNoPackage, item);
-  newest_first.set_versions_max(UINT32_MAX);
-  RETURN_IF_ERROR(client::ListItems(node, newest_first, take));
+  history::LogReader log(handle.cluster()->Stubs(node->address), handle.log());
+  RETURN_IF_ERROR(log.Versions({kNoPackage, item, kNewestRecord, /*older=*/true}, take));
   return found;
 }
 
-Result<bool> LogHadContent(client::NodeStubs* node, const std::string& log,
-                           const NewestInQuarantine& newest, uint64_t moved) {
+Result<bool> LogHadContent(LogHistory* log, const NewestInQuarantine& newest, uint64_t moved) {
   const v1::Record& record = *newest.record;
-  v1::ListItemsRequest request = client::ItemsRequest(log, {}, record.package(), record.item());
-  request.set_versions_max(UINT32_MAX);
+  const HistoryQuery query{record.package(), record.item(), kNewestRecord, /*older=*/true};
   const Digest content = Sha256({record.payload()});
   bool had = false;
-  RETURN_IF_ERROR(client::ListItems(node, request, [&](const v1::ItemVersion& version) {
-    if (version.item() != record.item()) return false;
-    had = (version.kind() == record.kind() && version.payload_sha256() == AsBytes(content)) ||
-          (version.index() >= newest.diverged_at && version.index() < moved);
-    return !had && version.index() >= newest.diverged_at;
+  RETURN_IF_ERROR(log->Versions(query, [&](const LoggedVersion& version) {
+    if (version.item != record.item()) return false;
+    had = (version.deleted == (record.kind() == v1::RECORD_KIND_DELETE) &&
+           version.sha256 == content) ||
+          (version.index >= newest.diverged_at && version.index < moved);
+    return !had && version.index >= newest.diverged_at;
   }));
   return had;
 }
@@ -168,7 +166,8 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
     auto latest = client::Call(node->tender.get(), &v1::Tender::Stub::GetItem, request,
                                handle.timeout(), Msg("read item {}", {name.second}));
     if (latest.ok() && !latest->judged()) {
-      Status corrected = client::CorrectOlderItem(node, handle.log(), latest->mutable_item());
+      Status corrected =
+          client::CorrectOlderItem(node, handle.log(), handle.deadline(), latest->mutable_item());
       if (!corrected.ok()) latest = std::move(corrected);
     }
     if (latest.status().code() != Code::kNotFound) RETURN_IF_ERROR(latest.status());
@@ -178,7 +177,8 @@ Result<NewestItems> JudgeQuarantine(const client::LogHandle& handle,
     }
     SourceInLog log = sources[source];
     if (log.moved != 0) {
-      ASSIGN_OR_RETURN(log.had_content, LogHadContent(node, handle.log(), newest, log.moved));
+      history::LogReader reader(handle.cluster()->Stubs(node->address), handle.log());
+      ASSIGN_OR_RETURN(log.had_content, LogHadContent(&reader, newest, log.moved));
     }
     newest.standing = StandingOf(newest, latest.ok() ? &latest->item() : nullptr, log);
   }

@@ -13,11 +13,12 @@
 #include "replicator/schema/writer.h"
 #include "tools/common/files/tree.h"
 #include "tools/common/files/weak_hashes.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/database.h"
 #include "tools/office/switching/late_data.h"
 #include "tools/office/takeover/divergence.h"
-#include "tools/restore/plan/remote_log_history.h"
+#include "tools/restore/plan/document_snapshot.h"
 #include "tools/restore/plan/remote_plan.h"
 #include "tools/restore/rows/compare.h"
 
@@ -111,7 +112,7 @@ class LateOwners {
 
 class Examination {
  public:
-  Examination(const client::LogHandle& handle, restore::RemoteLogHistory* log_history,
+  Examination(const client::LogHandle& handle, history::LogReader* log_history,
               const OldPlaces& places)
       : handle_(handle), log_history_(log_history), places_(places) {}
 
@@ -134,7 +135,7 @@ class Examination {
     if (place.source.empty()) return {};
     const bool is_database = &place == &places_.database;
     ASSIGN_OR_RETURN(takeover_history_, ReadTakeoverHistory(handle_));
-    ASSIGN_OR_RETURN(instances_, common::ReadWriterInstances(log_history_->items(), place.source));
+    ASSIGN_OR_RETURN(instances_, common::ReadWriterInstances(log_history_, place.source));
     RETURN_IF_ERROR(handle_.cluster()->Refresh());
     ASSIGN_OR_RETURN(const restore::PlanRequest now, restore::RequestAtSite(handle_, {}));
     DivergenceEvidence signs{common::InstanceOfThisProcess().machine, place.name, is_database,
@@ -196,7 +197,7 @@ class Examination {
 
   Status CompareRows(const common::ConnectInside& connect, DivergenceEvidence* signs,
                      LateFind* find) {
-    const std::unique_ptr<history::LogReader> reader = log_history_->items()->Strict();
+    const std::unique_ptr<history::LogReader> reader = log_history_->Strict();
     history::LogReader* const log = reader.get();
     ASSIGN_OR_RETURN(const auto connection, connect());
     ASSIGN_OR_RETURN(signs->canary, common::ReadDatabaseCanary(log, connection.get()));
@@ -241,17 +242,17 @@ class Examination {
     if (!scan.unreadable.empty())
       return Status(Code::kIo, Msg("{} cannot be read", {scan.unreadable.front()}));
     std::map<std::string, std::set<Digest>> of_that_size;
-    RETURN_IF_ERROR(log_history_->FileVersions(kDocumentPrefix, [&](const LoggedVersion& one) {
-      const Result<Document> document = DecodeDocument(one.payload);
-      const auto there = document.ok() ? scan.files.find(document->path) : scan.files.end();
-      if (there == scan.files.end() || there->second.size != document->size) return true;
-      if (files::HasTime(there->second, document->mtime_ns)) {
-        scan.files.erase(there);
-      } else {
-        of_that_size[document->path].insert(document->sha256);
-      }
-      return true;
-    }));
+    RETURN_IF_ERROR(
+        restore::ForEachFileVersion(log_history_, kDocumentPrefix, [&](const LoggedVersion& one) {
+          const Result<Document> document = DecodeDocument(one.payload);
+          const auto there = document.ok() ? scan.files.find(document->path) : scan.files.end();
+          if (there == scan.files.end() || there->second.size != document->size) return;
+          if (files::HasTime(there->second, document->mtime_ns)) {
+            scan.files.erase(there);
+          } else {
+            of_that_size[document->path].insert(document->sha256);
+          }
+        }));
     std::set<std::string> unknown;
     for (const auto& [path, facts] : scan.files) {
       Document read;
@@ -263,7 +264,7 @@ class Examination {
   }
 
   Status CompareFiles(const Divergence& divergence, LateFind* find) {
-    history::LogReader* const log = log_history_->items();
+    history::LogReader* const log = log_history_;
     const v1::AsOf then = history::AtIndex(divergence.last);
     ASSIGN_OR_RETURN(const auto stored, log->Get(kNoPackage, kOfficePrefix + find->source, then));
     mapping::DocumentsOffice office = mapping::DecodeDocumentsOffice(stored ? stored->payload : "");
@@ -298,7 +299,7 @@ class Examination {
   }
 
   const client::LogHandle& handle_;
-  restore::RemoteLogHistory* const log_history_;
+  history::LogReader* const log_history_;
   const OldPlaces& places_;
   TakeoverHistory takeover_history_, found_;
   std::vector<common::RecordedWriterInstance> instances_;  // of the source that is examined
@@ -310,7 +311,7 @@ class Examination {
 
 Result<TakeoverHistory> ExamineOldPlaces(const client::LogHandle& handle, const OldPlaces& places) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
-  restore::RemoteLogHistory log_history(handle, std::move(node));
+  history::LogReader log_history(std::move(node), handle.log(), SkippingDamage());
   return Examination(handle, &log_history, places).Run();
 }
 

@@ -14,8 +14,8 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/tree.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/settings/writer_instance.h"
-#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/plan/remote_plan.h"
 
 namespace kembar::office {
@@ -134,8 +134,8 @@ Result<restore::Losses> AskSourcesAgain(const client::LogHandle& handle,
       ++*(is_file ? work.cost.files : work.cost.rows);
     return true;
   };
-  RETURN_IF_ERROR(
-      restore::RemoteLogHistory(handle, std::move(node)).Records(index, now.last, take));
+  RETURN_IF_ERROR(history::LogReader(std::move(node), handle.log(), SkippingDamage())
+                      .Records(index, now.last, take));
   if (!work.subjects.empty()) losses.push_back(std::move(work));
   return losses;
 }

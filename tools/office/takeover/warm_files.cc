@@ -9,6 +9,7 @@
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"
 #include "replicator/text/file_names.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/office/rebuild/directory_builder.h"
 
 namespace kembar::office {
@@ -21,7 +22,8 @@ Result<std::unordered_set<std::string>> PathsRecordedAgain(const std::string& lo
   std::unordered_set<uint64_t> living;
   if (!newest) {
     const auto note = [&living](const files::PlacedDocument& one) { living.insert(one.index); };
-    RETURN_IF_ERROR(files::ForEachDocument(files.found.node.get(), log, {}, {}, note, nullptr));
+    history::LogReader reader(files.found.node, log);
+    RETURN_IF_ERROR(files::ForEachDocument(&reader, {}, {}, note, nullptr));
   }
   std::unordered_set<std::string> paths;
   for (const auto& placed : files.found.referenced.documents) paths.insert(placed.document.path);

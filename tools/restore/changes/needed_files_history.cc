@@ -18,11 +18,13 @@ Result<NeededFilesHistory> NeededFilesHistory::Read(history::LogReader* log,
   if (package == kNoPackage) return history;
   const Source source{log, package, as_of};
   std::set<std::string> own = {kDocumentPrefix}, folders;
-  auto request = client::ItemsRequest(log->name(), as_of, package, kRowPrefix);
-  request.set_versions_max(history::kAllVersions);
-  request.set_referring(true);
-  RETURN_IF_ERROR(client::ListItems(log->node(), request, [&own](const v1::ItemVersion& row) {
-    own.insert(RowPrefix(ParseItem(row.item()).table));
+  const HistoryQuery rows{.package = package,
+                          .prefix = kRowPrefix,
+                          .as_of = kNewestRecord,
+                          .older = true,
+                          .referring = true};
+  RETURN_IF_ERROR(log->AsOf(as_of).Versions(rows, [&own](const LoggedVersion& row) {
+    own.insert(RowPrefix(ParseItem(row.item).table));
     return true;
   }));
   RETURN_IF_ERROR(history.List(source, package, own));

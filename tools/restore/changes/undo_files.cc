@@ -5,8 +5,9 @@
 #include <tuple>
 
 #include "replicator/log/record.h"
+#include "tools/common/client/erased_contents.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/target/folder.h"
-#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
@@ -276,7 +277,7 @@ Status UndoFiles::Find(const mapping::Mapping& mapping, const std::set<NameId>& 
   OpenFolder();
   if (!erased_) {
     ASSIGN_OR_RETURN(auto node, handle_.Reader());
-    erased_ = restore::RemoteLogHistory(handle_, std::move(node)).ErasedRecords();
+    erased_ = client::ErasedRecords(handle_, node);
   }
   std::vector<std::vector<Lead>> leads(rows->size());
   RETURN_IF_ERROR(FollowNumbers(taken_numbers, rows, &leads));
@@ -363,10 +364,10 @@ Status UndoFiles::Stage(const std::vector<files::PlacedDocument>& wanted) {
   uint64_t before = UINT64_MAX;
   for (const files::PlacedDocument& one : wanted)
     before = std::min(before, chosen_.at(one.document.path)->until - 1);
+  history::LogReader reader(node, handle_.log());
   ASSIGN_OR_RETURN(
       ownership_.places,
-      files::ListPlaces(node.get(), handle_.log(),
-                        before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
+      files::ListPlaces(&reader, before < UINT64_MAX - 1 ? history::AtIndex(before) : v1::AsOf()));
   client::Fetcher fetcher(handle_.log(), restore::NodesOf(handle_, {.node = node}));
   std::vector<files::DocumentTrouble> missing;
   RETURN_IF_ERROR(staged_.emplace(**tree_, ownership_)

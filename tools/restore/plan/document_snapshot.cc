@@ -2,6 +2,7 @@
 #include "tools/restore/plan/document_snapshot.h"
 
 #include <algorithm>
+#include <future>
 #include <map>
 #include <utility>
 
@@ -16,7 +17,7 @@ namespace kembar::restore {
 
 namespace {
 
-Status FollowRows(PlanLogHistory* history, client::Needs needs, const Transit& transit,
+Status FollowRows(history::LogReader* history, client::Needs needs, const Transit& transit,
                   DocumentSnapshot* found) {
   ReferencedDocuments& referenced = found->referenced;
   referenced.packages = std::move(needs.packages);
@@ -68,34 +69,45 @@ Status FollowRows(PlanLogHistory* history, client::Needs needs, const Transit& t
 
 }  // namespace
 
+Status ForEachFileVersion(history::LogReader* log, const std::string& prefix,
+                          const std::function<void(const LoggedVersion&)>& each) {
+  const history::ListQuery query{.item_prefix = prefix,
+                                 .versions_max = history::kAllVersions,
+                                 .deleted = true,
+                                 .any_order = true};
+  const auto take = [&each](const LoggedVersion& one) {
+    each(one);
+    return Status();
+  };
+  return log->List(query, take).Prepend(Msg("list all versions of documents"));
+}
+
 // A few documents are asked for by their names, because the log may have half a million.
-Result<VersionsByItem> VersionsOfFiles(PlanLogHistory* history,
+Result<VersionsByItem> VersionsOfFiles(history::LogReader* history,
                                        const std::set<std::string>& items) {
   constexpr size_t kAskedByNameMax = 1'000;
   VersionsByItem versions;
   if (items.size() > kAskedByNameMax) {
-    RETURN_IF_ERROR(history->FileVersions(kDocumentPrefix, [&](const LoggedVersion& one) {
+    RETURN_IF_ERROR(ForEachFileVersion(history, kDocumentPrefix, [&](const LoggedVersion& one) {
       if (items.contains(one.item)) versions[one.item].push_back(one);
-      return true;
     }));
     return versions;
   }
   for (const std::string& item : items) {
-    RETURN_IF_ERROR(history->FileVersions(item, [&](const LoggedVersion& one) {
+    RETURN_IF_ERROR(ForEachFileVersion(history, item, [&](const LoggedVersion& one) {
       if (one.item == item) versions[one.item].push_back(one);
-      return true;
     }));
   }
   return versions;
 }
 
-Result<client::Needs> NeedsOfRestoredRows(PlanLogHistory* history,
+Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
                                           const std::vector<std::string>& packages,
                                           const DocumentSnapshot& found) {
-  ASSIGN_OR_RETURN(client::Needs needs, history->items()->NeedsOf(found.as_of, packages));
+  ASSIGN_OR_RETURN(client::Needs needs, history->NeedsOf(found.as_of, packages));
   if (!found.end_before_cut) return needs;
   ASSIGN_OR_RETURN(client::Needs restored,
-                   history->items()->NeedsOf(history::AtIndex(*found.end_before_cut), packages));
+                   history->NeedsOf(history::AtIndex(*found.end_before_cut), packages));
   restored.documents.merge(needs.documents);
   restored.packages.merge(needs.packages);
   return restored;
@@ -119,21 +131,18 @@ common::Json ErasedDocumentsJson(const std::vector<ErasedDocument>& erased) {
   });
 }
 
-Result<DocumentSnapshot> ListDocumentSnapshot(PlanLogHistory* history,
+Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit) {
   DocumentSnapshot found{.as_of = as_of};
   ASSIGN_OR_RETURN(found.end_before_cut, EndBeforeCut(history, transit.as_of));
-  client::Needs needs;
-  const auto list_files = [&]() -> Status {
-    ASSIGN_OR_RETURN(found.documents, history->Files(as_of, packages, &found.unreadable));
-    return {};
-  };
-  const auto list_needs = [&history, &packages, &needs, snapshot = found]() -> Status {
-    ASSIGN_OR_RETURN(needs, NeedsOfRestoredRows(history, packages, snapshot));
-    return {};
-  };
-  RETURN_IF_ERROR(history->ReadBoth(list_files, list_needs));
+  // The node searches for one answer while this program decodes the other.
+  auto needed = std::async(std::launch::async, [history, &packages, snapshot = found] {
+    return NeedsOfRestoredRows(history, packages, snapshot);
+  });
+  ASSIGN_OR_RETURN(found.documents,
+                   files::ListDocuments(history, as_of, {packages}, &found.unreadable));
+  ASSIGN_OR_RETURN(client::Needs needs, needed.get());
   RETURN_IF_ERROR(FollowRows(history, std::move(needs), transit, &found));
   return found;
 }

@@ -4,6 +4,7 @@
 // Pure, apart from what the log answers.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -14,8 +15,8 @@
 #include "tools/common/client/log_handle.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/history/captured.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/json/json.h"
-#include "tools/restore/plan/plan_log_history.h"
 
 namespace kembar::restore {
 
@@ -71,14 +72,18 @@ struct DocumentSnapshot {
 
 // Returns all versions of these documents, in any order.
 using VersionsByItem = std::map<std::string, std::vector<LoggedVersion>>;
-Result<VersionsByItem> VersionsOfFiles(PlanLogHistory* history, const std::set<std::string>& items);
+// All versions of the documents whose items begin with `prefix`, in any order.
+Status ForEachFileVersion(history::LogReader* log, const std::string& prefix,
+                          const std::function<void(const LoggedVersion&)>& each);
+Result<VersionsByItem> VersionsOfFiles(history::LogReader* history,
+                                       const std::set<std::string>& items);
 // If the snapshot cuts a transaction, the rows before it count too, and their sizes and hashes
 // hold.
-Result<client::Needs> NeedsOfRestoredRows(PlanLogHistory* history,
+Result<client::Needs> NeedsOfRestoredRows(history::LogReader* history,
                                           const std::vector<std::string>& packages,
                                           const DocumentSnapshot& found);
 // `packages` are whole names; none means all.
-Result<DocumentSnapshot> ListDocumentSnapshot(PlanLogHistory* history,
+Result<DocumentSnapshot> ListDocumentSnapshot(history::LogReader* history,
                                               const std::vector<std::string>& packages,
                                               const v1::AsOf& as_of, const Transit& transit);
 // Takes the next record of the log into a list of all packages' documents. False: the record may

@@ -13,7 +13,7 @@
 namespace kembar::restore {
 namespace {
 
-Result<VersionsByItem> FilesChangedAfter(PlanLogHistory* history, const GoodFilesRule& rule) {
+Result<VersionsByItem> FilesChangedAfter(history::LogReader* history, const GoodFilesRule& rule) {
   VersionsByItem files;
   RETURN_IF_ERROR(
       history->Versions({"", kDocumentPrefix, rule.as_of}, [&](const LoggedVersion& one) {
@@ -22,9 +22,8 @@ Result<VersionsByItem> FilesChangedAfter(PlanLogHistory* history, const GoodFile
         return true;
       }));
   if (files.empty()) return files;
-  RETURN_IF_ERROR(history->FileVersions(kDocumentPrefix, [&files](const LoggedVersion& one) {
+  RETURN_IF_ERROR(ForEachFileVersion(history, kDocumentPrefix, [&files](const LoggedVersion& one) {
     if (const auto file = files.find(one.item); file != files.end()) file->second.push_back(one);
-    return true;
   }));
   return files;
 }
@@ -44,7 +43,7 @@ void DropFromList(const std::set<std::string>& encoded, DocumentSnapshot* found)
 
 // Ransomware may rename an upload before the agent has read it. The list names such files only for
 // packages, so this adds those that later rows outside the packages name.
-Status NoteUnrecordedUploads(PlanLogHistory* history, const client::Needs& needs,
+Status NoteUnrecordedUploads(history::LogReader* history, const client::Needs& needs,
                              DocumentSnapshot* found) {
   std::map<std::string, std::string> absent;  // items, by path
   for (const auto& [item, need] : needs.documents) {
@@ -54,9 +53,8 @@ Status NoteUnrecordedUploads(PlanLogHistory* history, const client::Needs& needs
   for (const files::PlacedDocument& one : found->documents) absent.erase(one.document.path);
   for (const files::DocumentTrouble& one : referenced.dangling) absent.erase(one.path);
   if (absent.empty()) return {};
-  ASSIGN_OR_RETURN(
-      const client::Needs before,
-      history->items()->NeedsOf(history::AtIndex(found->good.last_good), client::AllRows()));
+  ASSIGN_OR_RETURN(const client::Needs before,
+                   history->NeedsOf(history::AtIndex(found->good.last_good), client::AllRows()));
   for (const auto& [path, item] : absent) {
     if (before.documents.contains(item)) continue;
     referenced.dangling.push_back({kNoPackage, path, Msg("no version of it fits its row")});
@@ -67,7 +65,7 @@ Status NoteUnrecordedUploads(PlanLogHistory* history, const client::Needs& needs
 
 }  // namespace
 
-Status TakeGoodFiles(PlanLogHistory* history, const std::vector<std::string>& packages,
+Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>& packages,
                      uint64_t last_good, DocumentSnapshot* found) {
   GoodFiles& good = found->good = {.last_good = last_good};
   GoodFilesRule rule{last_good, found->as_of.has_index() ? found->as_of.index() : kNewestRecord};

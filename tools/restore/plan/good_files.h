@@ -15,7 +15,7 @@ namespace kembar::restore {
 
 // `found` lists the files of `packages` (none: of all) at its record. Each file that has changed
 // after the record `last_good` gets the version that good_version.h chooses.
-Status TakeGoodFiles(PlanLogHistory* history, const std::vector<std::string>& packages,
+Status TakeGoodFiles(history::LogReader* history, const std::vector<std::string>& packages,
                      uint64_t last_good, DocumentSnapshot* found);
 // No command after the restore is needed for these files, and none may bring their damage back.
 void ForgetJudgedFiles(const GoodFiles& good, Shortfall* shortfall);

@@ -16,7 +16,6 @@
 #include "tools/common/incidents/incident_reader.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/restore/plan/log_losses.h"
-#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/rows/schema_objects.h"
 
 namespace kembar::restore {
@@ -42,7 +41,7 @@ Result<IncidentsNode> FindIncidentsNode(const client::LogHandle& handle) {
 
 Result<LossCost> CostAfter(const client::LogHandle& handle, uint64_t index) {
   ASSIGN_OR_RETURN(const IncidentsNode at, FindIncidentsNode(handle));
-  RemoteLogHistory history(handle, at.inquiry.node);
+  history::LogReader history(at.inquiry.node, handle.log(), SkippingDamage());
   return CostOfGoingBack(&history, {}, index, std::max(index, at.newest));
 }
 

@@ -79,8 +79,8 @@ Result<LossCost> CountLaterRecords(LogHistory* history, const RestoreScope& scop
 }
 
 // The log cannot count the work that it has not got.
-Result<LossCost> WithUnrecorded(PlanLogHistory* history, const RestoreScope& scope, uint64_t last,
-                                LossCost cost) {
+Result<LossCost> WithUnrecorded(history::LogReader* history, const RestoreScope& scope,
+                                uint64_t last, LossCost cost) {
   ASSIGN_OR_RETURN(const std::set<std::string> sources, FindUnrecordedSources(history, last));
   for (const std::string& source : sources) {
     if (scope.files && source.starts_with(kDocumentsSources)) cost.files = kUncounted;
@@ -93,7 +93,7 @@ Result<LossCost> WithUnrecorded(PlanLogHistory* history, const RestoreScope& sco
 
 class LossFinder {
  public:
-  LossFinder(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan)
+  LossFinder(history::LogReader* history, const PlanRequest& request, RestorePlan* plan)
       : history_(history),
         request_(request),
         scope_(request.scope),
@@ -199,9 +199,9 @@ class LossFinder {
     ColumnsByTable& values = copy.unknowns.values;
     if (values.empty() || std::ranges::count(plan_->shortfall.unfinished, copy.source()) == 0)
       return {};
-    ASSIGN_OR_RETURN(const capture::SchemaHistory history,
-                     history::ReadSchemaHistory(history_->items(),
-                                                history::AtIndex(copy.captured.boundary.index)));
+    ASSIGN_OR_RETURN(
+        const capture::SchemaHistory history,
+        history::ReadSchemaHistory(history_, history::AtIndex(copy.captured.boundary.index)));
     for (const auto& [name, shape] : copy.captured.tables) {
       if (history.LastCopy(name) == nullptr && history.LastCopyOf(IdOf(shape)) == nullptr)
         values[name].erase("");
@@ -267,8 +267,7 @@ class LossFinder {
                                     const std::set<std::string>& gaps) {
     const auto loss = std::ranges::find(plan_->losses, kind, &Loss::kind);
     if (loss == plan_->losses.end() || scope_.IsPart()) return {};
-    ASSIGN_OR_RETURN(auto whole,
-                     FindCompleteRecoveryPoint(history_->items(), *plan_->database, need, gaps));
+    ASSIGN_OR_RETURN(auto whole, FindCompleteRecoveryPoint(history_, *plan_->database, need, gaps));
     if (!whole) return {};
     if (!costs_.contains(whole->as_of)) {
       ASSIGN_OR_RETURN(costs_[whole->as_of],
@@ -323,7 +322,7 @@ class LossFinder {
   Status FindKeptRows() {
     if (!plan_->database || scope_.IsPart()) return {};
     ASSIGN_OR_RETURN(const IncidentRegistry registry,
-                     history::ReadIncidents(history_->items(), history::AtIndex(plan_->index)));
+                     history::ReadIncidents(history_, history::AtIndex(plan_->index)));
     for (const Incident& one : registry.Open()) {
       if (one.kind != IncidentKind::kRowsVanished || one.held == 0) continue;
       std::vector<std::string> packages = one.examples;
@@ -396,8 +395,7 @@ class LossFinder {
     search.set_lacking(true);
     for (const uint64_t index :
          std::set{plan_->index, found_.end_before_cut.value_or(plan_->index)}) {
-      ASSIGN_OR_RETURN(const auto packages,
-                       history_->items()->Packages(history::AtIndex(index), search));
+      ASSIGN_OR_RETURN(const auto packages, history_->Packages(history::AtIndex(index), search));
       for (const v1::Package& package : packages) {
         if (package.missing_documents() > 0) names.push_back(package.package());
       }
@@ -480,7 +478,7 @@ class LossFinder {
     add(LossKind::kSpoiled, spoiled, Msg("only one half of some changes may have arrived"));
   }
 
-  PlanLogHistory* const history_;
+  history::LogReader* const history_;
   const PlanRequest& request_;
   const RestoreScope& scope_;
   RestorePlan* const plan_;
@@ -510,12 +508,12 @@ LossCost CostOfRows(const CountedRows& counted) {
   return cost;
 }
 
-Status FindLosses(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan) {
+Status FindLosses(history::LogReader* history, const PlanRequest& request, RestorePlan* plan) {
   return LossFinder(history, request, plan).Run();
 }
 
-Result<LossCost> CostOfGoingBack(PlanLogHistory* history, const RestoreScope& scope, uint64_t index,
-                                 uint64_t last) {
+Result<LossCost> CostOfGoingBack(history::LogReader* history, const RestoreScope& scope,
+                                 uint64_t index, uint64_t last) {
   ASSIGN_OR_RETURN(LossCost cost, CountLaterRecords(history, scope, index, last, {}));
   return WithUnrecorded(history, scope, last, std::move(cost));
 }

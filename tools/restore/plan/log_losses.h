@@ -13,12 +13,12 @@ namespace kembar::restore {
 
 // The plan has its tables and files. This adds its losses, notes, shortfall and proven recovery
 // point.
-Status FindLosses(PlanLogHistory* history, const PlanRequest& request, RestorePlan* plan);
+Status FindLosses(history::LogReader* history, const PlanRequest& request, RestorePlan* plan);
 
 // Counts the rows and files of the newest state that were written after the record `index`. `last`
 // is the last record. Those of a source that is not being recorded are kUncounted.
-Result<LossCost> CostOfGoingBack(PlanLogHistory* history, const RestoreScope& scope, uint64_t index,
-                                 uint64_t last);
+Result<LossCost> CostOfGoingBack(history::LogReader* history, const RestoreScope& scope,
+                                 uint64_t index, uint64_t last);
 
 LossCost CostOfRows(const CountedRows& counted);
 

@@ -58,8 +58,8 @@ Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std
     return true;
   };
   const auto node = handle.cluster()->Stubs(view->address);
-  const Status asked =
-      client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take);
+  const Status asked = client::ReadStream(node->tender, &v1::Tender::Stub::Statement, request, take,
+                                          client::Deadline::Never(), client::kMayBeSilent);
   if (asked.code() == Code::kNotFound) return named;
   RETURN_IF_ERROR(asked);
   const common::Json stated = ParseJson<common::Json>(facts, kOwnJson);

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "replicator/plan/find_account.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/status/log_view.h"
-#include "tools/restore/plan/remote_log_history.h"
 #include "tools/restore/plan/remote_plan.h"
 
 namespace kembar::restore {
@@ -16,9 +16,9 @@ namespace {
 Result<RecoveryAccount> AskForAccount(const client::LogHandle& handle, AccountScope scope,
                                       const ShortfallSearch& find) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  RemoteLogHistory history(handle, node);
+  history::LogReader history(node, handle.log(), SkippingDamage());
   scope.captures = common::MakeLogView(handle.cluster()->nodes(), handle.log()).captures;
-  ASSIGN_OR_RETURN(const auto listed, history.items()->Packages(history::AtIndex(scope.as_of)));
+  ASSIGN_OR_RETURN(const auto listed, history.Packages(history::AtIndex(scope.as_of)));
   std::map<std::string, bool> packages;
   for (const v1::Package& one : listed) {
     packages[one.package()] = one.missing_documents() > 0;

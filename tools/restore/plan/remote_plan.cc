@@ -7,10 +7,11 @@
 #include "node/service/clock.h"
 #include "replicator/log/record.h"
 #include "replicator/text/package_texts.h"
+#include "tools/common/client/erased_contents.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/common/status/log_view.h"
 #include "tools/restore/plan/good_files.h"
 #include "tools/restore/plan/incidents.h"
-#include "tools/restore/plan/remote_log_history.h"
 
 namespace kembar::restore {
 namespace {
@@ -98,8 +99,9 @@ Result<PlanRequest> RequestOf(const client::LogHandle& handle, const RestoreTarg
 Result<RestorePlan> MakePlan(const client::LogHandle& handle, const PlanRequest& request,
                              RestorePlan earlier) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  RemoteLogHistory history(handle, node);
-  ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(&history, request, std::move(earlier)));
+  history::LogReader history(node, handle.log(), SkippingDamage());
+  const auto erased = [&] { return client::ErasedRecords(handle, node); };
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(&history, request, std::move(earlier), erased));
   plan.files.found.node = node;
   const RestoreScope& scope = request.scope;
   if (scope.files && (!scope.pick || plan.files.found.documents.empty()))
@@ -112,7 +114,7 @@ Result<DocumentSnapshot> ListFilesOfPlan(const client::LogHandle& handle, const 
                                          const std::vector<std::string>& packages,
                                          bool later_is_suspect, uint64_t good_files) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  RemoteLogHistory history(handle, node);
+  history::LogReader history(node, handle.log(), SkippingDamage());
   ASSIGN_OR_RETURN(
       const Transit transit,
       FindTransit(&history, as_of.has_index() ? as_of.index() : kNewestRecord, later_is_suspect));

@@ -28,11 +28,10 @@ Result<std::string> OfficeAt(LogHistory* history, const std::string& source, uin
   return std::move(best.payload);
 }
 
-Result<std::optional<DatabaseCopy>> PlanTables(PlanLogHistory* history, const PlanRequest& request,
+Result<std::optional<DatabaseCopy>> PlanTables(history::LogReader* log, const PlanRequest& request,
                                                uint64_t index,
                                                std::optional<DatabaseCopy> earlier) {
   const RestoreScope& scope = request.scope;
-  history::LogReader* const log = history->items();
   const Result<history::TransactionBoundary> boundary =
       history::FindBoundary(log, history::AtIndex(index), scope.source);
   if (boundary.status().code() == Code::kNotFound && scope.files && scope.source.empty())
@@ -54,7 +53,7 @@ Result<std::optional<DatabaseCopy>> PlanTables(PlanLogHistory* history, const Pl
       copy.oldest_version = had;
   };
   ASSIGN_OR_RETURN(const std::string office,
-                   OfficeAt(history, boundary->source, boundary->index, note_version));
+                   OfficeAt(log, boundary->source, boundary->index, note_version));
   copy.office = mapping::DecodeDatabaseOffice(office);
   return std::optional(std::move(copy));
 }
@@ -68,7 +67,7 @@ std::vector<std::string> MostFrequentFirst(const std::map<std::string, uint64_t>
   return keys;
 }
 
-Status DescribeFolders(PlanLogHistory* history, const PlanRequest& request, uint64_t index,
+Status DescribeFolders(history::LogReader* history, const PlanRequest& request, uint64_t index,
                        FilesCopy* copy) {
   std::map<std::string, uint64_t> sources, owners;
   for (const auto& [path, place] : copy->places) owners.emplace(place.owner, 0);
@@ -95,8 +94,9 @@ Status DescribeFolders(PlanLogHistory* history, const PlanRequest& request, uint
 }
 
 // `listed` is the list of an earlier plan, if that still holds.
-Status PlanFiles(PlanLogHistory* history, const PlanRequest& request,
-                 std::optional<DocumentSnapshot> listed, RestorePlan* plan) {
+Status PlanFiles(history::LogReader* history, const PlanRequest& request,
+                 std::optional<DocumentSnapshot> listed, const FindErasedRecords& find_erased,
+                 RestorePlan* plan) {
   const RestoreScope& scope = request.scope;
   const v1::AsOf as_of = scope.IsPart() ? request.as_of : history::AtIndex(plan->index);
   ASSIGN_OR_RETURN(plan->transit,
@@ -114,20 +114,33 @@ Status PlanFiles(PlanLogHistory* history, const PlanRequest& request,
   for (ErasedDocument& one : std::exchange(found.erased, {}))
     found.documents.push_back(std::move(one.placed));
   const auto orders =
-      found.documents.empty() ? std::map<uint64_t, std::string>() : history->ErasedRecords();
+      found.documents.empty() || !find_erased ? std::map<uint64_t, std::string>() : find_erased();
   std::erase_if(found.documents, [&](const files::PlacedDocument& placed) {
     const std::string& source = placed.document.source;
     const bool erased = orders.contains(placed.index);
     if (erased) found.erased.push_back({placed, orders.at(placed.index)});
     return erased || (scope.to_run && !source.empty() && !source.starts_with(kDocumentsSources));
   });
-  ASSIGN_OR_RETURN(plan->files.places, history->Places(found.as_of));
+  ASSIGN_OR_RETURN(plan->files.places, files::ListPlaces(history, found.as_of));
   return scope.IsOffice() ? DescribeFolders(history, request, plan->index, &plan->files) : Status();
+}
+
+// Reads the records `from` to `to`. False: `each` has stopped, or one is damaged or missing.
+Result<bool> AllRecordsPass(history::LogReader* log, uint64_t from, uint64_t to,
+                            const client::Each<v1::Record>& each) {
+  uint64_t next = from;
+  const Status read = log->ReadAsSent(from, to, [&](const v1::Record& record) {
+    const bool passes = record.index() == next && each(record);
+    if (passes) ++next;
+    return passes;
+  });
+  if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  return next > to;
 }
 
 // Returns the list of files of the earlier plan, if no later record has changed it. It drops the
 // plan's tables if they may belong to another history.
-Result<std::optional<DocumentSnapshot>> KeepWhatHolds(PlanLogHistory* history, uint64_t index,
+Result<std::optional<DocumentSnapshot>> KeepWhatHolds(history::LogReader* history, uint64_t index,
                                                       RestorePlan* earlier) {
   std::optional<DocumentSnapshot> found = std::move(earlier->files.found);
   bool same_history = false, holds = earlier->stamp && earlier->index <= index;
@@ -136,7 +149,7 @@ Result<std::optional<DocumentSnapshot>> KeepWhatHolds(PlanLogHistory* history, u
     return same_history = earlier->stamp == std::pair(record.epoch(), record.time_us());
   };
   if (holds) {
-    ASSIGN_OR_RETURN(holds, history->AllRecordsPass(earlier->index, index, take));
+    ASSIGN_OR_RETURN(holds, AllRecordsPass(history, earlier->index, index, take));
   }
   if (!same_history) earlier->database.reset();
   if (!holds) found.reset();  // two lists would need twice the memory
@@ -145,8 +158,8 @@ Result<std::optional<DocumentSnapshot>> KeepWhatHolds(PlanLogHistory* history, u
 
 }  // namespace
 
-Result<RestorePlan> PlanRestore(PlanLogHistory* history, const PlanRequest& request,
-                                RestorePlan earlier) {
+Result<RestorePlan> PlanRestore(history::LogReader* history, const PlanRequest& request,
+                                RestorePlan earlier, const FindErasedRecords& erased) {
   if (request.good_files != 0 && request.scope.pick) {
     return Status(Code::kInvalid,
                   Msg("--as-of last-good-files cannot choose single files or repair a package"),
@@ -160,13 +173,14 @@ Result<RestorePlan> PlanRestore(PlanLogHistory* history, const PlanRequest& requ
     ASSIGN_OR_RETURN(plan.database,
                      PlanTables(history, request, plan.index, std::move(earlier.database)));
   }
-  if (request.scope.files) RETURN_IF_ERROR(PlanFiles(history, request, std::move(listed), &plan));
+  if (request.scope.files)
+    RETURN_IF_ERROR(PlanFiles(history, request, std::move(listed), erased, &plan));
   const auto stamp = [&plan](const v1::Record& record) {
     plan.stamp.emplace(record.epoch(), record.time_us());
     return true;
   };
   if (plan.index != 0 && request.scope.to_run)
-    RETURN_IF_ERROR(history->AllRecordsPass(plan.index, plan.index, stamp).status());
+    RETURN_IF_ERROR(AllRecordsPass(history, plan.index, plan.index, stamp).status());
   RETURN_IF_ERROR(FindLosses(history, request, &plan));
   return plan;
 }

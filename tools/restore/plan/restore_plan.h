@@ -97,10 +97,14 @@ struct PlanRequest {
   std::set<std::string> doubted = {};        // the sources with the alarm `source-in-doubt`
 };
 
+// As client::ErasedRecords.
+using FindErasedRecords = std::function<std::map<uint64_t, std::string>()>;
+
 // `earlier` is a plan of the same request at an earlier record. What no record has changed since is
 // not read again. A damaged record that only concerns a loss gives kNotKnown, and no error.
-Result<RestorePlan> PlanRestore(PlanLogHistory* history, const PlanRequest& request,
-                                RestorePlan earlier = {});
+// `history` should skip damage (SkippingDamage).
+Result<RestorePlan> PlanRestore(history::LogReader* history, const PlanRequest& request,
+                                RestorePlan earlier = {}, const FindErasedRecords& erased = {});
 
 // The notes and the losses, for people. Each line ends with a line break.
 Msg PlanText(const std::vector<Msg>& notes, const Losses& losses);

@@ -10,10 +10,10 @@
 #include "node/service/language.h"
 #include "replicator/base/decimal.h"
 #include "replicator/base/time.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/late_commits.h"
-#include "tools/restore/plan/remote_log_history.h"
 
 namespace kembar::restore {
 namespace {
@@ -47,9 +47,8 @@ std::string StandardTime(std::string text, int64_t now_us) {
 // here, and no reader compares times.
 Result<v1::AsOf> ResolveTargetTime(const client::LogHandle& handle, int64_t time_us) {
   ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  ASSIGN_OR_RETURN(const uint64_t index,
-                   RemoteLogHistory(handle, node).IndexAt(time_us, UINT64_MAX));
   history::LogReader log(node, handle.log());
+  ASSIGN_OR_RETURN(const uint64_t index, log.IndexAt(time_us, kNewestRecord));
   if (const Status late = CheckNoLateCommits(&log, time_us, index); !late.ok())
     handle.audience()->Note(Msg("warning: {}", {late.ToMsg()}));
   return history::AtIndex(index);

@@ -52,7 +52,7 @@ std::vector<std::string> ItemsWithoutSuffix(const std::string& item) {
 
 class SuspectFinder {
  public:
-  SuspectFinder(PlanLogHistory* history, const RestoreScope& scope, const SuspectPeriod& period,
+  SuspectFinder(history::LogReader* history, const RestoreScope& scope, const SuspectPeriod& period,
                 FilesCopy* files)
       : history_(history), scope_(scope), period_(period), files_(files) {}
 
@@ -126,7 +126,7 @@ class SuspectFinder {
       if (!earlier) continue;
       if (is_deleted && !is_needed) {
         if (!ever) {
-          ASSIGN_OR_RETURN(ever, history_->NeedsOfAllVersions(period_.last_good));
+          ASSIGN_OR_RETURN(ever, client::FindNeedsOfAllVersions(history_, period_.last_good));
         }
         // A row has named it, and no longer does. So the application has removed it.
         if (ever->documents.contains(item)) continue;
@@ -173,7 +173,7 @@ class SuspectFinder {
     return need == needs_.documents.end() ? std::vector<StatedFile>() : need->second.stated;
   }
 
-  PlanLogHistory* const history_;
+  history::LogReader* const history_;
   const RestoreScope& scope_;
   const SuspectPeriod period_;
   FilesCopy* const files_;
@@ -192,7 +192,7 @@ std::string PathOption(const std::string& path) {
 
 }  // namespace
 
-Status FindSuspectFiles(PlanLogHistory* history, const PlanRequest& request, FilesCopy* files) {
+Status FindSuspectFiles(history::LogReader* history, const PlanRequest& request, FilesCopy* files) {
   const uint64_t last_good = request.is_last_good ? request.as_of.index() : request.good_files;
   if (last_good == 0 || !request.scope.files) return {};
   ASSIGN_OR_RETURN(const SuspectPeriod period, FindSuspectPeriod(history, last_good, request.last));

@@ -15,7 +15,7 @@
 namespace kembar::restore {
 
 // Sets `suspects` and `suspect_copies`. `files->found` are the files that `request` restores.
-Status FindSuspectFiles(PlanLogHistory* history, const PlanRequest& request, FilesCopy* files);
+Status FindSuspectFiles(history::LogReader* history, const PlanRequest& request, FilesCopy* files);
 // Its commands restore the earlier versions. Each begins with `restore_command` (TargetFacts).
 Loss LossOfSuspectFiles(std::vector<SuspectFile> files, const std::string& restore_command);
 Loss LossOfSuspectCopies(const std::vector<std::string>& paths);

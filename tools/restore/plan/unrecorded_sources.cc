@@ -69,10 +69,10 @@ bool BlocksRecording(const Alarm& alarm) {
   return alarm.condition == Condition::kCaptureBlocked && alarm.cause != Cause::kDeletionsHeld;
 }
 
-Result<std::set<std::string>> FindUnrecordedSources(PlanLogHistory* history, uint64_t last) {
+Result<std::set<std::string>> FindUnrecordedSources(history::LogReader* history, uint64_t last) {
   ASSIGN_OR_RETURN(const auto recorded, ReadRecordedUntil(history, last));
   ASSIGN_OR_RETURN(const IncidentRegistry registry,
-                   history::ReadIncidents(history->items(), history::AtIndex(last)));
+                   history::ReadIncidents(history, history::AtIndex(last)));
   const auto stops = [](const Alarm& one) {
     return one.condition == Condition::kCaptureFails || BlocksRecording(one);
   };

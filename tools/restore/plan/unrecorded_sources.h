@@ -9,7 +9,7 @@
 #include <string>
 
 #include "replicator/health/conditions.h"
-#include "tools/restore/plan/plan_log_history.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::restore {
 
@@ -18,6 +18,6 @@ namespace kembar::restore {
 bool BlocksRecording(const Alarm& alarm);
 
 // At the record `last`, an incident stops their capture, or their agent fails or is refused.
-Result<std::set<std::string>> FindUnrecordedSources(PlanLogHistory* history, uint64_t last);
+Result<std::set<std::string>> FindUnrecordedSources(history::LogReader* history, uint64_t last);
 
 }  // namespace kembar::restore

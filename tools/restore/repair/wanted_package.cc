@@ -43,11 +43,11 @@ class PackageHistoryReader {
   // Whether one of the package's own items is deleted. It reads no older versions.
   Result<bool> HasDeleted(const v1::AsOf& as_of) {
     bool found = false;
-    RETURN_IF_ERROR(client::ListItems(node_.get(), client::ItemsRequest(name_, as_of, package_),
-                                      [&found](const v1::ItemVersion& version) {
-                                        found = version.kind() == v1::RECORD_KIND_DELETE;
-                                        return !found;
-                                      }));
+    RETURN_IF_ERROR(log_.AsOf(as_of).Versions({package_, "", kNewestRecord},
+                                              [&found](const LoggedVersion& version) {
+                                                found = version.deleted;
+                                                return !found;
+                                              }));
     return found;
   }
 
@@ -163,9 +163,7 @@ class PackageHistoryReader {
     return changes;
   }
 
-  Result<client::Needs> Needs(const v1::AsOf& as_of) {
-    return client::FindNeeds(node_.get(), name_, as_of, {package_});
-  }
+  Result<client::Needs> Needs(const v1::AsOf& as_of) { return log_.NeedsOf(as_of, {package_}); }
 
   Result<UnrestoredRows> Left(const std::string& source, const WantedPackage& wanted,
                               Versions deletions) {

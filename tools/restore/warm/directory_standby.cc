@@ -19,6 +19,7 @@
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/client/reader.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/warm/standby_scrubber.h"
 
@@ -162,9 +163,10 @@ class DirectoryStandby::Session {
                      client::ReadIncidentRegistry(found_.node.get(), found_.log, as_of));
     RETURN_IF_ERROR(NoteIncidents(tree, applied));
     if (last_good_ != 0) as_of.set_index(last_good_);
-    ASSIGN_OR_RETURN(std::vector<files::PlacedDocument> documents,
-                     files::ListDocuments(found_.node.get(), found_.log, as_of,
-                                          {.source = found_.source, .stop = stop_}));
+    history::LogReader reader(found_.node, found_.log);
+    ASSIGN_OR_RETURN(
+        std::vector<files::PlacedDocument> documents,
+        files::ListDocuments(&reader, as_of, {.source = found_.source, .stop = stop_}));
     for (files::PlacedDocument& placed : documents) Remember(std::move(placed));
     if (last_good_ != 0) RETURN_IF_ERROR(TakeNewFiles());
     const auto clean = [](const std::string&, int fd) { RemoveUnfinished(fd); };

@@ -124,8 +124,8 @@ class SourceCase : public ::testing::Test {
     return EncodeDocument(document);
   }
   Result<std::vector<files::PlacedDocument>> List() {
-    auto stubs = channels_.Get(node_.address());
-    return files::ListDocuments(stubs.get(), "tebo", {}, {});
+    history::LogReader log(channels_.Get(node_.address()), "tebo");
+    return files::ListDocuments(&log, {}, {});
   }
 
   std::filesystem::path base_;

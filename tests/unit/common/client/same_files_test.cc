@@ -8,6 +8,7 @@
 
 #include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
+#include "replicator/content/local_log_history.h"
 #include "replicator/erasure/survey.h"
 #include "replicator/log/items.h"
 #include "replicator/proof/gather.h"
@@ -70,28 +71,8 @@ class TangledLog : MemoryLog {
     return files;
   }
   Files Restored(const std::string& package, const std::vector<std::string>& asked) const {
-    const auto list = [this](const v1::ListItemsRequest& request, const auto& each) {
-      const ItemQuery query{request.package(), "", request.item_prefix(),
-                            request.as_of().has_index() ? request.as_of().index() : last_,
-                            std::max(request.versions_max(), 1U)};
-      std::vector<ItemVersion> found;
-      Status listed = ForEachVersion(store_, kLog, query, [&found](const ItemVersion& one) {
-        found.push_back(one);
-        return true;
-      });
-      for (const ItemVersion& one : found) {
-        v1::ItemVersion out;
-        out.set_package(one.package);
-        out.set_item(one.item);
-        out.set_index(one.index);
-        out.set_kind(static_cast<v1::RecordKind>(one.kind));
-        out.mutable_documents()->Add(one.documents.begin(), one.documents.end());
-        if (request.with_payload()) out.set_payload(ReadRecord(store_, kLog, one.index)->payload);
-        each(out);
-      }
-      return listed;
-    };
-    const auto needs = client::FindNeeds(list, {}, asked);
+    LocalLogHistory history(&store_, {.log = kLog});
+    const auto needs = client::FindNeeds(&history, last_, asked);
     Files files;
     for (size_t n = 0; n < kFiles; ++n) {
       const bool own = OwnPackage(n) == package && living_.contains(File(n));

@@ -244,6 +244,7 @@ class FakeNode : public v1::Admin::Service,
     version.set_item(item);
     version.set_kind(kind);
     version.set_payload(payload);
+    version.set_payload_sha256(std::string(AsBytes(Sha256({payload}))));
     version.set_index(++index_);
     if (item.starts_with("place/")) ++place_records_;
   }

@@ -12,6 +12,7 @@
 
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/restore/files/restore.h"
 
 namespace kembar::files {
@@ -59,7 +60,8 @@ class FetchTest : public ::testing::Test {
     return document;
   }
   Status List(const std::vector<std::string>& packages, const v1::AsOf& as_of = {}) {
-    const auto list = ListDocuments(stubs_.get(), "tebo", as_of, {packages});
+    history::LogReader log(stubs_, "tebo");
+    const auto list = ListDocuments(&log, as_of, {packages});
     listed_.clear();
     if (!list.ok()) return list.status();
     for (const PlacedDocument& placed : *list) listed_.push_back(placed.document.path);
@@ -112,7 +114,8 @@ TEST_F(FetchTest, ARecordThatCannotBeReadKeepsNoOtherFromIt) {
   node_.Put("paket/2", "document/../x", "no JSON");
   node_.Put("paket/2", "document/d", EncodeDocument(Make("d", "documents/lain")));
   std::vector<DocumentTrouble> unreadable;
-  const auto list = ListDocuments(stubs_.get(), "tebo", {}, {}, &unreadable);
+  history::LogReader log(stubs_, "tebo");
+  const auto list = ListDocuments(&log, {}, {}, &unreadable);
   ASSERT_OK(list);
   EXPECT_THAT(*list, SizeIs(2));
   ASSERT_THAT(unreadable, SizeIs(2));
@@ -122,8 +125,7 @@ TEST_F(FetchTest, ARecordThatCannotBeReadKeepsNoOtherFromIt) {
   EXPECT_OK(List({})) << "who does not ask need not be told";
 
   unreadable.clear();
-  const auto own =
-      ListDocuments(stubs_.get(), "tebo", {}, {.source = "documents/uji"}, &unreadable);
+  const auto own = ListDocuments(&log, {}, {.source = "documents/uji"}, &unreadable);
   ASSERT_OK(own);
   ASSERT_THAT(*own, SizeIs(1));
   EXPECT_EQ(own->front().document.path, "a");

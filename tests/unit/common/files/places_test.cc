@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/agent/documents/source_case.h"
+#include "tools/common/history/log_reader.h"
 
 namespace kembar::files {
 namespace {
@@ -40,7 +41,8 @@ class PlacesOfSourceTest : public documents::SourceCase {
   // Waits until the log has exactly these paths with these modes.
   bool HasModes(const std::map<std::string, uint32_t>& wanted) {
     return documents::WaitUntil([&] {
-      const Result<Places> places = ListPlaces(channels_.Get(node_.address()).get(), "tebo", {});
+      history::LogReader log(channels_.Get(node_.address()), "tebo");
+      const Result<Places> places = ListPlaces(&log, {});
       std::map<std::string, uint32_t> modes;
       for (const auto& [path, place] : *places) modes[path] = place.mode;
       return modes == wanted;

@@ -45,7 +45,7 @@ class FakeLog : public LogReader {
       count = name == last ? count + 1 : 1;
       last = name;
       if (count > query.versions_max || (version.deleted && !query.deleted)) continue;
-      if (!query.with_payload && !query.in_log_order) version.payload.clear();
+      if (!query.with_payload && !query.in_log_order && !query.any_order) version.payload.clear();
       RETURN_IF_ERROR(each(version));
     }
     return {};

@@ -80,12 +80,7 @@ class GoingBackTest : public testing::Test {
     auto judge = std::make_unique<IncidentDetector>(
         source_, rules, IncidentDetector::Start{.point = PointOf(from), .quiet_until = order_});
     const auto know = [&judge](const history::Version& one) {
-      v1::ItemVersion version;
-      version.set_kind(v1::RECORD_KIND_PUT);
-      version.set_package(one.package);
-      version.set_item(one.item);
-      version.set_payload(one.payload);
-      judge->Know(version);
+      judge->Know(one);
       return Status();
     };
     EXPECT_OK(log_.List({"", kDocumentPrefix, history::AtIndex(from), 1, true}, know));

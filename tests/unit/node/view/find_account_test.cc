@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "node/view/local_log_history.h"
+#include "replicator/content/local_log_history.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/health/reports.h"
 #include "replicator/health/takeovers.h"

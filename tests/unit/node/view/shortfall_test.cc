@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "node/view/local_log_history.h"
 #include "replicator/content/initial_syncs.h"
+#include "replicator/content/local_log_history.h"
 #include "replicator/health/reports.h"
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/database_items.h"

@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "tests/unit/common/history/fake_log.h"
-#include "tools/restore/plan/plan_log_history.h"
+#include "tools/restore/plan/document_snapshot.h"
 
 namespace kembar::restore {
 
-class FakeLogHistory : public PlanLogHistory, public history::FakeLog {
+class FakeLogHistory : public history::FakeLog {
  public:
   // The file has the time of its record, unless it was written at an earlier second.
   uint64_t Write(const std::string& path, uint64_t size, int64_t second = 0) {
@@ -25,9 +25,15 @@ class FakeLogHistory : public PlanLogHistory, public history::FakeLog {
 
   Status Versions(const HistoryQuery& query, const Each& each) override {
     if (query.prefix == damaged) return {Code::kCorrupt, Msg::Plain("damage")};
+    if (query.referring) {
+      LoggedVersion row{.documents = named_earlier};
+      for (const auto& need : needs.documents) row.documents.push_back(need.first);
+      each(row);
+      return {};
+    }
     bool more = true;
-    return List({query.package, query.prefix, history::AtIndex(query.as_of),
-                 query.older ? history::kAllVersions : 1, true, false, true},
+    return List({query.package, query.prefix, history::AtIndex(query.as_of), query.VersionsMax(),
+                 true, false, true},
                 [&](const history::Version& one) {
                   more = more && each({one.package, one.item, one.index, one.time_us, one.deleted,
                                        one.payload});
@@ -42,40 +48,14 @@ class FakeLogHistory : public PlanLogHistory, public history::FakeLog {
     for (auto at = all.upper_bound(after); at != all.end() && each(at->second);) ++at;
     return {};
   }
-  Status FileVersions(const std::string& prefix, const Each& each) override {
-    return Versions({"", prefix, kNewestRecord, true}, each);
-  }
-  Result<std::vector<files::PlacedDocument>> Files(const v1::AsOf& as_of,
-                                                   const std::vector<std::string>& packages,
-                                                   std::vector<files::DocumentTrouble>*) override {
-    std::vector<files::PlacedDocument> files;
-    RETURN_IF_ERROR(
-        List({packages.empty() ? "" : packages[0], kDocumentPrefix, as_of, 1, true},
-             [&](const history::Version& one) {
-               files.push_back({one.package, one.index, *DecodeDocument(one.payload), one.time_us});
-               return Status();
-             }));
-    return files;
-  }
-  Result<client::Needs> NeedsOfAllVersions(uint64_t) override {
-    client::Needs ever = needs;
-    for (const std::string& item : named_earlier) ever.documents.try_emplace(item);
-    return ever;
-  }
-  history::LogReader* items() override { return this; }
-  std::map<uint64_t, std::string> ErasedRecords() override { return erased; }
 
   // It has nothing of these.
   Result<std::vector<NeededDocument>> Documents(const std::string&, uint64_t) override {
     return std::vector<NeededDocument>();
   }
   Result<uint64_t> IndexAt(int64_t, uint64_t last) override { return last; }
-  Result<files::Places> Places(const v1::AsOf&) override { return files::Places(); }
-  Result<bool> AllRecordsPass(uint64_t, uint64_t, const client::Each<v1::Record>&) override {
-    return false;
-  }
+  Status ReadAsSent(uint64_t, uint64_t, const client::Each<v1::Record>&) override { return {}; }
 
-  std::map<uint64_t, std::string> erased;
   std::vector<std::string> named_earlier;  // the documents that only earlier rows have named
   std::string damaged = "nothing";         // the prefix of items that cannot be listed
 };

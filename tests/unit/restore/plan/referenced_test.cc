@@ -8,8 +8,8 @@
 #include "replicator/schema/percent.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/files/fake_node.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/restore/plan/document_snapshot.h"
-#include "tools/restore/plan/remote_log_history.h"
 
 namespace kembar::restore {
 namespace {
@@ -44,7 +44,7 @@ class ReferencedTest : public ::testing::Test {
   std::vector<std::string> Added(uint64_t index, const std::vector<std::string>& packages = {}) {
     v1::AsOf as_of;
     if (index > 0) as_of.set_index(index);
-    RemoteLogHistory history(client::LogHandle({node_.address(), "tebo"}, nullptr), stubs_);
+    history::LogReader history(stubs_, "tebo");
     const auto listed =
         ListDocumentSnapshot(&history, packages, as_of, {index > 0 ? index : kNewestRecord});
     EXPECT_OK(listed);

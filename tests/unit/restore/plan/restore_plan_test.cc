@@ -47,7 +47,7 @@ class RestorePlanTest : public ::testing::Test {
   RestorePlan Plan(PlanRequest request = {}) {
     request.last = history_.last();
     request.safe_until_us = 7;
-    return *PlanRestore(&history_, request);
+    return *PlanRestore(&history_, request, {}, [this] { return erased_; });
   }
   // The size of the file that comes back, and the kinds of the losses.
   std::string Brought(PlanRequest request = {}) {
@@ -57,6 +57,7 @@ class RestorePlanTest : public ::testing::Test {
   }
 
   FakeLogHistory history_;
+  std::map<uint64_t, std::string> erased_;
 };
 
 TEST_F(RestorePlanTest, ARowTakesALaterVersionOnlyIfThatWasInTransit) {
@@ -157,7 +158,7 @@ TEST_F(RestorePlanTest, NoRowOfARetiredDatabaseIsOnItsWay) {
 
 TEST_F(RestorePlanTest, NoOtherVersionStandsInForAReleasedOne) {
   history_.Write("a", 1);
-  history_.erased[history_.Write("a", 1)] = "7";
+  erased_[history_.Write("a", 1)] = "7";
   State(1);
   EXPECT_TRUE(Plan().files.found.documents.empty());
   EXPECT_EQ(KindsOfLosses(Plan().losses), "released ");
