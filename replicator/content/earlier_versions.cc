@@ -1,50 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "replicator/content/earlier_versions.h"
 
-#include <optional>
 #include <utility>
 #include <vector>
 
+#include "replicator/content/local_log_history.h"
+#include "replicator/content/record_or_empty.h"
 #include "replicator/log/items.h"
+#include "replicator/plan/folder_files.h"
 #include "replicator/schema/document.h"
-#include "replicator/schema/file_walk.h"
 
 namespace kembar {
-namespace {
-
-// Returns nothing if the record is damaged.
-Result<std::optional<Document>> FileVersionAt(const Store& store, const std::string& log,
-                                              uint64_t index) {
-  std::optional<Document> read;
-  const Result<Record> record = ReadRecord(store, log, index);
-  if (record.status().code() == Code::kCorrupt) return read;
-  RETURN_IF_ERROR(record.status());
-  if (Result<Document> document = DecodeDocument(record->payload); document.ok())
-    read = *std::move(document);
-  return read;
-}
-
-}  // namespace
 
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
                                                       uint64_t record, NameId target) {
   std::vector<FileInFolder> listed;
-  std::string package;
-  const auto visit = [&](const ItemVersion& version) {
-    if (std::exchange(package, version.package) != version.package ||
-        listed.back().item != version.item) {
-      listed.push_back({version.item});
-    }
-    const bool put = version.kind == RecordKind::kPut;
-    (put ? listed.back().put : listed.back().deletion) = version.index;
-    return put ? Visit::kNextItem : Visit::kNext;
-  };
-  RETURN_IF_ERROR(
-      store.VisitItems(log, {.item_prefix = folder, .as_of = as_of, .brief = true}, visit));
-  const auto since = [&]() -> Result<uint64_t> { return NamedSince(store, log, record, target); };
-  return EndsInFolder(
-      listed, since, [&](const FileInFolder& file) { return FileVersionAt(store, log, file.put); });
+  LocalLogHistory history(&store, {.log = log});
+  RETURN_IF_ERROR(ListFilesBelow(&history, folder, as_of, [&listed](FileInFolder file) {
+    listed.push_back(std::move(file));
+  }));
+  return EndsInFolder(&history, listed, [&] { return NamedSince(store, log, record, target); });
 }
 
 Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
@@ -58,22 +34,21 @@ Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_
   RETURN_IF_ERROR(
       store.VisitItems(log, {.item_prefix = item, .as_of = as_of, .brief = true}, visit));
   for (const uint64_t index : puts) {
-    ASSIGN_OR_RETURN(const std::optional<Document> version, FileVersionAt(store, log, index));
-    if (!version || version->size > 0) return true;
+    ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store, log, index));
+    const Result<Document> version = DecodeDocument(record.payload);
+    if (!version.ok() || version->size > 0) return true;
   }
   return false;
 }
 
 Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
                             NameId target) {
-  return NamedSince(record, target, [&](uint64_t as_of) -> Result<AttachmentVersion> {
-    ASSIGN_OR_RETURN(const Record newest, ReadRecord(store, log, record));
-    const Result<ItemVersion> found = FindItem(store, log, as_of, kNoPackage, newest.item);
-    if (found.status().code() == Code::kNotFound) return AttachmentVersion();
-    RETURN_IF_ERROR(found.status());
-    ASSIGN_OR_RETURN(Record read, ReadRecord(store, log, found->index));
-    return AttachmentVersion{found->index, std::move(read.payload)};
-  });
+  if (record <= 1) return record;
+  const Result<Record> newest = ReadRecord(store, log, record);
+  if (newest.status().code() == Code::kCorrupt) return uint64_t{0};
+  RETURN_IF_ERROR(newest.status());
+  LocalLogHistory history(&store, {.log = log});
+  return NamedSince(&history, newest->item, record, target);
 }
 
 }  // namespace kembar

@@ -15,8 +15,8 @@
 
 namespace kembar {
 
-// Returns the EndsInFolder (file_walk.h) of an Attachment::folder, to which the attachment `record`
-// leads by `target`. Without a record, each file counts that the folder has ever lost.
+// Returns the EndsInFolder (folder_files.h) of an Attachment::folder, to which the attachment
+// `record` leads by `target`. Without a record, each file counts that the folder has ever lost.
 Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const std::string& log,
                                                       uint64_t as_of, const std::string& folder,
                                                       uint64_t record = 0, NameId target = 0);
@@ -25,7 +25,7 @@ Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const 
 Result<bool> HadContent(const Store& store, const std::string& log, uint64_t as_of,
                         const std::string& item);
 
-// Returns the NamedSince (file_walk.h) of the attachment `record`.
+// Returns the NamedSince (folder_files.h) of the attachment `record`.
 Result<uint64_t> NamedSince(const Store& store, const std::string& log, uint64_t record,
                             NameId target);
 

@@ -7,12 +7,8 @@
 // Pure. Thread-safety: none.
 #pragma once
 
-#include <cstdint>
-#include <functional>
 #include <map>
-#include <optional>
 #include <span>
-#include <string>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -78,37 +74,5 @@ class FileWalk {
   std::vector<NameId> next_holders_;
   std::map<std::pair<NameId, NameId>, bool> optional_;  // by package and holder
 };
-
-// A document in one package: its newest put, and the deletion after that, or 0.
-struct FileInFolder {
-  std::string item;
-  uint64_t put = 0, deletion = 0;
-};
-// Returns nothing if the put cannot be read.
-using ReadFileInFolder = std::function<Result<std::optional<Document>>(const FileInFolder&)>;
-
-// Finds the record since which a row names a folder. Few folders have lost a file, and only for
-// these is it called.
-using FindNamedSince = std::function<Result<uint64_t>()>;
-
-// Where a way ends whose last row names a folder: the items of `listed`, each with its newest put.
-// A file that was deleted since the row names the folder has the record 0. It is left out if it was
-// never finished, or if it has only got another name in the folder.
-Result<std::map<std::string, uint64_t>> EndsInFolder(std::span<const FileInFolder> listed,
-                                                     const FindNamedSince& find_since,
-                                                     const ReadFileInFolder& read);
-
-// A deletion has no payload. Before the first version, there is no index either.
-struct AttachmentVersion {
-  uint64_t index = 0;
-  std::string payload = {};
-};
-// Returns the newest version of one attachment up to a record. kCorrupt: it is damaged.
-using ReadAttachmentAsOf = std::function<Result<AttachmentVersion>(uint64_t)>;
-
-// An attachment is written again when anything in it changes. Its version `record` names or watches
-// `target`: the id of a folder or a document, or a holder. Returns the record since which it has
-// done so without a break.
-Result<uint64_t> NamedSince(uint64_t record, NameId target, const ReadAttachmentAsOf& read);
 
 }  // namespace kembar

@@ -9,6 +9,8 @@
 
 #include "node/rpc/services.h"
 #include "replicator/content/local_log_history.h"
+#include "replicator/plan/folder_files.h"
+#include "replicator/schema/document.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"
 #include "tools/common/client/losses.h"
@@ -168,6 +170,30 @@ TEST_P(LogHistoryTest, FindsDocumentsAndTimes) {
   EXPECT_EQ(*Log()->IndexAt(newest_.time_us, kNewestRecord), 7U);
   EXPECT_EQ(*Log()->IndexAt(newest_.time_us, 4), 4U);
   EXPECT_EQ(*Log()->IndexAt(1, 7), 0U);
+}
+
+TEST_P(LogHistoryTest, AFolderLacksItsDeletedFilesButNotItsRenamedOnes) {
+  const auto put = [this](const std::string& item, const std::string& content) {
+    const Digest digest = Sha256({content});
+    const Document file{.path = item, .size = 1, .sha256 = digest, .chunks = {digest}};
+    Append({.package = "p/3", .item = item, .payload = EncodeDocument(file)});
+  };
+  put("f/old", "1");  // record 8
+  put("f/gone", "2");
+  put("f/new", "1");
+  for (const char* item : {"f/old", "f/gone", "f/gone"})
+    Append({.kind = RecordKind::kDelete, .package = "p/3", .item = item});
+  using Ends = std::map<std::string, uint64_t>;
+  const auto ends = [this](uint64_t since) {
+    std::vector<FileInFolder> listed;
+    EXPECT_OK(ListFilesBelow(Log().get(), "f/", last_,
+                             [&listed](const FileInFolder& file) { listed.push_back(file); }));
+    return *EndsInFolder(Log().get(), listed, [since] { return since; });
+  };
+  EXPECT_EQ(ends(0), (Ends{{"f/gone", 0}, {"f/new", 10}}));
+  EXPECT_EQ(ends(13), (Ends{{"f/new", 10}}));  // the first deletion counts
+  Damage(8);
+  EXPECT_EQ(ends(0), (Ends{{"f/gone", 0}, {"f/new", 10}, {"f/old", 0}}));
 }
 
 TEST_P(LogHistoryTest, DamageIsAnErrorUnlessTheRulesSkipIt) {

@@ -11,6 +11,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/log/record.h"
+#include "replicator/plan/folder_files.h"
 #include "replicator/schema/file_walk.h"
 #include "replicator/schema/items.h"
 
@@ -221,60 +222,28 @@ class NeedsFinder {
     return {};
   }
 
-  // Gives each file below `prefix` to the folders that it lies in.
+  // Lists the files of one folder, or of all.
   Status ListFiles(const std::string& prefix) {
-    const HistoryQuery query{.prefix = prefix, .as_of = as_of_, .older = true, .older_max = 2};
-    std::string package;
-    FileInFolder file;
-    return log_->Versions(query, [&](const LoggedVersion& version) {
-      if (std::exchange(package, version.package) != version.package || file.item != version.item)
-        file = {version.item};
-      if (file.put != 0) return true;
-      (version.deleted ? file.deletion : file.put) = version.index;
+    return ListFilesBelow(log_, prefix, as_of_, [&](const FileInFolder& file) {
       for (const std::string_view name : FoldersOfDocument(file.item)) {
         const auto folder = folders_.find(name);
-        if (file.put != 0 && folder != folders_.end()) folder->second.files.push_back(file);
+        if (folder != folders_.end() && (prefix == kDocumentPrefix || name == prefix))
+          folder->second.files.push_back(file);
       }
-      return true;
-    });
-  }
-
-  Result<std::optional<Document>> ReadFile(const FileInFolder& file) const {
-    const HistoryQuery query{.prefix = file.item, .as_of = file.put, .with_payload = true};
-    std::optional<Document> found;
-    RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& version) {
-      Result<Document> document = DecodeDocument(version.payload);
-      if (version.index == file.put && document.ok()) found = *std::move(document);
-      return true;
-    }));
-    return found;
-  }
-
-  Result<uint64_t> FindSince(const WayToFolder& to, NameId folder) const {
-    return NamedSince(to.record, folder, [&](uint64_t as_of) -> Result<AttachmentVersion> {
-      const HistoryQuery query{.package = kNoPackage,
-                               .prefix = AttachmentItem(to.attachment),
-                               .as_of = as_of,
-                               .with_payload = true};
-      AttachmentVersion found;
-      RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& version) {
-        if (version.item == query.prefix) found = {version.index, version.payload};
-        return true;
-      }));
-      return found;
     });
   }
 
   Status ReadFolders() {
     const bool many = folders_.size() > kHoldersAskedMax;
     if (many) RETURN_IF_ERROR(ListFiles(kDocumentPrefix));
-    const auto read = [this](const FileInFolder& file) { return ReadFile(file); };
     for (const auto& [name, folder] : folders_) {
       if (!many) RETURN_IF_ERROR(ListFiles(name));
       for (const WayToFolder& to : folder.ways) {
         const Way& way = to.way;
-        const auto since = [this, &to, id = IdOfName(name)] { return FindSince(to, id); };
-        ASSIGN_OR_RETURN(const auto ends, EndsInFolder(folder.files, since, read));
+        const auto since = [this, &to, id = IdOfName(name)] {
+          return NamedSince(log_, AttachmentItem(to.attachment), to.record, id);
+        };
+        ASSIGN_OR_RETURN(const auto ends, EndsInFolder(log_, folder.files, since));
         if (ends.empty() && !way.number.optional) Lose(way, Flaw::kNoFile);
         for (const auto& end : ends) AddDocument(end.first, way.package, {});
       }
