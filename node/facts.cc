@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // facts.cc — a node's own status: the methods of NodeParts that collect it from all parts.
 #include <algorithm>
+#include <set>
 
 #include "node/config/role.h"
 #include "node/parts.h"
@@ -10,9 +11,30 @@
 #include "proto/wire/limits.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
 #include "replicator/health/disk_space.h"
+#include "replicator/log/items.h"
 
 namespace kembar {
+namespace {
+
+// The packages of the first few missing documents. Each costs the reading of one record.
+std::set<std::string> PackagesOfMissing(const Store& store, const std::string& log,
+                                        const DocumentsHere& here) {
+  constexpr size_t kDocumentsReadMax = 20;
+  std::set<std::string> packages;
+  if (here.missing == nullptr) return packages;
+  size_t read = 0;
+  for (const uint64_t index : *here.missing) {
+    if (++read > kDocumentsReadMax) break;
+    // A record that cannot be read counts as missing, but its package is not known.
+    const Result<Record> record = ReadRecord(store, log, index);
+    if (record.ok()) packages.insert(ReadableText(record->package));
+  }
+  return packages;
+}
+
+}  // namespace
 
 // The size of each log's records and documents.
 Result<std::map<std::string, uint64_t>> NodeParts::LogBytes() const {
@@ -26,7 +48,7 @@ Result<std::map<std::string, uint64_t>> NodeParts::LogBytes() const {
 bool NodeParts::IsInInitialSync(const std::string& log) const {
   auto status = engine->ReadStatus(log);
   if (!status.ok() || bucket.Facts()) return false;
-  const NodeFacts facts = Facts(*std::move(status));
+  const NodeFacts facts = Facts(*std::move(status), Asker::kCaller);
   const LogProof& proof = facts.logs.at(log).proof;
   const auto here = std::ranges::find(proof.sites, config.name, &SiteProof::name);
   return std::ranges::count(proof.captures, 0, &PartProof::time_us) > 0 ||
@@ -85,7 +107,7 @@ void NodeParts::AddProofs(NodeFacts* facts) const {
   }
 }
 
-NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
+NodeFacts NodeParts::Facts(Engine::Statuses logs, Asker asker) const {
   NodeFacts facts;
   facts.node = config.name;
   facts.node_uuid = store->node_uuid();
@@ -93,7 +115,8 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
   facts.wall_us = now.wall_us;
   spot_checks->AddTroubles(&logs);
   std::set<std::string> uncounted = package_counter->Uncounted();
-  const std::map<std::string, PackageCounts> counts = package_counter->CountsNow(logs);
+  const std::map<std::string, PackageCounts> counts =
+      asker == Asker::kCaller ? package_counter->CountsNow(logs) : package_counter->Counts();
   uncounted.merge(package_counter->Uncounted());  // a count may have failed meanwhile
   const DiskUse space = disk->Space();
   const std::shared_ptr<const NodeConfig> at = Current();
@@ -153,9 +176,40 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs) const {
   return facts;
 }
 
-NodeSnapshot NodeParts::Snapshot() const {
+NodeState NodeParts::Collect(Engine::Statuses logs, Asker asker) const {
+  NodeState state{Facts(std::move(logs), asker)};
+  state.blobs = blobs->Stats();
+  state.exchange = runner->counters();
+  for (const auto& [log, facts] : state.logs) {
+    const DocumentsHere& here = state.documents[log] = ledgers->Documents(log);
+    state.lacking_packages[log] = PackagesOfMissing(*store, log, here);
+    if (facts.damage.here.any()) state.lost_records[log] = repairs->LostRecords(log);
+  }
+  state.has_all_logs = state.logs.size() == engine->Logs().size();
+  if (!state.has_all_logs) return state;
+  state.store_bytes = store->DiskBytes();
+  state.blob_disk_bytes = blobs->DiskBytes();
+  return state;
+}
+
+void NodeParts::RefreshStatus() {
+  Result<Engine::Statuses> logs = engine->ReadStatus({});
+  if (!logs.ok()) return;  // the engine stops
+  status_cache.Refresh([this](auto all) { return Collect(std::move(all), Asker::kNobody); },
+                       *std::move(logs));
+}
+
+// These two must touch nothing that may wait for the disk. Such facts belong in Collect.
+NodeState NodeParts::State(Engine::Statuses logs) {
+  NodeState state = status_cache.Of(std::move(logs));
+  state.node = config.name;
+  state.node_uuid = store->node_uuid();
+  return state;
+}
+
+NodeSnapshot NodeParts::Snapshot() {
   auto logs = engine->ReadStatus({});
-  NodeSnapshot snapshot{Facts(logs.ok() ? *logs : Engine::Statuses())};
+  NodeSnapshot snapshot{State(logs.ok() ? *logs : Engine::Statuses())};
   if (!logs.ok()) snapshot.unreadable = logs.status().ToString();
   snapshot.version = KEMBAR_VERSION;
   snapshot.uptime_ms = MonoMs() - started_ms;
@@ -165,11 +219,6 @@ NodeSnapshot NodeParts::Snapshot() const {
   }
   snapshot.stats = engine->stats();
   snapshot.process = ReadProcessUse();
-  snapshot.store_bytes = store->DiskBytes();
-  snapshot.blobs = blobs->Stats();
-  snapshot.blob_disk_bytes = blobs->DiskBytes();
-  snapshot.exchange = runner->counters();
-  for (const auto& [log, facts] : snapshot.logs) snapshot.documents[log] = ledgers->Documents(log);
   snapshot.delays = delays.get();
   snapshot.recording = recording.get();
   return snapshot;

@@ -257,29 +257,33 @@ Status NodeParts::StartEngine() {
   hooks =
       std::make_unique<Hooks>([this] { return Current()->hooks; }, [this] { return Snapshot(); });
   hooks->Start();
+  refresh.Run([this] { RefreshStatus(); });
+  refresh.Every(milliseconds(StatusCache::kRefreshMs), [this] { RefreshStatus(); });
   return {};
 }
 
 Status NodeParts::StartServer() {
-  const ServiceParts parts{.server = &server,
-                           .engine = engine.get(),
-                           .gate = &gate.emplace(engine.get(), access.get()),
-                           .blobs = blobs.get(),
-                           .runner = runner.get(),
-                           .ledgers = ledgers.get(),
-                           .repairs = repairs.get(),
-                           .notary = notary.get(),
-                           .erasure_runner = erasure_runner.get(),
-                           .node = config.name,
-                           .address = address,
-                           .peers = std::bind_front(&Links::Peers, links.get()),
-                           .facts = std::bind_front(&NodeParts::Facts, this),
-                           .raise = std::bind_front(&SourceTracker::RaiseFor, sources.get()),
-                           .check_files = [this] { return repairs->CheckFiles(); },
-                           .statement = std::bind_front(&WebFrontend::WriteStatement, web.get()),
-                           .summaries = store.get(),
-                           .serving = std::bind_front(&NodeParts::IsServing, this),
-                           .wait_ms = config.append_wait_ms};
+  const ServiceParts parts{
+      .server = &server,
+      .engine = engine.get(),
+      .gate = &gate.emplace(engine.get(), access.get()),
+      .blobs = blobs.get(),
+      .runner = runner.get(),
+      .ledgers = ledgers.get(),
+      .repairs = repairs.get(),
+      .notary = notary.get(),
+      .erasure_runner = erasure_runner.get(),
+      .node = config.name,
+      .address = address,
+      .peers = std::bind_front(&Links::Peers, links.get()),
+      .state = std::bind_front(&NodeParts::State, this),
+      .collect = [this](Engine::Statuses logs) { return Collect(std::move(logs), Asker::kCaller); },
+      .raise = std::bind_front(&SourceTracker::RaiseFor, sources.get()),
+      .check_files = [this] { return repairs->CheckFiles(); },
+      .statement = std::bind_front(&WebFrontend::WriteStatement, web.get()),
+      .summaries = store.get(),
+      .serving = std::bind_front(&NodeParts::IsServing, this),
+      .wait_ms = config.append_wait_ms};
   for (const auto make : {NewLogService, NewAdminService, NewTenderService, NewBlobService,
                           NewCheckpointsService, NewErasureService, NewHealthService}) {
     server.builder()->RegisterService(services.emplace_back(make(parts)).get());
@@ -429,6 +433,8 @@ Status NodeParts::Stop() {
   }
   directory.ExitIfCovered();
   watch.Stop();
+  refresh.Stop();
+  status_cache.Stop();
   if (hooks) hooks->Stop();
   if (web) web->Stop();
   if (http) http->Stop();

@@ -2,6 +2,7 @@
 // parts.h — the parts of a running node. node.cc starts and stops them, and facts.cc reads them.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -26,6 +27,7 @@
 #include "node/view/recovery_points.h"
 #include "node/view/refused_writers.h"
 #include "node/view/sources.h"
+#include "node/view/status_cache.h"
 #include "node/watch/data_directory.h"
 #include "node/watch/hooks.h"
 #include "node/watch/watch.h"
@@ -68,10 +70,15 @@ struct NodeParts {
   void CheckCertificates();
   LogFacts FactsOf(const std::string& log, ReplicaStatus status, StatusTime now,
                    std::string* unreadable) const;
+  enum class Asker : uint8_t { kCaller, kNobody };  // only for a caller are packages counted again
   // Collects the facts that decide the alarms of these logs and of the node itself.
-  NodeFacts Facts(Engine::Statuses logs) const;
+  NodeFacts Facts(Engine::Statuses logs, Asker asker) const;
   void AddProofs(NodeFacts* facts) const;
-  NodeSnapshot Snapshot() const;
+  // This waits for the disk. State and Snapshot do not; see status_cache.h.
+  NodeState Collect(Engine::Statuses logs, Asker asker) const;
+  void RefreshStatus();
+  NodeState State(Engine::Statuses logs);
+  NodeSnapshot Snapshot();
   Result<std::map<std::string, uint64_t>> LogBytes() const;
   bool IsInInitialSync(const std::string& log) const;
 
@@ -119,6 +126,8 @@ struct NodeParts {
   std::unique_ptr<Repairs> repairs;
   std::unique_ptr<Scrub> scrub;
   std::unique_ptr<Links> links;
+  StatusCache status_cache{
+      [this](Engine::Statuses logs) { return Collect(std::move(logs), Asker::kCaller); }};
   std::unique_ptr<WebFrontend> web;
   std::unique_ptr<Hooks> hooks;
   std::vector<std::unique_ptr<grpc::Service>> services;
@@ -126,6 +135,7 @@ struct NodeParts {
   std::unique_ptr<HttpServer> http;
   uint64_t watches = 0;  // how often Watch has run
   EventLoop watch{"kembar-watch"};
+  EventLoop refresh{"kembar-status"};  // runs RefreshStatus
 };
 
 }  // namespace kembar

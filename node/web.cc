@@ -21,12 +21,15 @@ WebFrontend::WebFrontend(const std::string& node, Engine* engine, const Document
                          const std::function<NodeSnapshot()>& snapshot)
     : snapshot_(snapshot),
       catalog_(node, engine, ledgers, certified, summaries),
-      committee_(node, snapshot, {&catalog_, kBrowserWaitMs}),
+      committee_(node, snapshot,
+                 {.catalog = &catalog_, .wait_ms = kBrowserWaitMs, .calls = &status_pages_}),
       https_([this](const WebRequest& request) { return committee_.Answer(request); }) {}
 
 HttpPages WebFrontend::PlainPages(const std::string& listen) {
   const bool local = IsLoopback(ParseHostPort(listen)->host);
-  return NodePages(snapshot_, {local ? &catalog_ : nullptr, kPlainWaitMs});
+  return NodePages(
+      snapshot_,
+      {.catalog = local ? &catalog_ : nullptr, .wait_ms = kPlainWaitMs, .calls = &status_pages_});
 }
 
 void WebFrontend::Serve(const PageConfig& config) {
@@ -58,6 +61,7 @@ Status WebFrontend::WriteStatement(const std::string& log, const v1::StatementRe
 void WebFrontend::Stop() {
   catalog_.Stop();
   https_.Stop();
+  status_pages_.Stop();
 }
 
 }  // namespace kembar

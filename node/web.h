@@ -42,6 +42,7 @@ class WebFrontend {
  private:
   const std::function<NodeSnapshot()> snapshot_;
   PackageCatalog catalog_;
+  TimedCalls status_pages_{/*late_max=*/2};
   CommitteePages committee_;
   Mutex serving_;  // only one thread starts the server
   PageConfig served_ GUARDED_BY(serving_);

@@ -34,13 +34,6 @@ WebAnswer CommitteePages::Answer(const WebRequest& request) {
   return {RenderFailure(request.query, answer.status())};
 }
 
-Result<std::optional<Account>> CommitteePages::FindAccount(const std::string& log,
-                                                           const std::string& name) const {
-  if (std::ranges::count(packages_.catalog->Logs(), log) == 0) return std::optional<Account>();
-  ASSIGN_OR_RETURN(const LogReadContext context, packages_.catalog->ReadContext(log));
-  return ReadAccount(context, name);
-}
-
 // Settings that cannot be read leave an office the name of its log. Its own pages tell of the
 // fault.
 std::string CommitteePages::OfficeOf(const std::string& log) const {
@@ -87,7 +80,8 @@ Result<WebAnswer> CommitteePages::Route(const WebRequest& request) {
   const std::optional<Login> login = sessions_.Find(secret, MonoMs());
   const int without_login = request.path == "/" ? 200 : 403;
   if (!login) return LoginForm(request, without_login, {});
-  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(login->log, login->name));
+  ASSIGN_OR_RETURN(const std::optional<Account> account,
+                   packages_.catalog->AccountOf(login->log, login->name));
   if (account && Sha256({EncodeAccount(*account)}) == login->account) {
     return ShowTo(login->log, *account, request);
   }
@@ -103,7 +97,7 @@ Result<WebAnswer> CommitteePages::LogIn(const WebRequest& request) {
   const std::string log = logs.size() == 1 ? logs.front() : "";
   const Result<std::string> typed = AccountName(Parameter(request.form, "name"));
   const std::string name = typed.ok() ? *typed : "?";
-  ASSIGN_OR_RETURN(const std::optional<Account> account, FindAccount(log, name));
+  ASSIGN_OR_RETURN(const std::optional<Account> account, packages_.catalog->AccountOf(log, name));
   // A name without an account takes as long as a wrong password.
   const PasswordHash stored = account ? account->password : PasswordHash();
   // A new password has a new salt, so it ends a lockout.

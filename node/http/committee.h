@@ -30,8 +30,6 @@ class CommitteePages {
   WebAnswer Answer(const WebRequest& request);
 
  private:
-  // The account with this name; nothing: the log or the account does not exist.
-  Result<std::optional<Account>> FindAccount(const std::string& log, const std::string& name) const;
   // The name of a log's office, as the pages print it.
   std::string OfficeOf(const std::string& log) const;
   // The log that has this id, or else those whose office has this name.

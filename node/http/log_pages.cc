@@ -181,6 +181,13 @@ void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* 
              TitleOfPackage(tender));
 }
 
+void LateDetails(HtmlPage* page) {
+  page->ReloadSoon();
+  page->Paragraph(page->Say(
+      MsgPattern("The details are not known yet, because this server has not read them in time. "
+                 "This page reloads until they are ready.")));
+}
+
 std::string NodeLine(const NodeSnapshot& node, const PageWording& wording) {
   return wording.Say(MsgPattern("Kembar {}, running for {}"),
                      {node.version, wording.Duration(node.uptime_ms)});

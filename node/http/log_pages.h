@@ -73,6 +73,8 @@ void PackagesSection(const LogAccess& access, const Result<LogAccess::Seen>& see
 bool AsksForPackages(const HtmlPage& page);
 void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* page);
 
+// Says that the page lacks its details; see PackageReader::late.
+void LateDetails(HtmlPage* page);
 // The version of the node, for the footer.
 std::string NodeLine(const NodeSnapshot& node, const PageWording& wording);
 // Lists alarms for officials.

@@ -13,7 +13,6 @@
 #include <map>
 #include <string>
 
-#include "node/chunks/blob_store.h"
 #include "node/content/ledgers.h"
 #include "node/engine/engine.h"
 #include "node/http/html.h"
@@ -21,28 +20,24 @@
 #include "node/service/program.h"
 #include "node/view/catalog.h"
 #include "node/view/sources.h"
+#include "node/view/status_cache.h"
+#include "node/view/timed_calls.h"
 #include "node/watch/delays.h"
 #include "node/watch/watch.h"
-#include "replicator/content/exchange.h"
 #include "replicator/health/alarms.h"
 #include "replicator/health/runbook.h"
 
 namespace kembar {
 
 // Everything that the pages show about a node at one time.
-struct NodeSnapshot : NodeFacts {
+struct NodeSnapshot : NodeState {
   std::string version;
   int64_t uptime_ms = 0;
   std::map<std::string, bool> peers;  // the configured peers; true: the peer is linked
   Engine::Stats stats;
   ProcessUse process;
-  uint64_t store_bytes = 0;
-  BlobStats blobs;  // statistics of the store of chunks
-  uint64_t blob_disk_bytes = 0;
-  blob::ExchangeCounters exchange;
-  std::map<std::string, DocumentsHere> documents;  // by log
-  const DelayHistory* delays = nullptr;            // null: the page shows no delays
-  RecordingHistory* recording = nullptr;           // may be null
+  const DelayHistory* delays = nullptr;   // null: the page shows no delays
+  RecordingHistory* recording = nullptr;  // may be null
 };
 
 // Where the pages read packages, and who reads them.
@@ -50,7 +45,11 @@ struct PackageReader {
   PackageCatalog* catalog = nullptr;  // null: packages are not shown
   int64_t wait_ms = 1'000;            // how long a page may wait for the list of packages
   const Account* account = nullptr;   // who has logged in; null: an operator
-  bool reads_log = false;  // the caller may read the log itself, so no name is hidden from him
+  bool reads_log = false;       // the caller may read the log itself, so no name is hidden from him
+  TimedCalls* calls = nullptr;  // limits the time of the status page; null: it has no limit
+  // Searches in the log give up at this time of the steady clock.
+  int64_t until_ms = INT64_MAX;
+  bool late = false;  // nothing is read, because the disk has not answered in time
 
   bool SeesAll() const { return account == nullptr || account->all; }
   bool Sees(const PackageInfo& one) const { return SeesAll() || account->Sees(one.unit); }
@@ -62,7 +61,7 @@ HttpPages NodePages(const std::function<NodeSnapshot()>& snapshot, const Package
 
 // The page of one log, for officials as well as for operators: is the data safe, since when, and
 // whom to call? `query`: lang; log, without which a node with several gives RenderHub; and those of
-// PackagesSection.
+// PackagesSection. Unless the query searches packages, the verdict comes in time, if need be alone.
 HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
                             const PackageReader& packages);
 // All logs of a node, the worst first. `query`: lang; q, a part of an office's name; sort=name.

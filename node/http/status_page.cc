@@ -3,6 +3,8 @@
 // The committee gets its packages there, and no steps.
 #include <algorithm>
 #include <deque>
+#include <memory>
+#include <optional>
 #include <tuple>
 #include <utility>
 
@@ -10,6 +12,7 @@
 #include "node/http/log_pages.h"
 #include "node/http/staff_sections.h"
 #include "node/http/takeover_news.h"
+#include "node/service/clock.h"
 #include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
@@ -412,7 +415,11 @@ class StatusPage : HtmlPage {
       if (counts.outdated) line += " · " + Say(MsgPattern("this count is out of date"));
       Paragraph(line);
     }
-    Paragraph(Say(FailurePattern(access_.status())));
+    if (reader_.late) {
+      LateDetails(this);
+    } else {
+      Paragraph(Say(FailurePattern(access_.status())));
+    }
     EndSection();
   }
 
@@ -498,14 +505,40 @@ class StatusPage : HtmlPage {
       doubted_;  // the packages of seen_ that may have lost a file in the takeover
 };
 
-}  // namespace
-
-HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
-                            const PackageReader& packages) {
+HttpAnswer RenderLogOrHub(const NodeSnapshot& snapshot, const HttpQuery& query,
+                          const PackageReader& packages) {
   std::string log = Parameter(query, "log");
   if (log.empty() && snapshot.logs.size() == 1) log = snapshot.logs.begin()->first;
   if (!snapshot.logs.contains(log)) return RenderHub(snapshot, query, packages);
   return StatusPage(snapshot, log, query, packages).Write();
+}
+
+// Searches give up first, so that a late one costs only its own part of the page.
+std::optional<HttpAnswer> RenderInTime(const NodeSnapshot& snapshot, const HttpQuery& query,
+                                       PackageReader reader) {
+  constexpr int64_t kSearchesMs = 1'500, kPageMs = 2'500, kEachLogMs = 10;
+  if (snapshot.from_memory) return std::nullopt;
+  reader.wait_ms = std::min(reader.wait_ms, kSearchesMs);
+  reader.until_ms = MonoMs() + kSearchesMs;
+  const auto account = reader.account ? std::make_shared<const Account>(*reader.account) : nullptr;
+  reader.account = account.get();
+  return reader.calls->Call<HttpAnswer>(
+      kPageMs + kEachLogMs * std::ssize(snapshot.logs),
+      [snapshot, query, reader, account] { return RenderLogOrHub(snapshot, query, reader); });
+}
+
+}  // namespace
+
+HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
+                            const PackageReader& packages) {
+  if (packages.calls == nullptr || AsksForPackages(HtmlPage(query, snapshot.wall_us)))
+    return RenderLogOrHub(snapshot, query, packages);
+  if (std::optional<HttpAnswer> whole = RenderInTime(snapshot, query, packages))
+    return *std::move(whole);
+  NodeSnapshot in_memory = snapshot;
+  in_memory.delays = nullptr;
+  in_memory.recording = nullptr;
+  return RenderLogOrHub(in_memory, query, {.account = packages.account, .late = true});
 }
 
 }  // namespace kembar

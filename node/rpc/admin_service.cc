@@ -28,7 +28,6 @@
 #include "replicator/base/utf8.h"
 #include "replicator/health/full_site.h"
 #include "replicator/health/peers.h"
-#include "replicator/log/items.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -39,7 +38,6 @@ using grpc::ServerContext;
 constexpr size_t kQuarantineReadBytes = size_t{256} << 10;
 constexpr std::chrono::seconds kOrderWait{30};  // for an order whose caller sets no deadline
 constexpr int64_t kPauseMsMax = 600'000;
-constexpr size_t kPackagesNamedMax = 20;  // how many packages with missing documents are named
 
 // Adds what the node knows about a log in addition to the status of its replica.
 void AddFacts(const LogFacts& in, v1::LogStatus* out) {
@@ -71,6 +69,14 @@ void AddFacts(const LogFacts& in, v1::LogStatus* out) {
   totals->set_unproven(in.packages->unproven);
   totals->set_arriving(in.packages->arriving);
   totals->set_outdated(in.packages->outdated);
+}
+
+void DescribeDocuments(const NodeState& state, const std::string& log, v1::DocumentsHeld* out) {
+  if (!state.documents.contains(log)) return;
+  const DocumentsHere& here = state.documents.at(log);
+  out->set_checked_to(here.checked_to);
+  if (here.missing != nullptr) out->set_missing(here.missing->size());
+  for (const std::string& package : state.lacking_packages.at(log)) out->add_packages(package);
 }
 
 // The logs share the space for subjects, so that the answer of a hub stays small.
@@ -157,7 +163,7 @@ class AdminService final : public v1::Admin::Service {
     const PeerViews peers = parts_.peers();
     auto logs = StatusOf(*call, request->log(), Right::kStatus, peers);
     if (!logs.ok()) return gate_.Answer(request->log(), logs.status(), call);
-    NodeFacts facts = parts_.facts(*std::move(logs));
+    NodeState facts = parts_.state(*std::move(logs));
     // Another institution, and whoever asks about one log of several, hears of no other office.
     const std::string institution = ForeignInstitution(*call);
     const bool has_others = engine_->Logs().size() > facts.logs.size();
@@ -180,10 +186,10 @@ class AdminService final : public v1::Admin::Service {
       AddFacts(known, to);
       ToProto(known.proof, to->mutable_proof());
       to->mutable_proof()->set_notified_us(facts.notified_us);
-      FillDocuments(log, to->mutable_documents());
+      DescribeDocuments(facts, log, to->mutable_documents());
       to->mutable_documents()->set_left_bytes(known.filling.bytes);
       to->mutable_documents()->set_left_s(known.filling.left_s);
-      if (!DescribeDamage(parts_, log, to->mutable_damage())) to->clear_damage();
+      if (!DescribeDamage(facts, log, to->mutable_damage())) to->clear_damage();
       for (v1::PeerStatus& peer : *to->mutable_peers()) {
         const auto now = peers.find(peer.name());
         if (now == peers.end()) continue;
@@ -192,7 +198,7 @@ class AdminService final : public v1::Admin::Service {
         if (!now->second.address.empty()) peer.set_address(now->second.address);
       }
     }
-    DescribeSpace(parts_, facts, response);
+    DescribeSpace(facts, response);
     return grpc::Status::OK;
   }
 
@@ -242,11 +248,13 @@ class AdminService final : public v1::Admin::Service {
       }
       const FenceRequest order{.epoch = request->epoch(), .candidate = request->candidate()};
       ASSIGN_OR_RETURN(const Reply reply, Order(*call, log, order));
-      FillDocuments(log, response->mutable_documents());
-      if (!DescribeDamage(parts_, log, response->mutable_damage())) response->clear_damage();
+      ASSIGN_OR_RETURN(Engine::Statuses status, engine_->ReadStatus(log));
+      const NodeState state = parts_.collect(std::move(status));
+      DescribeDocuments(state, log, response->mutable_documents());
+      if (!DescribeDamage(state, log, response->mutable_damage())) response->clear_damage();
       if (!reply.fence) return reply.status;
-      ASSIGN_OR_RETURN(const bool end_lost, LacksEnd(log));
-      response->set_end_lost(end_lost);
+      const std::optional<LostEnd>& end = state.logs.at(log).lost_end;
+      response->set_end_lost(end && !end->settled);
       const auto& held = reply.fence->held;
       response->set_promised_epoch(reply.fence->promised_epoch);
       response->set_promised_to(reply.fence->promised_to);
@@ -526,30 +534,6 @@ class AdminService final : public v1::Admin::Service {
       VerifyLogAndSummaries(parts_, log, status, std::bind_front(report, log));
     }
     return wanted ? kembar::Status() : CallerGone();
-  }
-
-  // Names the packages of the first few missing documents. Each costs the reading of one record.
-  Result<bool> LacksEnd(const std::string& log) const {
-    ASSIGN_OR_RETURN(Engine::Statuses status, engine_->ReadStatus(log));
-    const std::optional<LostEnd> end = parts_.facts(std::move(status)).logs[log].lost_end;
-    return end && !end->settled;
-  }
-
-  void FillDocuments(const std::string& log, v1::DocumentsHeld* out) const {
-    if (parts_.ledgers == nullptr) return;
-    const DocumentsHere here = parts_.ledgers->Documents(log);
-    out->set_checked_to(here.checked_to);
-    if (here.missing == nullptr) return;
-    out->set_missing(here.missing->size());
-    std::set<std::string> packages;
-    size_t scanned = 0;
-    for (const uint64_t index : *here.missing) {
-      if (++scanned > kPackagesNamedMax) break;
-      // A record that cannot be read counts as missing, but its package is not known.
-      const Result<Record> record = ReadRecord(*engine_->store(), log, index);
-      if (record.ok()) packages.insert(ReadableText(record->package));
-    }
-    for (const std::string& package : packages) out->add_packages(package);
   }
 
   Result<Reply> Order(const ServerContext& call, const std::string& log, Event order) {

@@ -96,8 +96,8 @@ Status ReadManyPastDamage(const Store& store, const std::string& log, const Item
   return {};
 }
 
-bool DescribeDamage(const ServiceParts& parts, const std::string& log, v1::DamageHeld* out) {
-  const DamageReport damage = parts.repairs ? parts.repairs->DamageOf(log).here : DamageReport();
+bool DescribeDamage(const NodeState& state, const std::string& log, v1::DamageHeld* out) {
+  const DamageReport& damage = state.logs.at(log).damage.here;
   if (!damage.any()) return false;
   out->set_records(damage.records);
   out->set_documents(damage.documents);
@@ -105,8 +105,8 @@ bool DescribeDamage(const ServiceParts& parts, const std::string& log, v1::Damag
   for (size_t i = 0; i < std::min(damage.packages.size(), kDamageListedMax); ++i) {
     out->add_packages(damage.packages[i]);
   }
-  const IndexRanges records = parts.repairs->LostRecords(log);
-  for (const auto& [first, last] : records.ranges()) {
+  if (!state.lost_records.contains(log)) return true;
+  for (const auto& [first, last] : state.lost_records.at(log).ranges()) {
     if (static_cast<size_t>(out->lost_size()) == kDamageListedMax) break;
     v1::LostRecords* gap = out->add_lost();
     gap->set_first_index(first);

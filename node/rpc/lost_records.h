@@ -37,6 +37,6 @@ Status ReadManyPastDamage(const Store& store, const std::string& log, const Item
                           const std::function<bool(const v1::LostItem&)>& lost);
 
 // False: no damage is known.
-bool DescribeDamage(const ServiceParts& parts, const std::string& log, v1::DamageHeld* out);
+bool DescribeDamage(const NodeState& state, const std::string& log, v1::DamageHeld* out);
 
 }  // namespace kembar

@@ -20,6 +20,7 @@
 #include "node/rpc/gate.h"
 #include "node/rpc/links.h"
 #include "node/rpc/server.h"
+#include "node/view/status_cache.h"
 #include "replicator/content/inventory.h"
 #include "replicator/health/alarms.h"
 #include "replicator/log/summary_store.h"
@@ -49,8 +50,9 @@ struct ServiceParts {
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
   std::function<PeerViews()> peers;
-  // What the node knows about itself and about these logs.
-  std::function<NodeFacts(Engine::Statuses logs)> facts;
+  // What the node knows about itself and about these logs. `state` answers in time, if need be from
+  // memory. `collect` waits for the disk.
+  std::function<NodeState(Engine::Statuses logs)> state, collect;
   // Raises alarms of a source for a while; see SourceTracker::RaiseFor.
   std::function<void(const std::string& log, const std::string& source, std::string_view trouble,
                      int64_t for_ms)>

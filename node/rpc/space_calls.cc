@@ -16,7 +16,7 @@ constexpr uint64_t kSpaceSliceRecords = 50'000;
 // The size of the log's records on the disk, where they are compressed.
 Result<uint64_t> RecordBytesOnDisk(const ServiceParts& parts, const std::string& log) {
   ASSIGN_OR_RETURN(auto statuses, parts.engine->ReadStatus(log));
-  const uint64_t all = parts.facts(std::move(statuses)).logs[log].space.bytes;
+  const uint64_t all = parts.collect(std::move(statuses)).logs[log].space.bytes;
   return all - std::min(all, parts.blobs == nullptr ? 0 : parts.blobs->Stats().logs[log].bytes);
 }
 
@@ -32,8 +32,7 @@ void AddSpaceEntries(const std::vector<SpaceConsumer>& takers,
 
 }  // namespace
 
-void DescribeSpace(const ServiceParts& parts, const NodeFacts& facts,
-                   v1::StatusResponse* response) {
+void DescribeSpace(const NodeState& facts, v1::StatusResponse* response) {
   response->set_disk_full_us(facts.disk_full_us);
   response->set_blob_limit(facts.blob_limit);
   response->set_room_needed_bytes(facts.space_needed_bytes);
@@ -43,10 +42,9 @@ void DescribeSpace(const ServiceParts& parts, const NodeFacts& facts,
   disk->set_free_bytes(facts.disk_free_bytes);
   disk->set_free_inodes(facts.disk_fill.free_inodes);
   disk->set_has_bucket(facts.bucket.has_value());
-  if (parts.blobs == nullptr) return;
-  BlobStats chunks = parts.blobs->Stats();
   for (v1::LogStatus& log : *response->mutable_logs()) {
-    log.set_chunk_bytes(chunks.logs[log.log()].bytes);
+    const auto chunks = facts.blobs.logs.find(log.log());
+    if (chunks != facts.blobs.logs.end()) log.set_chunk_bytes(chunks->second.bytes);
   }
 }
 

@@ -15,7 +15,7 @@
 namespace kembar {
 
 // `response` has its logs already.
-void DescribeSpace(const ServiceParts& parts, const NodeFacts& facts, v1::StatusResponse* response);
+void DescribeSpace(const NodeState& facts, v1::StatusResponse* response);
 
 // `write` returns false when the caller has gone.
 Status AnswerSpace(const ServiceParts& parts, const std::string& log,

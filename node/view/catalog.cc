@@ -67,6 +67,17 @@ LogReadContext PackageCatalog::ReadContext(const std::string& log,
   return context;
 }
 
+Result<std::optional<Account>> PackageCatalog::AccountOf(const std::string& log,
+                                                         const std::string& name) const {
+  if (!engine_->Holds(log)) return std::optional<Account>();
+  ASSIGN_OR_RETURN(auto statuses, engine_->ReadStatus(log));
+  return ReadAccount({.store = engine_->store(),
+                      .scope = {.log = log, .as_of = statuses[log].commit_index},
+                      .node = node_,
+                      .certified = certified_},
+                     name);
+}
+
 Result<SharedTenders> PackageCatalog::Current(const LogReadContext& context,
                                               const PageSettings& settings, int64_t wait_ms) const {
   const bool may_pass = context.scope.as_of <= kSmallLogRecords || wait_ms >= kPatientWaitMs;

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -45,6 +46,8 @@ class PackageCatalog {
   Result<LogReadContext> ReadContext(const std::string& log) const;
   LogReadContext ReadContext(const std::string& log, const ReplicaStatus& status) const;
   std::vector<std::string> Logs() const { return engine_->Logs(); }
+  // Unlike ReadContext, this waits for no write to the disk. Nothing: there is no such account.
+  Result<std::optional<Account>> AccountOf(const std::string& log, const std::string& name) const;
 
   // Both leave out the packages that the mapping has regrouped.
   // The list of exactly this context. kTimeout: the summaries are being built.

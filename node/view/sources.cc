@@ -99,25 +99,23 @@ void FitSources(std::vector<SourceSeen>* sources) {
   for (SourceSeen& source : *sources) FitAlarms(&source.notes, &bytes_left);
 }
 
-// The drill that counts at record `as_of`. `book` has those up to record `known`.
-Result<Drill> CountingDrillAt(const Store& store, const std::string& log,
-                              DrillSelector takeover_history, uint64_t known, uint64_t as_of) {
-  if (as_of <= known) return takeover_history.counting();
-  std::set<uint64_t> records;
-  const ItemRange range{
-      .package = kNoPackage, .item_prefix = kDrillPrefix, .as_of = as_of, .brief = true};
-  RETURN_IF_ERROR(store.VisitItems(log, range, [&](const ItemVersion& version) {
-    if (version.index <= known) return Visit::kNextItem;
-    if (version.kind == RecordKind::kPut) records.insert(version.index);
-    return Visit::kNext;
-  }));
-  for (const uint64_t index : records) {
+// The drill that counts at record `as_of`. `drills` has those up to record `known`. The index would
+// first write its waiting entries, so this reads the records themselves, and only if they are few.
+Result<Drill> CountingDrillAt(const Store& store, const std::string& log, DrillSelector drills,
+                              uint64_t known, uint64_t as_of) {
+  constexpr uint64_t kUnfollowedRecordsMax = 256;
+  if (as_of > known + kUnfollowedRecordsMax) return drills.counting();
+  for (uint64_t index = known + 1; index <= as_of; ++index) {
     const Result<Record> record = ReadRecord(store, log, index);
     if (record.status().code() == Code::kCorrupt) continue;  // that is an alarm of its own
+    if (record.status().code() == Code::kNotFound) break;    // the log has just been truncated
     RETURN_IF_ERROR(record.status());
-    takeover_history.Take(DrillOf(*record));
+    if (record->kind == RecordKind::kPut && record->package == kNoPackage &&
+        record->item.starts_with(kDrillPrefix) && !IsIgnored(*record)) {
+      drills.Take(DrillOf(*record));
+    }
   }
-  return takeover_history.counting();
+  return drills.counting();
 }
 
 // Without the readiness of sites that were removed.
@@ -365,35 +363,35 @@ std::vector<SourceSeen> SourceTracker::Of(const std::string& log, StatusTime now
   return sources;
 }
 
+std::optional<SourceTracker::Log> SourceTracker::CopyOf(const std::string& log) const {
+  const MutexLock lock(&mutex_);
+  const auto known = logs_.find(log);
+  return known == logs_.end() ? std::nullopt : std::optional(known->second);
+}
+
+// It works on a copy, so that nobody waits for the mutex while this reads the disk.
 Status SourceTracker::Describe(const std::string& log, LogFacts* facts, StatusTime now) const {
   facts->sources = Of(log, now);
-  {
-    const MutexLock lock(&mutex_);
-    if (const auto known = logs_.find(log); known != logs_.end()) {
-      facts->drills = DrillsOfMembers(known->second.drills, *facts);
-      // The page's history reads up to the commit index, which the follower may not have reached.
-      ASSIGN_OR_RETURN(facts->drills.last,
-                       CountingDrillAt(*store_, log, known->second.drill_history,
-                                       known->second.applied.index, facts->commit_index));
-      facts->proof.standbys = StandbysOf(known->second);
-      facts->archives = ListArchives(known->second.archives);
-      return AddAcknowledged(log, known->second, facts);
-    }
-  }
-  // The follower has not come to this log yet. Acknowledged alarms must not return meanwhile.
-  ASSIGN_OR_RETURN(const Log state, Read(log, facts->commit_index));
-  // Nor may the log seem to have no captures.
-  if (facts->sources.empty()) {
-    for (const auto& [name, source] : state.sources) {
+  std::optional<Log> state = CopyOf(log);
+  if (!state) {
+    // The follower has not come to this log yet. Acknowledged alarms must not return meanwhile.
+    ASSIGN_OR_RETURN(state, Read(log, facts->commit_index));
+    state->applied.index = facts->commit_index;
+    // Nor may the log seem to have no captures.
+    facts->sources.clear();
+    for (const auto& [name, source] : state->sources) {
       facts->sources.emplace_back(source.seen).silent_ms =
           std::max<int64_t>(now.wall_us - source.seen.time_us, 0) / 1'000;
     }
     FitSources(&facts->sources);
   }
-  facts->drills = DrillsOfMembers(state.drills, *facts);
-  facts->proof.standbys = StandbysOf(state);
-  facts->archives = ListArchives(state.archives);
-  return AddAcknowledged(log, state, facts);
+  facts->drills = DrillsOfMembers(state->drills, *facts);
+  // The page's history reads up to the commit index, which the follower may not have reached.
+  ASSIGN_OR_RETURN(facts->drills.last, CountingDrillAt(*store_, log, state->drill_history,
+                                                       state->applied.index, facts->commit_index));
+  facts->proof.standbys = StandbysOf(*state);
+  facts->archives = ListArchives(state->archives);
+  return AddAcknowledged(log, *state, facts);
 }
 
 // An acknowledgement of a loss counts only if it was appended after that loss.

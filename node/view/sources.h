@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -105,6 +106,7 @@ class SourceTracker final : public Fold {
     std::shared_ptr<const AcceptedGaps> accepted;
   };
 
+  std::optional<Log> CopyOf(const std::string& log) const EXCLUDES(mutex_);
   // What the records up to `as_of` say.
   Result<Log> Read(const std::string& log, uint64_t as_of) const;
   void Take(const Record& record, Log* state) const;

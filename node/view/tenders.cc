@@ -19,18 +19,11 @@ namespace {
 // The payload of the newest version that a person has appended. Nothing: none, or a deletion.
 Result<std::optional<std::string>> PersonsPayload(const LogReadContext& context,
                                                   const std::string& item) {
-  const ItemQuery query{.package = kNoPackage,
-                        .item_prefix = item,
-                        .as_of = context.scope.as_of,
-                        .versions_max = UINT64_MAX,
-                        .brief = true};
-  std::vector<uint64_t> versions;
-  RETURN_IF_ERROR(
-      ForEachVersion(*context.store, context.scope.log, query, [&](const ItemVersion& one) {
-        if (one.item == item) versions.push_back(one.index);
-        return true;
-      }));
-  for (const uint64_t index : versions) {
+  for (uint64_t as_of = context.scope.as_of; as_of > 0;) {
+    ASSIGN_OR_RETURN(const uint64_t index,
+                     context.store->NewestIndexOf(context.scope.log, kNoPackage, item, as_of));
+    if (index == 0) break;
+    as_of = index - 1;
     ASSIGN_OR_RETURN(Record record, ReadRecord(*context.store, context.scope.log, index));
     if (!IsFromPerson(record.source, context.certified)) continue;
     if (record.kind != RecordKind::kPut) break;

@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -31,6 +32,7 @@ class WatchedStore final : public MemoryStore {
   }
   Status VisitItems(const std::string& log, const ItemRange& range,
                     const ItemVisitor& each) const override {
+    ++visits;
     return MemoryStore::VisitItems(log, range, [&](const ItemVersion& version) {
       return version.package == hidden_package ? Visit::kNext : each(version);
     });
@@ -47,6 +49,7 @@ class WatchedStore final : public MemoryStore {
   std::string hidden_package, hidden_source;
   bool stale = false;
   mutable uint64_t reads = 0;
+  mutable std::atomic<uint64_t> visits = 0;
   mutable std::vector<uint64_t> picked;
 };
 

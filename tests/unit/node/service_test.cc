@@ -54,11 +54,12 @@ struct Served {
                        .wait_ms = append_wait_ms,
                        .stream_requests_max = 8};
     parts.peers = [] { return PeerViews{{"jambi", {.linked = true, .address = "jambi:9"}}}; };
-    parts.facts = [](std::map<std::string, ReplicaStatus> logs) {
-      NodeFacts facts;
-      for (auto& [name, status] : logs) facts.logs[name] = {std::move(status)};
-      return facts;
+    parts.state = [](std::map<std::string, ReplicaStatus> logs) {
+      NodeState state;
+      for (auto& [name, status] : logs) state.logs[name] = {std::move(status)};
+      return state;
     };
+    parts.collect = parts.state;
     parts.check_files = [] { return Status(); };
     log_service = NewLogService(parts);
     admin_service = NewAdminService(parts);

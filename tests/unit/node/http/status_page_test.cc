@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include <map>
 #include <string>
 
@@ -93,6 +94,33 @@ TEST(StatusPage, BeginsWithWhatTheStaffActsOn) {
   EXPECT_TRUE(Shows(Unfolded(committee), ">Packages<"));
   EXPECT_FALSE(Shows(Unfolded(committee), "Last 30 days"));
   EXPECT_TRUE(Shows(committee, "Last 30 days"));
+}
+
+TEST(StatusPage, GivesItsVerdictWhileTheDiskHangs) {
+  std::promise<void> disk;
+  TimedCalls calls(/*late_max=*/1);
+  NodeSnapshot snapshot = Node(LogState::kNoPrimary);
+  const auto expect_verdict_alone = [&] {
+    const std::string page = RenderStatusPage(snapshot, {{"lang", "en"}}, {.calls = &calls}).body;
+    EXPECT_TRUE(Shows(page, "class=\"verdict bad") && Shows(page, "is safe in Jambi")) << page;
+    EXPECT_TRUE(Shows(page, "The details are not known yet"));
+    EXPECT_TRUE(Shows(page, "<meta http-equiv=refresh content=5>"));
+  };
+  snapshot.from_memory = true;
+  expect_verdict_alone();
+
+  snapshot.from_memory = false;
+  const auto hang = [read = disk.get_future().share()] {
+    read.wait();
+    return true;
+  };
+  EXPECT_FALSE(calls.Call<bool>(0, hang).has_value());
+  expect_verdict_alone();
+
+  disk.set_value();
+  calls.Stop();
+  EXPECT_EQ(RenderStatusPage(snapshot, {{"lang", "en"}}, {.calls = &calls}).body,
+            Page(snapshot, "en"));
 }
 
 TEST(StatusPage, ShowsTheStepsForAHubsOwnAlarmUnfolded) {

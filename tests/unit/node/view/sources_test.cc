@@ -93,6 +93,24 @@ TEST_F(SourcesTest, ACommittedDrillCountsBeforeTheFollowerReachesIt) {
   }
 }
 
+// A read from the index makes it write its waiting entries, with several fsyncs.
+TEST_F(SourcesTest, AStatusDoesNotReadTheIndex) {
+  Put("agent/spse", "progress/postgres/epns");
+  SourceTracker sources(&store_, "tebo", "");
+  ASSERT_OK(sources.Rewind(kLog, {last_, *store_.RootAt(kLog, last_)}));
+  for (const int rows : {1, 1'000}) {
+    for (int row = 0; row < rows; ++row) Put("postgres/epns", "row/s.t/" + std::to_string(row));
+    LogFacts facts;
+    facts.commit_index = last_;
+    store_.visits = 0;
+    store_.picked.clear();
+    ASSERT_OK(sources.Describe(kLog, &facts));
+    EXPECT_EQ(facts.sources.size(), 1U);
+    EXPECT_EQ(store_.visits, 0U);
+    EXPECT_LE(store_.picked.size(), 1U);
+  }
+}
+
 TEST_F(SourcesTest, OnlyProgressCounts) {
   Put("agent/spse", "progress/postgres/epns");
   Put("postgres/epns", "transaction/postgres/epns");  // a session that begins writes one, too
