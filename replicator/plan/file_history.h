@@ -47,6 +47,14 @@ class FileHistory {
     return contents;
   }
 
+  // One earlier state of a package shows for most of its files that this site has their contents.
+  void NoteIntact(const std::vector<NeededDocument>& needed) {
+    for (const NeededDocument& one : needed) {
+      if (!IsLack(one.flaw)) intact_.insert(one.index);
+    }
+  }
+  bool IsKnownIntact(const LoggedContent& content) const { return intact_.contains(content.index); }
+
   // Files of a package share a command if one record has them all.
   void BringBack(Spoiled::Kind kind, const std::string& package, const LoggedContent& content) {
     const bool joins =
@@ -67,6 +75,7 @@ class FileHistory {
   const uint64_t last_;
   size_t asked_ = 0;
   std::unordered_set<NameId> names_;
+  std::unordered_set<uint64_t> intact_;  // the records of contents
   std::vector<Spoiled> spoiled_;
 };
 

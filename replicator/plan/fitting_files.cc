@@ -47,12 +47,15 @@ Status OfferEarlierFit(LogHistory* log, const std::string& package, const Needed
     deleted_since = deleted_since || at->until + 1 != (at - 1)->index;
     // An empty version helps only a row that states this size.
     if (MismatchOf(at->document, stated, /*had_content=*/true) != Flaw::kNone) continue;
-    ASSIGN_OR_RETURN(const auto needed, log->Documents(package, at->until));
-    const auto then = std::ranges::find(needed, at->index, &NeededDocument::index);
-    // A path that was used again may have held the bid of another package.
-    if (then == needed.end() && deleted_since) break;
-    if (then != needed.end() && (then->flaw == Flaw::kErased || then->flaw == Flaw::kNotWhole))
-      continue;
+    if (deleted_since || !files->IsKnownIntact(*at)) {
+      ASSIGN_OR_RETURN(const auto needed, log->Documents(package, at->until));
+      files->NoteIntact(needed);
+      const auto then = std::ranges::find(needed, at->index, &NeededDocument::index);
+      // A path that was used again may have held the bid of another package.
+      if (then == needed.end() && deleted_since) break;
+      if (then != needed.end() && (then->flaw == Flaw::kErased || then->flaw == Flaw::kNotWhole))
+        continue;
+    }
     files->BringBack(Spoiled::Kind::kUnfit, package, *at);
     break;
   }

@@ -53,6 +53,7 @@ class NewUploads {
             return true;
           }));
       if (written == 0 || !one.folder.empty()) return false;
+      if (written < row->second) continue;
       ASSIGN_OR_RETURN(const uint64_t end, TransactionEndUpTo(log_, written));
       if (end >= row->second) return false;  // a later transaction has written it
     }

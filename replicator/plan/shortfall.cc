@@ -3,10 +3,12 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/plan/batched_log_history.h"
 #include "replicator/plan/cached_log_history.h"
 #include "replicator/plan/file_history.h"
 #include "replicator/plan/fitting_files.h"
@@ -135,12 +137,14 @@ class SpoilFinder {
 
   // The record of the content that a restore as of `index` takes; 0: there is none.
   Result<uint64_t> Chosen(const LoggedContents& all, const NeededDocument& document,
-                          uint64_t index) const {
+                          uint64_t index) {
     if (all.size() < 2) return all.empty() ? 0 : all.front().index;
     ASSIGN_OR_RETURN(const auto stated, StatedAt(log_, document, std::min(index, rows_to_)));
-    ASSIGN_OR_RETURN(const Transit transit,
-                     FindTransit(log_, index, scope_.later_is_suspect && index == scope_.as_of));
-    return ChooseVersion(all, stated, transit)->index;
+    if (!transit_ || transit_->as_of != index) {
+      ASSIGN_OR_RETURN(transit_,
+                       FindTransit(log_, index, scope_.later_is_suspect && index == scope_.as_of));
+    }
+    return ChooseVersion(all, stated, *transit_)->index;
   }
 
   Result<bool> IsLost(const NeededDocument& document, uint64_t index) const {
@@ -173,7 +177,8 @@ class SpoilFinder {
     const bool emptied = MismatchOf(*std::ranges::find(all, restored, &LoggedContent::index),
                                     stated) == Flaw::kEmptied;
     if ((restored <= safe_ || emptied) && fitting.front().index < restored) {
-      RETURN_IF_ERROR(OfferEarlierFit(log_, package(), document, rows_to_, restored, files_));
+      if (scope_.offers)
+        RETURN_IF_ERROR(OfferEarlierFit(log_, package(), document, rows_to_, restored, files_));
       return false;
     }
     files_->BringBack(Spoiled::Kind::kReplaced, package(), fitting.front());
@@ -349,6 +354,7 @@ class SpoilFinder {
   Spoiled rows_;
   std::map<uint64_t, Needed> states_;  // by record
   Needed now_;
+  std::optional<Transit> transit_;  // the one that was needed last
   NewUploads new_uploads_{log_, package(), safe_, rows_to_};
   std::set<uint64_t> broken_;  // the records of contents of which this site lacks a part
 };
@@ -549,7 +555,8 @@ Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const Capt
   Shortfall found{.unfinished = copies.unfinished};
   // Nothing was promised yet, and nearly all files may be missing.
   if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;
-  CachedLogHistory cached(log);
+  BatchedLogHistory batched(log);
+  CachedLogHistory cached(&batched);
   const Status searched = FindInPackages(&cached, scope, copies, &found);
   if (!searched.ok()) found.unknown = searched.what();
   return found;

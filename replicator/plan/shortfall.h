@@ -85,6 +85,7 @@ struct ShortfallScope {
   int64_t safe_until_us = 0;              // 0: not known, so the reports in the log tell
   std::vector<std::string> lacking = {};  // packages that lack a document there, or at EndBeforeCut
   bool later_is_suspect = false;          // no file is restored in a later version
+  bool offers = true;  // false: no kUnfit is searched, which a RecoveryAccount does not need
 };
 // It never fails, because a damaged record must not prevent a takeover.
 Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const CapturesAsOf& copies);

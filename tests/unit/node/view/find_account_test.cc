@@ -7,6 +7,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "replicator/content/local_log_history.h"
 #include "replicator/health/recovery_text.h"
@@ -20,6 +21,31 @@ namespace {
 
 using ::testing::HasSubstr;
 using ::testing::Not;
+
+// Counts the queries, each of which is a call to a node for a tool.
+struct QueryCounter final : LogHistory {
+  explicit QueryCounter(LogHistory* log_in) : log(log_in) {}
+  Status Versions(const HistoryQuery& query, const Each& each) override {
+    ++queries;
+    return log->Versions(query, each);
+  }
+  Status Records(uint64_t after, uint64_t to, const Each& each) override {
+    ++queries;
+    return log->Records(after, to, each);
+  }
+  Result<std::vector<NeededDocument>> Documents(const std::string& package,
+                                                uint64_t as_of) override {
+    ++queries;
+    return log->Documents(package, as_of);
+  }
+  Result<uint64_t> IndexAt(int64_t time_us, uint64_t last) override {
+    ++queries;
+    return log->IndexAt(time_us, last);
+  }
+
+  LogHistory* log;
+  size_t queries = 0;
+};
 
 class FindAccountTest : public ::testing::Test, protected MemoryLog {
  protected:
@@ -143,6 +169,35 @@ TEST_F(FindAccountTest, APackageIsNotReadAgainForEachOfItsNewBids) {
   const size_t for_ten = picked_for(0, 10);
   EXPECT_GT(for_ten, 0U);
   EXPECT_LT(picked_for(10, 40), 6 * for_ten);
+}
+
+TEST_F(FindAccountTest, MoreEncryptedFilesNeedNoMoreQueries) {
+  Map(by_hash_);
+  const auto queries_for = [this](size_t first, size_t end) {
+    const auto path = [](size_t bid) { return "bid" + std::to_string(bid); };
+    for (size_t bid = first; bid < end; ++bid) {
+      File(path(bid), "offer");
+      Bid("p/2", path(bid), {{}, HashKind::kSha256, ToHex(Sha256({"offer"}))});
+    }
+    for (size_t bid = first; bid < end; ++bid) File(path(bid), "encrypted");
+    scope_.safe_until_us = Report(kFiles);
+    Report(kRows);
+    LocalLogHistory history(&store_, {.log = kLog});
+    QueryCounter counter(&history);
+    const Shortfall shortfall =
+        FindShortfall(&counter, {last_, last_, scope_.safe_until_us, {"p/2"}},
+                      *FindCapturesAsOf(&history, last_, last_));
+    size_t offered = 0;
+    for (const Spoiled& one : shortfall.spoiled) offered += one.files.size();
+    EXPECT_EQ(offered, end);
+    scope_.as_of = scope_.last = last_;
+    const MissingFiles files = FindRecoveryAccount(&counter, scope_, shortfall)->missing.at("p/2");
+    EXPECT_EQ(files.count, end);
+    EXPECT_EQ(files.overwritten, Overwritten::kAll);
+    return counter.queries;
+  };
+  const size_t for_few = queries_for(0, 70);
+  EXPECT_LT(queries_for(70, 210), for_few + 10);
 }
 
 TEST_F(FindAccountTest, AnUnfinishedInitialSyncProvesNoFile) {
