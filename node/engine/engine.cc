@@ -159,9 +159,8 @@ void Engine::Turn() {
   pump_.Tick(now);
   pump_.Finish(now);
   for (const auto& [log, ticket] : std::exchange(given_up_, {})) {
-    const auto waiter = waiting_.find(ticket);
-    if (waiter == waiting_.end()) continue;
-    OnReply(log, {.ticket = ticket, .status = WhyWaiting(log, waiter->second, now)});
+    if (!waiting_.contains(ticket)) continue;
+    OnReply(log, {.ticket = ticket, .status = WhyWaiting(log, ticket, now)});
   }
   if (pump_.next_tick_ms() >= tick_ms_) return;
   tick_ms_ = pump_.next_tick_ms();
@@ -204,8 +203,6 @@ void Engine::PostOrder(const std::string& log, Event order, Ticket ticket, Reply
   auto run = [this, log, order = std::move(order), ticket, done](Now now) mutable {
     Waiter& waiter = waiting_[ticket] = {.done = std::move(done), .since_us = MonoUs()};
     if (const auto* append = std::get_if<AppendRequest>(&order)) {
-      waiter.source = append->source;
-      waiter.position = append->position;
       waiter.records = append->drafts.size();
       for (const Draft& draft : append->drafts) waiter.bytes += draft.payload.size();
       if (!HasSpace(log, waiter.bytes, waiter.records)) {
@@ -257,14 +254,11 @@ void Engine::GiveUp(const std::string& log, Ticket ticket) {
   Post([this, log, ticket](Now) { given_up_.emplace_back(log, ticket); });
 }
 
-// Explains what an append or order was waiting for when its client gave up.
-Status Engine::WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const {
+// Explains what an append or order was waiting for when its client gave up. It must not ask the
+// store: every status waits for this thread.
+Status Engine::WhyWaiting(const std::string& log, Ticket ticket, Now now) const {
   const ReplicaStatus status = pump_.Find(log)->status(now);
-  uint64_t index = 0;
-  if (waiter.records > 0) {
-    Result<uint64_t> found = store_->FindPosition(log, waiter.source, waiter.position);
-    if (found.ok()) index = *found;
-  }
+  const uint64_t index = pump_.Find(log)->DurableIndexOf(ticket);
   Msg text =
       index != 0
           ? Msg("not acknowledged in time: held here on {} at index {}", {options_.node, index})

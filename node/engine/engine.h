@@ -110,8 +110,6 @@ class Engine final : public CommitTracker, private PumpOwner {
     ReplyFn done;
     int64_t since_us = 0;
     size_t records = 0, bytes = 0;  // the size of an append; 0 for an order
-    std::string source;
-    uint64_t position = 0;
   };
 
   void Post(std::function<void(Now)> run, ReplyFn cancelled = nullptr);
@@ -125,7 +123,7 @@ class Engine final : public CommitTracker, private PumpOwner {
   bool HasSpace(const std::string& log, uint64_t bytes, size_t records);
   Status Join(const std::string& log, const std::string& peer, Now now);
   Result<Statuses> StatusOf(const std::string& log, Now now) const;
-  Status WhyWaiting(const std::string& log, const Waiter& waiter, Now now) const;
+  Status WhyWaiting(const std::string& log, Ticket ticket, Now now) const;
 
   // The pump calls these.
   void OnSend(const std::string& log, Send message) override {

@@ -130,6 +130,9 @@ class Replica {
   ReplicaStatus status(Now now) const;
   uint64_t last_index() const { return last_index_; }
   uint64_t commit_index() const { return commit_index_; }
+  // The record for whose commit this append waits; 0: it does not wait, or that is not durable
+  // here.
+  uint64_t DurableIndexOf(Ticket ticket) const;
   bool is_primary() const { return primary_.has_value(); }
   // Whether the log is idle and every mirror knows that. Until the next event, one tick in every
   // ReplicaOptions::rest_ms is then enough.

@@ -139,6 +139,15 @@ void Replica::WaitForCommit(uint64_t index, Waiter waiter) {
   if (index <= commit_index_) AnswerCommitted();
 }
 
+uint64_t Replica::DurableIndexOf(Ticket ticket) const {
+  if (!primary_) return 0;
+  for (const auto& [index, waiter] : primary_->waiters) {
+    if (index > durable_index_) break;
+    if (waiter.ticket == ticket) return index;
+  }
+  return 0;
+}
+
 void Replica::AnswerCommitted() {
   while (!primary_->waiters.empty() && primary_->waiters.begin()->first <= commit_index_) {
     const auto& [index, waiter] = *primary_->waiters.begin();

@@ -92,6 +92,10 @@ TEST_F(EngineTest, GivingUpSaysWhatIsMissingAndARetryDoesNotDouble) {
   EXPECT_THAT(given_up.status.message(), HasSubstr("mirror jambi (no link)"));
   tebo_.engine->GiveUp("tebo", ticket);  // once more does no harm
 
+  auto again = tebo_.Append("tebo", MakeAppend(1), &ticket);
+  tebo_.engine->GiveUp("tebo", ticket);
+  EXPECT_THAT(again.get().status.message(), HasSubstr("at index 2"));
+
   auto retry = tebo_.Append("tebo", MakeAppend(1));
   nodes_.Link("tebo", "jambi", true);
   const Reply reply = retry.get();
