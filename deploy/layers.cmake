@@ -106,8 +106,8 @@ kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/
   common/files common/target replicator/proof restore/files restore/rows restore/plan restore/repair)
 
 kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
-kembar_layer(tools/office/switching switching USES ${client} replicator/failover common/json common/history common/status
-  common/target)
+kembar_layer(tools/office/switching switching USES ${client} replicator/failover replicator/plan common/json
+  common/history common/status common/target)
 kembar_layer(tools/office/site site USES ${client} node/config node/transfer common/json common/postgres common/history
   common/files common/sql common/settings common/disk_space common/status common/target office/propose)
 kembar_layer(tools/office/rebuild rebuild USES ${client} common/json common/mapping common/postgres common/history

@@ -84,9 +84,9 @@ Result<LogAccess> LogAccess::Open(const NodeSnapshot& snapshot, const PackageRea
 
 Result<LogAccess::Seen> LogAccess::Tenders(uint64_t as_of) const {
   Seen seen;
-  ASSIGN_OR_RETURN(seen.list, as_of == 0
-                                  ? reader.catalog->Current(context, settings, reader.wait_ms)
-                                  : reader.catalog->Earlier(log(), as_of, reader.wait_ms));
+  const int64_t wait_ms = std::clamp<int64_t>(reader.until_ms - MonoMs(), 0, reader.wait_ms);
+  ASSIGN_OR_RETURN(seen.list, as_of == 0 ? reader.catalog->Current(context, settings, wait_ms)
+                                         : reader.catalog->Earlier(log(), as_of, wait_ms));
   for (const TenderInfo& tender : *seen.list) {
     if (reader.Sees(tender)) seen.tenders.push_back(&tender);
   }
@@ -103,6 +103,10 @@ Result<TenderInfo> LogAccess::Tender(const std::string& package) const {
   Result<TenderInfo> tender = ReadTender(context, package);
   if (tender.ok() ? reader.Sees(*tender) : tender.status().code() != Code::kNotFound) return tender;
   return NoSuchPackage(package);
+}
+
+ReadRules LogAccess::Rules() const {
+  return {.left_ms = [until_ms = reader.until_ms] { return until_ms - MonoMs(); }};
 }
 
 std::function<bool()> LogAccess::WhileReaderWaits() const {

@@ -15,6 +15,7 @@
 
 #include "node/http/pages.h"
 #include "node/http/statement.h"
+#include "replicator/plan/log_history.h"
 
 namespace kembar {
 
@@ -44,6 +45,8 @@ class LogAccess {
   Result<Seen> Tenders(uint64_t as_of = 0) const;
   // Reads the package with this name. One that the reader may not see is kNotFound too.
   Result<TenderInfo> Tender(const std::string& package) const;
+  // The deadline of the reader, for searches in the history.
+  ReadRules Rules() const;
   // The `go_on` of a search that begins now.
   std::function<bool()> WhileReaderWaits() const;
   // Like Tender, but `typed` may also be a tender's code. kInvalid: several packages have it.

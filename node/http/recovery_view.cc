@@ -22,12 +22,15 @@ struct OutageSearch {
 };
 
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
-                                  const std::string& only, bool quick = false) {
+                                  const std::string& only, bool offers) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
-  const ShortfallScope scope{outage.left_at, outage.left_at,
-                             outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us};
+  const ShortfallScope scope{
+      .as_of = outage.left_at,
+      .last = outage.left_at,
+      .safe_until_us = outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us,
+      .offers = offers};
   OutageSearch search;
-  LocalLogHistory history(access.context.store, access.context.scope);
+  LocalLogHistory history(access.context.store, access.context.scope, access.Rules());
   std::map<std::string, bool> packages;
   if (only.empty()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
@@ -40,30 +43,31 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
     packages[only] = true;
     search.allowed = {only};
   }
-  Result<Shortfall> found =
-      SearchPackages(&history, scope, packages, quick ? FindShortfallIfQuick : FindShortfall);
+  Result<Shortfall> found = SearchPackages(&history, scope, packages, FindShortfall);
   search.shortfall = found.ok() ? *std::move(found) : Shortfall{.unknown = found.status().what()};
   return search;
 }
 
-Result<RecoveryAccount> ReadAccountOfOutage(const LogAccess& access, const Outage& outage,
-                                            bool quick) {
-  ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}, quick));
-  LocalLogHistory history(access.context.store, access.context.scope);
-  const AccountScope scope{.as_of = outage.left_at,
-                           .last = outage.left_at,
-                           .safe_until_us = outage.safe_until_us,
-                           .captures = access.node->logs.at(access.log()).proof.captures,
-                           .has_unassigned = search.has_unassigned};
-  ASSIGN_OR_RETURN(RecoveryAccount account, FindRecoveryAccount(&history, scope, search.shortfall));
-  return AccountForReader(access, std::move(account));
+Result<AccountInTime> ReadAccountOfOutage(const LogAccess& access, const Outage& outage) {
+  LocalLogHistory history(access.context.store, access.context.scope, access.Rules());
+  AccountScope scope{.as_of = outage.left_at,
+                     .last = outage.left_at,
+                     .safe_until_us = outage.safe_until_us,
+                     .captures = access.node->logs.at(access.log()).proof.captures};
+  return FindAccountInTime(&history, access.Rules(), scope, [&]() -> Result<RecoveryAccount> {
+    ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}, /*offers=*/false));
+    scope.has_unassigned = search.has_unassigned;
+    ASSIGN_OR_RETURN(RecoveryAccount account,
+                     FindRecoveryAccount(&history, scope, search.shortfall));
+    return AccountForReader(access, std::move(account));
+  });
 }
 
 }  // namespace
 
 Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
                               const std::string& only) {
-  ASSIGN_OR_RETURN(OutageSearch search, SearchOutage(access, outage, only));
+  ASSIGN_OR_RETURN(OutageSearch search, SearchOutage(access, outage, only, /*offers=*/true));
   Shortfall found = std::move(search.shortfall);
   if (!found.unknown.empty() && !access.SeesDetails())
     found.unknown = Msg("the log cannot be read");
@@ -77,11 +81,11 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
   return found;
 }
 
-RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage, bool quick) {
-  Result<RecoveryAccount> account = ReadAccountOfOutage(access, outage, quick);
+AccountInTime AccountOfOutage(const LogAccess& access, const Outage& outage) {
+  Result<AccountInTime> account = ReadAccountOfOutage(access, outage);
   if (account.ok()) return *std::move(account);
   LogWarning("recovery_unknown log={} error=\"{}\"", access.log(), account.status().ToString());
-  return {.safe_until_us = outage.safe_until_us};
+  return {{.safe_until_us = outage.safe_until_us}};
 }
 
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,

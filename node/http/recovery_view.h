@@ -2,6 +2,8 @@
 // recovery_view.h — what this site has received from a lost primary site, as one reader may see it:
 // only the packages of his work units, and no hidden names.
 //
+// The searches end at the reader's deadline, which only the status page has.
+//
 // Thread-safety: as LogAccess.
 #pragma once
 
@@ -11,6 +13,7 @@
 #include "node/http/log_pages.h"
 #include "node/view/outage.h"
 #include "replicator/health/recovery_account.h"
+#include "replicator/plan/find_account.h"
 #include "replicator/plan/shortfall.h"
 
 namespace kembar {
@@ -20,8 +23,7 @@ Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
                               const std::string& only = {});
 
 // The account before a takeover. If the log cannot be read, it has only the recovery point.
-// `quick`: see FindShortfallIfQuick.
-RecoveryAccount AccountOfOutage(const LogAccess& access, const Outage& outage, bool quick);
+AccountInTime AccountOfOutage(const LogAccess& access, const Outage& outage);
 // If `only` names a package, which the reader must be allowed, it leaves out the others.
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
                                          const std::string& only = {});

@@ -257,7 +257,7 @@ class StatementWriter : PageWording {
       facts_["recovery"] = RecoveryJson(takeover.account);
     } else if (outage.cause == OutageCause::kPrimarySilent ||
                (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
-      const RecoveryAccount account = AccountOfOutage(access_, outage, /*quick=*/false);
+      const RecoveryAccount account = AccountOfOutage(access_, outage).account;
       for (const std::string& text : AccountParagraphs(access_, *this, account))
         what.paragraphs.push_back(text);
       facts_["recovery"] = RecoveryJson(account);

@@ -16,6 +16,7 @@
 #include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/health/site_contacts.h"
 #include "replicator/schema/items.h"
 
@@ -235,12 +236,16 @@ class StatusPage : HtmlPage {
     if (!access_.ok() || log.role != Role::kMirror || log.state != LogState::kNoPrimary ||
         log.proof.captures.empty())
       return;
-    const RecoveryAccount account = AccountOfOutage(*access_,
-                                                    {.cause = OutageCause::kPrimarySilent,
-                                                     .safe_until_us = verdict_.safe_until_us,
-                                                     .left_at = log.commit_index},
-                                                    /*quick=*/true);
+    const AccountInTime found = AccountOfOutage(*access_, {.cause = OutageCause::kPrimarySilent,
+                                                           .safe_until_us = verdict_.safe_until_us,
+                                                           .left_at = log.commit_index});
+    const RecoveryAccount& account = found.account;
     for (const std::string& text : AccountParagraphs(*access_, *this, account)) Paragraph(text);
+    if (found.late) {
+      Html("<p>{} ", {TextIn(language, LateAccountMsg(""))});
+      LinkToStatement();
+      Html("</p>\n");
+    }
     if (account.safe_until_us == 0) return;
     Paragraph(Say(MsgPattern("What SPSE accepted after {} may be missing in {}."),
                   {DatedTimestamp(account.CompleteUntilUs()), SiteName(node_.node)}));

@@ -38,6 +38,7 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
     shortfall.incomplete.push_back({one.package, one.files});
   }
   for (const LackedFiles& one : shortfall.incomplete) {
+    RETURN_IF_ERROR(access.Rules().CheckTime());
     for (const std::string& path : one.files) {
       const auto now = FindItem(store, access.log(), access.context.scope.as_of, one.package,
                                 DocumentItem(path));
@@ -150,7 +151,8 @@ struct TakeoverParts {
 TakeoverNews TakeoverNews::Of(const LogAccess& access, const std::string& only) {
   TakeoverNews news;
   if (const Status all = ReadTakeoverNews(access, only, &news); !all.ok()) {
-    LogWarning("takeover_unknown log={} error=\"{}\"", access.log(), all.ToString());
+    if (all.code() != Code::kTimeout)
+      LogWarning("takeover_unknown log={} error=\"{}\"", access.log(), all.ToString());
     news.unsure = true;
   }
   return news;

@@ -112,6 +112,10 @@ std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const Recover
   return sentences;
 }
 
+Msg LateAccountMsg(const std::string& command) {
+  return Msg("It is not known yet which files are missing. To find out: {}", {command});
+}
+
 Msg AskBiddersMsg(const RecoveryAccount& account, int64_t now_us, bool rolled_back) {
   std::vector<Msg> sentences;
   std::vector<std::string> packages = account.PackagesToAsk();

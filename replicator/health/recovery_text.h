@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "replicator/base/msg.h"
@@ -23,6 +24,9 @@ struct RecoveryStyle {
 // What is known beyond the recovery point of everything, which the caller states first. Each
 // sentence is a line or a paragraph.
 std::vector<Msg> RecoverySentences(const RecoveryAccount& account, const RecoveryStyle& style);
+
+// Follows the sentences of an account whose search for files was late.
+Msg LateAccountMsg(const std::string& command);
 
 // What the office must ask of the bidders; empty: the account has no time and no missing file.
 // `rolled_back`: the rows after their recovery point were left out on purpose.

@@ -59,8 +59,7 @@ Status BatchedLogHistory::Versions(const HistoryQuery& query, const Each& each) 
   all.prefix = PrefixOfListing(query);
   all.strict = true;
   if (all.prefix.empty()) return log_->Versions(query, each);
-  Listing& listing = listings_[Key(all.package, all.prefix, all.as_of, all.older, all.with_payload,
-                                   all.living, all.strict)];
+  Listing& listing = listings_[all];
   if (!listing.complete && ++listing.queries >= listing.try_at)
     RETURN_IF_ERROR(TryToList(all, &listing));
   if (!listing.complete) return log_->Versions(query, each);

@@ -14,7 +14,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "replicator/plan/log_history.h"
@@ -52,8 +51,7 @@ class BatchedLogHistory final : public LogHistory {
 
   LogHistory* const log_;
   size_t bytes_left_ = size_t{64} << 20;  // for all listings together
-  using Key = std::tuple<std::string, std::string, uint64_t, bool, bool, bool, bool>;
-  std::map<Key, Listing> listings_;
+  std::map<HistoryQuery, Listing> listings_;
 };
 
 }  // namespace kembar

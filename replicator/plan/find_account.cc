@@ -177,16 +177,6 @@ bool AreAllHashed(const RecentUploads& recent) {
 
 }  // namespace
 
-Shortfall FindShortfallIfQuick(LogHistory* log, const ShortfallScope& scope,
-                               const CapturesAsOf& captures) {
-  constexpr uint64_t kQuickRecords = 100'000, kQuickPackages = 500;
-  const Result<uint64_t> safe = log->IndexAt(scope.safe_until_us, scope.as_of);
-  if (safe.ok() && scope.as_of - *safe <= kQuickRecords && scope.lacking.size() <= kQuickPackages)
-    return FindShortfall(log, scope, captures);
-  return {.unfinished = captures.unfinished,
-          .unknown = safe.ok() ? Msg("not known") : safe.status().what()};
-}
-
 Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
                                  const ShortfallSearch& find) {
@@ -215,6 +205,24 @@ Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope&
   BatchedLogHistory batched(log);
   RETURN_IF_ERROR(AddMissingOutsidePackages(&batched, scope.last, recent, &account));
   return account;
+}
+
+Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
+                                        const AccountScope& scope,
+                                        const std::function<Result<RecoveryAccount>()>& find) {
+  RecoveryAccount points{.safe_until_us = scope.safe_until_us};
+  const auto search = [&]() -> Result<RecoveryAccount> {
+    ASSIGN_OR_RETURN(const CapturesAsOf captures, FindCapturesAsOf(log, scope.as_of, scope.last));
+    ASSIGN_OR_RETURN(points.rows_until_us,
+                     FindRowsRecoveryPoint(log, scope, {.unfinished = captures.unfinished}));
+    return find();
+  };
+  Result<RecoveryAccount> whole = search();
+  // A search for the shortfall never fails, so only the clock shows that it was cut short.
+  if (whole.status().code() == Code::kTimeout || !rules.CheckTime().ok())
+    return AccountInTime{std::move(points), /*late=*/true};
+  RETURN_IF_ERROR(whole.status());
+  return AccountInTime{*std::move(whole)};
 }
 
 }  // namespace kembar

@@ -29,11 +29,6 @@ struct AccountScope {
   bool has_unassigned = false;  // rows lead to files that no rule of the mapping assigns
 };
 
-// FindShortfall for `status` and the page, which must answer at once. After days without files, or
-// with very many incomplete packages, it does not search, and the result is unknown.
-Shortfall FindShortfallIfQuick(LogHistory* log, const ShortfallScope& scope,
-                               const CapturesAsOf& captures);
-
 using ShortfallSearch =
     std::function<Shortfall(LogHistory*, const ShortfallScope&, const CapturesAsOf&)>;
 // Runs `find` on those `packages` that may lack something. Each is true if the inventory at
@@ -45,5 +40,15 @@ Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
 // `shortfall` is that of the same state.
 Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
                                             const Shortfall& shortfall);
+
+struct AccountInTime {
+  RecoveryAccount account;
+  bool late = false;  // it has only recovery points, and neither names nor proves a file
+};
+// For `status` and the page. `log` reads by these `rules`, and so does `find`, which computes the
+// whole account. The recovery point of the rows is cheap, so it is found first.
+Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
+                                        const AccountScope& scope,
+                                        const std::function<Result<RecoveryAccount>()>& find);
 
 }  // namespace kembar

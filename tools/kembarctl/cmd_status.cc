@@ -48,14 +48,19 @@ Result<Answer> ShowStatus(Context* context) {
   };
   if (view.verdict.safe && std::ranges::any_of(view.nodes, lags) &&
       std::ranges::all_of(view.nodes, &common::NodeRow::reachable)) {
-    RETURN_IF_ERROR(context->handle.cluster()->Refresh());
-    ASSIGN_OR_RETURN(view, ViewOfLog(context));
+    // A site that is too slow for this second call has still answered the first.
+    client::Cluster* const cluster = context->handle.cluster();
+    if (cluster->Refresh(client::kBriefRefresh).ok()) {
+      ASSIGN_OR_RETURN(common::LogView newer, ViewOfLog(context));
+      if (std::ranges::all_of(newer.nodes, &common::NodeRow::reachable)) view = std::move(newer);
+    }
   }
   AddLastTakeover(context->handle, &view);
   common::Json json = common::StatusJson(view);
   json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
   const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);
   json["recovery"] = recovery ? RecoveryJson(recovery->account) : common::Json();
+  if (recovery && !recovery->command.empty()) json["recovery"]["late"] = true;
   return Answer{std::move(json), Fixed(StatusText(view, recovery))};
 }
 

@@ -2,14 +2,20 @@
 #include "tools/kembarctl/status_recovery.h"
 
 #include <algorithm>
+#include <string>
+#include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/office/switching/late_data.h"
 #include "tools/restore/plan/remote_account.h"
 
 namespace kembar::ctl {
 namespace {
+
+// With the wait for a silent site, `status` ends within 15 s.
+constexpr client::Millis kStatusDetailsWait{5'000};
 
 bool ViewHasAlarm(const common::LogView& view, Condition condition) {
   return std::ranges::any_of(view.alarms, [condition](const common::AlarmRow& row) {
@@ -27,12 +33,25 @@ bool MayMissOldServer(const common::LogView& view) {
   return alone || ViewHasAlarm(view, Condition::kPackagesIncomplete);
 }
 
+// The outage report has no deadline.
+std::string ReportCommand(const common::LogView& view, const std::string& site) {
+  const std::string log = view.names_log ? " --log " + ShellWord(view.log) : "";
+  return "kembarctl report --at " + ShellWord(site) + log;
+}
+
 }  // namespace
 
 void AddLastTakeover(const client::LogHandle& handle, common::LogView* view) {
   if (!view->primary_reachable || !CanHaveAccount(*view)) return;
   if (!MayMissOldServer(*view) && !ViewHasAlarm(*view, Condition::kWriterReplaced)) return;
-  const Result<TakeoverHistory> history = office::ReadTakeoverHistory(handle);
+  const client::Deadline deadline = client::Deadline::After(kStatusDetailsWait);
+  const Result<TakeoverHistory> history = office::ReadTakeoverHistory(
+      handle, {.left_ms = [deadline] { return deadline.remaining().count(); }});
+  if (history.status().code() == Code::kTimeout) {
+    return handle.audience()->Note(
+        Msg("It is not known yet whether a takeover explains this state. To find out: {}",
+            {ReportCommand(*view, view->primary)}));
+  }
   // A certificate for monitoring may read the status, but no records.
   if (!history.ok() && history.status().code() != Code::kDenied)
     handle.audience()->Warn(history.status());
@@ -52,9 +71,12 @@ std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle
   if (std::ranges::any_of(common::SituationsIn(view), is_disaster)) {
     const common::NodeRow* const mirror = common::BestMirror(view);
     if (mirror == nullptr) return std::nullopt;
-    return StatusRecovery{
-        restore::AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0)),
-        mirror->name};
+    AccountInTime found =
+        restore::AccountAtSite(handle.At(mirror->name), mirror->data_to_us.value_or(0),
+                               client::Deadline::After(kStatusDetailsWait));
+    StatusRecovery recovery{std::move(found.account), mirror->name};
+    if (found.late) recovery.command = ReportCommand(view, mirror->name);
+    return recovery;
   }
   const std::optional<TakeoverRecord>& last = view.takeover;
   if (!last || !last->until_us || !MayMissOldServer(view)) return std::nullopt;

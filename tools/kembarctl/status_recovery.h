@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // status_recovery.h — what `status` reports on recovery while the primary site is lost, and after
-// the takeover.
+// the takeover. Both functions give up after a few seconds, and then name the command that goes on.
 //
 // Thread-safety: none.
 #pragma once

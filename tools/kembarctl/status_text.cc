@@ -182,6 +182,7 @@ std::string RecoveryLines(const StatusRecovery& recovery, AccountDetail detail) 
   if (detail != AccountDetail::kAll) account.rows_until_us = account.safe_until_us;
   std::vector<Msg> lines = RecoverySentences(
       account, {.now_us = ReaderNowUs(), .packages_max = kPackagesWithFiles, .as_list = true});
+  if (!recovery.command.empty()) lines.push_back(LateAccountMsg(recovery.command));
   const bool known = account.safe_until_us != 0;
   if (recovery.taken_over_us != 0) {
     const Msg time = TimestampMsg(recovery.taken_over_us);

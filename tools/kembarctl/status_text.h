@@ -18,6 +18,7 @@ struct StatusRecovery {
   RecoveryAccount account;
   std::string site;
   int64_t taken_over_us = 0;  // 0: it has not taken over yet
+  std::string command = {};   // not empty: the account was late, and this command works it out
 };
 
 // Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do

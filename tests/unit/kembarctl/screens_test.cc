@@ -261,6 +261,15 @@ TEST_F(GoldenScreens, SiteLost) {
       2 * kLines);
 }
 
+TEST_F(GoldenScreens, ALateAccountNamesTheCommandThatWorksItOut) {
+  StatusRecovery late{{.safe_until_us = AccountOfDisaster().safe_until_us}, "jambi"};
+  late.command = "kembarctl report --at jambi";
+  const std::string text = StatusText(SiteLost(), late);
+  EXPECT_TRUE(text.starts_with("Critical: Tebo")) << text;
+  EXPECT_THAT(text, HasSubstr("It is not known yet which files are missing. To find out: "
+                              "kembarctl report --at jambi\n"));
+}
+
 TEST_F(GoldenScreens, AfterTakeover) {
   Expect("status-after-takeover", [] {
     return StatusText(AfterTakeover(), StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});

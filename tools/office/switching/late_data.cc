@@ -30,8 +30,8 @@ std::vector<Msg> LateLines(const TakeoverHistory& history, const std::string& on
 
 }  // namespace
 
-Result<TakeoverHistory> ReadTakeoverHistory(const client::LogHandle& handle) {
-  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+Result<TakeoverHistory> ReadTakeoverHistory(const client::LogHandle& handle, ReadRules rules) {
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, std::move(rules)));
   TakeoverHistory history;
   const history::ListQuery query{
       .package = kNoPackage, .item_prefix = kTakeoverItems, .in_log_order = true};

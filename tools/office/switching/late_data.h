@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "replicator/health/takeovers.h"
+#include "replicator/plan/log_history.h"
 #include "tools/office/switching/quarantine.h"
 
 namespace kembar::office {
 
-Result<TakeoverHistory> ReadTakeoverHistory(const client::LogHandle& handle);
+Result<TakeoverHistory> ReadTakeoverHistory(const client::LogHandle& handle, ReadRules rules = {});
 // Appends the find, unless the log has it as it is. `history` gets it in any case.
 Status RecordLateFind(const client::LogHandle& handle, const LateFind& find,
                       TakeoverHistory* history);

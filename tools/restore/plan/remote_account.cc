@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <utility>
+#include <vector>
 
 #include "replicator/plan/find_account.h"
 #include "tools/common/history/log_reader.h"
@@ -13,27 +14,29 @@
 namespace kembar::restore {
 namespace {
 
-Result<RecoveryAccount> AskForAccount(const client::LogHandle& handle, AccountScope scope,
+Result<RecoveryAccount> AskForAccount(history::LogReader* log, AccountScope scope,
                                       const ShortfallSearch& find) {
-  ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  history::LogReader history(node, handle.log(), SkippingDamage());
-  scope.captures = common::MakeLogView(handle.cluster()->nodes(), handle.log()).captures;
-  ASSIGN_OR_RETURN(const auto listed, history.Packages(history::AtIndex(scope.as_of)));
+  ASSIGN_OR_RETURN(const auto listed, log->Packages(history::AtIndex(scope.as_of)));
   std::map<std::string, bool> packages;
   for (const v1::Package& one : listed) {
     packages[one.package()] = one.missing_documents() > 0;
     if (!one.unassigned_documents().empty()) scope.has_unassigned = true;
   }
-  const ShortfallScope search{scope.as_of, scope.last, scope.safe_until_us};
-  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(&history, search, packages, find));
-  return FindRecoveryAccount(&history, scope, shortfall);
+  const ShortfallScope search{.as_of = scope.as_of,
+                              .last = scope.last,
+                              .safe_until_us = scope.safe_until_us,
+                              .offers = false};
+  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(log, search, packages, find));
+  return FindRecoveryAccount(log, scope, shortfall);
 }
 
-RecoveryAccount AccountOrWarning(const client::LogHandle& handle, Result<RecoveryAccount> found,
-                                 int64_t safe_until_us) {
-  if (found.ok()) return *std::move(found);
-  handle.audience()->Note(
-      Msg("It is not known which packages lack files: {}", {found.status().what()}));
+std::vector<PartProof> ReportedCaptures(const client::LogHandle& handle) {
+  return common::MakeLogView(handle.cluster()->nodes(), handle.log()).captures;
+}
+
+RecoveryAccount UnknownAccount(const client::LogHandle& handle, const Status& why,
+                               int64_t safe_until_us) {
+  handle.audience()->Note(Msg("It is not known which packages lack files: {}", {why.what()}));
   return {.safe_until_us = safe_until_us};
 }
 
@@ -42,19 +45,32 @@ RecoveryAccount AccountOrWarning(const client::LogHandle& handle, Result<Recover
 RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest& request,
                               const RestorePlan& plan) {
   if (!plan.database) return {.safe_until_us = plan.safe_until_us};
-  AccountScope scope{plan.index, std::max(request.last, plan.index), plan.safe_until_us};
-  if (request.as_of.has_index()) scope.restored_us = plan.database->captured.boundary.time_us;
-  ShortfallSearch find = FindShortfall;
-  if (request.seeks_repairs) find = [&plan](const auto&...) { return plan.shortfall; };
-  return AccountOrWarning(handle, AskForAccount(handle, scope, find), plan.safe_until_us);
+  const auto ask = [&]() -> Result<RecoveryAccount> {
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, SkippingDamage()));
+    AccountScope scope{plan.index, std::max(request.last, plan.index), plan.safe_until_us,
+                       ReportedCaptures(handle)};
+    if (request.as_of.has_index()) scope.restored_us = plan.database->captured.boundary.time_us;
+    ShortfallSearch find = FindShortfall;
+    if (request.seeks_repairs) find = [&plan](const auto&...) { return plan.shortfall; };
+    return AskForAccount(log.get(), scope, find);
+  };
+  const Result<RecoveryAccount> found = ask();
+  return found.ok() ? *found : UnknownAccount(handle, found.status(), plan.safe_until_us);
 }
 
-RecoveryAccount AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us) {
-  const auto ask = [&]() -> Result<RecoveryAccount> {
+AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us,
+                            const client::Deadline& deadline) {
+  ReadRules rules = SkippingDamage();
+  rules.left_ms = [deadline] { return deadline.remaining().count(); };
+  const auto ask = [&]() -> Result<AccountInTime> {
     ASSIGN_OR_RETURN(const PlanRequest site, RequestAtSite(handle, {}));
-    return AskForAccount(handle, {site.last, site.last, safe_until_us}, FindShortfallIfQuick);
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
+    const AccountScope scope{site.last, site.last, safe_until_us, ReportedCaptures(handle)};
+    return FindAccountInTime(log.get(), rules, scope,
+                             [&] { return AskForAccount(log.get(), scope, FindShortfall); });
   };
-  return AccountOrWarning(handle, ask(), safe_until_us);
+  const Result<AccountInTime> found = ask();
+  return found.ok() ? *found : AccountInTime{UnknownAccount(handle, found.status(), safe_until_us)};
 }
 
 RecoveryAccount AccountWithLosses(RecoveryAccount account, const Losses& losses) {

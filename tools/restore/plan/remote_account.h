@@ -5,6 +5,7 @@
 #pragma once
 
 #include "replicator/health/recovery_account.h"
+#include "replicator/plan/find_account.h"
 #include "tools/restore/plan/restore_plan.h"
 
 namespace kembar::restore {
@@ -14,7 +15,8 @@ namespace kembar::restore {
 RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest& request,
                               const RestorePlan& plan);
 // For the newest state at the site from which `handle` reads, whose recovery point is given.
-RecoveryAccount AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us);
+AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us,
+                            const client::Deadline& deadline);
 
 // Withdraws the claim that the rest is complete, if one of these losses contradicts it. Pure.
 RecoveryAccount AccountWithLosses(RecoveryAccount account, const Losses& losses);

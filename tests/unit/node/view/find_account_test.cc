@@ -149,13 +149,30 @@ TEST_F(FindAccountTest, NothingIsCalledCompleteUnlessTheRowsNameAllFiles) {
   expect(FileProof::kNone);
 }
 
-TEST_F(FindAccountTest, AQuickSearchCallsVeryManyPackagesUnknown) {
-  Rush();
-  LocalLogHistory history(&store_, {.log = kLog});
-  ShortfallScope search{last_, last_, scope_.safe_until_us, {"p/1"}};
-  EXPECT_EQ(FindShortfallIfQuick(&history, search, {}).incomplete.size(), 1U);
-  search.lacking.resize(10'000, "p/2");
-  EXPECT_FALSE(FindShortfallIfQuick(&history, search, {}).unknown.empty());
+// The clock advances each time that it is read, so the deadline comes at each point of the search.
+TEST_F(FindAccountTest, AnAccountIsWholeOrSaysThatItIsLate) {
+  const int64_t rows_us = Rush();
+  const RecoveryAccount whole = Account();
+  size_t late_with_rows = 0;
+  for (int64_t limit_ms = 0;; ++limit_ms) {
+    ASSERT_LT(limit_ms, 10'000);
+    int64_t left_ms = limit_ms;
+    const ReadRules rules{.left_ms = [&left_ms] { return left_ms--; }};
+    LocalLogHistory history(&store_, {.log = kLog}, rules);
+    const auto found = FindAccountInTime(&history, rules, scope_, [&] {
+      const ShortfallScope search{last_, last_, scope_.safe_until_us, {"p/1", "p/2"}};
+      return FindRecoveryAccount(&history, scope_, FindShortfall(&history, search, {}));
+    });
+    ASSERT_OK(found.status());
+    if (!found->late) {
+      EXPECT_EQ(found->account, whole);
+      break;
+    }
+    EXPECT_EQ(found->account.CompleteUntilUs(), scope_.safe_until_us);
+    EXPECT_EQ(found->account.missing, Missing());
+    if (found->account.rows_until_us == rows_us) ++late_with_rows;
+  }
+  EXPECT_GT(late_with_rows, 0U);
 }
 
 TEST_F(FindAccountTest, APackageIsNotReadAgainForEachOfItsNewBids) {
