@@ -23,14 +23,41 @@ int64_t RecoveryPointOfReport(const LoggedVersion& version) {
   return std::min(report->until_us, version.time_us - report->behind_ms * 1'000);
 }
 
-Result<CaptureSigns> AskForSigns(LogHistory* log, uint64_t last) {
-  CaptureSigns signs;
-  for (const char* prefix : CaptureSigns::kPrefixes) {
-    RETURN_IF_ERROR(log->Versions({kNoPackage, prefix, last}, [&](const LoggedVersion& version) {
-      if (!version.deleted) signs.Add(version.item, version.index);
-      return true;
-    }));
-  }
+using RecordsBySource = std::map<std::string, uint64_t>;
+
+// The databases that are inside their first transaction. No restore brings a part of it.
+Result<RecordsBySource> FindOpenFirstTransactions(LogHistory* log, uint64_t as_of) {
+  RecordsBySource open;
+  const HistoryQuery parts_then_ends{kNoPackage, "transaction", as_of};
+  RETURN_IF_ERROR(log->Versions(parts_then_ends, [&open](const LoggedVersion& one) {
+    const ItemName name = ParseItem(one.item);
+    if (!one.deleted && name.kind == ItemKind::kTransactionPart) open[name.key] = one.index;
+    if (!one.deleted && name.kind == ItemKind::kTransaction) open.erase(name.key);
+    return true;
+  }));
+  return open;
+}
+
+// Adds to `signs` the newest sign of each capture, and removes those that were retired after it. A
+// capture claims its source before it records anything. One that cannot begin has only its alarm.
+Result<RecordsBySource> FindActiveCaptures(LogHistory* log, uint64_t last, RecordsBySource signs) {
+  RecordsBySource retired;
+  const auto take = [&](const LoggedVersion& one) {
+    const ItemName name = ParseItem(one.item);
+    const std::string source = one.item.starts_with(kWriterPrefix)
+                                   ? SourceOfWriterItem(one.item, WriterItem::kClaim)
+                                   : name.key;
+    if (one.deleted) return true;
+    uint64_t& newest = (name.kind == ItemKind::kRetired ? retired : signs)[source];
+    newest = std::max(newest, one.index);
+    return true;
+  };
+  for (const char* prefix : {kWriterPrefix, kTroublePrefix, kProgressPrefix, kRetiredPrefix})
+    RETURN_IF_ERROR(log->Versions({kNoPackage, prefix, last}, take));
+  std::erase_if(signs, [&retired](const auto& sign) {
+    return retired[sign.first] > sign.second ||
+           !(sign.first.starts_with(kDatabaseSources) || sign.first.starts_with(kDocumentsSources));
+  });
   return signs;
 }
 
@@ -48,59 +75,25 @@ Result<bool> OnlyItsReportFollows(LogHistory* log, const std::string& source, ui
   return reported;
 }
 
-// The first transaction of a database leaves out a table that could not be read then.
+// The first transaction of a database leaves out a table that could not be read then. A table that
+// the agent refuses has an alarm instead, and no wait brings it. A damaged record proves nothing.
 Result<bool> WereAllTablesRead(LogHistory* log, uint64_t as_of) {
-  bool begun = false, ended = false;
-  const auto find = [&](const char* prefix, bool* found) {
-    return log->Versions({kNoPackage, prefix, as_of}, [found](const LoggedVersion&) {
-      *found = true;
-      return false;
-    });
-  };
-  RETURN_IF_ERROR(find(kTransactionPartPrefix, &begun));
-  RETURN_IF_ERROR(find(kTransactionPrefix, &ended));
-  if (begun && !ended) return false;  // no restore brings a part of that transaction
   bool all = true;
-  const HistoryQuery tables{kNoPackage, kTablePrefix, as_of, /*older=*/false,
-                            /*with_payload=*/true};
-  RETURN_IF_ERROR(log->Versions(tables, [&all](const LoggedVersion& one) {
-    all = all && !AwaitsCopy(one.payload);
+  HistoryQuery tables{kNoPackage, kTablePrefix, as_of};
+  tables.with_payload = tables.strict = true;
+  const Status listed = log->Versions(tables, [&all](const LoggedVersion& one) {
+    const auto shape = capture::DecodeTable(one.payload);  // a deletion has none
+    all = all && !(shape.ok() && shape->storage.empty() && shape->identity.table != 0);
     return all;
-  }));
-  return all;
+  });
+  if (listed.code() != Code::kCorrupt) RETURN_IF_ERROR(listed);
+  return all && listed.ok();
 }
 
 }  // namespace
 
-bool AwaitsCopy(std::string_view table) {
-  const Result<capture::TableShape> shape = capture::DecodeTable(table);  // a deletion has none
-  return shape.ok() && shape->storage.empty() && shape->identity.table != 0;
-}
-
-void CaptureSigns::Add(const std::string& item, uint64_t index) {
-  const ItemName name = ParseItem(item);
-  const std::string source =
-      item.starts_with(kWriterPrefix) ? SourceOfWriterItem(item, WriterItem::kClaim) : name.key;
-  if (!source.starts_with(kDatabaseSources) && !source.starts_with(kDocumentsSources)) return;
-  Signs& signs = signs_[source];
-  uint64_t& newest = name.kind == ItemKind::kRetired ? signs.retired : signs.last;
-  newest = std::max(newest, index);
-  if (name.kind == ItemKind::kProgress) signs.report = index;
-}
-
-std::map<std::string, uint64_t> CaptureSigns::Reports() const {
-  std::map<std::string, uint64_t> reports;
-  for (const auto& [source, signs] : signs_) {
-    if (!IsRetired(source, signs.last)) reports[source] = signs.report;
-  }
-  return reports;
-}
-
-bool CaptureSigns::IsRetired(const std::string& source, uint64_t last_sign) const {
-  return signs_.contains(source) && signs_.at(source).retired > last_sign;
-}
-
-Result<CapturesAsOf> FindCapturesAsOf(LogHistory* log, uint64_t as_of, uint64_t last) {
+Result<CapturesAsOf> FindCapturesAsOf(LogHistory* log, uint64_t as_of, uint64_t last,
+                                      uint32_t reports_max) {
   const auto lower = [](auto* least, auto value) {
     if (*least == 0 || value < *least) *least = value;
   };
@@ -110,8 +103,9 @@ Result<CapturesAsOf> FindCapturesAsOf(LogHistory* log, uint64_t as_of, uint64_t 
     return false;
   }));
   CapturesAsOf copies;
-  ASSIGN_OR_RETURN(const CaptureSigns signs, AskForSigns(log, last));
-  for (const auto& [source, newest_report] : signs.Reports()) {
+  ASSIGN_OR_RETURN(const RecordsBySource open, FindOpenFirstTransactions(log, as_of));
+  ASSIGN_OR_RETURN(const RecordsBySource active, FindActiveCaptures(log, last, open));
+  for (const auto& [source, sign] : active) {
     const bool is_folder = source.starts_with(kDocumentsSources);
     HistoryQuery reports{kNoPackage, kProgressPrefix + source, as_of, /*older=*/false,
                          /*with_payload=*/true};
@@ -127,11 +121,14 @@ Result<CapturesAsOf> FindCapturesAsOf(LogHistory* log, uint64_t as_of, uint64_t 
     // The newest report mostly tells it. A node would read a thousand older ones for one answer.
     RETURN_IF_ERROR(log->Versions(reports, take));
     reports.older = true;
+    reports.older_max = reports_max;
     if (!finished) RETURN_IF_ERROR(log->Versions(reports, take));
     if (!finished) {
       ASSIGN_OR_RETURN(finished, is_folder ? OnlyItsReportFollows(log, source, as_of, last)
                                            : WereAllTablesRead(log, as_of));
     }
+    finished = finished && !open.contains(source);  // an agent of 0.1.0 reports that early
+    if (!finished) copies.copying.push_back(source);
     if (!finished || (!is_folder && !has_schema)) copies.unfinished.push_back(source);
   }
   return copies;

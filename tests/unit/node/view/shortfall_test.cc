@@ -107,6 +107,43 @@ TEST_F(ShortfallTest, AFirstCopyEndsWithItsLastFileOnceAReportSaysSo) {
   EXPECT_EQ(Unfinished(copied), SentenceList());
   Report(0);  // an agent that starts with a wrong clock knows no recovery point
   EXPECT_EQ(Unfinished(last_), SentenceList());
+  EXPECT_FALSE(UnfinishedInitialSyncs(store_, kLog, last_)->of_files);
+}
+
+TEST_F(ShortfallTest, ACountOfPackagesReadsNoMoreAsAnInitialSyncGoesOn) {
+  const auto reads = [this] {
+    for (int i = 0; i < 50; ++i) Report(0);
+    store_.picked.clear();
+    EXPECT_TRUE(UnfinishedInitialSyncs(store_, kLog, last_)->of_files);
+    return store_.picked.size();
+  };
+  const size_t at_first = reads();
+  EXPECT_EQ(reads(), at_first);
+}
+
+TEST_F(ShortfallTest, EachDatabaseHasItsOwnFirstTransactionAndPackagesNeedNoSchema) {
+  Report(0, kRows);
+  Row("1", "bid");
+  EXPECT_EQ(Unfinished(last_), SentenceList{kRows});
+  EXPECT_FALSE(UnfinishedInitialSyncs(store_, kLog, last_)->of_rows);
+  Put(kRows, kPostDataItem, "SELECT");
+  Put("postgres/new", "writer/postgres/new/claim");
+  Put("postgres/new", TransactionItem("postgres/new", false));
+  EXPECT_EQ(Unfinished(last_), SentenceList{"postgres/new"});
+  Put("postgres/new", TransactionItem("postgres/new", true));
+  EXPECT_EQ(Unfinished(last_), SentenceList());
+}
+
+TEST_F(ShortfallTest, ADamagedRecordEndsNoInitialSync) {
+  Report(0, kRows);
+  Put(kRows, "table/s.bid", "{}");
+  ASSERT_TRUE(store_.CorruptFrame(kLog, last_));
+  Report(0);
+  Safe();
+  ASSERT_TRUE(store_.CorruptFrame(kLog, last_));
+  const InitialSyncs unfinished = *UnfinishedInitialSyncs(store_, kLog, last_);
+  EXPECT_TRUE(unfinished.of_rows);
+  EXPECT_TRUE(unfinished.of_files);
 }
 
 TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
@@ -116,7 +153,6 @@ TEST_F(ShortfallTest, AFirstCopyOfRowsEndsWithItsLastTable) {
     Put(kRows, "table/s.bid", capture::EncodeTable(table));
     Row("1", "bid");
     EXPECT_EQ(Unfinished(last_), sources) << last_;
-    EXPECT_EQ(UnfinishedInitialSyncs(store_, kLog, last_)->of_rows, !sources.empty()) << last_;
   };
   Report(0, kRows);
   Put(kRows, kPostDataItem, "SELECT");
@@ -159,10 +195,9 @@ TEST_F(ShortfallTest, AnEarlierRecordLacksAMigrationThatWasSeenLater) {
   EXPECT_TRUE(*MayLackMigration(&history, kRows, {chosen, last_, 30}));
 }
 
-TEST_F(ShortfallTest, ThePlanAndThePackagesAgreeOnFirstCopies) {
+TEST_F(ShortfallTest, ACaptureCountsFromItsFirstSignUntilItIsRetired) {
   const auto expect = [this](const SentenceList& sources) {
     EXPECT_EQ(Unfinished(last_), sources) << last_;
-    EXPECT_EQ(UnfinishedInitialSyncs(store_, kLog, last_)->of_files, !sources.empty()) << last_;
   };
   Put(kFiles, "writer/documents/files/claim");
   expect({kFiles});
