@@ -43,8 +43,8 @@ kembar_layer(replicator/core replicator USES base log)
 kembar_layer(replicator/failover replicator USES ${records} core)
 kembar_layer(replicator/link replicator USES ${records} core)
 kembar_layer(replicator/health replicator USES ${records} core text)
-kembar_layer(replicator/plan replicator USES ${records} health text)
 kembar_layer(replicator/proof replicator USES ${records})
+kembar_layer(replicator/plan replicator USES ${records} health text proof)
 kembar_layer(replicator/content replicator USES ${records} core link health plan proof)
 kembar_layer(replicator/erasure replicator USES ${records} core content health)
 kembar_layer(replicator/checkpoints replicator USES ${records} core health)
@@ -103,7 +103,7 @@ kembar_layer(tools/restore/plan plan USES ${client} replicator/plan common/json 
 kembar_layer(tools/restore/repair restore_repair USES ${client} common/mapping common/postgres common/history common/sql
   common/incidents common/settings restore/rows restore/plan)
 kembar_layer(tools/restore/changes changes USES ${client} common/mapping common/postgres common/history common/sql
-  common/files common/target replicator/proof restore/files restore/rows restore/plan restore/repair)
+  common/files common/target replicator/plan replicator/proof restore/files restore/rows restore/plan restore/repair)
 
 kembar_layer(tools/office/propose propose USES ${tool} common/mapping)
 kembar_layer(tools/office/switching switching USES ${client} replicator/failover replicator/plan common/json

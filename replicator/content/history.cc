@@ -5,64 +5,48 @@
 #include <optional>
 #include <set>
 #include <utility>
-#include <variant>
 
+#include "replicator/content/local_log_history.h"
+#include "replicator/content/record_or_empty.h"
 #include "replicator/content/rewrites.h"
 #include "replicator/log/items.h"
-#include "replicator/proof/links.h"
-#include "replicator/schema/file_walk.h"
+#include "replicator/plan/package_links.h"
 
 namespace kembar {
 namespace {
 
+// It has what Rewrites compares.
+ItemVersion VersionInIndex(const LoggedVersion& one) {
+  return {one.package,
+          one.item,
+          one.index,
+          one.time_us,
+          one.deleted ? RecordKind::kDelete : RecordKind::kPut,
+          one.bytes,
+          one.sha256};
+}
+
 class HistoryReader {
  public:
   HistoryReader(const Store& store, const std::string& log, uint64_t as_of,
-                const std::string& package)
-      : store_(store), log_(log), as_of_(as_of), package_(package), rewrites_(store, log, as_of) {}
+                const std::string& package, const PackageLinks& read)
+      : store_(store), log_(log), package_(package), read_(read), rewrites_(store, log, as_of) {}
 
   Result<PackageHistory> Run() {
-    ASSIGN_OR_RETURN(const Versions own, List(package_, ""));
-    for (size_t i = own.size(); i-- > 0;) {
-      const bool follows = i + 1 < own.size() && own[i + 1]->item == own[i]->item;
-      RETURN_IF_ERROR(Add(*own[i], follows ? own[i + 1] : nullptr));
+    std::map<std::string_view, ItemVersion> before;
+    for (const auto& [index, version] : read_.versions()) {
+      if (version.package != package_) continue;
+      const auto [last, is_new] = before.try_emplace(version.item);
+      ItemVersion own = VersionInIndex(version);
+      RETURN_IF_ERROR(Add(own, is_new ? nullptr : &last->second));
+      last->second = std::move(own);
     }
-    RETURN_IF_ERROR(ReadAttachments());
-    FindLinks();
-    for (const auto& file : links_.documents) RETURN_IF_ERROR(List("", file.first, true).status());
-    for (const auto& folder : links_.folders) RETURN_IF_ERROR(List("", folder.first).status());
-    FindLinks();
     RETURN_IF_ERROR(AddRowsOnTheWay());
-    std::map<std::string_view, Versions> files;
-    for (const auto& [index, version] : versions_) {
-      if (links_.documents.contains(version.item)) files[version.item].push_back(&version);
-    }
-    for (const auto& file : files) RETURN_IF_ERROR(AddFile(file.second));
+    for (const auto& [item, links] : links_.documents) RETURN_IF_ERROR(AddFile(item, links));
     return std::move(history_);
   }
 
  private:
-  using Versions = std::vector<const ItemVersion*>;
-
-  // Adds versions to versions_, and returns them by item, the newest first.
-  Result<Versions> List(const std::string& package, const std::string& prefix, bool exact = false) {
-    Versions found;
-    RETURN_IF_ERROR(store_.VisitItems(log_, {package, prefix, as_of_}, [&](const ItemVersion& one) {
-      if (exact && one.item != prefix) return Visit::kNextPackage;  // the shortest name is first
-      found.push_back(&versions_.try_emplace(one.index, one).first->second);
-      return Visit::kNext;
-    }));
-    return found;
-  }
-
-  // Empty if the record is damaged. The state of the package tells of that.
-  Result<std::string> PayloadAt(uint64_t index) const {
-    Result<Record> record = ReadRecord(store_, log_, index);
-    if (record.status().code() == Code::kCorrupt) return std::string();
-    RETURN_IF_ERROR(record.status());
-    return std::move(record->payload);
-  }
-
   Result<std::optional<ItemVersion>> RowAt(const std::string& package, const std::string& item,
                                            uint64_t index) const {
     Result<ItemVersion> row = FindItem(store_, log_, index, package, item);
@@ -92,44 +76,6 @@ class HistoryReader {
     history_.records[version.index] = {version.time_us, rewrite};
     history_.last_change_us = std::max(history_.last_change_us, changed_us);
     return {};
-  }
-
-  // Reads all that was ever reachable. The links then say what was so at one time.
-  Status ReadAttachments() {
-    const NameId start = HolderOfPackage(package_);
-    FileWalk<std::monostate> walk;
-    walk.Ask(start, start, {});
-    const auto read = [&](const std::vector<NameId>& holders) -> Status {
-      for (const NameId holder : holders) {
-        ASSIGN_OR_RETURN(const Versions found, List(kNoPackage, AttachmentsOf(holder)));
-        for (const ItemVersion* version : found) {
-          ASSIGN_OR_RETURN(payloads_[version->index], PayloadAt(version->index));
-          Result<Attachment> row = DecodeAttachment(payloads_[version->index]);
-          if (!row.ok()) continue;  // a deletion
-          for (const AttachmentNumber& one : row->numbers)
-            walk.Ask(start, HolderOfNumber(one.table, one.number), {});
-          attachments_[version->index] = *std::move(row);
-        }
-      }
-      return {};
-    };
-    return walk.Run(read, [](std::monostate /*way*/) {});
-  }
-
-  void FindLinks() {
-    std::vector<RecordView> entries;
-    entries.reserve(versions_.size());
-    for (const auto& [index, version] : versions_) {
-      RecordView& entry = entries.emplace_back();
-      entry.index = index;
-      entry.kind = version.kind;
-      entry.package = version.package;
-      entry.item = version.item;
-      entry.documents.assign(version.documents.begin(), version.documents.end());
-      if (const auto found = payloads_.find(index); found != payloads_.end())
-        entry.payload = found->second;
-    }
-    links_ = proof::FindLinks(package_, entries);
   }
 
   // A row outside the package counts where it begins or ends a way. Its attachment follows it.
@@ -171,16 +117,17 @@ class HistoryReader {
     return package != package_ && package != kNoPackage;
   }
 
-  // `versions` are those of one document, the oldest first.
-  Status AddFile(const Versions& versions) {
-    std::vector<proof::Link>& links = links_.documents.at(versions[0]->item);
+  Status AddFile(const std::string& item, std::vector<proof::Link> links) {
+    std::vector<ItemVersion> versions;  // the oldest first
+    for (const uint64_t index : read_.RecordsOf(item))
+      versions.push_back(VersionInIndex(read_.versions().at(index)));
     std::ranges::sort(links, {}, [](const proof::Link& one) { return one.period.from; });
     if (versions.size() > 1) {
       ASSIGN_OR_RETURN(links[0].period.from, BeginningOf(links[0]));
     }
     const ItemVersion* first = nullptr;  // the put that has brought the present content
     for (auto at = versions.begin(); at != versions.end(); ++at) {
-      const ItemVersion& put = **at;
+      const ItemVersion& put = *at;
       const proof::Link* const link = LastLinkTo(put, links);
       if (link == nullptr) continue;
       RETURN_IF_ERROR(Add(put));
@@ -188,23 +135,23 @@ class HistoryReader {
       const uint64_t end = links_.lives.at(put.index).to;
       if (end == proof::kNoEnd && link->period.to == proof::kNoEnd) continue;
       FormerFile former{.item = put.item, .end = FormerFile::End::kDetached};
-      const ItemVersion& ending = versions_.at(std::min(end, link->period.to));
+      const LoggedVersion& ending = read_.versions().at(std::min(end, link->period.to));
       if (ending.index == end) {
-        RETURN_IF_ERROR(Add(ending));
-        const auto next = std::find_if(at + 1, versions.end(), [](const ItemVersion* one) {
-          return one->kind == RecordKind::kPut;
+        RETURN_IF_ERROR(Add(VersionInIndex(ending)));
+        const auto next = std::find_if(at + 1, versions.end(), [](const ItemVersion& one) {
+          return one.kind == RecordKind::kPut;
         });
         if (!history_.records.at(end).rewrite) {
-          const bool replaced = next != versions.end() &&
-                                ((*next)->index == end ||
-                                 ((*next)->index == end + 1 && (*next)->package != put.package));
+          const bool replaced =
+              next != versions.end() &&
+              (next->index == end || (next->index == end + 1 && next->package != put.package));
           former.end = replaced ? FormerFile::End::kReplaced : FormerFile::End::kDeleted;
-        } else if (next != versions.end() && LastLinkTo(**next, links) != nullptr) {
+        } else if (next != versions.end() && LastLinkTo(*next, links) != nullptr) {
           continue;  // the same content goes on
         }
       }
       former.ended_us = ending.time_us;
-      former.newest = versions.back()->index;
+      former.newest = versions.back().index;
       RETURN_IF_ERROR(AddFormer(*std::exchange(first, nullptr), *link, std::move(former)));
     }
     return {};
@@ -224,33 +171,27 @@ class HistoryReader {
   }
 
   Status AddFormer(const ItemVersion& put, const proof::Link& link, FormerFile former) {
-    ASSIGN_OR_RETURN(const std::string payload, PayloadAt(put.index));
+    ASSIGN_OR_RETURN(const Record record, ReadRecordOrEmpty(store_, log_, put.index));
     former.received_us = put.time_us;
-    if (const Result<Document> document = DecodeDocument(payload); document.ok()) {
+    if (const Result<Document> document = DecodeDocument(record.payload); document.ok()) {
       former.received_us = document->ReceivedUs(put.time_us);
       former.size = document->size;
       former.sha256 = document->sha256;
     }
-    former.shared = IsOther(put.package);
-    if (const auto row = attachments_.find(link.last); row != attachments_.end()) {
-      if (row->second.folder.empty()) former.name = row->second.name;
-      former.shared = former.shared || IsOther(row->second.package);
-    }
+    former.name = read_.NameOf(link);
+    former.shared = IsOther(put.package) || (attachments_.contains(link.last) &&
+                                             IsOther(attachments_.at(link.last).package));
     history_.former.push_back(std::move(former));
     return {};
   }
 
   const Store& store_;
   const std::string& log_;
-  const uint64_t as_of_;
   const std::string& package_;
+  const PackageLinks& read_;
+  const proof::Links& links_ = read_.links();
+  const std::map<uint64_t, Attachment>& attachments_ = read_.attachments();
   Rewrites rewrites_;
-
-  // All three by index. Only attachments have their payloads here.
-  std::map<uint64_t, ItemVersion> versions_;
-  std::map<uint64_t, std::string> payloads_;
-  std::map<uint64_t, Attachment> attachments_;
-  proof::Links links_;
   PackageHistory history_;
 };
 
@@ -258,8 +199,11 @@ class HistoryReader {
 
 Result<PackageHistory> HistoryOfPackage(const Store& store, const std::string& log, uint64_t as_of,
                                         const std::string& package) {
-  if (package.empty() || package == kNoPackage) return PackageHistory();
-  return HistoryReader(store, log, as_of, package).Run();
+  // The state of the package tells of damage.
+  LocalLogHistory local(&store, {.log = log, .as_of = as_of}, SkippingDamage());
+  ASSIGN_OR_RETURN(const PackageLinks read,
+                   PackageLinks::Read(&local, package, as_of, PackageLinks::With::kAllRecords));
+  return HistoryReader(store, log, as_of, package, read).Run();
 }
 
 }  // namespace kembar

@@ -24,7 +24,8 @@ Status LocalLogHistory::Versions(const HistoryQuery& query, const Each& each) {
                         .as_of = Resolved(query.as_of),
                         .versions_max = query.VersionsMax(),
                         .brief = query.brief && !query.referring,
-                        .living = query.living && !query.older};
+                        .living = query.living && !query.older,
+                        .exact = query.exact};
   Result<bool> more = true;
   RETURN_IF_ERROR(ForEachVersion(store_, scope_.log, items, [&](const ItemVersion& one) {
     more = Give(query, one, each);

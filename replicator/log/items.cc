@@ -55,6 +55,8 @@ Status ForEachVersion(const ItemIndex& index, const std::string& log, const Item
                         .living = query.living,
                         .package_prefix = query.package_prefix};
   return index.VisitItems(log, range, [&](const ItemVersion& version) {
+    // The shortest name comes first.
+    if (query.exact && version.item != query.item_prefix) return Visit::kNextPackage;
     if (given == 0 || version.item != item || version.package != package) {
       package = version.package;
       item = version.item;

@@ -29,6 +29,7 @@ struct ItemQuery {
   uint64_t versions_max = 1;    // how many versions of each item, from the newest
   bool brief = false;           // the visitor gets only some fields; see ItemRange::brief
   bool living = false;          // only items that are not deleted; see ItemRange::living
+  bool exact = false;           // only the item whose whole name is `item_prefix`
 };
 // Visits the versions by package and item, the newest version first. Deletions are versions too.
 Status ForEachVersion(const ItemIndex& index, const std::string& log, const ItemQuery& query,

@@ -68,6 +68,7 @@ struct HistoryQuery {
   bool brief = false;               // sizes, hashes and documents may be left out, which is faster
   uint32_t older_max = UINT32_MAX;  // with `older`: at most so many versions of each item
   std::string package_prefix = {};
+  bool exact = false;  // items with a longer name than `prefix` may be left out, which is faster
 
   uint32_t VersionsMax() const { return older ? older_max : 1; }
   auto operator<=>(const HistoryQuery&) const = default;

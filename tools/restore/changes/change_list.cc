@@ -7,8 +7,9 @@
 #include <utility>
 
 #include "replicator/log/record.h"
+#include "replicator/plan/package_links.h"
 #include "replicator/schema/row.h"
-#include "tools/restore/changes/needed_files_history.h"
+#include "tools/restore/changes/concurrent_calls.h"
 #include "tools/restore/repair/reinserted_rows.h"
 
 namespace kembar::changes {
@@ -61,7 +62,7 @@ class PairCounter {
 struct ChangeListing {
   LogReader* log;
   restore::ReinsertedRows reinserted;
-  // For each package of the query: NeededFilesHistory::NumberedRows.
+  // For each package of the query: PackageLinks::NumberedRows.
   std::map<std::string, std::multimap<std::string, proof::Period>> numbered = {};
 
   // The packages of the query that this row has led to a file.
@@ -278,7 +279,10 @@ Result<ChangeList> ListChanges(LogReader* log, const ChangeQuery& query) {
   ASSIGN_OR_RETURN(scan.after, BoundaryUpTo(log, std::min(query.after, newest.index)));
   ChangeListing listing{log, {log, {}}};
   for (const std::string& package : query.packages) {
-    ASSIGN_OR_RETURN(const NeededFilesHistory history, NeededFilesHistory::Read(log, package, {}));
+    LogReader now = log->AsOf({});
+    ASSIGN_OR_RETURN(const PackageLinks history,
+                     PackageLinks::Read(&now, package, kNewestRecord, PackageLinks::With::kNothing,
+                                        CallConcurrently));
     listing.numbered[package] = history.NumberedRows();
   }
   const RowFilter fits = [&](const Version& row) {

@@ -6,32 +6,28 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <future>
-#include <map>
 #include <vector>
 
 #include "replicator/base/status.h"
 
 namespace kembar::changes {
 
-// Calls `call(key, &value)` for each entry. After an error, no further call starts.
-template <class Key, class Value, class Call>
-Status FillConcurrently(std::map<Key, Value>* entries, const Call& call) {
+// Calls `call` with each number below `count`. After an error, no further call starts.
+inline Status CallConcurrently(size_t count, const std::function<Status(size_t)>& call) {
   constexpr size_t kCallsAtOnce = 24;  // a node gives one caller 64 streams
-  std::vector<std::pair<const Key, Value>*> all;
-  all.reserve(entries->size());
-  for (auto& entry : *entries) all.push_back(&entry);
   std::atomic<size_t> next = 0;
   const auto work = [&]() -> Status {
-    for (size_t at = next++; at < all.size(); at = next++) {
-      Status done = call(all[at]->first, &all[at]->second);
+    for (size_t at = next++; at < count; at = next++) {
+      Status done = call(at);
       if (done.ok()) continue;
-      next = all.size();
+      next = count;
       return done;
     }
     return {};
   };
-  std::vector<std::future<Status>> workers(std::min(kCallsAtOnce, all.size()));
+  std::vector<std::future<Status>> workers(std::min(kCallsAtOnce, count));
   for (auto& worker : workers) worker = std::async(std::launch::async, work);
   for (auto& worker : workers) RETURN_IF_ERROR(worker.get());
   return {};

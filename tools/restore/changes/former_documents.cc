@@ -2,13 +2,15 @@
 #include "tools/restore/changes/former_documents.h"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
 
+#include "replicator/plan/package_links.h"
 #include "tools/restore/changes/concurrent_calls.h"
-#include "tools/restore/changes/needed_files_history.h"
 #include "tools/restore/changes/reinsertions.h"
+#include "tools/restore/plan/item_versions.h"
 #include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
@@ -45,9 +47,8 @@ bool HasSeveralContents(const restore::ItemVersions& versions) {
 
 class FormerDocumentFinder {
  public:
-  FormerDocumentFinder(LogReader* log, const std::string& package, const v1::AsOf& as_of,
-                       const NeededFilesHistory& history)
-      : log_(log), package_(package), as_of_(as_of), history_(history) {}
+  FormerDocumentFinder(LogReader* log, const std::string& package, const PackageLinks& history)
+      : log_(log), package_(package), history_(history) {}
 
   Result<FormerDocuments> Run() {
     for (const auto& [item, links] : history_.links().documents) {
@@ -56,21 +57,19 @@ class FormerDocumentFinder {
         return std::tuple(one.period.to == proof::kNoEnd, one.way != proof::Way::kOwn,
                           one.period.to);
       };
-      files_[item].link = std::ranges::max(links, {}, rank);
+      files_[item] = FileOf(item, std::ranges::max(links, {}, rank));
       const auto from = [](const proof::Link& one) { return one.period.from; };
-      arrivals_.emplace(history_.TimeOf(from(std::ranges::min(links, {}, from))), item);
+      arrivals_.emplace(TimeOf(from(std::ranges::min(links, {}, from))), item);
     }
-    RETURN_IF_ERROR(FillConcurrently(
-        &files_, [this](const std::string& item, File* file) { return ReadFile(item, file); }));
     FormerDocuments former;
     for (const auto& [item, file] : files_) {
       if (!file.has_left() && HasSeveralContents(file.versions)) former.rewritten.insert(item);
       if (!file.has_left() || IsRenamed(item, file)) continue;
-      for (const auto& one : file.breaks) changes_[history_.TimeOf(one.index)][one.index] = {};
+      for (const auto& one : file.breaks) changes_[TimeOf(one.index)][one.index] = {};
     }
-    RETURN_IF_ERROR(FillConcurrently(&changes_, [this](int64_t, auto* batch) -> Status {
+    RETURN_IF_ERROR(CallConcurrently(changes_.size(), [this](size_t at) -> Status {
       BreakingChange last;
-      for (auto& [index, change] : *batch) {
+      for (auto& [index, change] : std::next(changes_.begin(), static_cast<int64_t>(at))->second) {
         if (index > last.end) {
           ASSIGN_OR_RETURN(last, ReadBreakingChange(log_, package_, index));
         }
@@ -91,40 +90,46 @@ class FormerDocumentFinder {
     restore::ItemVersions versions;
     uint64_t put = 0;  // the package's last version; 0: the log has none
     Digest sha256{};
-    std::vector<NeededFilesHistory::BrokenReference> breaks;
+    std::vector<PackageLinks::BrokenReference> breaks = {};
 
     bool has_left() const { return link.period.to != proof::kNoEnd; }
   };
 
-  // A search of all packages is slow, so it comes last.
-  Status ReadFile(const std::string& item, File* file) const {
+  int64_t TimeOf(uint64_t index) const { return history_.versions().at(index).time_us; }
+
+  // What other packages did with the path counts only if the file is not where it is expected.
+  restore::ItemVersions VersionsOf(const std::string& item) const {
     const bool own = std::ranges::count(history_.links().documents.at(item), proof::Way::kOwn,
                                         &proof::Link::way) != 0;
-    for (const std::string& package : {own ? package_ : kNoPackage, std::string()}) {
-      ASSIGN_OR_RETURN(auto listed, restore::ListVersions(log_, package, item, as_of_, true));
-      file->versions = std::move(listed[item]);
-      if (!file->versions.empty() && !(own && file->versions[0].deleted)) break;
+    restore::ItemVersions all, here;
+    const std::set<uint64_t>& records = history_.RecordsOf(item);
+    for (auto at = records.rbegin(); at != records.rend(); ++at) {
+      all.push_back(history_.versions().at(*at));
+      if (all.back().package == (own ? package_ : kNoPackage)) here.push_back(all.back());
     }
-    const uint64_t end = file->link.period.to;
+    return here.empty() || (own && here[0].deleted) ? all : here;
+  }
+
+  File FileOf(const std::string& item, const proof::Link& link) const {
+    File file{link, VersionsOf(item)};
+    const uint64_t end = link.period.to;
     const restore::HeldUntil held =
-        file->has_left() ? restore::HeldUntil{end - 1, history_.TimeOf(end)} : restore::HeldUntil();
-    const auto chosen = restore::ChooseDocument(file->versions, {file->link.stated}, {}, held);
-    if (!chosen || chosen->doubtful) return {};
-    file->put = chosen->placed.index;
-    file->sha256 = chosen->placed.document.sha256;
-    if (!file->has_left()) return {};
-    file->breaks = history_.BreaksOf(file->link);
-    std::erase_if(file->breaks, [&](const auto& one) {
-      return history_.TimeOf(one.index) - held.time_us > restore::kDeletionGapUs;
+        file.has_left() ? restore::HeldUntil{end - 1, TimeOf(end)} : restore::HeldUntil();
+    const auto chosen = restore::ChooseDocument(file.versions, {link.stated}, {}, held);
+    if (!chosen || chosen->doubtful) return file;
+    file.put = chosen->placed.index;
+    file.sha256 = chosen->placed.document.sha256;
+    if (file.has_left()) file.breaks = history_.BreaksOf(link);
+    std::erase_if(file.breaks, [&](const auto& one) {
+      return TimeOf(one.index) - held.time_us > restore::kDeletionGapUs;
     });
-    return {};
+    return file;
   }
 
   // The documents that the package got in the transaction in which it lost this one.
   std::vector<const File*> Replacements(const std::string& item, const File& file) const {
     std::vector<const File*> found;
-    for (auto [at, end] = arrivals_.equal_range(history_.TimeOf(file.link.period.to)); at != end;
-         ++at) {
+    for (auto [at, end] = arrivals_.equal_range(TimeOf(file.link.period.to)); at != end; ++at) {
       if (at->second != item) found.push_back(&files_.at(at->second));
     }
     return found;
@@ -144,14 +149,14 @@ class FormerDocumentFinder {
     if (file.put == 0) return;
     const proof::Link& link = file.link;
     RemovedDocument removed{item, history_.NameOf(link), file.put, link.period.to,
-                            history_.TimeOf(link.period.to)};
+                            TimeOf(link.period.to)};
     removed.replaced = link.way != proof::Way::kOwn && !Replacements(item, file).empty();
     bool by_change = false, can_undo = true, brings_file = false;
     for (const auto& one : file.breaks) {
-      const BreakingChange& change = changes_.at(history_.TimeOf(one.index)).at(one.index);
+      const BreakingChange& change = changes_.at(TimeOf(one.index)).at(one.index);
       const bool deletes = change.deleted.contains(one.row);
       // A bid that was withdrawn afterwards must not return with its document.
-      if (deletes && one.row == link.row && history_.TimeOf(one.index) != removed.time_us) continue;
+      if (deletes && one.row == link.row && TimeOf(one.index) != removed.time_us) continue;
       removed.rows.insert(one.row);
       removed.changes.insert(change.end);
       by_change = by_change || change.is_change;
@@ -167,8 +172,7 @@ class FormerDocumentFinder {
 
   LogReader* const log_;
   const std::string& package_;
-  const v1::AsOf& as_of_;
-  const NeededFilesHistory& history_;
+  const PackageLinks& history_;
   std::map<std::string, File> files_;
   std::multimap<int64_t, std::string> arrivals_;  // when the package got each document
   std::map<int64_t, std::map<uint64_t, BreakingChange>> changes_;  // by time and record
@@ -178,8 +182,11 @@ class FormerDocumentFinder {
 
 Result<FormerDocuments> FindFormerDocuments(LogReader* log, const std::string& package,
                                             const v1::AsOf& as_of) {
-  ASSIGN_OR_RETURN(const NeededFilesHistory history, NeededFilesHistory::Read(log, package, as_of));
-  return FormerDocumentFinder(log, package, as_of, history).Run();
+  LogReader then = log->AsOf(as_of);
+  ASSIGN_OR_RETURN(const PackageLinks history,
+                   PackageLinks::Read(&then, package, kNewestRecord, PackageLinks::With::kContents,
+                                      CallConcurrently));
+  return FormerDocumentFinder(log, package, history).Run();
 }
 
 }  // namespace kembar::changes

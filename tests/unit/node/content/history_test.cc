@@ -5,6 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/content/inventory.h"
+#include "replicator/content/local_log_history.h"
+#include "replicator/plan/package_links.h"
 #include "replicator/schema/database_items.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
@@ -92,6 +94,34 @@ TEST_F(PackageHistoryTest, ARowOfTheTableOfFilesChangesThePackage) {
   const uint64_t gone = Delete("-", "row/s.f/7");
   Delete("-", item);
   EXPECT_EQ(LastChange("p/1"), gone);
+}
+
+TEST_F(PackageHistoryTest, ADamagedAttachmentEndsItsLinkWhateverElseIsRead) {
+  using enum PackageLinks::With;
+  const uint64_t file = File("bid");
+  Put("-", "document/a.bak", "of nobody");
+  const uint64_t plain = Put("p/1", "row/s.t/1", "{}");
+  Put("-", AttachmentItem({HolderOfPackage("p/1"), 2}),
+      EncodeAttachment({"row/s.t/1", "p/1", {{"s.f", "7"}}}));
+  const std::string item = AttachmentItem({HolderOfNumber("s.f", "7"), 3});
+  const uint64_t linked = Put("-", item, EncodeAttachment({"row/s.f/7", "-", {}, "document/a"}));
+  Put("-", item, EncodeAttachment({"row/s.f/7", "-", {}, "document/b"}));
+  ASSERT_TRUE(store_.CorruptFrame(kLog, last_));
+
+  LocalLogHistory strict(&store_, {.log = kLog}), log(&store_, {.log = kLog}, SkippingDamage());
+  EXPECT_EQ(PackageLinks::Read(&strict, "p/1", last_, kNothing).status().code(), Code::kCorrupt);
+  for (const PackageLinks::With with : {kNothing, kContents, kAllRecords}) {
+    const PackageLinks read = *PackageLinks::Read(&log, "p/1", last_, with);
+    const proof::Link& link = read.links().documents.at("document/a").at(0);
+    EXPECT_EQ(link.period, (proof::Period{linked, last_}));
+    EXPECT_EQ(read.BreaksOf(link).at(0).index, last_);
+    EXPECT_EQ(read.NumberedRows().count("row/s.f/7"), 1U);
+    EXPECT_TRUE(read.RecordsOf("document/a.bak").empty());
+    EXPECT_EQ(read.versions().contains(plain), with == kAllRecords);
+    EXPECT_EQ(read.versions().contains(file), with != kNothing);
+    if (with == kNothing) continue;
+    EXPECT_EQ(read.versions().at(file).payload.empty(), with == kAllRecords);
+  }
 }
 
 TEST_F(PackageHistoryTest, ANewMappingChangesAndDeletesNothing) {
