@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "replicator/schema/items.h"
+#include "replicator/schema/other_data.h"
 
 namespace kembar {
 namespace {
