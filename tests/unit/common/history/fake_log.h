@@ -71,8 +71,8 @@ class FakeLog : public LogReader {
                         .index = index,
                         .time_us = static_cast<int64_t>(index) * 1'000'000,
                         .deleted = deleted,
-                        .sha256 = deleted ? Digest{} : Sha256({payload}),
                         .payload = payload,
+                        .sha256 = deleted ? Digest{} : Sha256({payload}),
                         .source = source});
     return index;
   }
