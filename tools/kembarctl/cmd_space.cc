@@ -24,8 +24,7 @@ uint64_t BytesOfLog(const v1::LogStatus& log) {
 using MeasuredWal = Result<std::optional<office::WalUse>>;
 
 bool HasWalOnItsDisk(const client::NodeView& node, const MeasuredWal& wal) {
-  const std::string& disk = node.status.disk().id();
-  return wal.ok() && wal->has_value() && !disk.empty() && disk == (*wal)->disk.id;
+  return wal.ok() && wal->has_value() && node.status.has_disk() && node.name == (*wal)->site;
 }
 
 // An empty `log` stands for all logs of the node.

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/wal_use.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "node/config/config.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/access_facts.h"
@@ -19,6 +22,7 @@ Status AskWhatKeepsWal(const std::string& dsn, const std::string& own_slot, WalU
   const std::optional<std::string> port = LocalPortOf(dsn);
   if (!port) return {Code::kUnavailable, Msg("{} is not responding", {"PostgreSQL"})};
   ASSIGN_OR_RETURN(const auto server, ConnectToLocal({"postgres", *port}));
+  RETURN_IF_ERROR(server->Execute("SET statement_timeout = '5s'"));
   ASSIGN_OR_RETURN(const postgres::Rows state, server->Query(R"sql(
     SELECT current_setting('data_directory'),
       last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_stat_archiver)sql"));
@@ -30,11 +34,18 @@ Status AskWhatKeepsWal(const std::string& dsn, const std::string& own_slot, WalU
     FROM pg_replication_slots ORDER BY 2 DESC)sql"));
   for (const auto& row : slots) {
     const std::string name = postgres::Text(row[0]);
-    wal->slots.push_back({name, postgres::Number(row[1]),
-                          !own_slot.empty() && name.starts_with(own_slot),
-                          postgres::Text(row[2]) == "t"});
+    wal->slots.push_back(
+        {name, postgres::Number(row[1]), name == own_slot, postgres::Text(row[2]) == "t"});
   }
   return {};
+}
+
+// The node's own id of its disk would not do: in a container, its sandbox has another boot id.
+std::string SiteOnDisk(const std::string& id) {
+  const Result<NodeConfig> node = LoadConfig(std::string(common::kConfigDir) + "/kembard.toml");
+  if (!node.ok()) return {};
+  const Result<FileSystemSpace> disk = MeasureDisk(node->data);
+  return disk.ok() && !id.empty() && disk->id == id ? node->name : "";
 }
 
 Msg WhatSlotKeeps(const WalUse::Slot& slot, const std::string& place) {
@@ -72,8 +83,11 @@ Result<std::optional<WalUse>> MeasureWalUse() {
     if (!cluster) return none;
     wal.dir = cluster->data_dir / "pg_wal";
   }
-  ASSIGN_OR_RETURN(wal.files, common::MeasureWal(wal.dir));
+  const Result<common::WalFiles> files = common::MeasureWal(wal.dir);
+  if (!files.ok() && ::geteuid() != 0) return Status(Code::kDenied, Msg("only root can do this"));
+  ASSIGN_OR_RETURN(wal.files, files);
   ASSIGN_OR_RETURN(wal.disk, MeasureDisk(wal.dir));
+  wal.site = SiteOnDisk(wal.disk.id);
   return std::optional(std::move(wal));
 }
 

@@ -25,6 +25,7 @@ struct WalUse {
 
   std::string dir = {};
   std::string place = {};  // as in postgres_command.h
+  std::string site = {};   // this server's, if its node stores its data on the same disk
   FileSystemSpace disk = {};
   common::WalFiles files = {};
   Status asked = {};  // why the server did not tell the following

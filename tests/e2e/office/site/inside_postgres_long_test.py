@@ -118,6 +118,12 @@ class InsidePostgresTest(unittest.TestCase):
         self.assertRegex(self.shown("space", "archive_command fails"),
                          r"inactive replication slot forgotten.*Never delete anything in /srv/pg/pg_wal")
 
+        wal = "/mnt/$HOSTNAME/wal"  # on the node's disk
+        tebo.type(f"{PG_CTL} stop; mv /srv/pg/pg_wal {wal}; ln -s {wal} /srv/pg/pg_wal; {PG_CTL} start")
+        sites = {site["name"]: site["wal_bytes"] for site in tebo.ask("space")["sites"]}
+        self.assertIsNone(sites["jambi"])
+        self.assertGreater(sites["tebo"], 6 << 24)
+
     def test_a_superuser_with_a_password(self):
         tebo = self.tebo
         tebo.sql("ALTER ROLE postgres PASSWORD 'secret'")
