@@ -127,8 +127,9 @@ class ServerLogReading {
   }
 
  private:
-  // While the server is serving, FATAL ends only a session. The end of a file may show neither.
-  enum class Phase { kUnknown, kServing, kNotServing };
+  // While the server is serving, FATAL ends only a session. That is assumed until the log shows
+  // something else, because it may begin anywhere.
+  enum class Phase { kServing, kNotServing };
   struct Entry {
     std::string text = {};
     bool is_of_server = false;  // its DETAIL and CONTEXT may be shown
@@ -172,12 +173,17 @@ class ServerLogReading {
   void TakeNotice(const ServerLogLine& one) {
     open_ = nullptr;
     if (one.QuotesAClient()) return;
-    if (one.SaysReady()) return Forget(Phase::kServing);
+    // Sessions may go on after a shutdown request.
+    if (one.SaysReady() || LogLineHas(one.text, {"shutdown request"}))
+      return Forget(Phase::kServing);
     // The version, with its compiler, is not translated.
-    if (LogLineHas(one.text, {"starting PostgreSQL", ", compiled by ", "redirecting log output",
-                              "shutdown request"}))
+    if (LogLineHas(one.text, {"starting PostgreSQL", ", compiled by ", "redirecting log output"}))
       return Forget(Phase::kNotServing);
-    if (LogLineHas(one.text, {"database system is shut down"})) return BlameLastFatal();
+    if (LogLineHas(one.text, {"database system is shut down", "exited with exit code"}) &&
+        !LogLineHas(one.text, {"worker"})) {
+      phase_ = Phase::kNotServing;
+      return BlameLastFatal();
+    }
     last_fatal_ = {};
     if (LogLineHas(one.text, {"was terminated by signal"})) {  // its DETAIL is a statement
       if (stopped_by_.text.empty()) stopped_by_ = {std::string(one.line)};
@@ -209,7 +215,7 @@ class ServerLogReading {
     *open_ = std::move(entry);
   }
 
-  Phase phase_ = Phase::kUnknown;
+  Phase phase_ = Phase::kServing;
   bool start_has_failed_ = false;  // so the next entry is of another start
   Entry stopped_by_, last_fatal_, last_notice_;
   Entry* open_ = nullptr;  // the one that a following DETAIL or HINT explains
@@ -219,8 +225,14 @@ class ServerLogReading {
 }  // namespace
 
 void ErrorTally::Add(std::string_view message, std::string_view line) {
-  std::string key(message);
-  std::erase_if(key, [](char c) { return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'F'); });
+  std::string key;
+  // Positions in the WAL and the names of its files are hexadecimal.
+  for (size_t at = 0; at < message.size();) {
+    const size_t end = std::min(message.find_first_not_of("0123456789ABCDEF", at), message.size());
+    const std::string_view run = message.substr(at, std::max<size_t>(end - at, 1));
+    if (run.find_first_of("0123456789") == run.npos) key += run;
+    at += run.size();
+  }
   if (const size_t count = ++counts_[key]; count > 1) last_repeated_ = {ShownLogLine(line), count};
 }
 

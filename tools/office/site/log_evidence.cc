@@ -24,6 +24,8 @@
 namespace kembar::office {
 namespace {
 
+constexpr uintmax_t kLogTailBytes = 1 << 20;
+
 // Each start rewrites this file once it has read its configuration.
 std::filesystem::path MarkOfLastStart(const InstalledCluster& cluster) {
   return cluster.data_dir / "postmaster.opts";
@@ -70,19 +72,20 @@ void AddNewestLogFile(const InstalledCluster& cluster, bool is_plain, ServerLogP
   }
 }
 
+// It begins with a line break if the file has more before it.
 Result<std::string> TailOfLogFile(const std::filesystem::path& file) {
-  constexpr uintmax_t kTailBytes = 1 << 20;
   const Awaiting awaiting(Awaited::kPath, file.native());
   std::error_code error;
   const uintmax_t size = std::filesystem::file_size(file, error);  // it fails for a pipe
   if (error) return FileError(Msg::Plain(file.native()), error);
   std::ifstream in(file);
   if (!in) return SystemError(Msg::Plain(file.native()));
-  in.seekg(static_cast<std::streamoff>(size - std::min(size, kTailBytes)));
-  std::string tail(kTailBytes, '\0');
-  tail.resize(static_cast<size_t>(in.read(tail.data(), kTailBytes).gcount()));
+  in.seekg(static_cast<std::streamoff>(size - std::min(size, kLogTailBytes)));
+  std::string tail(kLogTailBytes, '\0');
+  tail.resize(static_cast<size_t>(in.read(tail.data(), kLogTailBytes).gcount()));
   if (in.bad()) return SystemError(Msg::Plain(file.native()));
-  if (size > kTailBytes) tail.erase(0, tail.find('\n'));  // the rest of a line may be a statement's
+  if (size > kLogTailBytes)
+    tail.erase(0, tail.find('\n'));  // the rest of a line may be a statement's
   return tail;
 }
 
@@ -102,6 +105,7 @@ Result<std::string> JournalOfUnit(const std::string& unit, std::vector<std::stri
 struct ReadServerLog {
   std::string where;  // a file, a folder or a command
   Result<postgres::ServerErrors> errors;
+  bool is_cut = false;  // only its end was read
 };
 
 // The last one has the entries of a server that has started. There is at least one.
@@ -128,7 +132,10 @@ std::vector<ReadServerLog> ReadServerLogs(const InstalledCluster& cluster) {
   // The user postgres may have made any of these files a link to one that only root may read.
   const auto read_files = [&] {
     places = FindServerLogs(cluster, standard_error);
-    for (const auto& file : places.files) logs.push_back({file, parsed(TailOfLogFile(file))});
+    for (const auto& file : places.files) {
+      const Result<std::string> tail = TailOfLogFile(file);
+      logs.push_back({file, parsed(tail), tail.ok() && tail->starts_with('\n')});
+    }
     return Status();
   };
   const std::optional<SystemUser> user = FindUser("postgres");
@@ -222,9 +229,14 @@ std::vector<CheckResult> EvidenceOfServerLog(const std::string& dir) {
                     {log.where, log.errors.status().what()}));
   }
   const postgres::RepeatedError& error = log.errors->repeated;
+  if (error.line.empty() && log.is_cut) {
+    return note(Msg("only the end of PostgreSQL's log ({}) was read. Look there for earlier errors",
+                    {log.where}));
+  }
   if (error.line.empty()) return {};
-  return note(Msg("the last repeated error in PostgreSQL's log ({}) occurred {} {time|times}: {}",
-                  {log.where, CountMsg(error.count), error.line}));
+  return note(
+      Msg("the last repeated error in PostgreSQL's log ({}) occurred at least {} {time|times}: {}",
+          {log.where, CountMsg(error.count), error.line}));
 }
 
 postgres::RepeatedError RepeatedErrorOfService(std::string_view journal) {
@@ -261,8 +273,9 @@ std::vector<CheckResult> EvidenceOfJournals(const std::string& dir) {
     const postgres::RepeatedError error = RepeatedErrorOfService(*journal);
     if (error.line.empty()) continue;
     notes.push_back(NoteOfLog(
-        unit, Msg("the last repeated error in the journal of {} occurred {} {time|times}: {}",
-                  {unit, CountMsg(error.count), error.line})));
+        unit,
+        Msg("the last repeated error in the journal of {} occurred at least {} {time|times}: {}",
+            {unit, CountMsg(error.count), error.line})));
   }
   return notes;
 }

@@ -75,6 +75,12 @@ TEST(LastServerError, IsNoErrorOfASessionOrOfAnEarlierStart) {
 TEST(LastServerError, IsOfAStartThatFailsAfterTheServerWasKilled) {
   const std::string killed = kServerIsReady + std::string("7 FATAL:  out of memory\n");
   EXPECT_EQ(LastServerError(killed), "") << "it has ended only a session";
+  EXPECT_EQ(
+      LastServerError("7 FATAL:  out of memory\n1 LOG:  process was terminated by signal 9\n"),
+      "1 LOG:  process was terminated by signal 9");
+  EXPECT_EQ(
+      LastServerError("7 FATAL:  no checkpoint\n1 LOG:  startup process exited with exit code 1\n"),
+      "7 FATAL:  no checkpoint");
   const std::string failed = "pg_ctl: could not start server\nExamine the log output.\n";
   EXPECT_EQ(LastServerError(killed + "8 FATAL:  lock file is empty\n" + failed),
             "8 FATAL:  lock file is empty");
@@ -111,6 +117,7 @@ TEST(RepeatedServerError, IsTheLastOneThatCameMoreThanOnce) {
           .repeated;
   EXPECT_EQ(error.line, "5 ERROR:  invalid page in block 7");
   EXPECT_EQ(error.count, 3U);
+  EXPECT_EQ(FindServerErrors("ERROR:  no table A\nERROR:  no table B\n").repeated.line, "");
 }
 
 TEST(RepeatedServerError, IsNoRefusedLoginOfRoot) {
