@@ -51,7 +51,10 @@ class HubPage : HtmlPage {
           offices_.empty() ? MsgPattern() : MsgPattern("Name of an office"));
     ReadCountsAndValues();
     HubVerdict(worst);
-    if (reader_.late) LateDetails(this);
+    if (reader_.late) {
+      ReloadSoon();
+      LateDetails(this);
+    }
     SituationFacts own;
     for (const Alarm& alarm : own_alarms_) own.alarms.push_back({alarm, {node_.node}});
     NextStepsSection(own, this);

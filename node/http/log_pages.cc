@@ -186,10 +186,11 @@ void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* 
 }
 
 void LateDetails(HtmlPage* page) {
-  page->ReloadSoon();
-  page->Paragraph(page->Say(
-      MsgPattern("The details are not known yet, because this server has not read them in time. "
-                 "This page reloads until they are ready.")));
+  page->Html("<p>{} ", {page->Say(MsgPattern("The details are not known yet, because this server "
+                                             "has not read them in time."))});
+  page->Link("./", {{"log", page->Asked("log")}, {"wait", "1"}},
+             page->Say(MsgPattern("Wait for the details")));
+  page->Html("</p>\n");
 }
 
 std::string NodeLine(const NodeSnapshot& node, const PageWording& wording) {

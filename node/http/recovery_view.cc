@@ -22,7 +22,7 @@ struct OutageSearch {
 };
 
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
-                                  const std::string& only, bool offers) {
+                                  const std::string& only, const ReadRules& rules, bool offers) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
   const ShortfallScope scope{
       .as_of = outage.left_at,
@@ -30,7 +30,7 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
       .safe_until_us = outage.cause == OutageCause::kIncident ? 0 : outage.safe_until_us,
       .offers = offers};
   OutageSearch search;
-  LocalLogHistory history(access.context.store, access.context.scope, access.Rules());
+  LocalLogHistory history(access.context.store, access.context.scope, rules);
   std::map<std::string, bool> packages;
   if (only.empty()) {
     ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders(scope.as_of));
@@ -49,16 +49,21 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
 }
 
 Result<AccountInTime> ReadAccountOfOutage(const LogAccess& access, const Outage& outage) {
-  LocalLogHistory history(access.context.store, access.context.scope, access.Rules());
+  bool skipped = false;  // a damaged record may be about any file
+  ReadRules rules = access.Rules();
+  rules.skipped = [&skipped](const SkippedRecords& /*which*/) { skipped = true; };
+  LocalLogHistory history(access.context.store, access.context.scope, rules);
   AccountScope scope{.as_of = outage.left_at,
                      .last = outage.left_at,
                      .safe_until_us = outage.safe_until_us,
                      .captures = access.node->logs.at(access.log()).proof.captures};
-  return FindAccountInTime(&history, access.Rules(), scope, [&]() -> Result<RecoveryAccount> {
-    ASSIGN_OR_RETURN(const OutageSearch search, SearchOutage(access, outage, {}, /*offers=*/false));
+  return FindAccountInTime(&history, rules, scope, [&]() -> Result<RecoveryAccount> {
+    ASSIGN_OR_RETURN(const OutageSearch search,
+                     SearchOutage(access, outage, {}, rules, /*offers=*/false));
     scope.has_unassigned = search.has_unassigned;
     ASSIGN_OR_RETURN(RecoveryAccount account,
                      FindRecoveryAccount(&history, scope, search.shortfall));
+    if (skipped) account.proof = FileProof::kNone;
     return AccountForReader(access, std::move(account));
   });
 }
@@ -67,7 +72,8 @@ Result<AccountInTime> ReadAccountOfOutage(const LogAccess& access, const Outage&
 
 Result<Shortfall> ShortfallOf(const LogAccess& access, const Outage& outage,
                               const std::string& only) {
-  ASSIGN_OR_RETURN(OutageSearch search, SearchOutage(access, outage, only, /*offers=*/true));
+  ASSIGN_OR_RETURN(OutageSearch search,
+                   SearchOutage(access, outage, only, access.Rules(), /*offers=*/true));
   Shortfall found = std::move(search.shortfall);
   if (!found.unknown.empty() && !access.SeesDetails())
     found.unknown = Msg("the log cannot be read");

@@ -96,6 +96,7 @@ class StatusPage : HtmlPage {
     if (ForStaff()) NotesSection();
     if (access_.ok()) {
       PackagesSection(*access_, seen_, this);
+      if (seen_.status().code() == Code::kTimeout && Asked("wait").empty()) LateDetails(this);
     } else {
       CountsSection();
     }
@@ -421,6 +422,7 @@ class StatusPage : HtmlPage {
       Paragraph(line);
     }
     if (reader_.late) {
+      ReloadSoon();
       LateDetails(this);
     } else {
       Paragraph(Say(FailurePattern(access_.status())));
@@ -536,7 +538,8 @@ std::optional<HttpAnswer> RenderInTime(const NodeSnapshot& snapshot, const HttpQ
 
 HttpAnswer RenderStatusPage(const NodeSnapshot& snapshot, const HttpQuery& query,
                             const PackageReader& packages) {
-  if (packages.calls == nullptr || AsksForPackages(HtmlPage(query, snapshot.wall_us)))
+  const HtmlPage asked(query, snapshot.wall_us);
+  if (packages.calls == nullptr || AsksForPackages(asked) || !asked.Asked("wait").empty())
     return RenderLogOrHub(snapshot, query, packages);
   if (std::optional<HttpAnswer> whole = RenderInTime(snapshot, query, packages))
     return *std::move(whole);

@@ -238,6 +238,10 @@ bool IsCaptureSource(std::string_view source) {
 
 }  // namespace
 
+int64_t ReportStaleMs(int64_t source_silence_ms) {
+  return std::max(source_silence_ms / 20, kRecoveryPointStaleMs);
+}
+
 Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of) {
   std::set<std::string> sources;
   for (const std::string prefix :
@@ -333,7 +337,7 @@ class RecoveryPoints::Prover {
     ASSIGN_OR_RETURN(const Reading reading, Read(source.source, source.index));
     const CaptureReport& report = reading.report;
     const int64_t age_ms = source.silent_ms + report.behind_ms;
-    const int64_t limit_ms = std::max(node_.source_silence_ms / 20, kRecoveryPointStaleMs);
+    const int64_t limit_ms = ReportStaleMs(node_.source_silence_ms);
     const bool stale = reading.inferred ? source.silent_ms >= node_.source_silence_ms / 3
                                         : source.silent_ms > limit_ms ||
                                               age_ms > limit_ms + report.slack_s * 1'000;

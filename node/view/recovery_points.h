@@ -25,6 +25,9 @@ namespace kembar {
 // For a log without captures it is the time of the last record with data. 0: there is no such time.
 Result<int64_t> CapturedUntil(const Store& store, const std::string& log, uint64_t as_of);
 
+// How long a report of a capture stays fresh.
+int64_t ReportStaleMs(int64_t source_silence_ms);
+
 // What a node knows beside the log itself.
 struct RecoveryPointFacts {
   std::string node;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "node/service/log.h"
+#include "node/view/recovery_points.h"
 #include "replicator/text/texts.h"
 
 namespace kembar {
@@ -34,6 +36,16 @@ LogFacts WithPresentStatus(LogFacts facts, ReplicaStatus now) {
   return facts;
 }
 
+// A capture's last known report proves the present no longer than it would have anyway.
+void AgeReports(int64_t age_ms, int64_t source_silence_ms, LogFacts* facts) {
+  for (SourceSeen& source : facts->sources) {
+    source.silent_ms += age_ms;
+    if (source_silence_ms == 0 || source.silent_ms <= ReportStaleMs(source_silence_ms)) continue;
+    const auto capture = std::ranges::find(facts->proof.captures, source.source, &PartProof::name);
+    if (capture != facts->proof.captures.end()) capture->fresh = false;
+  }
+}
+
 }  // namespace
 
 std::shared_ptr<const StatusCache::Collected> StatusCache::Last() const {
@@ -44,6 +56,8 @@ std::shared_ptr<const StatusCache::Collected> StatusCache::Last() const {
 NodeState StatusCache::Refresh(const Collect& collect, Engine::Statuses logs) {
   const int64_t begun_ms = options_.now_ms();
   NodeState state = collect(std::move(logs));
+  if (const int64_t took_ms = options_.now_ms() - begun_ms; took_ms > options_.first_wait_ms)
+    LogWarning("status_slow took_ms={}", took_ms);
   if (!state.has_all_logs) return state;
   auto collected = std::make_shared<const Collected>(Collected{state, begun_ms});
   const MutexLock lock(&mutex_);
@@ -70,9 +84,11 @@ NodeState StatusCache::FromMemory(Engine::Statuses logs) const {
   state.from_memory = true;
   state.logs.clear();
   bool knows_all = last != nullptr;
+  const int64_t age_ms = knows_all ? options_.now_ms() - last->begun_ms : 0;
   for (auto& [log, status] : logs) {
     if (const LogFacts* const cached = last ? CachedFactsOf(last->state, log, status) : nullptr) {
       state.logs[log] = WithPresentStatus(*cached, std::move(status));
+      AgeReports(age_ms, state.source_silence_ms, &state.logs[log]);
       continue;
     }
     LogFacts& unknown = state.logs[log] = LogFacts{std::move(status)};
@@ -84,8 +100,7 @@ NodeState StatusCache::FromMemory(Engine::Statuses logs) const {
   }
   if (!knows_all) {
     state.unreadable = Msg("a read has not finished in time").English();
-  } else if (const int64_t age_ms = options_.now_ms() - last->begun_ms;
-             age_ms > options_.age_ms_max) {
+  } else if (age_ms > options_.age_ms_max) {
     state.unreadable = Msg("a read has not finished in time, and the last complete one was {} ago",
                            {DurationMsg(age_ms)})
                            .English();

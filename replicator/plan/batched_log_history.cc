@@ -58,6 +58,7 @@ Status BatchedLogHistory::Versions(const HistoryQuery& query, const Each& each) 
   HistoryQuery all = query;
   all.prefix = PrefixOfListing(query);
   all.strict = true;
+  all.exact = false;
   if (all.prefix.empty()) return log_->Versions(query, each);
   Listing& listing = listings_[all];
   if (!listing.complete && ++listing.queries >= listing.try_at)

@@ -15,7 +15,7 @@ namespace kembar::ctl {
 namespace {
 
 // With the wait for a silent site, `status` ends within 15 s.
-constexpr client::Millis kStatusDetailsWait{5'000};
+constexpr client::Millis kStatusDetailsWait{4'000};
 
 bool ViewHasAlarm(const common::LogView& view, Condition condition) {
   return std::ranges::any_of(view.alarms, [condition](const common::AlarmRow& row) {

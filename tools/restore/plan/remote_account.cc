@@ -60,8 +60,9 @@ RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest
 
 AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_us,
                             const client::Deadline& deadline) {
-  ReadRules rules = SkippingDamage();
-  rules.left_ms = [deadline] { return deadline.remaining().count(); };
+  bool skipped = false;  // a damaged record may be about any file
+  const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); },
+                        .skipped = [&skipped](const SkippedRecords& /*which*/) { skipped = true; }};
   const auto ask = [&]() -> Result<AccountInTime> {
     ASSIGN_OR_RETURN(const PlanRequest site, RequestAtSite(handle, {}));
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
@@ -69,7 +70,8 @@ AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_
     return FindAccountInTime(log.get(), rules, scope,
                              [&] { return AskForAccount(log.get(), scope, FindShortfall); });
   };
-  const Result<AccountInTime> found = ask();
+  Result<AccountInTime> found = ask();
+  if (found.ok() && skipped) found->account.proof = FileProof::kNone;
   return found.ok() ? *found : AccountInTime{UnknownAccount(handle, found.status(), safe_until_us)};
 }
 

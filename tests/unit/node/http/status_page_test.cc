@@ -103,7 +103,7 @@ TEST(StatusPage, GivesItsVerdictWhileTheDiskHangs) {
   const auto expect_verdict_alone = [&] {
     const std::string page = RenderStatusPage(snapshot, {{"lang", "en"}}, {.calls = &calls}).body;
     EXPECT_TRUE(Shows(page, "class=\"verdict bad") && Shows(page, "is safe in Jambi")) << page;
-    EXPECT_TRUE(Shows(page, "The details are not known yet"));
+    EXPECT_TRUE(Shows(page, "The details are not known yet") && Shows(page, "wait=1"));
     EXPECT_TRUE(Shows(page, "<meta http-equiv=refresh content=5>"));
   };
   snapshot.from_memory = true;
@@ -116,6 +116,8 @@ TEST(StatusPage, GivesItsVerdictWhileTheDiskHangs) {
   };
   EXPECT_FALSE(calls.Call<bool>(0, hang).has_value());
   expect_verdict_alone();
+  const HttpQuery waits = {{"lang", "en"}, {"wait", "1"}};
+  EXPECT_FALSE(Shows(RenderStatusPage(snapshot, waits, {.calls = &calls}).body, "not known yet"));
 
   disk.set_value();
   calls.Stop();

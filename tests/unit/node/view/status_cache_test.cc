@@ -31,9 +31,12 @@ class StatusCacheTest : public ::testing::Test {
   static NodeState Read(Engine::Statuses logs) {
     NodeState state;
     state.has_all_logs = true;
+    state.source_silence_ms = 1'800'000;
     for (auto& [log, status] : logs) {
       LogFacts& facts = state.logs[log] = LogFacts{std::move(status)};
       facts.proof.sites = {{"jambi", static_cast<int64_t>(facts.commit_index), 0, true}};
+      facts.proof.captures = {{"postgres/epns", 1, true}};
+      facts.sources = {{.source = "postgres/epns", .silent_ms = 60'000}};
       facts.packages.emplace();
     }
     return state;
@@ -73,6 +76,16 @@ TEST_F(StatusCacheTest, AHangingDiskLeavesTheLastFactsAndThePresentStatus) {
     EXPECT_TRUE(log.packages->outdated);
   }
   EXPECT_LE(hanging_, 1) << "no further thread is lost to the disk";
+}
+
+TEST_F(StatusCacheTest, AReportGrowsOldInMemoryToo) {
+  cache_.Refresh(Read, Logs(7));
+  for (const int64_t age_ms : {20'000, 40'000}) {
+    now_ms_ = age_ms;
+    const LogFacts log = cache_.Of(Logs(7)).logs.at("tebo");
+    EXPECT_EQ(log.sources.at(0).silent_ms, 60'000 + age_ms);
+    EXPECT_EQ(log.proof.captures.at(0).fresh, age_ms == 20'000);
+  }
 }
 
 TEST_F(StatusCacheTest, OldFactsRaiseAnAlarmAndKeepTheirRecoveryPoint) {
