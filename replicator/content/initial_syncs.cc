@@ -14,7 +14,9 @@
 namespace kembar {
 namespace {
 
-constexpr uint32_t kReportsReadForPackages = 16;  // each count of the packages reads them
+// Each count of the packages reads these. After an initial sync, only an agent that starts with a
+// wrong clock reports no recovery point. If it does so for longer, the packages become unproven.
+constexpr uint32_t kReportsReadForPackages = 16;
 
 Result<uint64_t> InitialSyncLostAt(const Store& store, const std::string& log, uint64_t as_of) {
   std::set<uint64_t, std::greater<>> moves;

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <string_view>
 
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
@@ -27,8 +28,11 @@ using RecordsBySource = std::map<std::string, uint64_t>;
 
 // The databases that are inside their first transaction. No restore brings a part of it.
 Result<RecordsBySource> FindOpenFirstTransactions(LogHistory* log, uint64_t as_of) {
+  constexpr std::string_view kParts = kTransactionPartPrefix, kBoth = "transaction";
+  static_assert(kParts.starts_with(kBoth) && kParts < kTransactionPrefix &&
+                std::string_view(kTransactionPrefix).starts_with(kBoth));
   RecordsBySource open;
-  const HistoryQuery parts_then_ends{kNoPackage, "transaction", as_of};
+  const HistoryQuery parts_then_ends{kNoPackage, std::string(kBoth), as_of};
   RETURN_IF_ERROR(log->Versions(parts_then_ends, [&open](const LoggedVersion& one) {
     const ItemName name = ParseItem(one.item);
     if (!one.deleted && name.kind == ItemKind::kTransactionPart) open[name.key] = one.index;

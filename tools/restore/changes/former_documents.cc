@@ -2,7 +2,6 @@
 #include "tools/restore/changes/former_documents.h"
 
 #include <algorithm>
-#include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
@@ -67,9 +66,12 @@ class FormerDocumentFinder {
       if (!file.has_left() || IsRenamed(item, file)) continue;
       for (const auto& one : file.breaks) changes_[TimeOf(one.index)][one.index] = {};
     }
-    RETURN_IF_ERROR(CallConcurrently(changes_.size(), [this](size_t at) -> Status {
+    std::vector<std::map<uint64_t, BreakingChange>*> batches;
+    batches.reserve(changes_.size());
+    for (auto& batch : changes_) batches.push_back(&batch.second);
+    RETURN_IF_ERROR(CallConcurrently(batches.size(), [&](size_t at) -> Status {
       BreakingChange last;
-      for (auto& [index, change] : std::next(changes_.begin(), static_cast<int64_t>(at))->second) {
+      for (auto& [index, change] : *batches[at]) {
         if (index > last.end) {
           ASSIGN_OR_RETURN(last, ReadBreakingChange(log_, package_, index));
         }
