@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "node/store/small_file.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 
 #include "node/service/files.h"
@@ -20,9 +18,9 @@ Status SaveSmallFile(const std::string& path, const std::string& text) {
 }
 
 Result<std::string> LoadSmallFile(const std::string& path) {
-  if (::access(path.c_str(), F_OK) != 0)
-    return Status(Code::kNotFound, Msg("{} is missing", {path}));
   const Result<std::string> read = ReadFile(path);
+  if (read.status().code() == Code::kNotFound)
+    return Status(Code::kNotFound, Msg("{} is missing", {path}));
   // A file that cannot be read counts as damaged.
   if (!read.ok())
     return Status(Code::kCorrupt, Msg("{} is damaged", {path}) + ": " + read.status().what());

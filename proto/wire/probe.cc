@@ -114,9 +114,12 @@ Lookup LookUpUntil(const HostPort& at, Instant end, const std::stop_token& stop)
 }
 
 Result<Addresses> Resolve(const HostPort& at, Instant end, const std::stop_token& stop) {
+  const Instant slow = Now() + std::chrono::seconds(2);
   Lookup lookup = LookUp(at, AI_NUMERICHOST);
   if (!lookup.found) lookup = LookUpUntil(at, end, stop);
   if (lookup.found) return lookup.found;
+  if (!lookup.code && Now() < slow)  // so short a wait proves nothing against the resolver
+    return Silence(Msg("the name {} is still being resolved", {at.host}), kAskForNetwork);
   const int code = lookup.code.value_or(0);
   const Msg why = code == 0            ? Msg("the DNS server is not responding")
                   : code == EAI_SYSTEM ? ErrnoMsg(lookup.error)
@@ -333,7 +336,7 @@ class Handshake {
     if (greeted.ok())
       greeted = Drive([&] { return got = SSL_read(ssl_.get(), first.data(), int{first.size()}); });
     if (greeted.code() == Code::kTimeout) return greeted;
-    if (!greeted.ok()) return RefusedThere(own);
+    if (!greeted.ok()) return RefusedThere(own, greeted);
     const std::string_view bytes(first.data(), static_cast<size_t>(got));
     return IsHttp2(bytes) ? Status() : OtherProgram(bytes);
   }
@@ -349,9 +352,10 @@ class Handshake {
                    Msg("check each firewall or proxy on the way, and which program has that port"));
   }
 
-  // A node gives no reason. But its own certificate is good, so it is the node that hangs up.
-  static Status RefusedThere(const TlsTexts& own) {
-    const Msg closed = Msg("the connection is closed at once") + ": ";
+  // Its own certificate is good, so it is the node that hangs up. Only a TLS alert gives a reason.
+  static Status RefusedThere(const TlsTexts& own, const Status& end) {
+    Msg closed = Msg("the connection is closed at once") + ": ";
+    if (end.cause() == Cause::kNone) closed += end.what() + ": ";
     if (const Result<int64_t> valid = SecondsValid(own.key_and_certificate); !valid.ok()) {
       return Finding(valid.status().cause(),
                      closed + Msg("the certificate of this program: {}", {valid.status().what()}),

@@ -527,6 +527,7 @@ constexpr RewordedPattern kCorrectedPatterns[] = {
     {"if that site is new or has a new CA, trust its CA here: kembar-certificates trust FILE",
      "trust its authority here: kembar-certificates trust FILE. Has its certificate ended? Renew "
      "it there"},
+    {"the name cannot be resolved", "no host has this name"},
     {"wait. New data has no second copy", "wait. Nothing is lost"},
 };
 

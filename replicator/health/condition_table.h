@@ -92,6 +92,9 @@ inline constexpr FixedList<StepRow, 7> kFreeUpSpace = {
            "Kembar's own folder. Waiting data is then sent automatically"),
        At::kSite)};
 inline constexpr FixedList<StepRow, 7> kFreeUpInodes = {
+    Do(MsgPattern(
+           "see which disk lacks inodes. Use its mount point in place of / in the next command"),
+       At::kSite, "df -i"),
     Do(MsgPattern("find the folder with very many files"), At::kSite,
        "du --inodes -x / | sort -n | tail"),
     Do(MsgPattern("remove those that are not needed. Never delete anything in Kembar's own "

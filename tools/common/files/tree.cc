@@ -171,7 +171,8 @@ bool ListNames(int directory, std::vector<std::string>* names) {
 Cause CauseOfUnreadable(const std::map<std::string, Cause>& causes) {
   Cause found = Cause::kNone;
   for (const auto& [path, cause] : causes) {
-    if (cause == Cause::kDiskError || found == Cause::kNone) found = cause;
+    const bool is_of_disk = cause == Cause::kDiskError || cause == Cause::kMountSilent;
+    if (found == Cause::kNone || (is_of_disk && found != Cause::kDiskError)) found = cause;
   }
   return found;
 }

@@ -9,6 +9,7 @@ import time
 
 from cluster import main, run, wait_for
 from documents_case import DocumentsCase
+from notify_case import MailServer, NotifyCase, mail_to
 
 MIB = 1 << 20
 
@@ -67,10 +68,26 @@ class DiskRoomTest(DocumentsCase):
         self.alarm("few-inodes")
         self.assertEqual(self.cluster.append("a", "1").code, 0)
         leave_inodes(30)
-        self.alarm("disk-full")
+        self.assertIn("has run out of inodes", self.alarm("disk-full"))
         self.assertNotEqual(self.cluster.append("b", "2", "--timeout", "2").code, 0)
         self.assertEqual(run("mount", "-o", "remount,nr_inodes=30000", self.disk).code, 0)
         wait_for("an append", lambda: self.cluster.append("c", "3").code == 0)
+
+
+class MailWithoutInodesTest(NotifyCase):
+    def test_an_alarm_is_sent_once_although_no_file_can_be_made(self):
+        disk, cluster, mail = self.small_disk(10), self.start_cluster("tebo", "jambi"), self.serve(MailServer)
+        self.configure(cluster, mail_to(mail.port))
+        self.state = os.path.join(disk, "notify.json")
+        self.notify()
+        used = os.statvfs(disk).f_files - os.statvfs(disk).f_ffree
+        self.assertEqual(run("mount", "-o", f"remount,nr_inodes={used}", disk).code, 0)
+        cluster["jambi"].kill9()
+        cluster.wait_state("stalled")
+        for minutes in (0, 1, 1, 1, 1):
+            self.notify(code=1, minutes=minutes)
+        self.assertEqual(len(mail.received), 2)
+        self.assertRegex(mail.received[1], r"Seen from here: .*Connection\s+refused")
 
 
 if __name__ == "__main__":

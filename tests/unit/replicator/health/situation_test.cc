@@ -96,7 +96,7 @@ TEST_F(SituationTest, ADiskWithoutInodesIsNotCalledFull) {
   const Alarm& first = facts_.alarms.front().alarm;
   EXPECT_EQ(first.condition, Condition::kDiskFull);
   EXPECT_THAT(AlarmText(first), StartsWith("the disk has run out of inodes"));
-  EXPECT_THAT(Commands(), ElementsAre(StartsWith("tebo: du --inodes")));
+  EXPECT_THAT(Commands(), ElementsAre("tebo: df -i", StartsWith("tebo: du --inodes")));
   EXPECT_EQ(IdentityOf(first), IdentityOf({Condition::kDiskFull}));
 }
 
