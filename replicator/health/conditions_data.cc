@@ -36,7 +36,7 @@ constexpr MsgPattern kFindServer =
 constexpr MsgPattern kHasLeft = MsgPattern("that server is a copy, or SPSE has left it");
 constexpr MsgPattern kRecordThere =
     MsgPattern("stop any other SPSE, and tell Kembar on that server");
-constexpr MsgPattern kCannotSave = MsgPattern("SPSE has not moved, and cannot save a bid");
+constexpr MsgPattern kCannotSave = MsgPattern("bidders get errors when they save a bid");
 constexpr StepRow kConfirmPlace = {
     MsgPattern("SPSE's configuration still names the recorded place"), MsgPattern("confirm that"),
     At::kSpse, kSpseIsHere};

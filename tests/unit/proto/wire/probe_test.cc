@@ -59,7 +59,8 @@ class ProbeTest : public ::testing::Test {
   void SetUp() override {
     folder_ = ::testing::TempDir() + "probe-XXXXXX";
     ASSERT_NE(::mkdtemp(folder_.data()), nullptr);
-    const std::string make = KEMBAR_SOURCE_DIR "/deploy/certificates.sh ";
+    const std::string make =
+        std::filesystem::canonical(KEMBAR_SOURCE_DIR).string() + "/deploy/certificates.sh ";
     for (const std::string site : {"tebo", "jambi"}) {
       Shell("mkdir " + site + " && cd " + site + " && " + make + "authority " + site +
             ".go.id && " + make + "node " + site + ".go.id " + site);
