@@ -133,7 +133,7 @@ TEST(DiskSpace, WithoutInodesAllLogsAreRefused) {
   DiskUse now = With(90 * kGiB, {{"tebo", kGiB}});
   now.fill.free_inodes = kInodesReserve - 1;
   JudgeDisk({kGiB, {}}, {}, &now);
-  EXPECT_EQ(now.logs["tebo"].refused, kDiskNearlyFull);
+  EXPECT_EQ(now.logs["tebo"].refused, "disk nearly full: it has no free inodes");
 }
 
 std::string DiskAlarmsText(uint64_t free_gib, const DiskFill& fill) {
