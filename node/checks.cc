@@ -234,7 +234,10 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
     const Status failure = answer.status();
     const bool is_away = failure.cause() == Cause::kNone &&
                          (failure.code() == Code::kUnavailable || failure.code() == Code::kTimeout);
-    return Status(failure.code(), Msg("{} is not responding: {}", {peer.address, failure.what()}),
+    const bool responds = failure.cause() == Cause::kNotKembar || failure.cause() == Cause::kMisfit;
+    return Status(failure.code(),
+                  responds ? Msg::Plain(peer.address) + ": " + failure.what()
+                           : Msg("{} is not responding: {}", {peer.address, failure.what()}),
                   failure.advice().empty() ? Msg("find the fault at that site: kembarctl doctor")
                                            : failure.advice())
         .Because(is_away ? Cause::kNodeUnreachable : failure.cause());

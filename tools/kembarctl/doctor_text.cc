@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "node/service/reader_clock.h"
+#include "replicator/base/cause.h"
 #include "replicator/schema/items.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/common/status/verdict_facts.h"
@@ -122,7 +123,17 @@ std::vector<NextStep> DoctorSteps(const Result<common::LogView>& view, const std
   for (const CheckResult& check : checks) {
     if (!check.result.ok()) faults.push_back(FaultOfCheck(check, facts));
   }
-  return StepsAfterProbes(std::move(facts), faults);
+  // A fault with the same cause has shown the evidence already.
+  const bool is_shown = std::ranges::any_of(facts.sites, [&faults](const auto& site) {
+    const auto cause_of = [](const LocalFault& fault) { return fault.found.cause(); };
+    const Cause cause = site.unreached.cause();
+    return cause != Cause::kNone && std::ranges::count(faults, cause, cause_of) > 0;
+  });
+  std::vector<NextStep> steps = StepsAfterProbes(std::move(facts), faults);
+  for (NextStep& step : steps) {
+    if (is_shown) step.seen = {};
+  }
+  return steps;
 }
 
 CheckResult CheckOfServerFault(const LocalFault& fault, const std::vector<NextStep>& next) {
