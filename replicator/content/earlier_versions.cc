@@ -16,7 +16,7 @@ Result<std::map<std::string, uint64_t>> FilesInFolder(const Store& store, const 
                                                       uint64_t as_of, const std::string& folder,
                                                       uint64_t record, NameId target) {
   std::vector<FileInFolder> listed;
-  LocalLogHistory history(&store, {.log = log});
+  LocalLogHistory history(&store, {.log = log, .as_of = as_of});
   RETURN_IF_ERROR(ListFilesBelow(&history, folder, as_of, [&listed](FileInFolder file) {
     listed.push_back(std::move(file));
   }));

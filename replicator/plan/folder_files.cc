@@ -13,8 +13,12 @@ namespace {
 // The newest version of one item up to a record. Without one, the index is 0.
 Result<LoggedVersion> OneVersionAsOf(LogHistory* log, const std::string& package,
                                      const std::string& item, uint64_t as_of) {
-  const HistoryQuery query{
-      .package = package, .prefix = item, .as_of = as_of, .with_payload = true, .strict = true};
+  const HistoryQuery query{.package = package,
+                           .prefix = item,
+                           .as_of = as_of,
+                           .with_payload = true,
+                           .strict = true,
+                           .exact = true};
   LoggedVersion found;
   RETURN_IF_ERROR(log->Versions(query, [&](const LoggedVersion& one) {
     if (one.item == item) found = one;
@@ -24,8 +28,8 @@ Result<LoggedVersion> OneVersionAsOf(LogHistory* log, const std::string& package
 }
 
 struct LastPutOfFile {
-  uint64_t put = 0;                       // 0: the file has none
-  uint64_t deletion = 0;                  // the first one after it
+  uint64_t put = 0;       // 0: it has none. If it is damaged: its latest possible index
+  uint64_t deletion = 0;  // the first one after it
   std::optional<Document> document = {};  // unset if the put cannot be read
 };
 

@@ -11,6 +11,7 @@
 #include "tools/common/client/erased_contents.h"
 #include "tools/common/client/fetcher.h"
 #include "tools/common/history/frames.h"
+#include "tools/common/history/log_reader.h"
 #include "tools/copies/archive/format.h"
 
 namespace kembar::copies {
@@ -148,26 +149,18 @@ class NodeArchiveSource final : public archive::ArchiveSource {
 
   // Reads every version of every document.
   Status ListFirstUses(uint64_t to) {
-    v1::AsOf as_of;
-    as_of.set_index(to);
-    v1::ListItemsRequest request = client::ItemsRequest(log(), as_of, "", kDocumentPrefix);
-    request.set_versions_max(UINT32_MAX);
-    request.set_as_records(true);
-    request.set_past_damage(true);
     std::map<Digest, uint64_t>& uses = listed_.emplace();
     listed_to_ = to;
-    const auto take = [&uses](const v1::ListItemsResponse& answer) {
-      for (const std::string& frame : answer.records()) {
-        const Result<RecordView> record = ViewRecord(frame);
-        if (!record.ok()) continue;
-        for (const Digest& chunk : ChunksNamedBy(record->kind, record->item, record->payload)) {
-          uint64_t& first = uses.try_emplace(chunk, record->index).first->second;
-          first = std::min(first, record->index);
-        }
+    const auto take = [&uses](const LoggedVersion& one) {
+      if (one.deleted) return true;
+      for (const Digest& chunk : ChunksNamedBy(RecordKind::kPut, one.item, one.payload)) {
+        uint64_t& first = uses.try_emplace(chunk, one.index).first->second;
+        first = std::min(first, one.index);
       }
       return true;
     };
-    return client::ReadStream(node_->tender, &v1::Tender::Stub::ListItems, request, take)
+    return history::LogReader(node_, log(), SkippingDamage())
+        .Versions({.prefix = kDocumentPrefix, .as_of = to, .older = true, .any_order = true}, take)
         .Prepend(Msg::Plain(site_));
   }
 

@@ -47,11 +47,12 @@ Result<std::string> FetchProofFrom(Context* context, const client::NodeView& vie
   client::Backoff backoff(client::Millis(200), client::Millis(2'000));
   for (;;) {
     std::string bytes;
-    const Status status = client::ReadStream(node->tender, &v1::Tender::Stub::Prove, request,
-                                             [&bytes](const v1::ProveResponse& answer) {
-                                               bytes += answer.part();
-                                               return bytes.size() <= proof::kProofBytesMax;
-                                             });
+    const auto take = [&bytes](const v1::ProveResponse& answer) {
+      bytes += answer.part();
+      return bytes.size() <= proof::kProofBytesMax;
+    };
+    const Status status = client::ReadStream(node->tender, &v1::Tender::Stub::Prove, request, take,
+                                             client::Deadline::Never(), client::kMayBeSilent);
     if (status.ok()) return bytes;
     if (status.code() == Code::kUnimplemented) {
       return Status(Code::kUnimplemented, Msg("{} is too old to make a proof", {view.label()}),

@@ -24,11 +24,15 @@ bool WaitUnlessStopped(const std::stop_token& stop, std::chrono::steady_clock::t
 SilenceWatch::SilenceWatch(grpc::ClientContext* context, Millis limit) {
   if (limit == Millis::max()) return;
   thread_ = std::jthread([this, context, limit](const std::stop_token& stop) {
-    while (true) {
-      const Time now = std::chrono::steady_clock::now();
-      const Time until = std::min(since_.load(), now) + limit;
-      if (until <= now) break;
-      if (!WaitUnlessStopped(stop, until)) return;
+    // A pause of this whole process, such as after Ctrl-Z, counts as one slice.
+    constexpr int kSlices = 10;
+    const Millis slice = std::max(limit / kSlices, Millis(1));
+    Time seen = Time::max();
+    for (int silent = 0; silent < kSlices;) {
+      if (!WaitUnlessStopped(stop, std::chrono::steady_clock::now() + slice)) return;
+      const Time since = since_;
+      silent = since == seen && since != Time::max() ? silent + 1 : 0;
+      seen = since;
     }
     cancelled_ = true;
     context->TryCancel();
