@@ -188,6 +188,7 @@ TEST_F(RestorePlanTest, AFirstCopyHasNoMoment) {
 }
 
 TEST_F(RestorePlanTest, GoingBackIsCountedAndSurvivesTheJournal) {
+  history_.Put("paket/1", "row/s.t/9", "{}");
   for (int i = 0; i < 30; ++i) Commit();
   const v1::AsOf then = history::AtIndex(history_.last());
   for (const char* row : {"row/s.t/1", "row/s.t/1", "row/s.t/2", "row/kembar.canary/1"})

@@ -80,6 +80,7 @@ TEST_F(SuspectFilesTest, ARenamedFileThatNoRowHasNamedIsSuspect) {
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
   packages_ = {"paket/1"};
   EXPECT_EQ(Commands(), "restore --overwrite --as-of 1 --path a");
+  history_.Put("paket/2", "row/s.t/1", "{}");
   packages_ = {"paket/2"};
   EXPECT_EQ(Commands(), "");
 }
