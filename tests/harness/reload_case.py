@@ -58,13 +58,14 @@ class ReloadCase(VanishedCase):
 
     def commands_in(self, text):
         """The restores of packages that it names, without --dsn and --dir."""
-        return [shlex.split(one) for one in re.findall(r"kembarctl (restore package \S+(?: --as-of \d+ --keep-newer)?)",
-                                                       " ".join(text.split()))]
+        plain = " ".join(text.split()).replace(" --dsn DSN --dir DIR", "")
+        found = re.findall(r"kembarctl (restore package \S+(?: --as-of \d+ --keep-newer)?)", plain)
+        return [shlex.split(one) for one in found]
 
     def assert_found(self, follow):
         """Every command leads to the three bids. The commands of `follow` bring them back."""
         self.audit()
-        wait_for("the note", lambda: [one[:6] for one in self.notes()] == ["3 rows"], 60)
+        wait_for("the note", lambda: [": 3 rows have left" in one for one in self.notes()] == [True], 60)
         note, = self.notes()
         self.assertIn("It concerns paket/1, paket/2.", note)
         listed = self.said_by("change", "list")

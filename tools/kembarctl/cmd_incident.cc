@@ -108,7 +108,8 @@ Result<Answer> RunIncidentList(Context* context) {
     return incident.index == 0 && has_primary &&
            WallUs() - incident.last_good_time_us < kAgentNeedsUs;
   });
-  std::string text = all.empty() ? Say("This log has had no incident.") + "\n" : "";
+  std::string text =
+      all.empty() && unjudged == 0 ? Say("This log has had no incident.") + "\n" : "";
   if (unjudged > 0) {
     text += Say("Much was lost just now, and the agent has not judged that yet. Repeat this "
                 "command in two minutes.") +

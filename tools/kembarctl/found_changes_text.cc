@@ -14,6 +14,7 @@
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/terminal/format.h"
+#include "tools/restore/repair/old_rows.h"
 
 namespace kembar::ctl {
 namespace {
@@ -33,6 +34,7 @@ std::vector<std::string> CommandsForFoundChange(const Context& context,
   const std::string as_of = " --as-of " + std::to_string(found.as_of);
   const std::string& log = context.handle.options().log;
   std::vector<std::string> commands;
+  if (found.is_dropped) return commands;
   bool needs_table = found.rows.overwritten > 0;
   for (const auto& [package, count] : found.packages) {
     if (package == kNoPackage) needs_table = true;
@@ -59,6 +61,8 @@ std::string FoundChangeText(const changes::FoundChange& found, const common::Jso
     parts.push_back(Say("{} {row|rows} overwritten", {CountMsg(found.rows.overwritten)}));
   std::string text = Say("Found at {}", {TimestampMsg(found.time_us)}) + ": " +
                      Printable(found.table.Display()) + ": " + Join(parts, ", ") + "\n";
+  if (found.is_dropped)
+    text += "  " + Say("The table is gone; {}", {restore::HowToSeeOldRows(found.as_of)}) + "\n";
   for (size_t i = 0; i < std::min(commands.size(), kCommandsShown); ++i)
     text += "  " + Printable(commands[i].get<std::string>()) + "\n";
   if (commands.size() <= kCommandsShown) return text;

@@ -88,7 +88,13 @@ Status UnseenDeletionsJob::Poll() {
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
   log_.ReadAsOf(primary->logs(0).commit_index());
   for (WatchedNote& one : notes_) {
-    if (one.note.suspect && !one.rows) RETURN_IF_ERROR(Compare(&one));
+    const Status compared = one.rows ? Status() : Compare(&one);
+    if (compared.code() != Code::kCorrupt) RETURN_IF_ERROR(compared);
+    if (compared.ok()) continue;
+    // The node raises the alarm about a damaged record. The next session tries again.
+    LogWarning("source={} the rows that have left since record {} cannot be counted: {}", source_,
+               one.note.index, compared.ToString());
+    one.note.suspect.reset();
   }
   RETURN_IF_ERROR(Follow());
   for (WatchedNote& one : notes_) {
@@ -137,9 +143,10 @@ Status UnseenDeletionsJob::Follow() {
       one.read_until = UINT64_MAX;
     if (one.rows) from = std::min(from, one.read_until);
   }
-  const uint64_t to = std::min(log_.as_of(), from + kRecordsAtOnce);
+  uint64_t to = std::min(log_.as_of(), from + kRecordsAtOnce);
   if (from == to) return {};
-  const Status read = log_.ReadFrom(from + 1, to, [this](const history::Version& record) {
+  const Status read = log_.ReadFrom(from + 1, to, [&](const history::Version& record) {
+    from = record.index;
     for (WatchedNote& one : notes_) {
       if (!one.rows || record.index <= one.read_until) continue;
       one.read_until = record.index;
@@ -147,8 +154,9 @@ Status UnseenDeletionsJob::Follow() {
     }
     return stream_.Tick();
   });
-  // The node raises the alarm about a damaged record. Rows that came back near it stay counted.
+  // The node raises the alarm about a damaged record. The reading goes on after it.
   if (read.code() != Code::kCorrupt) RETURN_IF_ERROR(read);
+  if (!read.ok()) to = from + 1;
   for (WatchedNote& one : notes_) one.read_until = std::max(one.read_until, to);
   if (to < log_.as_of()) jobs_.Want(SideJob::kIncidents);
   return {};

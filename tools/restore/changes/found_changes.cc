@@ -27,6 +27,23 @@ Result<std::set<TableName>> TablesOfCopy(LogReader* log, const capture::SchemaHi
   return tables;
 }
 
+// Whether the table was renamed to make way for another one, and has been dropped since. Its rows
+// count under the name that it gave up.
+bool IsDroppedLeftover(const capture::SchemaHistory& schema, const TableName& table,
+                       uint64_t index) {
+  const capture::TableShape* const then = schema.ShapeAt(table, index);
+  if (then == nullptr) return false;
+  const capture::TableId id = IdOf(*then);
+  bool has_successor = false;
+  for (const TableName& name : schema.NamesOf(id)) {
+    const capture::TableShape* const now = schema.ShapeAt(name);
+    if (now != nullptr && IdOf(*now) == id) return false;
+    if (now != nullptr && name != table) has_successor = true;
+  }
+  return has_successor && schema.RecordsOf(id).back()->name == table &&
+         schema.RecordsOf(id).front()->name != table;
+}
+
 // The rows of a renamed table are expected under its new name, unless another has taken the old.
 Result<FoundChange> FindChangeOfTable(LogReader* log, const capture::SchemaHistory& schema,
                                       const Transaction& copy, const TableName& table,
@@ -37,7 +54,7 @@ Result<FoundChange> FindChangeOfTable(LogReader* log, const capture::SchemaHisto
   if (packages.size() == 1 && span.heir == table) span.package = *packages.begin();
   ASSIGN_OR_RETURN(history::GoneRows rows, history::GoneRows::Read(log, schema, span));
   RETURN_IF_ERROR(rows.ReadLater(log, {}));
-  FoundChange found{table, span.from, copy.end.time_us};
+  FoundChange found{table, span.from, copy.end.time_us, schema.ShapeAt(span.heir) == nullptr};
   for (const auto& [package, count] : rows.ByPackage()) {
     if (!packages.empty() && !packages.contains(package)) continue;
     found.packages[package] = count;
@@ -59,6 +76,7 @@ Result<std::vector<FoundChange>> FindChangesOfCopies(LogReader* log,
     ASSIGN_OR_RETURN(const std::set<TableName> copied, TablesOfCopy(log, schema, one));
     for (const TableName& table : copied) {
       if (history::IsOwn(table) || (!tables.empty() && !tables.contains(table))) continue;
+      if (IsDroppedLeftover(schema, table, one.copy.before.index)) continue;
       ASSIGN_OR_RETURN(FoundChange found,
                        FindChangeOfTable(log, schema, one.copy, table, packages));
       if (!found.packages.empty()) all.push_back(std::move(found));

@@ -21,6 +21,7 @@ struct FoundChange {
   TableName table;
   uint64_t as_of = 0;  // the log had the rows at this record
   int64_t time_us = 0;
+  bool is_dropped = false;  // no table could take its rows now
   history::GoneRows::Count rows = {};
   std::map<std::string, history::GoneRows::Count> packages = {};  // also kNoPackage
 };

@@ -79,6 +79,8 @@ class Reloads(ReloadCase):
         self.dump_and_bid()
         self.stepwise(*self.swap(f"id < {self.late}"), "DROP TABLE lama", ADD_KEY)
         self.assert_found("note")
+        self.stepwise("DROP TABLE tawaran")
+        self.assertRegex(self.said_by("change", "list"), r"public.tawaran: 453 rows deleted\s+The table is gone")
 
     def test_old_values_are_listed_and_a_later_deletion_hides_nothing(self):
         self.open_reloads()
@@ -90,8 +92,7 @@ class Reloads(ReloadCase):
         self.assertEqual((found["deleted"], found["updated"], found["packages"]),
                          (3, 1, ["paket/1", "paket/2", "paket/8"]))
         self.assertEqual(self.cluster.ctl_json("change", "list", "--package", "paket/3")["reconciliations"], [])
-        self.sql("UPDATE paket SET pagu = 5 WHERE id = 1; DELETE FROM tawaran WHERE id = 30")
-        self.wait_captured(self.agent)
+        self.stepwise("UPDATE paket SET pagu = 5 WHERE id = 1", "DELETE FROM tawaran WHERE id = 30")
         unseen, = self.cluster.ctl_json("package", "show", "paket/1")["deleted"]["unseen"]
         self.assertEqual(unseen["items"], [f"row/public.tawaran/{self.late + 1}"])
         self.assertIn(f"--as-of {unseen['as_of']} ", self.said_by("package", "show", "paket/1"))
@@ -109,9 +110,9 @@ class Reloads(ReloadCase):
         for steps in (["BEGIN; " + "; ".join(self.swap("true")) + "; DROP TABLE lama; COMMIT"],
                       [ADD_KEY], [*self.swap("true"), "DROP TABLE lama", ADD_KEY],
                       ["ALTER TABLE tawaran ALTER id TYPE int USING -id"],
-                      ["CREATE TABLE lama AS TABLE tawaran; DROP TABLE tawaran",
+                      ["CREATE TABLE tmp AS TABLE tawaran; DROP TABLE tawaran",
                        "CREATE TABLE tawaran (id serial PRIMARY KEY, paket_id int, harga numeric, tahun int)",
-                       "INSERT INTO tawaran (paket_id, harga) SELECT paket_id, harga FROM lama; DROP TABLE lama"],
+                       "INSERT INTO tawaran (paket_id, harga) SELECT paket_id, harga FROM tmp; DROP TABLE tmp"],
                       ["TRUNCATE kurs; INSERT INTO kurs VALUES (11), (12)",
                        "DROP TABLE kurs; CREATE TABLE kurs AS SELECT 13 n"]):
             self.stepwise(*steps)
