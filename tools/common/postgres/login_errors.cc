@@ -70,9 +70,14 @@ LoginVerdict JudgeSilence(const FailedLogin& login) {
     // A name may have several addresses, of which only one has a server.
     if (!mentions("timeout")) return verdict;
   }
-  // A login through a socket hangs only behind a lock.
-  const bool is_silent = !login.over_socket && !WhyServerIsUnreachable(login.error).empty();
-  verdict.cause = is_silent ? Cause::kServerUnreachable : Cause::kNone;
+  const bool is_silent = !WhyServerIsUnreachable(login.error).empty();
+  verdict.cause = is_silent && !login.over_socket ? Cause::kServerUnreachable : Cause::kNone;
+  // No network is to blame here, and silence does not tell what is.
+  if (is_silent && login.over_socket) {
+    verdict.hint =
+        Msg("on its server, see whether its processes are stopped (T), or wait for a disk (D) or a "
+            "lock: ps -u postgres -o pid,stat,cmd");
+  }
   return verdict;
 }
 

@@ -204,6 +204,8 @@ class ServerLogReading {
     if (LogLineHas(one.text, {"\"root\"", "»root«", "«root»", "« root »"}) ||
         (LogLineHas(one.text, {"Peer"}) && LogLineHas(last_notice_.text, {"(root)"})))
       return;
+    // A client that has given up shows only that something else was wrong.
+    if (LogLineHas(one.text, {"connection to client lost"})) return;
     tally_.Add(one.text, one.line);
     const bool panics = one.Is(&ServerLogWords::panic);
     if (!panics && one.IsOfSession()) return;

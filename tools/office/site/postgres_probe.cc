@@ -157,19 +157,25 @@ std::vector<LocalFault> DiagnosePostgres(const std::string& agent_toml,
   std::vector<LocalFault> found;
   bool entered = false;
   Status refused;
-  // A lock on a catalog, or the database itself, may keep the superuser out too.
-  for (const std::string& database : {agent->database, std::string("postgres")}) {
+  // A lock on a catalog, or the database itself, may keep the superuser out too. If the agent's
+  // login may have hung, a second one would outlast the deadline, so that database comes last.
+  const bool is_unexplained = !login.ok() && login.cause() == Cause::kNone;
+  std::vector<std::string> databases = {agent->database, "postgres"};
+  if (is_unexplained) std::ranges::reverse(databases);
+  for (const std::string& database : databases) {
     if (!port) break;
     const auto connection = ConnectToLocal({database, *port});
     if (database == agent->database) refused = connection.status();
     if (!connection.ok()) continue;
     entered = true;
-    found = FindObstacles(connection->get(), obstructed);
-    if (found.empty() || !found.front().steps.empty()) break;
+    std::vector<LocalFault> seen = FindObstacles(connection->get(), obstructed);
+    if (seen.empty() && database == agent->database) break;
+    if (!seen.empty()) found = std::move(seen);
+    if (!found.empty() && !found.front().steps.empty()) break;
   }
   if (!found.empty()) return found;
   if (login.cause() == Cause::kServerFull) return {NoConnectionLeft(place)};
-  if (port && !login.ok() && login.cause() == Cause::kNone) {
+  if (port && is_unexplained) {
     if (!entered) return {ExplainServerFailing(place)};
     if (!refused.ok() && refused.cause() == Cause::kNone)
       return {DatabaseDoesNotOpen(agent->database)};

@@ -73,6 +73,14 @@ TEST(FailedLogin, TellsAStoppedServerFromASilentHost) {
   EXPECT_EQ(cause("failed: timeout expired", true), Cause::kNone);
 }
 
+TEST(FailedLogin, SaysWhereToLookIfALocalServerIsSilent) {
+  const auto hint = [](const char* error) {
+    return ExplainFailedLogin({.error = error, .verbose = "", .over_socket = true}).hint();
+  };
+  EXPECT_THAT(hint("failed: timeout expired"), EndsWith("ps -u postgres -o pid,stat,cmd"));
+  EXPECT_EQ(hint("failed: Permission denied"), "");
+}
+
 TEST(FailedLogin, IsOneLineInAnAlarm) {
   const auto brief = [](const char* error, const char* place) {
     return BriefLoginError(ExplainFailedLogin({.error = error, .verbose = "", .where = place}))

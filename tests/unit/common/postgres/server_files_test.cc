@@ -120,11 +120,12 @@ TEST(RepeatedServerError, IsTheLastOneThatCameMoreThanOnce) {
   EXPECT_EQ(FindServerErrors("ERROR:  no table A\nERROR:  no table B\n").repeated.line, "");
 }
 
-TEST(RepeatedServerError, IsNoRefusedLoginOfRoot) {
+TEST(RepeatedServerError, IsNoRefusedLoginOfRootAndNoClientThatHasGone) {
   const std::string once =
       "1 ERROR:  invalid page\n2 FATAL:  role \"root\" does not exist\n"
       "3 LOG:  provided user name (kembar) and authenticated user name (root) do not match\n"
-      "3 FATAL:  Peer authentication failed for user \"kembar\"\n";
+      "3 FATAL:  Peer authentication failed for user \"kembar\"\n"
+      "4 FATAL:  connection to client lost\n";
   EXPECT_EQ(FindServerErrors(once + once).repeated.line, "1 ERROR:  invalid page");
 }
 
