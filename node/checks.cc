@@ -234,13 +234,16 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
     const Status failure = answer.status();
     const bool is_away = failure.cause() == Cause::kNone &&
                          (failure.code() == Code::kUnavailable || failure.code() == Code::kTimeout);
-    const bool responds = failure.cause() == Cause::kNotKembar || failure.cause() == Cause::kMisfit;
+    const Cause cause = is_away ? Cause::kNodeUnreachable : failure.cause();
+    const bool responds = cause == Cause::kNotKembar || cause == Cause::kMisfit;
+    Msg advice = failure.advice();
+    if (advice.empty() && IsUnreachable(cause))
+      advice = Msg("check that kembard runs there, and that the network lets this server through");
     return Status(failure.code(),
                   responds ? Msg::Plain(peer.address) + ": " + failure.what()
                            : Msg("{} is not responding: {}", {peer.address, failure.what()}),
-                  failure.advice().empty() ? Msg("find the fault at that site: kembarctl doctor")
-                                           : failure.advice())
-        .Because(is_away ? Cause::kNodeUnreachable : failure.cause());
+                  advice)
+        .Because(cause);
   }
   if (answer->node() != peer.name) {
     return {Code::kPrecondition,

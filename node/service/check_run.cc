@@ -11,12 +11,14 @@
 #include <utility>
 
 #include "node/service/mutex.h"
+#include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
 
 namespace kembar {
 namespace {
 
 constexpr std::chrono::milliseconds kLookAtChecksEvery(100);
+constexpr size_t kChecksAtOnceMax = 64;  // a hub has a check for each of its hundreds of peers
 std::atomic<bool> has_late_checks = false;
 
 // Silence does not tell the cause, so this only says where to look.
@@ -58,6 +60,8 @@ CheckResult JudgeLateCheck(const LateCheck& late, int64_t limit_ms) {
                     Msg("the check \"{}\" got no answer from {} for {} s",
                         {what, exactly.ToMsg(), late.silent_ms / 1'000}),
                     WhereToLookAtSilence(late.awaited)};
+    if (late.awaited.kind == Awaited::kPath)
+      check.result = check.result.Because(Cause::kMountSilent);
     return check;
   }
   const int64_t longer_s = std::clamp<int64_t>(limit_ms / 100, 600, 86'400);
@@ -154,12 +158,14 @@ class CheckRun::State : public std::enable_shared_from_this<State> {
   }
 
   void BeginWhatIsReady() REQUIRES(mutex_) {
+    size_t running = Running().size();
     for (bool changed = true; std::exchange(changed, false);) {
       for (Check& check : checks_) {
-        if (check.phase != Phase::kWaiting) continue;
+        if (check.phase != Phase::kWaiting || running >= kChecksAtOnceMax) continue;
         check.phase = NextPhase(check.spec);
         changed = changed || check.phase != Phase::kWaiting;
         if (check.phase == Phase::kRunning) Begin(&check);
+        if (check.phase == Phase::kRunning) ++running;
       }
     }
   }
@@ -210,6 +216,11 @@ class CheckRun::State : public std::enable_shared_from_this<State> {
     static auto* const kept = new std::vector<std::shared_ptr<State>>;
     kept->push_back(shared_from_this());
     has_late_checks = true;
+    for (Check& check : checks_) {
+      if (check.phase == Phase::kWaiting &&
+          NextPhase(check.spec) == Phase::kRunning)  // it has had no turn
+        check.results = {JudgeLateCheck({check.spec, check.spec.awaited}, limit_ms_)};
+    }
     std::stable_partition(late.begin(), late.end(),
                           [](const Check* one) { return !one->spec.only_warns; });
     std::vector<Awaited> named;

@@ -521,7 +521,7 @@ constexpr RewordedPattern kCorrectedPatterns[] = {
      "institution, that peer is refused. The node ignores any other such line.",
      "A line of kembard.toml is well formed, but can never apply. The node runs as if it were not "
      "there."},
-    {"find the fault at that site: kembarctl doctor",
+    {"check that kembard runs there, and that the network lets this server through",
      "start kembard there, let this server through its firewall, and trust the authority of this "
      "site there"},
     {"if that site is new or has a new CA, trust its CA here: kembar-certificates trust FILE",

@@ -38,7 +38,7 @@ struct CheckedByAgent {
   explicit CheckedByAgent(const common::AgentConfig& config)
       : nodes(config.nodes), log(config, config.postgres ? config.postgres->Source() : "", kWait) {}
   // For a primary. The check must have the time to say that there is none.
-  static constexpr client::Millis kWait{5'000};
+  static constexpr client::Millis kWait{7'000};
   client::Cluster nodes;
   LogClient log;
   bool has_tls = false, nodes_answer = false;
@@ -114,6 +114,7 @@ Status CheckReadable(const std::string& dir) {
     if (opened.code() != Code::kIo) continue;
     unreadable.push_back(path);
     scan.causes[path] = opened.cause();
+    scan.errors[path] = files::SystemReasonIn(opened);
   }
   if (unreadable.empty()) return {};
   const Cause cause = files::CauseOfUnreadable(scan.causes);
@@ -122,9 +123,7 @@ Status CheckReadable(const std::string& dir) {
   const std::string& example = found == unreadable.end() ? unreadable.front() : *found;
   Msg what = Msg("{} cannot read {} {file or folder|files or folders} in {}, such as {}",
                  {UserName(), unreadable.size(), dir, example});
-  // A scan keeps no error numbers.
-  if (const Status again = tree->OpenFile(example).status(); again.code() == Code::kIo)
-    what += " (" + again.what() + ")";
+  if (!scan.errors[example].empty()) what += ": " + Msg::Finished(scan.errors[example]);
   Msg hint;
   if (cause == Cause::kDiskError) hint = Msg("its disk answers with errors; see journalctl -k");
   if (cause == Cause::kFilesUnreadable) hint = scan.remote ? kByOwner : kByCapability;

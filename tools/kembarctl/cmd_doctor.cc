@@ -31,7 +31,6 @@
 #include "tools/office/site/leftover_access.h"
 #include "tools/office/site/log_evidence.h"
 #include "tools/office/site/mappings.h"
-#include "tools/office/site/node_answers.h"
 #include "tools/office/site/postgres_probe.h"
 #include "tools/office/site/system_checks.h"
 #include "tools/office/takeover/leave.h"
@@ -57,9 +56,6 @@ Status CheckOwnCertificate(const Context& context) {
 
 // The view of the log; on a hub, that of its worst log.
 Result<common::LogView> AskForView(Context* context) {
-  if (context->globals.node.empty()) {
-    return Status(Code::kPrecondition, Msg("no site can be asked whether the data is safe"));
-  }
   ASSIGN_OR_RETURN(const client::Cluster* const cluster, context->handle.Connect());
   if (!context->globals.log.empty() || cluster->Logs().size() < 2) {
     RETURN_IF_ERROR(context->handle.Open());
@@ -123,11 +119,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         agent_file_(dir_ + "/agent.toml"),
         at_nodes_{Awaited::kNode, context->globals.node},
         run_(std::max(kChecksUsualMs,
-                      context->globals.has_timeout ? context->handle.timeout().count() : 0)),
-        answers_(
-            [wait = client::PatienceFor(context->handle.timeout())](const std::string& address) {
-              return office::StatusAtAddress(address, wait);
-            }) {}
+                      context->globals.has_timeout ? context->handle.timeout().count() : 0)) {}
 
   Result<Answer> Run() {
     AddServices();
@@ -174,8 +166,11 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   // The first three share the connection of the context, one after the other.
   void AddSites() {
     sites_ = Add({"sites", at_nodes_, {certificate_}}, [this] {
-      view_ = AskForView(context_);
-      has_sites_ = context_->handle.cluster() != nullptr;
+      Status failure(Code::kPrecondition, Msg("no site can be asked whether the data is safe"));
+      if (!context_->globals.node.empty())
+        answers_ = office::ConnectAndKeepAnswers(context_->handle, &failure);
+      has_sites_ = failure.ok();
+      view_ = has_sites_ ? AskForView(context_) : failure;
       return Results();
     });
     source_ = Add({.what = "source", .awaited = at_nodes_, .after = {sites_}, .only_warns = true},
@@ -252,26 +247,23 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
            std::ranges::any_of(checks, [](const CheckResult& check) { return !check.result.ok(); });
   }
 
-  // Where an address is silent, the node's own checks report the fault.
+  // These begin when the node and the context have asked, and ask no silent address again.
   void AddAddresses() {
     const Awaited in_dir{Awaited::kPath, dir_};
-    CheckSpec spec{
-        .what = "address", .awaited = in_dir, .after = {certificate_}, .only_warns = true};
-    Add(spec, [this] {
-      if (can_dial_) office::AskAllAddresses(dir_, context_->globals.node, &answers_);
-      return Results();
-    });
-    spec.wants = {node_.own};
-    spec.what = "access";
-    Add(spec, [this] {
+    const auto answers = [this] {
+      return run_.HasEnded(sites_) ? answers_ : office::AnswersByAddress();
+    };
+    CheckSpec spec{"access", in_dir, {certificate_}, {node_.own, sites_}, /*only_warns=*/true};
+    Add(spec, [this, answers] {
       return office::AccessChecks(dir_, context_->globals.node, run_.ResultsOf({node_.own}),
-                                  &answers_);
+                                  answers());
     });
     Add({"address", in_dir}, [this] { return office::PageAddressChecks(dir_); });
     spec.what = "address";
-    addresses_ = Add(spec, [this] {
-      if (can_dial_)
-        of_addresses_ = office::AddressChecks(dir_, run_.ResultsOf({node_.own}), &answers_);
+    addresses_ = Add(spec, [this, answers] {
+      if (!can_dial_) return Results();
+      of_addresses_ = office::AddressChecks(dir_, run_.ResultsOf({node_.own}), answers(),
+                                            client::PatienceFor(context_->handle.timeout()));
       return of_addresses_.checks;
     });
   }
@@ -344,7 +336,6 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   const std::string dir_, agent_file_;
   const Awaited at_nodes_;
   CheckRun run_;
-  office::NodeAnswers answers_;
   office::DaemonChecks node_{}, agent_{};
   std::vector<CheckId> of_services_;
 
@@ -354,6 +345,7 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
   CheckId sites_ = 0;
   Result<common::LogView> view_ = common::LogView();
   bool has_sites_ = false;
+  office::AnswersByAddress answers_;
   CheckId source_ = 0;
   std::optional<office::Departure> departure_;
   CheckId takeover_ = 0;

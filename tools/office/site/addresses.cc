@@ -4,7 +4,9 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
+#include <future>
 #include <map>
 #include <set>
 #include <utility>
@@ -75,33 +77,48 @@ CheckResult AddressFault(Status fault) {
   return {.what = "address", .result = std::move(fault), .program = "kembarctl"};
 }
 
-// The addresses of nodes in each configuration file of `dir`.
-std::map<std::string, std::vector<std::string>> AddressesInFiles(const std::string& dir) {
-  std::map<std::string, std::vector<std::string>> files;
+// Asks those of `addresses` that have no answer yet, some at a time.
+void AskTheRest(const std::set<std::string>& addresses, client::Millis wait,
+                AnswersByAddress* answers) {
+  constexpr size_t kAtOnce = 16;
+  std::deque<std::pair<std::string, std::future<Result<v1::StatusResponse>>>> calls;
+  const auto end_oldest = [&calls, answers] {
+    const Awaiting awaiting(Awaited::kNode, calls.front().first);
+    answers->emplace(calls.front().first, calls.front().second.get());
+    calls.pop_front();
+  };
+  for (const std::string& address : addresses) {
+    if (answers->contains(address)) continue;
+    if (calls.size() == kAtOnce) end_oldest();
+    calls.emplace_back(address, std::async(std::launch::async, StatusAtAddress, address, wait));
+  }
+  while (!calls.empty()) end_oldest();
+}
+
+// Of each configuration file in `dir`, the addresses of nodes that no site is known to have.
+using AddressesByFile = std::map<std::string, std::set<std::string>>;
+AddressesByFile UnknownAddressesIn(const std::string& dir, const NodeConfig& node,
+                                   const v1::StatusResponse& here) {
+  std::set<std::string> known = {node.address, LocalAddressOf(node.listen)};
+  for (const PeerConfig& peer : node.peers) known.insert(peer.address);
+  for (const auto& [name, address] : LinkedSites(here)) known.insert(address);
+  AddressesByFile files;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(dir, error)) {
-    if (entry.path().extension() == ".toml")
-      files[entry.path()] = NodeAddressesIn(ContentOrNothing(entry.path()));
+    if (entry.path().extension() != ".toml") continue;
+    for (const std::string& address : NodeAddressesIn(ContentOrNothing(entry.path()))) {
+      if (!known.contains(address)) files[entry.path()].insert(address);
+    }
   }
   return files;
 }
 
-std::set<std::string> AddressesInConfig(const NodeConfig& node) {
-  std::set<std::string> known = {node.address, LocalAddressOf(node.listen)};
-  for (const PeerConfig& peer : node.peers) known.insert(peer.address);
-  return known;
-}
-
-// Another name of a node is no fault, so an unknown address is dialled first.
-void CheckAddressesInFiles(const std::string& dir, const NodeConfig& node,
-                           const v1::StatusResponse& here, NodeAnswers* answers,
+// Another name of a node is no fault, so an unknown address was dialled.
+void CheckAddressesInFiles(const AddressesByFile& unknown, const AnswersByAddress& answers,
                            std::vector<CheckResult>* checks) {
-  std::set<std::string> known = AddressesInConfig(node);
-  for (const auto& [name, address] : LinkedSites(here)) known.insert(address);
-  for (const auto& [file, addresses] : AddressesInFiles(dir)) {
+  for (const auto& [file, addresses] : unknown) {
     for (const std::string& address : addresses) {
-      if (known.contains(address)) continue;
-      const Result<v1::StatusResponse> answer = answers->Of(address);
+      const Result<v1::StatusResponse>& answer = answers.at(address);
       if (answer.ok() || answer.status().code() == Code::kDenied) continue;
       const Status fault(Code::kPrecondition,
                          Msg("{} has the address {}, which no site has in kembard.toml, and where "
@@ -140,32 +157,33 @@ CheckResult CheckWayBack(const NodeConfig& node, const PeerConfig& peer) {
 }
 
 void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
-                         const std::vector<CheckResult>& of_node, NodeAnswers* answers,
+                         const std::vector<CheckResult>& of_node, const AnswersByAddress& answers,
                          AddressFindings* found) {
   const std::map<std::string, std::string> linked = LinkedSites(here);
   for (const PeerConfig& peer : node.peers) {
     const auto link = linked.find(peer.name);
     if (link == linked.end()) continue;
     const std::string& announced = link->second;
-    const auto own = std::ranges::find(of_node, "node " + peer.name, &CheckResult::what);
-    if (own == of_node.end()) {
-      // The configuration has no address of this peer, so people have chosen one direction.
-      if (const auto answer = answers->Of(announced); !WasDialled(peer.name, answer))
-        found->checks.emplace_back(AddressFault({})).warning =
-            WithAnswer(CannotDialBack(node.name, peer.name, announced), answer);
-    } else if (own->result.ok()) {
-      // A hub does not ask all its offices.
-      if (here.logs_size() == 1) found->checks.push_back(CheckWayBack(node, peer));
-    } else if (const auto answer = answers->Of(peer.address); !WasDialled(peer.name, answer)) {
-      // A name without an address, or a foreign certificate, is the real cause already.
-      const Cause cause = own->result.cause();
-      if (cause == Cause::kNameUnresolved || (peer.address == announced && !IsUnreachable(cause)))
-        continue;
-      found->instead.emplace_back(*own).result = WithAnswer(
-          peer.address == announced ? CannotDialBack(node.name, peer.name, announced)
-                                    : OldAddressAt(node.name, peer.name, peer.address, announced),
-          answer);
+    // The configuration has no address of this peer, so people have chosen one direction.
+    if (peer.address.empty() && !WasDialled(peer.name, answers.at(announced))) {
+      found->checks.emplace_back(AddressFault({})).warning =
+          WithAnswer(CannotDialBack(node.name, peer.name, announced), answers.at(announced));
     }
+    const auto own = std::ranges::find(of_node, "node " + peer.name, &CheckResult::what);
+    if (own == of_node.end()) continue;
+    // A hub does not ask all its offices.
+    if (own->result.ok() && here.logs_size() == 1)
+      found->checks.push_back(CheckWayBack(node, peer));
+    // Any other fault, such as a name without an address, is the real cause already.
+    const Cause cause = own->result.cause();
+    const bool has_moved = peer.address != announced;
+    if (cause != Cause::kNodeUnreachable && cause != Cause::kNoRoute &&
+        (!has_moved || cause != Cause::kNotKembar))
+      continue;
+    found->instead.emplace_back(*own).result =
+        WithAnswer(has_moved ? OldAddressAt(node.name, peer.name, peer.address, announced)
+                             : CannotDialBack(node.name, peer.name, announced),
+                   own->result);
   }
 }
 
@@ -204,7 +222,7 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   const client::Deadline deadline = own.deadline();
   for (client::Backoff backoff(client::Millis(200), client::Millis(1'000));;) {
     ASSIGN_OR_RETURN(const v1::StatusResponse here, AskOwnNode(own));
-    const auto answer = StatusAtAddress(other.address(), client::kUsualPatience);
+    const auto answer = StatusAtAddress(other.address());
     if (WasDialled(other.name(), answer)) return {};
     if (backoff.Wait(deadline)) continue;
     if (LinkedSites(here).contains(other.name()))
@@ -216,44 +234,46 @@ Status DialNewcomer(const client::LogHandle& own, const v1::Site& other) {
   }
 }
 
-void AskAllAddresses(const std::string& dir, const std::string& nodes, NodeAnswers* answers) {
-  std::set<std::string> all = absl::StrSplit(nodes, ',', absl::SkipEmpty());
-  const auto begin_all = [&all, answers] {
-    all.erase("");
-    for (const std::string& address : all) answers->Begin(address);
-  };
-  if (const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml"); node.ok()) {
-    const std::set<std::string> known = AddressesInConfig(*node);
-    for (const auto& [file, addresses] : AddressesInFiles(dir)) {
-      for (const std::string& address : addresses) {
-        if (!known.contains(address)) all.insert(address);
-      }
-    }
-    for (const PeerConfig& peer : node->peers) all.insert(peer.address);
-    begin_all();
-    const Result<v1::StatusResponse> here = answers->Of(LocalAddressOf(node->listen));
-    const auto linked = LinkedSites(here.ok() ? *here : v1::StatusResponse());
-    for (const PeerConfig& peer : node->peers) {
-      if (peer.address.empty() && linked.contains(peer.name)) all.insert(linked.at(peer.name));
-    }
+AnswersByAddress ConnectAndKeepAnswers(const client::LogHandle& handle, Status* failure) {
+  AnswersByAddress answers;
+  const Result<client::Cluster*> cluster = handle.Connect();
+  *failure = cluster.status();
+  if (IsUnreachable(failure->cause())) {
+    const std::vector<std::string> given = absl::StrSplit(handle.options().nodes, ',');
+    for (const std::string& address : given) answers.emplace(address, *failure);
   }
-  begin_all();
-  for (const std::string& address : all) answers->Of(address).status().IgnoreError();
+  if (!cluster.ok()) return answers;
+  for (const client::NodeView& node : (*cluster)->nodes()) {
+    if (node.reachable) answers.emplace(node.address, node.status);
+    if (IsUnreachable(node.error.cause())) answers.emplace(node.address, node.error);
+  }
+  return answers;
 }
 
 // If the file is wrong, or the node does not run, the node's own checks say so.
 AddressFindings AddressChecks(const std::string& dir, const std::vector<CheckResult>& of_node,
-                              NodeAnswers* answers) {
+                              AnswersByAddress answers, client::Millis wait) {
   const Result<NodeConfig> node = LoadConfig(dir + "/kembard.toml");
   if (!node.ok()) return {};
   v1::StatusResponse here;
   // Another machine may have taken over an address that this one has lost.
   const auto port = std::ranges::find(of_node, "port", &CheckResult::what);
   if (port != of_node.end() && port->result.ok()) {
-    if (const auto answer = answers->Of(LocalAddressOf(node->listen)); answer.ok()) here = *answer;
+    // This is asked after the peers, because only a link that has outlived their silence counts.
+    const Awaiting awaiting(Awaited::kNode, node->listen);
+    if (const auto answer = StatusAtAddress(LocalAddressOf(node->listen), wait); answer.ok())
+      here = *answer;
   }
+  const AddressesByFile unknown = UnknownAddressesIn(dir, *node, here);
+  const std::map<std::string, std::string> linked = LinkedSites(here);
+  std::set<std::string> needed;
+  for (const auto& [file, addresses] : unknown) needed.insert(addresses.begin(), addresses.end());
+  for (const PeerConfig& peer : node->peers) {
+    if (peer.address.empty() && linked.contains(peer.name)) needed.insert(linked.at(peer.name));
+  }
+  AskTheRest(needed, wait, &answers);
   AddressFindings found;
-  CheckAddressesInFiles(dir, *node, here, answers, &found.checks);
+  CheckAddressesInFiles(unknown, answers, &found.checks);
   CheckBothDirections(*node, here, of_node, answers, &found);
   return found;
 }

@@ -4,13 +4,13 @@
 // Thread-safety: none.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
 #include "kembar/v1/join.pb.h"
 #include "node/service/check_result.h"
 #include "tools/common/client/log_handle.h"
-#include "tools/office/site/node_answers.h"
 
 namespace kembar::office {
 
@@ -22,24 +22,28 @@ std::vector<std::string> NodeAddressesIn(const std::string& text);
 Status DialNewcomer(const client::LogHandle& own, const v1::Site& other);
 
 // Asks the node at this address, on a connection of its own.
-Result<v1::StatusResponse> StatusAtAddress(const std::string& address, client::Millis wait);
+Result<v1::StatusResponse> StatusAtAddress(const std::string& address,
+                                           client::Millis wait = client::kUsualPatience);
 
-// These are for `doctor` on the server that is set up in `dir`, in this order.
+// What each address has answered to this program. No check of `doctor` waits for one again.
+using AnswersByAddress = std::map<std::string, Result<v1::StatusResponse>>;
+// Connects `handle`, and returns what that has shown. `failure` gets its error.
+AnswersByAddress ConnectAndKeepAnswers(const client::LogHandle& handle, Status* failure);
+
+// The rest is for `doctor` on the server that is set up in `dir`.
 //
 // Takes the certificate that is saved there, if this program has none yet.
 Status UseSavedCertificate(const std::string& dir);
-// Asks all addresses at once that AddressChecks will need, and those of `nodes`.
-void AskAllAddresses(const std::string& dir, const std::string& nodes, NodeAnswers* answers);
 struct AddressFindings {
   std::vector<CheckResult> checks;
   // Where the node has only found that a peer does not answer, these have the real cause. Each
   // takes the place of the node's check with the same name.
   std::vector<CheckResult> instead;
 };
-// `of_node` has the node's own checks.
+// `of_node` has the node's own checks, which have asked its peers.
 AddressFindings AddressChecks(const std::string& dir, const std::vector<CheckResult>& of_node,
-                              NodeAnswers* answers);
-// Whether the committee's page could listen on its address. It needs none of the above.
+                              AnswersByAddress answers, client::Millis wait);
+// Whether the committee's page could listen on its address.
 std::vector<CheckResult> PageAddressChecks(const std::string& dir);
 
 }  // namespace kembar::office

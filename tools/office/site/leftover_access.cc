@@ -69,18 +69,10 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
 }
 
 // A refusal in the TLS handshake gives no reason. It shows when a site answers this server's node,
-// but repeatedly hangs up on kembarctl.
-Status CheckOperatorAccepted(const std::string& address, bool answers_node, NodeAnswers* answers) {
-  const auto is_refusal = [answers_node](const Status& answer) {
-    const Cause cause = answer.cause();
-    return answer.code() == Code::kDenied ||
-           (answers_node && answer.code() == Code::kUnavailable &&
-            (cause == Cause::kRefusedThere || cause == Cause::kMisfit || cause == Cause::kNone));
-  };
-  if (!is_refusal(answers->Of(address).status())) return {};
-  const Awaiting awaiting(Awaited::kNode, address);
-  const Status answer = CheckNodeAnswers(address, std::chrono::seconds(answers_node ? 8 : 2));
-  if (!is_refusal(answer)) return {};
+// but hangs up on kembarctl.
+Status CheckOperatorAccepted(const std::string& address, bool answers_node, const Status& answer) {
+  const bool hangs_up = answer.cause() == Cause::kRefusedThere || answer.cause() == Cause::kMisfit;
+  if (answer.code() != Code::kDenied && !(answers_node && hangs_up)) return {};
   return {Code::kDenied,
           Msg("the node at {} refuses {}, the certificate of kembarctl: {}",
               {address, OwnIdentity()->ToString(), answer.what()}),
@@ -136,7 +128,8 @@ Msg AdviceToReviewAccess() {
 }  // namespace
 
 std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
-                                      const std::vector<CheckResult>& done, NodeAnswers* answers) {
+                                      const std::vector<CheckResult>& done,
+                                      const AnswersByAddress& answers) {
   Result<SiteAccess> site = ReadSiteAccess(dir);  // the node's own checks report its errors
   const std::map<std::string, bool> reached = ReachedByNode(site, done);
   const auto is_silent = [&reached](const std::string& address) {
@@ -146,7 +139,11 @@ std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string&
   const std::vector<std::string> addresses = absl::StrSplit(nodes, ',', absl::SkipEmpty());
   for (const std::string& address : addresses) {
     if (OwnIdentity() == nullptr || is_silent(address)) continue;
-    if (Status accepted = CheckOperatorAccepted(address, reached.contains(address), answers);
+    const auto known = answers.find(address);
+    if (known != answers.end() && (known->second.ok() || !reached.contains(address))) continue;
+    const Awaiting awaiting(Awaited::kNode, address);
+    const Status answer = StatusAtAddress(address).status();
+    if (Status accepted = CheckOperatorAccepted(address, reached.contains(address), answer);
         !accepted.ok())
       checks.push_back(
           {.what = "certificate", .result = std::move(accepted), .program = "kembarctl"});

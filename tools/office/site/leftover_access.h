@@ -10,14 +10,15 @@
 
 #include "node/service/check_result.h"
 #include "replicator/base/msg.h"
-#include "tools/office/site/node_answers.h"
+#include "tools/office/site/addresses.h"
 
 namespace kembar::office {
 
 // For `doctor`: unused CAs, keys that belong elsewhere, and sites that refuse kembarctl's own
 // certificate. `nodes` are the addresses that kembarctl asks. `done` has the checks of the daemons.
 std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
-                                      const std::vector<CheckResult>& done, NodeAnswers* answers);
+                                      const std::vector<CheckResult>& done,
+                                      const AnswersByAddress& answers);
 
 // Lines to print after a server with the CAs `ca_bundle` has joined in the place of the site
 // `name`, which belonged to `former_institution`.

@@ -23,11 +23,10 @@ constexpr size_t kMemberProbesAtOnce = 16;
 
 // A node that denies the request has still shown its `certificate`.
 Result<v1::StatusResponse> ProbeMember(const std::string& address,
-                                       std::string* certificate = nullptr,
-                                       client::Millis wait = kMemberProbeWait) {
+                                       std::string* certificate = nullptr) {
   client::ChannelPool channels;
   grpc::ClientContext call;
-  client::Deadline::After(wait).ApplyTo(&call);
+  client::Deadline::After(kMemberProbeWait).ApplyTo(&call);
   v1::StatusResponse response;
   const grpc::Status status = channels.Get(address)->admin->Status(&call, {}, &response);
   const auto connection = call.auth_context();
@@ -134,10 +133,6 @@ MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_intere
   }
   for (std::future<void>& probe : probes) probe.get();
   return members;
-}
-
-Status CheckNodeAnswers(const std::string& address, std::chrono::milliseconds wait) {
-  return ProbeMember(address, nullptr, wait).status();
 }
 
 std::vector<CaUse> UsesOfCas(const std::vector<TrustedCa>& cas,

@@ -5,7 +5,6 @@
 // Thread-safety: none.
 #pragma once
 
-#include <chrono>
 #include <set>
 #include <string>
 #include <vector>
@@ -45,9 +44,6 @@ struct MemberSites {
 // Asks the node for its members. A member is asked for its certificate if it is of the institution
 // `of_interest`, or if the files do not tell which CA it uses.
 MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest = "");
-
-// Whether the node at `address` answers a request for its status with this program's certificate.
-Status CheckNodeAnswers(const std::string& address, std::chrono::milliseconds wait);
 
 struct CaUse {
   TrustedCa ca;

@@ -68,14 +68,14 @@ class DoctorDeadline(DocumentsCase):
         self.assertIn({"what": "port", "ok": True}, done.json())
 
     def test_a_thread_of_doctor_itself_hangs(self):
-        cluster = self.start_cluster("tebo")
+        cluster = self.start_cluster("tebo", "jambi")
         folder = server_of(self)
         done = self.beside("folder", folder, *doctor(cluster, folder))
         self.assertEqual(done.code, 1, str(done))
         self.assertIn(f"no answer from {folder}", str(faults_of(done)))
 
     def test_systemctl_hangs(self):
-        cluster = self.start_cluster("tebo")
+        cluster = self.start_cluster("tebo", "jambi")
         cluster["tebo"].terminate()
         done = self.beside("systemctl", "exec sleep 600", *doctor(cluster, server_of(self, kembard=cluster["tebo"])))
         self.assertIn("no answer from the program systemctl", faults_of(done)["running"])
@@ -112,7 +112,7 @@ class FrozenPostgres(PgTest):
         server = self.start_server()
         server.create_database(DATABASE)
         server.sql(DATABASE, "CREATE TABLE paket (id int PRIMARY KEY)")
-        cluster = self.start_cluster("tebo")
+        cluster = self.start_cluster("tebo", "jambi")
         agent = self.start_agent(cluster, server, DATABASE)
         self.wait_captured(agent)
         with open(f"{server.data}/postmaster.pid", encoding="utf-8") as file:

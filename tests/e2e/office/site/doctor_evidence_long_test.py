@@ -95,7 +95,7 @@ class DoctorEvidence(DocumentsCase):
             self.assertNotIn("CAP_DAC_READ_SEARCH", found["hint"])
 
     def test_a_stopped_node_and_a_broken_systemctl(self):
-        cluster = self.start_cluster("tebo")
+        cluster = self.start_cluster("tebo", "jambi")
         tebo, folder = cluster["tebo"], self.path("etc")
         os.mkdir(folder)
         os.symlink(tebo.config_path, f"{folder}/kembard.toml")

@@ -126,6 +126,14 @@ TEST_F(CheckRunTest, AnEarlierCheckCanComeAfterALaterOne) {
   EXPECT_THAT(Names(run_.Wait()), ElementsAre("then", "first!"));
 }
 
+TEST_F(CheckRunTest, ACheckThatHasHadNoTurnIsAWarning) {
+  for (int i = 0; i < 100; ++i) run_.Add({"peer", uploads_}, NeverReturn);
+  run_.AddOne({"last", other_}, Fails);
+  const std::vector<std::string> names = Names(WaitWhileOnly({uploads_}));
+  EXPECT_EQ(names.front(), "peer!");
+  EXPECT_EQ(names.back(), "last?");
+}
+
 TEST_F(CheckRunTest, AnExceptionIsAFaultWithItsText) {
   run_.Add({"files", other_}, [] {
     const std::filesystem::directory_iterator missing("/proc/self/no-such-folder");

@@ -2,9 +2,6 @@
 // addresses_test.cc — tools/office/site/addresses: the addresses that the files of a server have.
 #include "tools/office/site/addresses.h"
 
-#include <atomic>
-#include <latch>
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -28,19 +25,6 @@ TEST(SiteAddressesTest, ANodeOnAllAddressesIsAskedOnLoopback) {
   EXPECT_EQ(LocalAddressOf("0.0.0.0:7401"), "127.0.0.1:7401");
   EXPECT_EQ(LocalAddressOf("[::]:7401"), "[::1]:7401");
   EXPECT_EQ(LocalAddressOf("10.1.0.5:7401"), "10.1.0.5:7401");
-}
-
-TEST(NodeAnswers, AsksAllAddressesAtTheSameTimeAndEachOnce) {
-  std::atomic<int> calls = 0;
-  std::latch both(2);
-  NodeAnswers answers([&](const std::string& address) -> NodeAnswers::Answer {
-    if (++calls <= 2) both.arrive_and_wait();
-    return Status(Code::kTimeout, Msg::Plain(address));
-  });
-  answers.Begin("a:1");
-  for (const char* address : {"b:1", "a:1", "b:1"})
-    EXPECT_EQ(answers.Of(address).status().message(), address);
-  EXPECT_EQ(calls, 2);
 }
 
 TEST(SiteAddressesTest, ANameWithoutAnAddressIsNoChangedAddress) {
