@@ -68,6 +68,12 @@ std::string WaitingLine(const std::vector<Awaited>& awaited, int64_t waited_s, s
   std::string line;
   std::vector<Msg> names;
   for (const Awaited& one : awaited) {
+    // A check that asks several nodes does not know which of them is silent. Another one may.
+    const auto is_more_exact = [&one](const Awaited& other) {
+      return one.kind == Awaited::kNode && other.kind == one.kind && other.name != one.name &&
+             one.name.find(other.name) != std::string::npos;
+    };
+    if (std::ranges::any_of(awaited, is_more_exact)) continue;
     names.push_back(one.ToMsg());
     const std::string longer =
         Printable(Say("{} s: waiting for {}", {waited_s, Msg::Join(names, "; ")}));

@@ -213,8 +213,7 @@ CheckResult TeboIsUnreachable() {
   return {"peer",
           Status(Code::kUnavailable,
                  Msg("{} is not responding: {}", {"10.1.0.5:7401", Msg("no response")}),
-                 Msg("start kembard there, let this server through its firewall, and trust this "
-                     "site's CA there"))
+                 Msg("is the network or VPN up?"))
               .Because(Cause::kNodeUnreachable),
           {},
           "kembard"};
