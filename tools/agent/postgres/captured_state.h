@@ -18,7 +18,6 @@
 #include "replicator/schema/history.h"
 #include "tools/agent/postgres/attachment_items.h"
 #include "tools/agent/postgres/undo_log.h"
-#include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/agent/postgres/vanished_incident.h"
 #include "tools/common/mapping/mapping.h"
 
@@ -144,8 +143,6 @@ struct CapturedState {
   std::set<TableName>
       interrupted;                // their copy has let go of its snapshot, or waits for such a one
   std::set<TableName> contested;  // it was reading these at that time
-  // The tables of packages that the stream has truncated, each with the last record before that.
-  std::vector<std::pair<uint64_t, SuspectTable>> truncated;
 
   // The stream has changed this row. If it had vanished, a reconciliation must look at its
   // incident.

@@ -493,8 +493,11 @@ Status Capturer::Truncate(const TableName& table) {
                          mapping.attachments().Find(mapping.RuleTable(shape->second)) != nullptr;
   bool is_suspect = false;
   return host_->List({.item_prefix = prefix}, [&](const history::Version& version) {
-    if ((has_files || version.package != kNoPackage) && !std::exchange(is_suspect, true))
-      state_->truncated.emplace_back(host_->ListedUntil(), SuspectTable{table, table, has_files});
+    const bool matters = has_files || version.package != kNoPackage;
+    if (matters && note_suspect && !std::exchange(is_suspect, true)) {
+      const SuspectTable suspect{table, table, has_files};
+      RETURN_IF_ERROR(note_suspect({.index = host_->ListedUntil(), .suspect = suspect}));
+    }
     RETURN_IF_ERROR(batches_->FlushIfFull());
     DeleteRow(version.item, version.package);
     DropAttachments(version.item);

@@ -22,6 +22,7 @@
 
 #include "tools/agent/base/drafts.h"
 #include "tools/agent/postgres/captured_state.h"
+#include "tools/agent/postgres/unseen_deletions.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/pgoutput.h"
 #include "tools/common/settings/agent_config.h"
@@ -127,6 +128,8 @@ class Capturer {
   bool doubts_files = false;
   // If set, it precedes each change of the application's rows. One that `harms` is no insert.
   std::function<Status(bool harms)> before_change;
+  // If set, it precedes the deletions by which a TRUNCATE takes rows of packages.
+  std::function<Status(const UnseenNote&)> note_suspect;
 
   // Handles one message of the stream. The caller handles keepalives itself.
   Status Handle(const postgres::PgMessage& message);

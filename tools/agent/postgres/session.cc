@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/agent/postgres/session.h"
 
+#include <functional>
 #include <utility>
 
 #include "node/service/clock.h"
@@ -12,6 +13,7 @@ namespace kembar::agent {
 
 Status Session::Loop() {
   stream_.capturer.before_change = [this](bool harms) { return schema_.BeforeChange(harms); };
+  stream_.capturer.note_suspect = std::bind_front(&UnseenDeletionsJob::RecordSuspect, &unseen_);
   while (true) {
     const Status alive = stream_.Tick();
     if (stop_.stop_requested()) break;

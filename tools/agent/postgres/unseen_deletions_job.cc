@@ -68,7 +68,9 @@ void UnseenDeletionsJob::Keep(const UnseenNote& note) {
 Status UnseenDeletionsJob::RecordSuspect(const UnseenNote& note) {
   const auto is_known = [&note](const WatchedNote& one) { return one.note.IsAbout(note); };
   if ((accepted_ && !stream_.complete()) || std::ranges::any_of(notes_, is_known)) return {};
-  RETURN_IF_ERROR(batches_.AddChange(PutDraft(UnseenItem(source_), EncodeUnseen(note))));
+  RETURN_IF_ERROR(batches_.FlushIfFull());
+  // The marker must not count it as a change, or a session that resumes would skip the TRUNCATE.
+  batches_.Add(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
   notes_.push_back({note});
   notes_.back().note.time_us = WallUs();
   jobs_.Want(SideJob::kIncidents);
@@ -76,13 +78,13 @@ Status UnseenDeletionsJob::RecordSuspect(const UnseenNote& note) {
 }
 
 Status UnseenDeletionsJob::Poll() {
-  for (const auto& [index, table] : state_.truncated) {
-    const UnseenNote note{.index = index, .time_us = WallUs(), .suspect = table};
-    batches_.Add(PutDraft(UnseenItem(source_), EncodeUnseen(note)));
-    Keep(note);
+  const auto can_count = [this](const WatchedNote& one) {
+    return one.rows || (one.note.suspect && state_.tables.contains(one.note.suspect->heir));
+  };
+  if (std::ranges::none_of(notes_, can_count)) {
+    Show();
+    return {};
   }
-  state_.truncated.clear();
-  if (notes_.empty()) return {};
   RETURN_IF_ERROR(batches_.Flush());
   const Result<v1::StatusResponse> primary = log_.PrimaryStatus();
   if (!primary.ok()) return {};  // the writer reports that, and the next period asks again
