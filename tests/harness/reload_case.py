@@ -74,6 +74,9 @@ class ReloadCase(VanishedCase):
         self.assertEqual([len(self.cluster.ctl_json("package", "show", one)["deleted"]["items"]) for one in shown],
                          [1, 2])
         self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/3")["deleted"])
+        lost = self.cluster.ctl_json("package", "show", "paket/1")["deleted"]["items"]
+        rewrites = {one["item"]: one["rewrite"] for one in self.cluster.ctl_json("package", "history", "paket/1")}
+        self.assertEqual([rewrites[item] for item in lost], [False])
         tried = {one: self.said_by("restore", "package", one, "--dry-run", "--dsn", self.dsn) for one in shown}
         self.assertNotRegex("".join(tried.values()), "lacks nothing|paket/3")
         of_note, = self.commands_in(note)
@@ -82,7 +85,7 @@ class ReloadCase(VanishedCase):
                     "package show": self.commands_in("".join(shown.values()))}[follow]
         self.assertEqual([one[2] for one in commands], list(shown), listed)
         for command in commands:
-            self.assertNotIn("paket/3", self.said_by(*command, "--dsn", self.dsn))
+            self.assertNotRegex(self.said_by(*command, "--dsn", self.dsn), "paket/3|may be missing")
         self.assertEqual(self.sql(BIDS), self.good)
         self.assert_silent()
         self.assertEqual(self.cluster.ctl_json("change", "list")["reconciliations"], [])

@@ -103,7 +103,7 @@ Result<GoneRows> GoneRows::Read(LogReader* log, const capture::SchemaHistory& hi
 
   if (!span.package.empty()) {
     ASSIGN_OR_RETURN(const bool is_regrouped, HasNewMappingIn(log, span));
-    if (is_regrouped) gone.searched_.clear();
+    if (is_regrouped || span.heir != span.table) gone.searched_.clear();
   }
   gone.is_filled_ = gone.survivors_ > 0;
   RETURN_IF_ERROR(list({.package = gone.searched_,
@@ -232,6 +232,10 @@ Status GoneRows::ReadLater(LogReader* log, const v1::AsOf& as_of) {
   constexpr size_t kListedApartMax = 32;
   std::vector<std::string> packages;
   for (const auto& [package, count] : ByPackage()) packages.push_back(package);
+  // The mapping may not know the table's new name yet.
+  if (span_.heir != span_.table && !packages.empty() &&
+      std::ranges::count(packages, kNoPackage) == 0)
+    packages.emplace_back(kNoPackage);
   if (packages.size() > kListedApartMax) packages = {searched_};
   for (const std::string& package : packages) {
     const ListQuery query{.package = package,

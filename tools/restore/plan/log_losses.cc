@@ -12,6 +12,7 @@
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/other_data.h"
+#include "tools/common/history/boundary_search.h"
 #include "tools/common/sql/sql.h"
 #include "tools/restore/plan/complete_recovery_point.h"
 #include "tools/restore/plan/good_files.h"
@@ -278,15 +279,61 @@ class LossFinder {
     return {};
   }
 
+  // A reloaded or renamed table awaits its copy at the last record that has its former rows. True:
+  // that copy came next, and found no new row in the wanted packages, or outside all packages.
+  Result<bool> CopyFoundNothingNew(const history::CapturedDatabase& then,
+                                   const TableName& table) const {
+    const uint64_t index = then.boundary.index;
+    if (scope_.packages.empty()) return false;
+    ASSIGN_OR_RETURN(const capture::SchemaHistory schema,
+                     history::ReadSchemaHistory(history_, history::AtIndex(last())));
+    const capture::TableShape* const mark = schema.ShapeAt(table, index);
+    if (mark == nullptr || mark->gap || mark->identity.missed) return false;
+    const capture::TableRecord* const end = schema.NextEnd(table, index);
+    const bool is_known =
+        schema.LastCopy(table, index) != nullptr || schema.NamesOf(IdOf(*mark)).size() > 1;
+    if (end == nullptr || (!end->shape && !is_known)) return false;
+    ASSIGN_OR_RETURN(const auto begun, history::BoundaryUpTo(history_, end->index));
+    if (begun.index != index) return false;
+    std::vector<std::string> packages = scope_.packages;
+    packages.emplace_back(kNoPackage);
+    std::set<Digest> found;
+    const auto add = [&](const history::Version& row) {
+      if (row.index > index) found.insert(row.sha256);
+      return Status();
+    };
+    const auto erase = [&found](const history::Version& row) {
+      found.erase(row.sha256);
+      return Status();
+    };
+    for (const std::string& package : packages) {
+      const history::ListQuery query{package, RowPrefix(table), history::AtIndex(end->index)};
+      RETURN_IF_ERROR(history_->List(query, add));
+    }
+    packages.emplace_back();  // all packages take longest
+    for (const std::string& package : packages) {
+      for (const TableName& name : then.incomplete) {
+        if (found.empty()) return true;
+        const history::ListQuery query{package, RowPrefix(name), history::AtIndex(index),
+                                       history::kAllVersions};
+        RETURN_IF_ERROR(history_->List(query, erase));
+      }
+    }
+    return found.empty();
+  }
+
   Status FindMigration() {
     if (!plan_->database) return {};
     const DatabaseCopy& copy = *plan_->database;
     const Msg wait = Msg("wait if the office still runs");
     std::set<std::string> awaiting, by_name;
     for (const TableName& table : copy.captured.incomplete) {
-      if (!gap_tables_.contains(table.Display()) &&
-          (scope_.tables.empty() || scope_.tables.contains(table)))
-        awaiting.insert(table.Display());
+      if (gap_tables_.contains(table.Display()) ||
+          (!scope_.tables.empty() && !scope_.tables.contains(table)))
+        continue;
+      const Result<bool> is_whole = CopyFoundNothingNew(copy.captured, table);
+      if (is_whole.status().code() != Code::kCorrupt) RETURN_IF_ERROR(is_whole.status());
+      if (!is_whole.ok() || !*is_whole) awaiting.insert(table.Display());
     }
     if (!awaiting.empty()) {
       Add({LossKind::kAwaitsCopy,

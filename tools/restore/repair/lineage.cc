@@ -59,17 +59,24 @@ bool ShowsPlainRewrite(const TableShape& before, const TableShape& between,
 using RowFate = history::GoneRows::Fate;
 
 // What has become of the rows that rebuilds have deleted, by the index of the deletion. It leaves
-// out the tables whose names are not in use.
+// out dropped tables, and the `rewrites` of a renamed table whose former name is not in use.
 Result<std::map<uint64_t, RowFate>> FindFatesAfterRebuilds(history::LogReader* log,
                                                            Lineage* lineage,
                                                            const std::string& package,
+                                                           const std::set<uint64_t>& rewrites,
                                                            const v1::AsOf& as_of,
                                                            const std::vector<ItemChange>& changes) {
   const capture::SchemaHistory& schema = lineage->history();
+  const auto heir_of = [&schema](const TableName& table, uint64_t index) {
+    return schema.ShapeAt(table) != nullptr ? table : schema.NewName(table, index).value_or(table);
+  };
   std::map<TableName, std::map<uint64_t, std::string>> deleted;
   for (const ItemChange& change : changes) {
     const TableName table = ParseItem(change.item).table;
-    if (!change.deleted || schema.ShapeAt(table) == nullptr) continue;
+    if (!change.deleted) continue;
+    const TableName heir = heir_of(table, change.index);
+    if (schema.ShapeAt(heir) == nullptr || (heir != table && rewrites.contains(change.index)))
+      continue;
     ASSIGN_OR_RETURN(const bool is_rebuilt,
                      lineage->IsOfRebuild(log, {.item = change.item, .index = change.index}));
     if (is_rebuilt) deleted[table][change.index] = change.item;
@@ -82,7 +89,8 @@ Result<std::map<uint64_t, RowFate>> FindFatesAfterRebuilds(history::LogReader* l
       ASSIGN_OR_RETURN(const auto before, history::BoundaryUpTo(log, at->first));
       ASSIGN_OR_RETURN(const auto end, history::FirstBoundaryAfter(log, at->first, newest.index));
       if (end.index < at->first) break;
-      const history::TableSpan span{table, table, before.index, end.index, package};
+      const history::TableSpan span{table, heir_of(table, at->first), before.index, end.index,
+                                    package};
       ASSIGN_OR_RETURN(history::GoneRows gone, history::GoneRows::Read(log, schema, span));
       RETURN_IF_ERROR(gone.ReadLater(log, as_of));
       std::vector<std::string> items;
@@ -347,7 +355,8 @@ Status DiscountMigrations(history::LogReader* log, const std::string& package,
   Result<Lineage> lineage = Lineage::Read(log);
   if (lineage.status().code() == Code::kNotFound) return discount();  // no database has these rows
   RETURN_IF_ERROR(lineage.status());
-  ASSIGN_OR_RETURN(auto fates, FindFatesAfterRebuilds(log, &*lineage, package, as_of, *changes));
+  ASSIGN_OR_RETURN(auto fates,
+                   FindFatesAfterRebuilds(log, &*lineage, package, rewrites, as_of, *changes));
   for (ItemChange& change : *changes) {
     const history::Version row{
         .item = change.item, .index = change.index, .deleted = change.deleted};

@@ -6,7 +6,7 @@
 import shlex
 
 from cluster import main, wait_for
-from pg_case import DATABASE
+from pg_case import DATABASE, PUBLICATION
 from pg_releases import fetch
 from reload_case import ADD_KEY, BIDS, ReloadCase
 
@@ -67,6 +67,47 @@ class Reloads(ReloadCase):
 
     def test_truncate_on_postgres_10(self):
         self.check_truncate(fetch("10.6") or self.skipTest("PostgreSQL 10.6 cannot be fetched"))
+
+    def test_the_agent_is_killed_right_after_a_truncate(self):
+        self.open_reloads()
+        self.dump_and_bid()
+        self.sql("TRUNCATE tawaran")
+
+        def until_deletion():
+            records = self.cluster.ctl("--output", "json", "log", "read").json_lines()
+            first = next((at for at, one in enumerate(records) if one["kind"] == "delete"), 0)
+            return [one["item"] for one in records[:first]]
+
+        before = wait_for("the deletions", until_deletion)
+        self.agent.kill9()
+        self.assertIn("office/postgres/epns/unseen-deletions", before)
+        self.pg_restore("--data-only")
+        self.agent.start()
+        self.assert_found("note")
+
+    def test_a_renamed_table_lacks_rows(self):
+        self.open_reloads()
+        self.dump_and_bid()
+        self.unwatched_script(f"ALTER PUBLICATION {PUBLICATION} DROP TABLE tawaran;"
+                              f"ALTER TABLE tawaran RENAME TO penawaran; DELETE FROM penawaran WHERE id > {self.late}")
+        self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/3")["deleted"])
+        for package, ids in (("paket/1", [1]), ("paket/2", [2, 3])):
+            deleted = self.cluster.ctl_json("package", "show", package)["deleted"] or {}
+            self.assertEqual(deleted.get("items"), [f"row/public.tawaran/{self.late + n}" for n in ids])
+            tried = self.said_by("restore", "package", package, "--dry-run", "--dsn", self.dsn)
+            self.assertNotIn("lacks nothing", tried)
+            command, = self.commands_in(deleted["command"])
+            self.said_by(*command, "--dsn", self.dsn)
+        self.assertEqual(self.sql(BIDS.replace("tawaran", "penawaran")), self.good)
+        self.assert_silent()
+
+    def test_a_restore_still_warns_of_rows_that_only_the_new_table_had(self):
+        self.open_reloads()
+        self.dump_and_bid()
+        self.unwatched_script("; ".join(["BEGIN", *self.swap(f"id < {self.late}"), "DROP TABLE lama",
+                                         "INSERT INTO tawaran VALUES (2000, 1, 5)", "COMMIT"]))
+        command, = self.commands_in(wait_for("the note", self.notes, 60)[0])
+        self.assertIn("may be missing", self.said_by(*command, "--dry-run", "--dsn", self.dsn))
 
     def test_a_swap_in_one_transaction(self):
         self.open_reloads()
