@@ -179,7 +179,10 @@ class AgentChecks {
  private:
   using Work = std::function<AgentResults(const common::AgentConfig&, CheckedByAgent*)>;
 
+  // The certificate is set for the whole process, and decides more than connections to nodes: which
+  // roles a warm standby may have, for one. So every check comes after it.
   CheckId Add(CheckSpec spec, const Work& work) {
+    if (tls_) spec.after.push_back(*tls_);
     return run_->Add(std::move(spec), [config = &config_, shared = shared_, work] {
       AgentResults checks = work(*config, shared.get());
       for (CheckResult& check : checks)
@@ -191,14 +194,13 @@ class AgentChecks {
   // A silent site holds up the first check, but not the search for the primary.
   void AddSites() {
     const Awaited pem{Awaited::kPath, config_.tls.certificate};
-    const CheckId tls =
-        Add({"certificate", pem}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
-          const Status usable = UseTls(config.tls);
-          shared->has_tls = usable.ok();
-          return AgentResults{{"certificate", usable}};
-        });
-    const CheckId nodes = Add(
-        {"nodes", at_nodes_, {tls}}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+    tls_ = Add({"certificate", pem}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+      const Status usable = UseTls(config.tls);
+      shared->has_tls = usable.ok();
+      return AgentResults{{"certificate", usable}};
+    });
+    const CheckId nodes =
+        Add({"nodes", at_nodes_}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
           if (!shared->has_tls) return AgentResults();
           shared->nodes.LimitToLog(config.log);
           const int64_t asked_us = WallUs();
@@ -208,17 +210,16 @@ class AgentChecks {
             checks.push_back({"clock", CheckClocks(shared->nodes, asked_us, WallUs())});
           return checks;
         });
-    log_ = Add({"log", at_nodes_, {tls}},
-               [](const common::AgentConfig& config, CheckedByAgent* shared) {
-                 if (shared->has_tls) shared->log_result = CheckLog(config, &shared->log);
-                 return AgentResults();
-               });
+    log_ = Add({"log", at_nodes_}, [](const common::AgentConfig& config, CheckedByAgent* shared) {
+      if (shared->has_tls) shared->log_result = CheckLog(config, &shared->log);
+      return AgentResults();
+    });
     before_space_ = {nodes, log_};
     Add({"log", at_nodes_, {nodes, log_}}, [](const common::AgentConfig&, CheckedByAgent* shared) {
       return shared->nodes_answer ? AgentResults{{"log", shared->log_result.value_or(Status())}}
                                   : AgentResults();
     });
-    Add({"authorities", pem, {tls}}, [](const common::AgentConfig&, CheckedByAgent*) {
+    Add({"authorities", pem}, [](const common::AgentConfig&, CheckedByAgent*) {
       const Status mistake = RevocationMistake();
       return mistake.ok() ? AgentResults() : AgentResults{{"authorities", mistake}};
     });
@@ -267,6 +268,7 @@ class AgentChecks {
   CheckRun* const run_;
   const std::shared_ptr<CheckedByAgent> shared_;
   const Awaited at_nodes_;
+  std::optional<CheckId> tls_;
   CheckId log_ = 0;
   std::vector<CheckId> before_space_;
 };
