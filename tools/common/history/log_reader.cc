@@ -175,7 +175,7 @@ Status LogReader::List(const ListQuery& query, const EachVersion& each) {
     }
     return failed.ok();
   };
-  const Status listed = ListVersions(query, std::move(request), noted, take);
+  Status listed = ListVersions(query, std::move(request), noted, take);
   RETURN_IF_ERROR(failed);
   if (query.any_order || listed.code() == Code::kCancelled) return listed;
   return listed.Prepend(Msg("list items of log {} at {}", {log_, node_->address}));
