@@ -51,6 +51,13 @@ void ToProto(const PackageInfo& in, v1::Package* out) {
     out->add_unassigned_documents(ReadableText(item));
 }
 
+void AddTenderCodes(const TenderInfo& in, v1::Package* out) {
+  out->set_with_codes(true);
+  for (const std::string& code : in.codes) out->add_codes(ReadableText(code));
+  for (const std::string& code : in.former_codes) out->add_former_codes(ReadableText(code));
+  out->set_deadline_us(in.Label(WallUs()).deadline_us);
+}
+
 void ToProto(const NeededDocument& in, v1::NeededDocument* out) {
   out->set_flaw(ToProtoEnum<v1::Flaw>(in.flaw));
   out->set_item(ReadableText(in.item));
@@ -156,12 +163,13 @@ class TenderService final : public v1::Tender::Service {
     return Stream(call, *request, writer, [&](InventoryScope scope, auto& answers) {
       scope.with_gone = request->with_deleted();
       RETURN_IF_ERROR(AddArrivals(*request, &scope));
-      const auto add = [&](const PackageInfo& package) {
+      const auto add = [&](const PackageInfo& package, const TenderInfo* tender) {
         if (package.gone && !scope.with_gone) return true;
         if (request->lacking() && package.missing_documents == 0) return true;
         v1::Package* const out = answers.current()->add_packages();
         ToProto(package, out);
         out->set_found(request->find());
+        if (request->with_codes()) AddTenderCodes(*tender, out);
         return answers.Added(package.package.size() + package.title.size() + package.value.size() +
                              package.unit.size());
       };
@@ -312,9 +320,10 @@ class TenderService final : public v1::Tender::Service {
   }
 
  private:
-  // Visits the packages that the request chooses.
+  // Visits the packages that the request chooses. Only without `with_codes`, `tender` may be null.
+  using ChosenVisitor = std::function<bool(const PackageInfo& package, const TenderInfo* tender)>;
   Status VisitChosen(const grpc::ServerContext& call, const v1::ListPackagesRequest& request,
-                     const InventoryScope& scope, const PackageVisitor& each) const {
+                     const InventoryScope& scope, const ChosenVisitor& each) const {
     const LogReadContext context{&store_,         scope, {}, {}, parts_.gate->knows_callers(),
                                  parts_.summaries};
     const auto go_on = [&call] { return !call.IsCancelled(); };
@@ -328,23 +337,29 @@ class TenderService final : public v1::Tender::Service {
     if (!few && scope.documents.damaged == nullptr) {
       ASSIGN_OR_RETURN(all, StoredTenders(context, settings, go_on));
     }
-    if (!all && !request.find()) {
-      if (search.IsForAll()) return ForEachPackage(store_, scope, each);
+    if (!all && !request.find() && !request.with_codes()) {
+      const auto plain = [&each](const PackageInfo& package) { return each(package, nullptr); };
+      if (search.IsForAll()) return ForEachPackage(store_, scope, plain);
       ASSIGN_OR_RETURN(const PackageNames names, SearchPackages(store_, scope, search));
-      return ForPackages(store_, scope, names, each);
+      return ForPackages(store_, scope, names, plain);
     }
     if (!all) {
-      ASSIGN_OR_RETURN(all, ReadTenders(context, settings, go_on));
+      std::optional<PackageNames> only;
+      if (!request.find() && !search.names.empty()) only = search.names;
+      ASSIGN_OR_RETURN(all, ReadTenders(context, settings, go_on, only));
     }
     FoundTenders found;
     for (const TenderInfo& one : *all) {
-      if (request.find() || search.Selects(one)) found.tenders.push_back(&one);
+      const bool coded =
+          request.with_codes() && (std::ranges::count(one.codes, search.code) > 0 ||
+                                   std::ranges::count(one.former_codes, search.code) > 0);
+      if (request.find() || coded || search.Selects(one)) found.tenders.push_back(&one);
     }
     if (request.find()) {
       ASSIGN_OR_RETURN(found, FindTenders(context, found.tenders, request.text(), go_on));
     }
     for (const TenderInfo* one : found.tenders) {
-      if (!each(*one)) break;
+      if (!each(*one, one)) break;
     }
     return {};
   }

@@ -60,6 +60,14 @@ size_t MarkerWidth(std::string_view text) {
   return word.size() < text.size() && (word == "-" || is_number || is_step) ? word.size() + 1 : 0;
 }
 
+// The width of a tender code with the two blanks after it; 0: `text` does not begin so.
+size_t CodeColumnWidth(std::string_view text) {
+  const std::string_view word = text.substr(0, text.find(' '));
+  const bool is_code = word.find_first_of("0123456789/") != word.npos;
+  const bool has_gap = text.find_first_not_of(' ', word.size()) == word.size() + 2;
+  return is_code && has_gap && word.size() < kHelpColumns / 2 ? word.size() + 2 : 0;
+}
+
 // As "Warning: " or "hint: " does.
 bool BeginsWithLabel(std::string_view text) {
   return text.substr(0, text.find(' ')).ends_with(':');
@@ -74,7 +82,8 @@ std::string WrapLines(std::string_view text, size_t columns, bool help) {
     if (columns == 0 || CharactersIn(line) <= columns || head == line.npos) {
       out += line;
     } else {
-      const size_t marker = MarkerWidth(line.substr(head));
+      const size_t marker =
+          std::max(MarkerWidth(line.substr(head)), help ? 0 : CodeColumnWidth(line.substr(head)));
       const size_t hang = !help && marker == 0 && BeginsWithLabel(line.substr(head)) ? 2 : 0;
       head += marker;
       if (help && head == 2 && line.size() > kHelpTextColumn && line[kHelpTextColumn - 1] == ' ') {

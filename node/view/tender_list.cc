@@ -189,10 +189,11 @@ Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContex
 
 Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& context,
                                             const PageSettings& settings,
-                                            const std::function<bool()>& go_on) {
+                                            const std::function<bool()>& go_on,
+                                            const std::optional<PackageNames>& names) {
   ASSIGN_OR_RETURN(const PackageRules rules, RulesInContext(context));
   TenderLister lister(context, settings, rules);
-  RETURN_IF_ERROR(lister.Summarize(std::nullopt, go_on));
+  RETURN_IF_ERROR(lister.Summarize(names, go_on));
   return lister.Finish();
 }
 

@@ -23,10 +23,11 @@ namespace kembar {
 Result<std::optional<std::vector<TenderInfo>>> StoredTenders(const LogReadContext& context,
                                                              const PageSettings& settings,
                                                              const std::function<bool()>& go_on);
-// The same list from a full pass over the index.
+// The same list from a full pass over the index, or only its packages with these `names`.
 Result<std::vector<TenderInfo>> ReadTenders(const LogReadContext& context,
                                             const PageSettings& settings,
-                                            const std::function<bool()>& go_on);
+                                            const std::function<bool()>& go_on,
+                                            const std::optional<PackageNames>& names = {});
 // kNotFound: the log has no such package.
 Result<TenderInfo> ReadTender(const LogReadContext& context, const std::string& package);
 

@@ -128,6 +128,12 @@ Result<PageSettings> SettingsOfSummaries(const LogReadContext& context) {
   return code == Code::kCorrupt || code == Code::kInvalid ? PageSettings() : std::move(settings);
 }
 
+PackageLabel TenderInfo::Label(int64_t time_us) const {
+  const TenderStage* const stage = deleted ? nullptr : StageAt(time_us);
+  return {package, codes.empty() ? "" : codes.back(), title, unit,
+          stage == nullptr ? 0 : stage->ends_us};
+}
+
 std::string TenderInfo::Code() const {
   return codes.empty() ? PercentToBytes(package.substr(package.find('/') + 1)) : codes.back();
 }

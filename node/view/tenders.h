@@ -16,6 +16,7 @@
 #include "replicator/log/store.h"
 #include "replicator/log/summary_store.h"
 #include "replicator/schema/accounts.h"
+#include "replicator/text/package_label.h"
 
 namespace kembar {
 
@@ -44,6 +45,8 @@ struct TenderInfo : PackageInfo {
   std::vector<TenderStage> stages = {};  // by their ends; empty: its schedule is not known
   std::vector<std::string> former_codes = {};  // of its deleted rows
 
+  // Its deadline is the next one at this time.
+  PackageLabel Label(int64_t time_us = 0) const;
   // The newest code, or else the last part of the package's name.
   std::string Code() const;
   // Whether it has begun by `to_us`, and has not ended before `from_us`.

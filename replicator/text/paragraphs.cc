@@ -5,13 +5,12 @@
 #include <utility>
 
 namespace kembar {
-namespace {
 
 // A value that has a line break is not a part of the layout, so it stays as it is.
-Msg WithIndentedLines(const Msg& message, size_t indent) {
+Msg IndentedAfterFirstLine(const Msg& message, size_t indent) {
   if (message.kind() == Msg::Kind::kSequence) {
     std::vector<Msg> parts = message.values();
-    for (Msg& part : parts) part = WithIndentedLines(part, indent);
+    for (Msg& part : parts) part = IndentedAfterFirstLine(part, indent);
     return {Msg::Kind::kSequence, "", std::move(parts)};
   }
   if (message.kind() != Msg::Kind::kLayout) return message;
@@ -19,8 +18,6 @@ Msg WithIndentedLines(const Msg& message, size_t indent) {
   for (const char c : message.text()) layout.append(1, c).append(c == '\n' ? indent : 0, ' ');
   return {Msg::Kind::kLayout, std::move(layout)};
 }
-
-}  // namespace
 
 Msg Paragraphs(const std::vector<Msg>& parts) {
   std::vector<Msg> whole;
@@ -32,7 +29,7 @@ Msg Paragraphs(const std::vector<Msg>& parts) {
 }
 
 Msg ListItem(std::string_view marker, const Msg& item) {
-  return marker + WithIndentedLines(item, marker.size()) + "\n";
+  return marker + IndentedAfterFirstLine(item, marker.size()) + "\n";
 }
 
 Msg NumberedList(const std::vector<Msg>& items) {
