@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -84,9 +85,11 @@ class Rewrites::Reader {
     }
     if (!IsRowItem(deletion.item)) return Fate::kDeleted;
     ASSIGN_OR_RETURN(MaybeVersion heir, InRenamedTable(deletion, deletion.package));
-    if (!heir) {
-      ASSIGN_OR_RETURN(heir, UnderOtherKey(deletion));
+    if (heir) {
+      ASSIGN_OR_RETURN(const bool is_lost, IsLostInSwap(deletion, *heir));
+      return is_lost ? Fate::kDeleted : Fate::kRewritten;
     }
+    ASSIGN_OR_RETURN(heir, UnderOtherKey(deletion));
     return heir ? Fate::kRewritten : Fate::kDeleted;
   }
 
@@ -215,6 +218,29 @@ class Rewrites::Reader {
     return MaybeVersion();
   }
 
+  // A table may be renamed only to make way for another one. Unless the mapping has followed it,
+  // its row goes on only if the first copy of that other table has the same values.
+  Result<bool> IsLostInSwap(const ItemVersion& deletion, const ItemVersion& heir) {
+    const TableName table = ParseItem(deletion.item).table;
+    const auto* const was = history_.LastCopy(table, deletion.index);
+    const auto* next = history_.NextEnd(table, deletion.index);
+    while (next != nullptr && !next->shape) next = history_.NextEnd(table, next->index);
+    if (heir.package != kNoPackage || was == nullptr || next == nullptr ||
+        capture::IdOf(*was->shape) == capture::IdOf(*next->shape))
+      return false;
+    const uint64_t copied = next->index;
+    ASSIGN_OR_RETURN(MaybeVersion found, LivingAt(deletion.package, deletion.item, copied));
+    if (found) {
+      ASSIGN_OR_RETURN(const bool equal, AreEqual(heir, *found));
+      return !equal;
+    }
+    if (deletion.package == kNoPackage) return !loaded_.at(table).row_names;  // too many to pair
+    ASSIGN_OR_RETURN(found, LivingAt(deletion.package, heir.item, copied));
+    if (found) return false;
+    ASSIGN_OR_RETURN(found, UnderOtherKey(deletion, copied));
+    return !found;
+  }
+
   // A new mapping may come together with the new name. The first rows are searched one by one. If
   // more are asked for, the whole table is listed once.
   Result<MaybeVersion> InAnyPackage(const std::string& prefix, const std::string& key,
@@ -238,16 +264,21 @@ class Rewrites::Reader {
   }
 
   // The same for a table that gets another key. Without a key, all values make the name of a row.
-  Result<MaybeVersion> UnderOtherKey(const ItemVersion& row) {
+  // The new row comes before the deletion of the old one, or else before the record `until`.
+  Result<MaybeVersion> UnderOtherKey(const ItemVersion& row, uint64_t until = 0) {
     const TableName table = ParseItem(row.item).table;
     ASSIGN_OR_RETURN(const Changes changes, Load(table));
     if (!changes.row_names || row.package == kNoPackage) return MaybeVersion();
-    if (paired_.emplace(row.package, table).second) RETURN_IF_ERROR(PairRows(row.package, table));
-    const auto found = partners_.find(row.index);
-    return found == partners_.end() ? MaybeVersion() : MaybeVersion(found->second);
+    const auto [known, is_new] = partners_.try_emplace({row.package, table, until});
+    Partners& partners = known->second;
+    if (is_new) RETURN_IF_ERROR(PairRows(row.package, table, until, &partners));
+    const auto found = partners.find(row.index);
+    return found == partners.end() ? MaybeVersion() : MaybeVersion(found->second);
   }
 
-  Status PairRows(const std::string& package, const TableName& table) {
+  using Partners = std::map<uint64_t, ItemVersion>;  // by record
+  Status PairRows(const std::string& package, const TableName& table, uint64_t until,
+                  Partners* partners) {
     std::vector<ItemVersion> all;
     const ItemRange range{.package = package, .item_prefix = RowPrefix(table), .as_of = as_of_};
     RETURN_IF_ERROR(store_.VisitItems(log_, range, [&all](const ItemVersion& version) {
@@ -266,7 +297,8 @@ class Rewrites::Reader {
     };
     size_t tries = 0;
     for (const auto& [index, old] : died) {
-      for (auto at = born.upper_bound(old->index); at != born.end() && at->first < index; ++at) {
+      const uint64_t end = std::max(index, until);
+      for (auto at = born.upper_bound(old->index); at != born.end() && at->first < end; ++at) {
         if (++tries > kRenamedRowTriesMax) return {};
         const ItemVersion& put = *at->second;
         // A table without a key may have two equal rows.
@@ -274,8 +306,8 @@ class Rewrites::Reader {
           continue;
         ASSIGN_OR_RETURN(const bool equal, AreEqual(*old, put));
         if (!equal) continue;
-        partners_[put.index] = *old;
-        partners_[index] = put;
+        (*partners)[put.index] = *old;
+        (*partners)[index] = put;
         born.erase(at);
         break;
       }
@@ -296,8 +328,7 @@ class Rewrites::Reader {
   std::map<TableName, uint64_t> ended_;              // the newest deletion of a table
   capture::SchemaHistory history_;
   std::map<TableName, Changes> loaded_;
-  std::set<std::pair<std::string, TableName>> paired_;
-  std::map<uint64_t, ItemVersion> partners_;  // what UnderOtherKey answers, by record
+  std::map<std::tuple<std::string, TableName, uint64_t>, Partners> partners_;  // of UnderOtherKey
 };
 
 Rewrites::Rewrites(const Store& store, std::string log, uint64_t as_of)

@@ -75,8 +75,6 @@ class ReloadCase(VanishedCase):
                          [1, 2])
         self.assertIsNone(self.cluster.ctl_json("package", "show", "paket/3")["deleted"])
         lost = self.cluster.ctl_json("package", "show", "paket/1")["deleted"]["items"]
-        rewrites = {one["item"]: one["rewrite"] for one in self.cluster.ctl_json("package", "history", "paket/1")}
-        self.assertEqual([rewrites[item] for item in lost], [False])
         tried = {one: self.said_by("restore", "package", one, "--dry-run", "--dsn", self.dsn) for one in shown}
         self.assertNotRegex("".join(tried.values()), "lacks nothing|paket/3")
         of_note, = self.commands_in(note)
@@ -88,6 +86,9 @@ class ReloadCase(VanishedCase):
             self.assertNotRegex(self.said_by(*command, "--dsn", self.dsn), "paket/3|may be missing")
         self.assertEqual(self.sql(BIDS), self.good)
         self.assert_silent()
+        rewrites = {one["item"]: one["rewrite"] for one in self.cluster.ctl_json("package", "history", "paket/1")
+                    if one["kind"] == "delete"}
+        self.assertEqual([rewrites[item] for item in lost], [False])
         self.assertEqual(self.cluster.ctl_json("change", "list")["reconciliations"], [])
 
     def open_reloads(self, more="", programs=None):

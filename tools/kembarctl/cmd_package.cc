@@ -30,7 +30,6 @@
 #include "tools/kembarctl/replaced_files.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
-#include "tools/restore/repair/lineage.h"
 #include "tools/restore/repair/package_history.h"
 #include "tools/restore/repair/wanted_package.h"
 
@@ -393,37 +392,11 @@ std::string PackageHistoryText(common::Json records) {
          "\n";
 }
 
-// The node follows a row into a renamed table, even if another table has replaced that one since.
-Status UnmarkLostRows(const client::LogHandle& handle, const v1::AsOf& as_of,
-                      std::vector<restore::RecordOfHistory>* records) {
-  std::map<std::string, std::vector<restore::ItemChange>> deletions;  // by package
-  std::set<uint64_t> rewrites;
-  for (const restore::RecordOfHistory& one : *records) {
-    const v1::Record& record = one.record;
-    if (!one.rewrite || record.kind() != v1::RECORD_KIND_DELETE) continue;
-    rewrites.insert(record.index());
-    if (record.package() != kNoPackage)
-      deletions[record.package()].push_back({record.item(), record.index(), 0, true});
-  }
-  ASSIGN_OR_RETURN(const auto node, handle.Reader());
-  history::LogReader log(node, handle.log());
-  for (auto& [package, lost] : deletions) {
-    RETURN_IF_ERROR(restore::DiscountMigrations(&log, package, rewrites, as_of, &lost));
-    for (restore::RecordOfHistory& one : *records) {
-      if (std::ranges::count(lost, one.record.index(), &restore::ItemChange::index) > 0)
-        one.rewrite = false;
-    }
-  }
-  return {};
-}
-
 Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
   RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(auto history,
+  ASSIGN_OR_RETURN(const auto history,
                    restore::ReadPackageHistory(context->handle, options.package, as_of));
-  const Status checked = UnmarkLostRows(context->handle, as_of, &history);
-  if (!checked.ok()) Note(Msg("warning: {}", {checked.what()}));
   const auto marked = [](const restore::RecordOfHistory& one) {
     common::Json json = common::RecordJson(one.record);
     json["ignored"] = one.ignored;

@@ -36,9 +36,11 @@ class PackageHistoryTest : public testing::Test, protected MemoryLog {
                                .sha256 = digest,
                                .chunks = {digest}}));
   }
-  // All tables have one OID. A third column has the default "x".
-  void Table(const std::string& name, const std::vector<std::string>& columns, bool keyed = true) {
-    capture::TableShape shape{.name = {"s", name}, .root = {"s", name}, .identity = {"db", 9, 9}};
+  // A third column has the default "x".
+  void Table(const std::string& name, const std::vector<std::string>& columns, bool keyed = true,
+             uint32_t oid = 9) {
+    capture::TableShape shape{.name = {"s", name}, .root = {"s", name}, .identity = {"db", oid, 9}};
+    shape.storage = "copied";
     if (keyed) shape.key = {"id"};
     for (const std::string& column : columns) {
       shape.columns.push_back({column, "text"});
@@ -168,6 +170,34 @@ TEST_F(PackageHistoryTest, RowsOfARenamedTableGoOn) {
   Put("p/1", "row/s.u/1", "{}");
   EXPECT_EQ(Changes("p/1"), Indices{1});
   EXPECT_EQ(LastChange("p/1"), 1U);
+}
+
+TEST_F(PackageHistoryTest, ARowThatASwappedTableLacksStaysADeletion) {
+  for (const std::string table : {"keyed", "keyless"}) {
+    const bool keyed = table == "keyed";
+    const std::string row = "row/s." + table + "/", old = "row/s.old_" + table + "/";
+    const auto values = [](const std::string& id) { return R"({"id":")" + id + "\"}"; };
+    const uint32_t oid = keyed ? 10 : 20;
+    for (const std::string id : {"1", "2", "3"}) Put(table + id, row + id, values(id));
+    Table(table, {"id"}, true, oid);
+    for (const std::string id : {"1", "2", "3"}) Put("-", old + id, values(id));
+    Table("old_" + table, {"id"}, true, oid);
+    Delete(table + "1", row + "1");
+    const uint64_t lost = Delete(table + "2", row + "2");
+    Delete(table + "3", row + "3");
+    Delete("-", "table/s." + table);
+    EXPECT_EQ(Changes(table + "2").size(), 1U) << "so far it is only a new name";
+    Delete("-", old + "3");
+    Put(table + "3", old + "3", values("3"));  // the mapping follows this row
+    const std::string kept = keyed ? row + "1" : KeylessRowItem({"s", table}, Sha256({"1"}), 1);
+    const uint64_t back = Put(table + "1", kept, values("1"));
+    Table(table, {"id"}, keyed, oid + 1);
+    const uint64_t restored = Put(table + "2", row + "2", values("2"));
+    EXPECT_EQ(Changes(table + "1").at(1), back) << table;
+    EXPECT_EQ(Changes(table + "2").at(1), lost) << table;
+    EXPECT_EQ(Changes(table + "2").back(), restored) << table;
+    EXPECT_EQ(Changes(table + "3").size(), 1U) << table;
+  }
 }
 
 TEST_F(PackageHistoryTest, ANewNameAndANewMappingAtOnceDeleteNoPackage) {
