@@ -86,8 +86,8 @@ kembar_install_program(tools kembar-certificates ${CMAKE_CURRENT_BINARY_DIR}/kem
 install(FILES new_authority.sh end_access.sh DESTINATION share/kembar COMPONENT tools)
 kembar_install_program(tools kembar-try ${here}/try.sh 1 "tries Kembar on a copy of your own data")
 install(DIRECTORY try DESTINATION share/kembar COMPONENT tools)
-install(FILES sample/office.py sample/office-mapping.toml sample/make_sample.py sample/inventory.py
-  DESTINATION share/kembar/sample COMPONENT tools)
+install(FILES sample/office.py sample/invented_spse.py sample/invented-spse-files.toml sample/make_sample.py
+  sample/inventory.py DESTINATION share/kembar/sample COMPONENT tools)
 install(FILES completion/kembarctl DESTINATION share/bash-completion/completions COMPONENT tools)
 # What programs read is not below share/doc, because small systems leave that folder out.
 install(FILES config/spse-mapping.toml notify/notify.toml DESTINATION share/kembar COMPONENT tools)

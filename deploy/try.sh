@@ -14,9 +14,10 @@ mode=
 # shellcheck disable=SC2034
 if [ -f "$here/try/keeper.sh" ]; then
   share=$here certificates=$here/certificates.sh proto=${here%/*}/proto client=$here/client/example.py
+  spse_mapping=$here/config/spse-mapping.toml
 else
   share=${here%/*}/share/kembar
-  certificates=$here/kembar-certificates proto=$share/proto client=$share/example.py
+  certificates=$here/kembar-certificates proto=$share/proto client=$share/example.py spse_mapping=$share/spse-mapping.toml
 fi
 for part in output options folder processes sites postgres disaster demo import \
   own_database own_server own_uploads first_copy compare packages report trial; do

@@ -58,33 +58,35 @@ open_office() {
   start_both_servers
   as_superuser tebo postgres <<<"CREATE DATABASE epns OWNER epns"
   office_command open tebo
-  "${office[@]}" | tell_all
+  "${office[@]}" >"$dir/work/opening.txt"
+  head -n -1 "$dir/work/opening.txt" | tell_all
   office_command work tebo
   start tebo/application "${office[@]}"
   tell "the application goes on accepting bids, and gives a receipt for each"
 
   step 'Protecting its database and its uploads, until Kembar says "Safe"'
-  cp "$share/sample/office-mapping.toml" "$dir/tebo/mapping.toml"
+  cat "$spse_mapping" "$share/sample/invented-spse-files.toml" >"$dir/tebo/mapping.toml"
   start_agent
   wait_until 'that the status is "Safe"' is_safe
   ctl --output table status | sed -n 1p | tell_all
 }
 
 lose_file() {
-  local package=paket/7 file=2019/paket-7/dokumen-pemilihan.pdf
+  local package code file
+  read -r package code file < <(tail -n 1 "$dir/work/opening.txt")
   step "Losing a file: Kembar names the incomplete tender, and restores it"
   prompt rm "uploads/$file"
   rm "$dir/tebo/uploads/$file"
   check_receipts 1
-  wait_until "that $package is incomplete" is_incomplete "$package"
+  wait_until "that tender $code is incomplete" is_incomplete "$package"
   show_ctl package list --state incomplete
   repair_at_tebo restore package "$package"
   check_receipts 0
-  wait_until "that $package is complete again" is_complete "$package"
+  wait_until "that tender $code is complete again" is_complete "$package"
 }
 
 overwrite_rows() {
-  local mistake="UPDATE paket SET pagu = 0" bids_before change
+  local mistake="UPDATE paket SET pkt_pagu = 0" bids_before change
   step "Forgetting a WHERE: Kembar undoes the UPDATE while bids go on"
   prompt "psql -c '$mistake'"
   psql -Xw -d "$(dsn tebo epns epns)" -c "$mistake" | sed 's/^/  /' | tell_all
@@ -150,6 +152,11 @@ stay_up() {
   local node=127.0.0.1:${node_port[jambi]} files=()
   [ ${#tls[@]} -eq 0 ] || files=("${tls[1]}" "${tls[3]}")
   tell "try it:  $(typed "$bin/kembarctl" --node "$node" "${tls[@]}")package list"
+  if [ "$mode" != import ]; then
+    tell "SPSE's database:  PGPASSFILE=$(typed "$PGPASSFILE" "$postgres_programs/psql")'$(dsn jambi epns epns)'"
+    tell "SPSE's uploads:   $dir/jambi/uploads"
+    tell "to repair a mistake there, give kembarctl the same PGPASSFILE, and these two as --dsn and --dir"
+  fi
   tell "append from Python, with Debian's python3-grpcio and python3-grpc-tools:"
   tell "  cd $(printf %q "$dir/work")"
   echo "  /usr/bin/python3 -m grpc_tools.protoc $(typed "-I$proto")--python_out=. --grpc_python_out=." \

@@ -3,10 +3,10 @@
 for each stage, from the plan to the last payment. `rng` chooses the events: objections, repeated evaluations,
 repeated or cancelled tenders, changed keys, moved schedules.
 """
+from spse_office import title
+
 LPSE = 509  # the last three digits of each id
 STAGES = [18807, 18777, 18812, 18833, 18798, 18843, 18802, 18804, 18810, 18789, 18817, 18803]
-WORDS = ("Pembangunan Rehabilitasi Peningkatan Jalan Jembatan Gedung Puskesmas Irigasi Drainase Pengadaan "
-         "Alat Berat Konsultansi Pengawasan Rimbo Bujang Tebo Ulu Sumay Muara Tabir Serai").split()
 NEVER = {"package_keys": 0.0, "tender_keys": 0.0, "cancel": 0.0}
 USUAL = {"package_keys": 0.05, "tender_keys": 0.1, "cancel": 0.08}
 
@@ -25,8 +25,8 @@ def big_text(rng, low=3_000, high=12_000):
 
 
 def name(rng):
-    return " ".join(rng.sample(WORDS, 4)) + rng.choice(["", " Tahap II", "  (lanjutan)", " – “Mandiri”",
-                                                        " 'A'\\B\tC", "\r\nKec. Sumay"])
+    return title(rng.randrange(1, 999)) + rng.choice(["", " Tahap II", "  (lanjutan)", " – “Mandiri”",
+                                                      " 'A'\\B\tC", "\r\nKec. Sumay"])
 
 
 def tender(n, rng, chances=None):

@@ -12,7 +12,8 @@ import rows
 from cluster import BIN, SOURCE, ClusterTest, main, run, say
 
 SCRIPT = os.path.join(SOURCE, "deploy", "quickstart.sh")
-STORY = ("Safe: ", "; 1 missing or different", r"paket/7 [^\n]* incomplete", r"\$ kembarctl restore package paket/7",
+STORY = ("Safe: ", "; 1 missing or different", r"paket/10024518000 .* incomplete",
+         r"\$ kembarctl restore package paket/10024518000",
          "; 0 missing or different", "; 40 missing or different", r"\$ kembarctl change undo \d+",
          r" [1-9]\d* bids have come in", "; 0 missing or different", r"\$ kembarctl takeover",
          r", [1-9]\d* of them live; 0 missing or different")
