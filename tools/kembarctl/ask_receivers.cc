@@ -63,7 +63,7 @@ std::vector<std::string> TestMailArguments(const std::string& dir, const std::st
 
 // The notifier itself says what it has sent, or why it could not.
 bool SendTestMail(const std::string& dir) {
-  Note(Msg("Sending a test email. It lists the open alarms, of which a new site has some."));
+  Note(Msg("Sending a test email."));
   const Result<pid_t> notifier =
       StartProgram({.argv = TestMailArguments(dir, InstalledProgram("kembar-notify"))});
   if (!notifier.ok()) PrintError(notifier.status());

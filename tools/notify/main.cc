@@ -148,6 +148,42 @@ StateFile StateFileOf(const NotifyOptions& options) {
   return {options.state, has_spare ? std::string(folder) + "/notify.json" : ""};
 }
 
+// A test leaves its state in a file of its own, because root may run it, and at the same time as
+// the timer. The timer's next run takes the file over.
+std::string TestFileOf(const NotifyOptions& options) { return options.state + ".tested"; }
+
+NotifyState TestReceivers(const NotifierConfig& config, const NotifyOptions& options) {
+  NotifyState tested = RunTest(config, WallUs() / 1'000'000), all;
+  const std::string file = TestFileOf(options);
+  const auto folder = std::filesystem::path(file).parent_path();
+  if (std::error_code error; !folder.empty() && !std::filesystem::exists(folder, error))
+    return tested;  // no timer runs here
+  all.NoteTest(tested);
+  all.NoteTest(DecodeNotifyState(ContentOrNothing(file)));
+  const Status written = WriteFile(file, EncodeNotifyState(all), {.mode = 0644});
+  if (!written.ok()) Complain(written.ToMsg(), false);  // the first report only comes earlier
+  return tested;
+}
+
+// `written` gets the result of each write.
+NotifyState SendNews(const NotifierConfig& config, const NotifyOptions& options, bool writes,
+                     std::vector<Status>* written) {
+  // Without its memory it tells everything again, which is better than silence.
+  const StateFile file = StateFileOf(options);
+  const Result<std::string> stored = file.Read();
+  if (!stored.ok() && writes) Complain(stored.status().ToMsg(), false);
+  NotifyState memory = DecodeNotifyState(stored.ok() ? *stored : std::string());
+  const NotifyState tested = DecodeNotifyState(ContentOrNothing(TestFileOf(options)));
+  memory.NoteTest(tested);
+  const Observation seen = WatchLogs(config, memory);
+  RunRound(config, seen, WallUs() / 1'000'000, &memory);
+  if (!writes) return memory;
+  written->push_back(file.Write(EncodeNotifyState(memory)));
+  if (written->back().ok() && !tested.receivers.empty())
+    written->push_back(DeleteDurably(TestFileOf(options)));
+  return memory;
+}
+
 int Notify(const NotifyOptions& options) {
   const Result<NotifierConfig> config = LoadConfig(options.config);
   std::vector<std::string> troubles;
@@ -162,19 +198,12 @@ int Notify(const NotifyOptions& options) {
   NotifyState memory;
   if (config.ok()) {
     for (const Status& warning : config->warnings) Complain(warning.ToMsg(), false);
-    // Without its memory it tells everything again, which is better than silence.
-    const StateFile file = StateFileOf(options);
-    const Result<std::string> stored =
-        options.test ? Result<std::string>(std::string()) : file.Read();
-    if (stored.ok()) memory = DecodeNotifyState(*stored);
-    if (!stored.ok() && writes) Complain(stored.status().ToMsg(), false);
-    const Observation seen = WatchLogs(*config, memory);
-    RunRound(*config, seen, WallUs() / 1'000'000, &memory);
+    memory = options.test ? TestReceivers(*config, options)
+                          : SendNews(*config, options, writes, &written);
     for (const auto& [name, reason] : memory.undelivered) {
       const auto notice = UndeliveredNotice(name, reason);
       Complain(Msg::Plain(notice.text.In(ReaderLanguage())));
     }
-    if (writes) written.push_back(file.Write(EncodeNotifyState(memory)));
   }
   if (writes) written.push_back(LeaveNote(options, troubles, memory));
   std::erase_if(written, [](const Status& status) { return status.ok(); });

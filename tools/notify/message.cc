@@ -133,19 +133,13 @@ void AddAlarmLines(const NotifyState& state, const News& news, Tense tense, Lang
   }
 }
 
-// News that is about no single log is about all of them.
-void AddVerdictLines(const NotifyState& state, const News& news,
-                     const std::map<std::string, LogSafety>& logs, Language language,
-                     MessageLines* message_lines) {
-  std::set<std::string> named;
-  for (const auto* keys : {&news.begun, &news.over}) {
-    for (const std::string& key : *keys) named.insert(state.alarms.at(key).log);
-  }
+void AddVerdictLines(const News& news, const std::map<std::string, LogSafety>& logs,
+                     Language language, MessageLines* message_lines) {
   MessageLines lines;
   size_t safe = 0;
   for (const auto& [log, standing] : logs) {
     safe += standing.safe ? 1 : 0;
-    if (!news.weekly && !named.contains("") && !named.contains(log)) continue;
+    if (!news.verdicts.contains(log)) continue;
     const std::string& time_s = standing.recovery_point.In(language);
     lines.push_back(
         Fill(PatternIn(language, (standing.safe ? kLogSafe : kLogNotSafe)), {PlainLine(log)}) +
@@ -193,7 +187,7 @@ MessageLines LinesOf(const NotifyState& state, const News& news, Language langua
     AddAlarmLines(state, news, Tense::kStillThere, language, sum_up, &message_lines);
     AddNoteLines(others, language, &message_lines);
   }
-  if (!message_lines.empty()) AddVerdictLines(state, news, logs, language, &message_lines);
+  AddVerdictLines(news, logs, language, &message_lines);
   return message_lines;
 }
 
@@ -266,6 +260,14 @@ MessageLines ComposeMessage(const std::string& site, const NotifyState& state, c
   if (!message_lines.empty())
     message_lines.front().insert(0, Fill(PatternIn(language, kFrom), {PlainLine(site)}));
   return message_lines;
+}
+
+MessageLines TestMessage(const std::string& site, Language language) {
+  return {Fill(PatternIn(language, kFrom), {PlainLine(site)}) +
+              TextIn(language, Msg("This is a test. No action is needed.")),
+          TextIn(language, Msg("Alarms will reach you in the same way, and so will a report every "
+                               "week. If no report comes within a week, alarms do not reach you "
+                               "either."))};
 }
 
 MessageLines Meanings(const NotifyState& state, const News& news, Language language) {

@@ -27,6 +27,9 @@ MessageLines ComposeMessage(const std::string& site, const NotifyState& state, c
                             Language language, const std::map<std::string, LogSafety>& logs = {},
                             const std::vector<LogNote>& notes = {});
 
+// It says nothing about the logs, because no later message would take that back.
+MessageLines TestMessage(const std::string& site, Language language);
+
 // What each kind of alarm means that has begun or lasts, and where the manual has its entry. A mail
 // ends with these lines.
 MessageLines Meanings(const NotifyState& state, const News& news, Language language);

@@ -30,6 +30,7 @@ struct Delivery {
   News news;
   std::vector<std::string> receivers = {};  // their names in the memory
   std::vector<std::string> addresses = {};  // of a mail: one for each receiver
+  bool is_test = false;                     // the test message takes the place of the news
 
   const std::vector<std::string>& logs() const { return mail != nullptr ? mail->logs : hook->logs; }
 };
@@ -85,8 +86,10 @@ DeliveryResult RunErrand(const NotifierConfig& config, const NotifyState& state,
   const ReceiverScope& scope = *delivery.scope;
   const Language language =
       delivery.mail != nullptr ? delivery.mail->language : delivery.hook->language;
-  const MessageLines message_lines = ComposeMessage(config.site, scope.state, delivery.news,
-                                                    language, scope.seen.logs, scope.seen.notes);
+  const MessageLines message_lines =
+      delivery.is_test ? TestMessage(config.site, language)
+                       : ComposeMessage(config.site, scope.state, delivery.news, language,
+                                        scope.seen.logs, scope.seen.notes);
   if (delivery.mail != nullptr) {
     if (const auto* const refused = state.LoginWaits(LoginName(*delivery.mail), now)) {
       return {std::vector(delivery.addresses.size(), refused->reason)};
@@ -205,20 +208,8 @@ void TakeUndelivered(NotifyState* state, Observation* seen) {
   state->undelivered_logs.clear();
 }
 
-}  // namespace
-
-void RunRound(const NotifierConfig& config, Observation seen, int64_t now, NotifyState* state) {
-  TakeUndelivered(state, &seen);
-  for (const Status& fault : config.faults) {
-    const std::string text = fault.ToString();
-    seen.alarms[AlarmKey("", "notify", text)] = {
-        .severity = "critical",
-        .id = "notify",
-        .text = InBoth(fault.ToMsg()),
-        .advice = InBoth(MsgPattern("correct the file, then: kembar-notify --test"))};
-  }
-  state->Remember(seen, now);
-
+void TellReceivers(const NotifierConfig& config, const Observation& seen, bool is_test, int64_t now,
+                   NotifyState* state) {
   std::set<std::string> names;
   std::vector<Delivery> deliveries;
   for (const MailConfig& mail : config.mails)
@@ -232,12 +223,35 @@ void RunRound(const NotifierConfig& config, Observation seen, int64_t now, Notif
     deliveries.push_back(
         {.hook = &hook, .scope = scope, .news = std::move(news), .receivers = {name}});
   }
+  for (Delivery& delivery : deliveries) delivery.is_test = is_test;
   const std::vector<DeliveryResult> ends = RunErrands(config, *state, deliveries, now);
   for (size_t i = 0; i < deliveries.size(); ++i) NoteErrand(deliveries[i], ends[i], now, state);
   state->Tidy(names, now);
   std::erase_if(state->refused_logins, [&config](const auto& one) {
     return std::ranges::count(config.mails, one.first, LoginName) == 0;
   });
+}
+
+}  // namespace
+
+void RunRound(const NotifierConfig& config, Observation seen, int64_t now, NotifyState* state) {
+  TakeUndelivered(state, &seen);
+  for (const Status& fault : config.faults) {
+    const std::string text = fault.ToString();
+    seen.alarms[AlarmKey("", "notify", text)] = {
+        .severity = "critical",
+        .id = "notify",
+        .text = InBoth(fault.ToMsg()),
+        .advice = InBoth(MsgPattern("correct the file, then: kembar-notify --test"))};
+  }
+  state->Remember(seen, now);
+  TellReceivers(config, seen, false, now, state);
+}
+
+NotifyState RunTest(const NotifierConfig& config, int64_t now) {
+  NotifyState state;  // so a report is due for everybody
+  TellReceivers(config, {}, true, now, &state);
+  return state;
 }
 
 }  // namespace kembar::notify

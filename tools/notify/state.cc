@@ -95,7 +95,7 @@ class NewsFinder {
  public:
   NewsFinder(const std::map<std::string, AlarmNotice>& alarms,
              const NotifyState::Receiver& receiver, const Observation& seen, int64_t now)
-      : receiver_(receiver), seen_(seen), now_(now) {
+      : alarms_(alarms), receiver_(receiver), seen_(seen), now_(now) {
     for (const auto& [key, alarm] : alarms) {
       const auto row = std::ranges::find(Conditions(), alarm.id, &ConditionInfo::id);
       logs_[alarm.log].push_back({&key, &alarm, row == Conditions().end() ? nullptr : &*row,
@@ -126,6 +126,11 @@ class NewsFinder {
           news.lasting.push_back(*one.key);
         }
       }
+    }
+    for (const auto& [log, standing] : seen_.logs) {
+      const bool all_clear = standing.safe && receiver_.unsafe.contains(log);
+      if (news.weekly || IsAbout(news, log) || (all_clear && !AwaitsEnd(log)))
+        news.verdicts[log] = standing.safe;
     }
     return news;
   }
@@ -207,6 +212,25 @@ class NewsFinder {
     });
   }
 
+  // An alarm that is about no single log is about all of them.
+  bool Concerns(const std::string& key, const std::string& log) const {
+    const auto alarm = alarms_.find(key);
+    return alarm != alarms_.end() && (alarm->second.log.empty() || alarm->second.log == log);
+  }
+
+  bool IsAbout(const News& news, const std::string& log) const {
+    const auto concerns = [&](const std::string& key) { return Concerns(key, log); };
+    return std::ranges::any_of(news.begun, concerns) || std::ranges::any_of(news.over, concerns);
+  }
+
+  // The message that an alarm is over will give the verdict.
+  bool AwaitsEnd(const std::string& log) const {
+    return std::ranges::any_of(receiver_.known, [&](const std::string& key) {
+      return Concerns(key, log) && !seen_.alarms.contains(key);
+    });
+  }
+
+  const std::map<std::string, AlarmNotice>& alarms_;
   const NotifyState::Receiver& receiver_;
   const Observation& seen_;
   const int64_t now_;
@@ -260,12 +284,18 @@ void NotifyState::RefuseLogin(const std::string& login, const std::string& reaso
 }
 
 bool NotifyState::WantsAnotherPoll(const Observation& seen) const {
-  // The first run sends its weekly report in any case.
+  // Without a test before it, the first run sends its weekly report in any case.
   return !receivers.empty() && std::ranges::any_of(seen.alarms, [this](const auto& entry) {
     const AlarmNotice& alarm = entry.second;
     return alarm.severity == "critical" && alarm.away_s.value_or(0) < 0 &&
            !alarms.contains(entry.first);
   });
+}
+
+void NotifyState::NoteTest(const NotifyState& tested) {
+  for (const auto& [name, receiver] : tested.receivers) {
+    if (int64_t& weekly = receivers[name].weekly; weekly == 0) weekly = receiver.weekly;
+  }
 }
 
 void NotifyState::Remember(const Observation& seen, int64_t now) {
@@ -317,6 +347,10 @@ void NotifyState::NoteDelivered(const std::string& receiver, const News& news, i
     its.known.erase(key);
     its.subjects.erase(key);
   }
+  for (const auto& [log, safe] : news.verdicts) {
+    its.unsafe.erase(log);
+    if (!safe) its.unsafe.insert(log);
+  }
   if (news.weekly) its.weekly = now;
 }
 
@@ -354,6 +388,7 @@ std::string EncodeNotifyState(const NotifyState& state) {
   for (const auto& [name, receiver] : state.receivers) {
     receivers[name] = {
         {"known", receiver.known}, {"weekly", receiver.weekly}, {"subjects", receiver.subjects}};
+    if (!receiver.unsafe.empty()) receivers[name]["unsafe"] = receiver.unsafe;
   }
   for (const auto& [name, reason] : state.undelivered) {
     const AlarmNotice alarm = UndeliveredNotice(name, reason);
@@ -381,7 +416,8 @@ NotifyState DecodeNotifyState(std::string_view text) {
       state.receivers[entry.key()] = {
           entry.value().at("known").get<std::set<std::string>>(),
           entry.value().at("weekly").get<int64_t>(),
-          entry.value().value("subjects", NotifyState::Receiver().subjects)};
+          entry.value().value("subjects", NotifyState::Receiver().subjects),
+          entry.value().value("unsafe", NotifyState::Receiver().unsafe)};
     }
     for (const auto& entry : all["undelivered"].items()) {
       const std::string stored = entry.value().at(1);

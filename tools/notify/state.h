@@ -108,16 +108,21 @@ struct News {
   std::vector<std::string> lasting;  // for the weekly report: all others that are there
   // For alarms that have begun: the subjects that the receiver has not heard of.
   std::map<std::string, std::vector<std::string>> subjects = {};
+  // The logs whose verdict the message gives: those that it is about, and those that are safe again
+  // after the receiver was told otherwise. True: safe.
+  std::map<std::string, bool> verdicts = {};
 
-  bool empty() const { return begun.empty() && over.empty() && !weekly; }
+  bool empty() const { return begun.empty() && over.empty() && !weekly && verdicts.empty(); }
   bool operator==(const News&) const = default;
 };
 
 struct NotifyState {
   struct Receiver {
     std::set<std::string> known;  // the alarms that it was told of, and that are not over for it
-    int64_t weekly = 0;           // when it got the last weekly report
+    int64_t weekly = 0;           // when it got the last weekly report, or its first test message
     std::map<std::string, std::set<std::string>> subjects = {};  // those it knows, by alarm
+    std::set<std::string> unsafe =
+        {};  // the logs of which it has last heard that they are not safe
   };
   std::map<std::string, AlarmNotice> alarms;
   std::map<std::string, Receiver> receivers;
@@ -140,6 +145,8 @@ struct NotifyState {
   // Whether a site is away for the first time, and nobody knows since when. Then only another poll
   // tells a restart from a loss.
   bool WantsAnotherPoll(const Observation& seen) const;
+  // The first week of a receiver begins with its test message. `tested` is the state after a test.
+  void NoteTest(const NotifyState& tested);
   void Remember(const Observation& seen, int64_t now);
   News NewsFor(const std::string& receiver, const Observation& seen, int64_t now) const;
   void NoteDelivered(const std::string& receiver, const News& news, int64_t now);

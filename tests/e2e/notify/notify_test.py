@@ -52,6 +52,28 @@ class NotifyTest(NotifyCase):
         self.notify(minutes=7 * 24 * 60)
         self.assertIn("all is well", mail.received[3])
 
+    def test_the_first_report_comes_a_week_after_the_test(self):
+        cluster, mail = self.start_cluster("tebo", "jambi"), self.serve(MailServer)
+        mail.refused = ["kepala@example.org"]
+        self.configure(cluster, mail_to(mail.port, to='["kepala@example.org", "b@example.org"]'))
+        self.notify("--test", code=1)
+        self.assertEqual(mail.envelopes, [(["b@example.org"], "Kembar at tebo: This is a test. No action is needed.")])
+        self.assertNotRegex(mail.received[0], "safe|Weekly report")
+        mail.refused = []
+        wait_for("the log to be safe", lambda: cluster.status()["safe"])
+
+        def reports(minutes):
+            mail.envelopes.clear()
+            self.notify(minutes=minutes)
+            return [to for receivers, subject in mail.envelopes if "Weekly report" in subject for to in receivers]
+
+        self.assertEqual(reports(0), ["kepala@example.org"], "only whom the test has not reached")
+        self.assertEqual(reports(6 * 24 * 60), [])
+        self.notify("--test")
+        self.assertEqual(len(reports(24 * 60)), 2, "a later test does not put the report off")
+        os.remove(self.state)
+        self.assertEqual(len(reports(0)), 2, "a test counts only once")
+
     def test_a_dead_mail_server_is_told_by_the_webhook(self):
         cluster = self.make_cluster("tebo", "jambi")  # no node answers
         chat, port = self.serve(Webhook), free_port()

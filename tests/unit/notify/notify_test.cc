@@ -43,7 +43,7 @@ std::string LetterAt(int64_t minute, const Observation& seen, std::string* state
   const News news = memory.NewsFor("r", seen, now);
   std::string text;
   for (const std::string& line :
-       ComposeMessage("tebo", memory, news, Language::kEnglish, {}, seen.notes)) {
+       ComposeMessage("tebo", memory, news, Language::kEnglish, seen.logs, seen.notes)) {
     text += line + "\n";
   }
   memory.NoteDelivered("r", news, now);
@@ -195,6 +195,38 @@ TEST(NotifyMemoryTest, AnAcceptedGapIsNotOverAndStandsInTheWeeklyReport) {
   EXPECT_EQ(LetterAt(30, accepted, &state), "");
   EXPECT_EQ(LetterAt(kWeekS / 60, accepted, &state),
             "Kembar at tebo: Weekly report: all is well.\nNote: tebo: an old gap.\n");
+}
+
+Observation WithVerdict(bool safe, Observation seen = {}) {
+  seen.logs["tebo"] = {.safe = safe, .recovery_point = {"Data up to noon.", ""}};
+  return seen;
+}
+
+TEST(NotifyMemoryTest, WhoeverReadsNotSafeGetsOneAllClear) {
+  const Observation gap = WithVerdict(false, SeenIncomplete({"paket/1"}));
+  const Observation full = WithVerdict(false, SeenAlarm("critical", "disk-full", "it is full"));
+  Observation accepted = WithVerdict(true);
+  accepted.notes = {{"tebo", "packages-incomplete", {"an old gap", ""}, {"paket/1"}}};
+  const std::vector<std::vector<Observation>> ways = {
+      {gap, WithVerdict(true)},                 // a report names a warning that ends by itself
+      {WithVerdict(false), WithVerdict(true)},  // a report without any alarm
+      {full, gap, WithVerdict(true)},           // an alarm is over while a warning is young
+      {gap, gap, accepted},
+      {full, WithVerdict(true)}};
+  for (const std::vector<Observation>& way : ways) {
+    std::string state, last;
+    int minute = 0;
+    for (size_t i = 0; i + 1 < way.size(); ++i, minute += 16) {
+      last = LetterAt(minute, way[i], &state);
+      EXPECT_THAT(last, HasSubstr("tebo is NOT safe now"));
+    }
+    std::vector<std::string> after;
+    for (const int later : {-15, -14, 0, 30}) {
+      last = LetterAt(minute + later, way.back(), &state);
+      if (!last.empty()) after.push_back(last);
+    }
+    EXPECT_THAT(after, ElementsAre(HasSubstr("tebo is safe now. Data up to noon.")));
+  }
 }
 
 TEST(NotifyMemoryTest, ARestartIsNotToldButASiteThatIsAwayIs) {
