@@ -139,7 +139,7 @@ void PackageCatalog::Read(const Key& key, const std::shared_ptr<Entry>& entry) {
 Result<SharedTenders> PackageCatalog::ReadList(const Key& key) const {
   ASSIGN_OR_RETURN(LogReadContext context, ReadContext(key.first));
   // The settings of today also say how the records of an earlier state are read.
-  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context));
+  ASSIGN_OR_RETURN(const PageSettings settings, ReadPageSettings(context, key.second));
   context.scope.as_of = std::min(context.scope.as_of, key.second);
   context.scope.arriving_after = UINT64_MAX;
   context.scope.waiting.clear();

@@ -12,6 +12,7 @@
 #include "replicator/base/json.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/office_zone.h"
 
 namespace kembar {
 namespace {
@@ -39,27 +40,22 @@ bool IsOfficeOfDatabase(std::string_view item) {
          source.find('/', kDatabaseSources.size()) == source.npos;
 }
 
-// The zone of Indonesia that a database's office item names, or else nothing. UTC does not count,
-// because a database often keeps it after its machine has got the local zone.
+// The zone of Indonesia that a database's office item names, or else nothing. The database's own
+// setting counts only if the agent is older, or has never run on a machine in such a zone.
 std::string ZoneOfOffice(std::string_view payload) {
-  constexpr std::pair<const char*, const char*> kZones[] = {{"Asia/Jakarta", "WIB"},
-                                                            {"Asia/Pontianak", "WIB"},
-                                                            {"Asia/Makassar", "WITA"},
-                                                            {"Asia/Ujung_Pandang", "WITA"},
-                                                            {"Asia/Jayapura", "WIT"}};
   const nlohmann::json office = ParseJson(payload);
-  const nlohmann::json::json_pointer setting("/settings/timezone");
-  if (!office.contains(setting)) return {};
-  for (const auto& [name, zone] : kZones) {
-    if (office.at(setting) == name) return zone;
-  }
-  return {};
+  const auto text_at = [&office](const char* path) {
+    const nlohmann::json::json_pointer at(path);
+    return office.contains(at) && office.at(at).is_string() ? office.at(at).get<std::string>() : "";
+  };
+  const std::string machine = text_at("/zone");
+  return IsIndonesianZone(machine) ? machine : ZoneOfTimezone(text_at("/settings/timezone"));
 }
 
-Result<std::string> ZoneOfDatabase(const LogReadContext& context) {
+Result<std::string> RecordedZone(const LogReadContext& context, uint64_t as_of) {
   const ItemRange range{.package = kNoPackage,
                         .item_prefix = kOfficePrefix + std::string(kDatabaseSources),
-                        .as_of = context.scope.as_of,
+                        .as_of = as_of,
                         .brief = true,
                         .living = true};
   std::set<uint64_t, std::greater<>> newest_first;
@@ -106,14 +102,17 @@ Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const 
   return std::optional(std::move(account));
 }
 
-Result<PageSettings> ReadPageSettings(const LogReadContext& context) {
+Result<PageSettings> ReadPageSettings(const LogReadContext& context, uint64_t earlier) {
   ASSIGN_OR_RETURN(const auto payload, PersonsPayload(context, kPageSettingsItem));
   PageSettings settings;
   if (payload) {
     ASSIGN_OR_RETURN(settings, DecodePageSettings(*payload));
   }
+  if (settings.zone.empty() && earlier != 0 && earlier < context.scope.as_of) {
+    ASSIGN_OR_RETURN(settings.zone, RecordedZone(context, earlier));
+  }
   if (settings.zone.empty()) {
-    ASSIGN_OR_RETURN(settings.zone, ZoneOfDatabase(context));
+    ASSIGN_OR_RETURN(settings.zone, RecordedZone(context, context.scope.as_of));
   }
   return settings;
 }

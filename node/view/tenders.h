@@ -32,8 +32,10 @@ struct LogReadContext {
 
 // These take the newest version that a person has appended. Nothing: there is no such account.
 Result<std::optional<Account>> ReadAccount(const LogReadContext& context, const std::string& name);
-// If no zone is set, it is that of the office's database, so that all sites read a schedule alike.
-Result<PageSettings> ReadPageSettings(const LogReadContext& context);
+// If no zone is set, it is the one that the agent has recorded, so that all sites read a schedule
+// alike. For the state at the record `earlier` it is the zone of that time, because a takeover may
+// have moved SPSE into another one since.
+Result<PageSettings> ReadPageSettings(const LogReadContext& context, uint64_t earlier = 0);
 // The same, but settings that are damaged or malformed give the defaults. The states of packages do
 // not depend on them, and the page reports them.
 Result<PageSettings> SettingsOfSummaries(const LogReadContext& context);

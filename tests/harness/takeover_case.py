@@ -11,6 +11,7 @@ import pwd
 import shutil
 import subprocess
 import time
+from unittest import mock
 
 import pg_checksum
 from cluster import Agent, die_with_parent, program, say, wait_for
@@ -68,6 +69,8 @@ class Site:
         self.dir, self.config_dir = case.path(f"{name}-uploads"), case.path(f"{name}-etc")
         self.agent = Agent("spse", self.config_dir)
         self.agent.config_path = os.path.join(self.config_dir, "agent.toml")
+        self.env = {"TZ": case.ZONES[name]} if name in case.ZONES else {}
+        self.agent.launcher = ["env", f"TZ={self.env['TZ']}"] if self.env else []
         case.agents.append(self.agent)
 
     def sums(self):
@@ -86,6 +89,7 @@ class TakeoverCase(PgTest):
     CERTIFICATES = True
     TEBO_PROGRAMS = None  # the installed PostgreSQL
     MORE_SCHEMA = MORE_RULES = ""
+    ZONES = {}  # of the servers, by site. Tebo's database is in Asia/Jakarta in any case.
 
     def setUp(self):
         super().setUp()
@@ -147,7 +151,8 @@ class TakeoverCase(PgTest):
                 "--config-dir", site.config_dir, "--no-start", *more]
 
     def take_over(self, site, *more, code=0):
-        done = self.cluster.try_ctl("--yes", "--output", "json", *self.words(site, *more), seconds=120)
+        with mock.patch.dict(os.environ, site.env):
+            done = self.cluster.try_ctl("--yes", "--output", "json", *self.words(site, *more), seconds=120)
         self.assertEqual(done.code, code, str(done))
         return done
 
@@ -156,7 +161,7 @@ class TakeoverCase(PgTest):
         step = f"[{self.random.randint(1, 6)}/6]"
         with subprocess.Popen([program("kembarctl"), "--node", self.cluster.addresses, "--yes",
                                *self.words(site, *more)], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                              text=True, preexec_fn=die_with_parent) as process:
+                              text=True, preexec_fn=die_with_parent, env=os.environ | site.env) as process:
             shown = ""
             while step not in shown:
                 line = process.stderr.readline()

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "node/service/clock.h"
+#include "replicator/schema/office_zone.h"
 #include "tools/agent/base/carried_config.h"
 #include "tools/common/postgres/locale.h"
 
@@ -71,6 +73,7 @@ Status OfficeJob::AddOffice(std::vector<v1::Draft>* drafts) {
     office_ = recorded.value_or("");
   }
   ASSIGN_OR_RETURN(mapping::DatabaseOffice office, ReadDatabaseOffice(database_.connection()));
+  office.zone = ZoneToRecord(MachineZone(WallUs()), mapping::DecodeDatabaseOffice(office_).zone);
   office.keys = CarriedOfDatabase(context_->config);
   if (office.keys.contains("include") || office.keys.contains("exclude")) {
     ASSIGN_OR_RETURN(office.excluded, ListExcluded(database_.connection(), postgres_));

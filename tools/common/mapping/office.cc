@@ -172,6 +172,7 @@ std::string EncodeOffice(const DatabaseOffice& office) {
                      {"settings", office.settings}, {"keys", KeysAsJson(office.keys)}};
   if (!office.excluded.empty()) json["excluded"] = office.excluded;
   if (!office.standby_names.empty()) json["standby_names"] = office.standby_names;
+  if (!office.zone.empty()) json["zone"] = office.zone;
   return DumpOffice(json);
 }
 
@@ -185,6 +186,7 @@ DatabaseOffice DecodeDatabaseOffice(std::string_view payload) {
                         .icu = LocaleIn(json, "icu"),
                         .keys = KeysIn(json),
                         .standby_names = TextIn(json, "standby_names")};
+  if (const std::string zone = TextIn(json, "zone"); HasOnly(zone, "+-")) office.zone = zone;
   constexpr uint64_t kVersionMax = 9'999'999;
   const OfficeJson& version = FieldIn(json, "version");
   if (version.is_number_unsigned() && version.get<uint64_t>() <= kVersionMax) {

@@ -45,6 +45,7 @@ struct DatabaseOffice {
   CarriedKeys keys = {};
   std::string standby_names = {};  // for an agent that cannot look; no other server gets them
   std::vector<std::string> excluded = {};  // tables; only ExclusionNote reads them
+  std::string zone = {};  // of the agent's machine (replicator/schema/office_zone.h)
 };
 std::string EncodeOffice(const DatabaseOffice& office);
 // Never fails: what cannot be read is not known.

@@ -6,8 +6,6 @@
 #include <vector>
 
 #include "node/service/language.h"
-#include "replicator/log/record.h"
-#include "tools/common/history/log_reader.h"
 
 namespace kembar::office {
 namespace {
@@ -22,16 +20,7 @@ DrillSelector HistoryOfDrills(const DrillRecords& drill_records) {
 
 Result<DrillRecords> ReadDrillRecords(const client::LogHandle& handle) {
   ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
-  DrillRecords drills;
-  const history::ListQuery query{.package = kNoPackage,
-                                 .item_prefix = kDrillPrefix,
-                                 .versions_max = history::kAllVersions,
-                                 .with_payload = true};
-  RETURN_IF_ERROR(log->List(query, [&drills](const history::Version& version) {
-    drills[version.index] = DecodeDrill(version.payload, version.time_us);
-    return Status::Ok();
-  }));
-  return drills;
+  return history::ReadDrills(log.get());
 }
 
 Msg WhyNoSample(const DrillRecords& drill_records, const Releases& members) {

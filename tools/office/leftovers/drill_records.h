@@ -4,8 +4,6 @@
 // Thread-safety: none. Only ReadDrillRecords is not pure.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,11 +11,12 @@
 #include "replicator/health/drill.h"
 #include "replicator/schema/protocols.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/common/history/drills.h"
 #include "tools/office/rebuild/agenda.h"
 
 namespace kembar::office {
 
-using DrillRecords = std::map<uint64_t, Drill>;  // by the index of the record
+using history::DrillRecords;
 Result<DrillRecords> ReadDrillRecords(const client::LogHandle& handle);
 
 // Says why the next drill must restore all files. Empty: a sample will do.

@@ -5,6 +5,7 @@
 
 #include "node/service/language.h"
 #include "replicator/base/escape.h"
+#include "replicator/schema/office_zone.h"
 #include "replicator/text/paragraphs.h"
 
 namespace kembar::office {
@@ -121,6 +122,7 @@ void JudgeContents(const DatabaseFacts& database, TakeoverAgenda* agenda) {
 
 void JudgeDatabase(const TakeoverFacts& facts, TakeoverAgenda* agenda) {
   const DatabaseFacts& database = *facts.database;
+  if (const Msg zone = ZoneWarning(database.zones); !zone.empty()) agenda->warnings.push_back(zone);
   if (!database.trouble.ok()) return agenda->lacks.push_back({kDatabaseStep, database.trouble});
   JudgeVersion(facts, agenda);
   if (!database.can_be_recorded && !database.can_be_restarted) {
@@ -328,6 +330,26 @@ TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& los
       {kSourcesStep, if_any(Msg("Let only this server record SPSE from now on."))},
       {kAgentStep, facts.starts_agent ? if_any(Msg("Start the agent.")) : Msg()}};
   return agenda;
+}
+
+// Kembar cannot see whether SPSE's start script gives Java a zone, or which zone is the right one.
+Msg ZoneWarning(const ZoneFacts& zones) {
+  const std::string& there = zones.office.empty() ? zones.database : zones.office;
+  if (there.empty() || there == zones.here) return {};
+  const Msg difference =
+      zones.office.empty()
+          ? Msg("This server's time zone is {}, but the office's database has {}.",
+                {zones.here, there})
+          : Msg("This server's time zone is {}, but the office's is {}.", {zones.here, there});
+  const std::string name = TimezoneOfZone(there);
+  const Msg remedy = Msg("To keep them in {}, run this before you start SPSE: {}",
+                         {there, "timedatectl set-timezone " + (name.empty() ? "ZONE" : name)});
+  const Msg effect =
+      zones.was_office
+          ? Msg("It was {} earlier, so decide in which of the two SPSE's deadlines are meant.",
+                {zones.here})
+          : Msg("SPSE normally follows its server's zone, so all deadlines would shift.");
+  return difference + " " + effect + " " + remedy;
 }
 
 Msg AgendaText(const TakeoverAgenda& agenda, const std::map<std::string, std::string>& done) {

@@ -30,6 +30,14 @@ struct DiskFacts {
   restore::PreservedAttributes keeps = {};
 };
 
+// The zones are named as in replicator/schema/office_zone.h.
+struct ZoneFacts {
+  std::string here = {};
+  std::string office = {};    // of SPSE's last server; empty: an older agent has not recorded it
+  std::string database = {};  // of the setting `timezone`
+  bool was_office = false;    // SPSE has also run in this server's zone
+};
+
 struct DatabaseFacts {
   std::string name;
   int office_version = 0;
@@ -52,6 +60,7 @@ struct DatabaseFacts {
   std::string standby = {};   // the warm standby; empty: there is none
   std::optional<common::TargetOffice> target_office = {};
   common::TargetStateReport state_report = {};
+  ZoneFacts zones = {};
 };
 
 // What this server has at the path where the office had its files.
@@ -127,6 +136,9 @@ inline constexpr char kFailoverStep[] = "failover", kDatabaseStep[] = "database"
 // `losses` are those of LossesOnTarget. The ones that stop the command are the first lacks.
 TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& losses = {},
                           restore::RestoreKind command = restore::RestoreKind::kTakeover);
+
+// Empty, unless this server is known to have another time zone than the office.
+Msg ZoneWarning(const ZoneFacts& zones);
 
 // The numbered steps, for people. `done` names steps that have ended.
 Msg AgendaText(const TakeoverAgenda& agenda, const std::map<std::string, std::string>& done);

@@ -12,6 +12,7 @@
 #include "node/service/host.h"
 #include "replicator/base/escape.h"
 #include "replicator/log/record.h"
+#include "replicator/schema/office_zone.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/target/database.h"
@@ -211,6 +212,15 @@ Status InspectServer(history::LogReader* log, const TakeoverSetting& setting, bo
   return {};
 }
 
+ZoneFacts InspectZones(const restore::DatabaseCopy& copy) {
+  const std::string here = MachineZone(WallUs());
+  const auto setting = copy.office.settings.find("timezone");
+  return {.here = here,
+          .office = copy.office.zone,
+          .database = setting == copy.office.settings.end() ? "" : ZoneOfTimezone(setting->second),
+          .was_office = IsIndonesianZone(here) && copy.zones.contains(here)};
+}
+
 Status PreflightDatabase(history::LogReader* log, const TakeoverSetting& setting, bool resumed,
                          Preflight* preflight) {
   const restore::DatabaseCopy& copy = *preflight->plan.database;
@@ -220,7 +230,8 @@ Status PreflightDatabase(history::LogReader* log, const TakeoverSetting& setting
   if (name.empty()) name = preflight->place.second;  // an older agent has named it only there
   preflight->facts.database = {.name = mapping::IsPlainSqlName(name) ? name : "spse",
                                .office_version = copy.office.version,
-                               .bytes = copy.office.bytes};
+                               .bytes = copy.office.bytes,
+                               .zones = InspectZones(copy)};
   Status inspected = InspectServer(log, setting, resumed, preflight);
   preflight->facts.database->trouble = std::move(inspected);
   return {};

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/service/language.h"
+#include "tools/common/history/drills.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/attempt.h"
 #include "tools/office/takeover/login.h"
@@ -200,6 +201,8 @@ Status TakeoverAttempt::DraftJournal() {
   if (facts.database) {
     for (const Msg& setting : facts.database->blocking_settings)
       journal_.remarks.push_back(setting);
+    if (const Msg zone = ZoneWarning(facts.database->zones); !zone.empty())
+      journal_.remarks.push_back(zone);
   } else if (!facts.directory) {
     journal_.remarks.push_back(Msg("The log holds no database and no directory."));
   }
@@ -316,6 +319,11 @@ Status TakeoverAttempt::Agree() {
                           .losses = journal_.losses,
                           .more_may_come = !resumed && journal_.newest,
                           .repairs = journal_.repairs};
+  if (!resumed && preflight_.facts.database && !IsOwnServer()) {
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
+    const v1::AsOf restored = history::AtIndex(preflight_.plan.index);
+    preview.notes.push_back(history::DescribeLastRehearsal(*log, options().to, restored).text);
+  }
   if (!resumed) TakeAccount();
   if (!resumed && !preflight_.facts.waits) {
     preview.account = journal_.Account();

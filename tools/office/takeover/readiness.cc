@@ -189,6 +189,13 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
                               : MakeAgenda(preflight.facts, losses, restore::RestoreKind::kDryRun);
   agenda.warnings.insert(agenda.warnings.end(), of_rehearsal.begin(), of_rehearsal.end());
   const TakeoverTime time = ForecastTakeover(handle, preflight, &agenda);
+  std::vector<Msg> notes = preflight.plan.notes;
+  if (preflight.facts.database && !preflight.runs_here) {
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle));
+    const history::RehearsalNote rehearsal =
+        history::DescribeLastRehearsal(*log, site, history::AtIndex(preflight.plan.index));
+    (rehearsal.is_reassuring ? notes : agenda.warnings).push_back(rehearsal.text);
+  }
   if (!open.empty()) {
     ASSIGN_OR_RETURN(agenda.warnings.emplace_back(), restore::DescribeChoices(handle, open));
   }
@@ -219,7 +226,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
   json["seconds"] = SecondsSince(start_ns);
   TakeoverPreview preview{site,
                           agenda,
-                          preflight.plan.notes,
+                          notes,
                           account,
                           noted,
                           /*more_may_come=*/!setting.restore_target.IsGiven(),

@@ -47,13 +47,15 @@ Result<std::optional<DatabaseCopy>> PlanTables(history::LogReader* log, const Pl
   if (scope.IsPart()) return std::optional(std::move(copy));
   ASSIGN_OR_RETURN(copy.migration, ReadMigration(log, copy.captured));
   ASSIGN_OR_RETURN(copy.unknowns, FindUnknowns(log, copy.captured, copy.migration));
-  const auto note_version = [&copy](const std::string& payload) {
-    const int had = mapping::DecodeDatabaseOffice(payload).version;
+  const auto note_server = [&copy](const std::string& payload) {
+    const mapping::DatabaseOffice then = mapping::DecodeDatabaseOffice(payload);
+    if (!then.zone.empty()) copy.zones.insert(then.zone);
+    const int had = then.version;
     if (had != 0 && (copy.oldest_version == 0 || had < copy.oldest_version))
       copy.oldest_version = had;
   };
   ASSIGN_OR_RETURN(const std::string office,
-                   OfficeAt(log, boundary->source, boundary->index, note_version));
+                   OfficeAt(log, boundary->source, boundary->index, note_server));
   copy.office = mapping::DecodeDatabaseOffice(office);
   return std::optional(std::move(copy));
 }

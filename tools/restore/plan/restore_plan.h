@@ -29,6 +29,7 @@ struct DatabaseCopy {
   UnknownValues unknowns = {};
   mapping::DatabaseOffice office = {};
   int oldest_version = 0;  // of all servers that it has had, also later ones; 0: not known
+  std::set<std::string> zones = {};  // of all machines on which it was recorded
 
   const std::string& source() const { return captured.boundary.source; }
 };

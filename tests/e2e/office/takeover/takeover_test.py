@@ -15,10 +15,12 @@ from takeover_case import OTHER_USER, USER, TakeoverCase, tree
 
 
 class TakeoverTest(TakeoverCase):
+    ZONES = {"tebo": "Asia/Makassar", "jambi": "Asia/Jakarta"}
+
     def type(self, site, answer, *more, language="en"):
         return subprocess.run([program("kembarctl"), "--node", self.cluster.addresses, *self.words(site, *more)],
                               input=answer, capture_output=True, text=True, check=False,
-                              env=dict(os.environ, KEMBAR_LANG=language))
+                              env=dict(os.environ, KEMBAR_LANG=language, **site.env))
 
     def warned(self):
         return [sorted(alarm["nodes"]) for alarm in self.cluster.status()["alarms"] if alarm["id"] == "not-ready"]
@@ -27,6 +29,7 @@ class TakeoverTest(TakeoverCase):
         jambi = self.jambi
         ready = self.take_over(jambi, "--dry-run").json()
         self.assertEqual((ready["ready"], ready["database"]), (True, DATABASE))
+        self.assertRegex(str(ready["warnings"]), "zone is WIB, but the office's is WITA.*No rehearsal of SPSE in Jambi")
         self.assertEqual(jambi.server.sql("postgres", "SELECT 1 FROM pg_roles WHERE rolname = 'epns'"), "")
         self.assertEqual((os.listdir(jambi.config_dir), os.path.exists(jambi.dir)), (["agent-spse.pem"], False))
 
@@ -75,7 +78,7 @@ class TakeoverTest(TakeoverCase):
         self.kill_takeover(jambi, "--without", "tebo")
         done = self.type(jambi, "jambi\n", "--without", "tebo")
         self.assertEqual(done.returncode, 0, done.stderr)
-        for task in ("\\password epns", "Start SPSE", "deadlines", "letter"):
+        for task in ("\\password epns", "Start SPSE", "deadlines", "letter", "Asia/Makassar"):
             self.assertIn(task, done.stdout)
         self.assert_has(jambi, sums)
         written = read(jambi.agent.config_path).decode()

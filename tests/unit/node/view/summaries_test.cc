@@ -462,11 +462,12 @@ TEST_F(SummariesTest, AScheduleIsReadInTheZoneOfTheOfficeAtEverySite) {
           .package = "paket/1",
           .item = "row/public.jadwal/1",
           .payload = R"({"dtj_tglawal":"2026-01-01","dtj_tglakhir":"2026-02-10 15:00:00"})"});
-  const auto record_zone = [this](const std::string& zone) {
+  const auto record_zone = [this](const std::string& zone, const std::string& machine = "") {
     Append({.source = "postgres/db",
             .package = kNoPackage,
             .item = "office/postgres/db",
-            .payload = R"({"settings":{"timezone":)" + zone + "}}"});
+            .payload = R"({"settings":{"timezone":)" + zone + "}" +
+                       (machine.empty() ? "" : R"(,"zone":)" + machine) + "}"});
   };
   const auto expect_deadline = [this](const std::string& time) {
     AppendRow("paket/2");  // this counter waits for a change of a package
@@ -485,12 +486,22 @@ TEST_F(SummariesTest, AScheduleIsReadInTheZoneOfTheOfficeAtEverySite) {
   }
   record_zone(R"("Asia/Jayapura")");
   expect_deadline("2026-02-10T06:00:00Z");
+  const uint64_t older_agent = last_;
+  for (const char* machine : {R"("UTC")", "7"}) {
+    record_zone(R"("Asia/Jayapura")", machine);
+    expect_deadline("2026-02-10T06:00:00Z");
+  }
+  record_zone(R"("Asia/Jakarta")", R"("WITA")");
+  expect_deadline("2026-02-10T07:00:00Z");
+  EXPECT_EQ(ReadPageSettings(ReadContext(last_), older_agent)->zone, "WIT");
+  EXPECT_EQ(ReadPageSettings(ReadContext(last_), 1)->zone, "WITA") << "none was known then";
   const uint64_t office = last_;
   Append({.source = "kembarctl/operator",
           .package = kNoPackage,
           .item = kPageSettingsItem,
           .payload = EncodePageSettings({.zone = "WIB"})});
   expect_deadline("2026-02-10T08:00:00Z");
+  EXPECT_EQ(ReadPageSettings(ReadContext(last_), older_agent)->zone, "WIB");
 
   ASSERT_TRUE(node_.store.CorruptFrame("tebo", office));
   EXPECT_OK(ReadPageSettings(ReadContext(office)).status()) << "the pages still come up";

@@ -231,6 +231,24 @@ TEST(Agenda, WarnsOfANewerServerAndLetsTheOfficeReturnToItsOwn) {
   EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());
 }
 
+TEST(Agenda, NamesAnotherTimeZoneAndDoesNotBlock) {
+  const auto warnings = [](const ZoneFacts& zones) {
+    TakeoverFacts facts = ReadySite();
+    facts.database->zones = zones;
+    EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());
+    return English(MakeAgenda(facts).warnings);
+  };
+  EXPECT_THAT(warnings({.here = "WIB"}), IsEmpty());
+  EXPECT_THAT(warnings({.here = "WITA", .office = "WITA", .database = "WIB"}), IsEmpty());
+  EXPECT_THAT(warnings({.here = "UTC", .office = "UTC", .database = "WIB"}), IsEmpty());
+  EXPECT_THAT(warnings({.here = "WIB", .office = "WITA", .database = "WIB"}),
+              ElementsAre(HasSubstr("timedatectl set-timezone Asia/Makassar")));
+  EXPECT_THAT(warnings({.here = "UTC", .database = "WIT"}),
+              ElementsAre(HasSubstr("the office's database has WIT")));
+  EXPECT_THAT(warnings({.here = "WITA", .office = "WIB", .was_office = true}),
+              ElementsAre(HasSubstr("It was WITA earlier, so decide")));
+}
+
 TEST(TakeoverRoles, AreWrittenAnewAndChangeNoRoleOfThisServer) {
   history::CapturedDatabase captured;
   const std::pair<const char*, const char*> objects[] = {
