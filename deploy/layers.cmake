@@ -136,7 +136,8 @@ kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping c
 kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm
   agent/base agent/documents agent/postgres)
 
-kembar_layer(tools/notify notify USES ${client} node/transfer common/settings common/status common/target)
+kembar_layer(tools/notify notify USES ${client} node/transfer common/history common/settings common/status
+  common/target)
 
 kembar_layer(tools/kembarctl/terminal terminal USES ${client} common/json)
 kembar_layer(tools/kembarctl ctl USES ${client} replicator/checkpoints replicator/plan replicator/proof common/json

@@ -147,6 +147,8 @@ void AddVerdictLines(const News& news, const std::map<std::string, LogSafety>& l
     if (!news.weekly) continue;
     for (const BilingualText& write : standing.writes)
       lines.back() += " " + PlainLine(write.In(language));
+    if (standing.rehearsal.valid() && news.verdicts.size() <= kVerdictLinesMax)
+      lines.back() += " " + ShortLine(standing.rehearsal.get().In(language));
   }
   if (lines.size() > kVerdictLinesMax) {
     lines = {

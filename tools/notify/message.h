@@ -2,7 +2,7 @@
 // message.h — composes a notification, and formats it for a mail or a chat. Text from outside stays
 // text in both.
 //
-// Pure, except for the machine's time zone.
+// Pure, except for the machine's time zone and LogSafety::rehearsal.
 #pragma once
 
 #include <map>

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <future>
 #include <map>
 #include <optional>
 #include <set>
@@ -85,6 +86,9 @@ struct LogSafety {
   BilingualText
       recovery_point;  // "Data up to 13:56:04 WIB is safe in Jambi."; empty: it is not known
   std::vector<BilingualText> writes = {};  // SPSE's last write to each source
+  // When SPSE was last rehearsed; unset: the log has no database. It is read from the log on first
+  // use, because only the weekly report needs it.
+  std::shared_future<BilingualText> rehearsal = {};
 };
 
 // What one run has found.

@@ -14,6 +14,7 @@
 #include "replicator/schema/items.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/reader.h"
+#include "tools/common/history/drills.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
 
@@ -152,6 +153,24 @@ void AddAlarmsOf(const common::LogView& view, const std::string& site, Observati
   }
 }
 
+// The site's own node is preferred, because it needs no link.
+void AddRehearsal(client::Cluster* cluster, const common::LogView& view, const std::string& site,
+                  Observation* seen) {
+  const auto is_database = [](const v1::SourceStatus& source) {
+    return !source.retired() && source.source().starts_with(kDatabaseSources);
+  };
+  const client::NodeView* node = cluster->Find(site);
+  if (node == nullptr || node->Log(view.log) == nullptr) node = cluster->BestReader(view.log);
+  if (node == nullptr || std::ranges::none_of(view.sources, is_database)) return;
+  const auto read = [stubs = cluster->Stubs(node->address), log = view.log] {
+    const client::Deadline deadline = client::Deadline::After(std::chrono::seconds(10));
+    const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); }};
+    const history::LogReader reader(stubs, log, rules);
+    return InBoth(history::DescribeLastRehearsal(reader, /*site=*/"", /*as_of=*/{}).text);
+  };
+  seen->logs[view.log].rehearsal = std::async(std::launch::deferred, read);
+}
+
 // These alarms count for no log, so only the site that raises them tells of them.
 void AddPeersWithoutLog(const client::NodeView& node, Observation* seen) {
   for (const v1::Alarm& reported : node.status.alarms()) {
@@ -211,6 +230,7 @@ Observation PollLogs(const NotifierConfig& config, const Status& certified) {
       common::LogView view = common::MakeLogView(answers.About(*log), *log, limits);
       view.names_log = held.size() > 1;
       AddAlarmsOf(view, config.site, &seen);
+      AddRehearsal(&cluster, view, config.site, &seen);
     } else {
       AddUnknownLog(wanted, log.status(), &seen);
     }
