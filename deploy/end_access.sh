@@ -114,7 +114,6 @@ await_next_second() {
 }
 
 say_revoked() {  # not empty if the command came from another site
-  local name
   echo "The revocation is in $PWD/authorities.pem."
   say_effect
   if [ -n "$1" ]; then echo "Other machines are not changed. Each site must run the same command."; return; fi
@@ -123,16 +122,6 @@ say_revoked() {  # not empty if the command came from another site
   printf '  sudo %s revoke' "$self"
   printf ' %s \\\n   ' "${names[@]#spiffe://}"
   echo " --issued-until $issued_until"
-  echo
-  echo "Kembar 0.7.0 and earlier cannot revoke a name. At such a site, run this instead:"
-  printf '%s\n' "  printf '\\n%s\\n' \\"
-  for name in "${names[@]}"; do
-    grep -ixE "(revoked|# revoked-name) ${name//./\\.} (issued-until )?[0-9A-Z:-]+" authorities.pem |
-      sed "s/.*/    '&' \\\\/"
-  done
-  echo "    | sudo tee -a $site_folder/authorities.pem"
-  echo "Until it is upgraded, it refuses only the serial numbers in these lines, and STILL ACCEPTS all others."
-  echo "To shut a person out there, begin its access.toml with a [[caller]] entry for that name, with may = []."
 }
 
 refuse_lockout_of_member() {  # URI of a node, whether the time was given
@@ -316,11 +305,6 @@ say_distrusted() {  # the arguments for the other sites
   say_effect
   echo "Other machines are not changed. Run at each other site that is to end this access:"
   echo "  sudo $self distrust $*"
-  if [ -n "$is_last" ]; then
-    echo "Kembar 0.7.0 and earlier cannot do that, and STILL ACCEPT these keys. Upgrade such a site first."
-  elif [ -n "$stolen" ]; then
-    echo "With Kembar 0.7.0, leave out --stolen. If that is refused, the site STILL ACCEPTS these keys: upgrade it."
-  fi
 }
 
 # The rights stay, because they belong to names, which the institution's next CA uses again.

@@ -15,7 +15,7 @@ from datetime import datetime
 
 from cluster import SOURCE, main, wait_for
 from machine import CODE
-from printed import RUNBOOK, printed
+from printed import RUNBOOK, printed, text_of
 from slips_offices import ADDRESS, APPLICATION, POSTGRES, UPLOADS, offices_of_test
 
 sys.path.append(os.path.join(SOURCE, "tests", "formats"))
@@ -27,10 +27,10 @@ REVOKE_BUDI = printed(RUNBOOK, "kembar-certificates revoke *", NAME="budi")
 UPGRADE = "ln -sf /mnt/bin/* /usr/bin; systemctl restart kembard"
 
 
-def command_in(said, beginning="kembar-certificates"):
-    found = re.search(rf"(?m)^ +(?:sudo )?({beginning} (?:.*\\\n)*.*)", said)
+def command_in(said):
+    found = re.search(r"(?m)^ +(?:sudo )?(kembar-certificates (?:.*\\\n)*.*)", said)
     assert found, said
-    return found[1].replace("| sudo ", "| ")
+    return found[1]
 
 
 def agree(server, line, answer="yes"):
@@ -159,9 +159,9 @@ class EndAccessTest(unittest.TestCase):
         self.assertIn("--revoke-old", tebo.begin("kembar-certificates revoke person/agus --yes").end()[1])
         for line in (REVOKE_BUDI, REISSUE):
             said = agree(tebo, line)
-            self.assertIn("STILL ACCEPTS all others", said)
             self.assertFalse(jambi.works(command_in(said)))
-            jambi.type(command_in(said, "printf"))
+            lines = tebo.type(re.search(r"`(grep .*authorities.pem)`", text_of("docs/more/upgrade.md"))[1])
+            jambi.type(f"printf '\\n%s\\n' {shlex.quote(lines)} >>/etc/kembar/authorities.pem")
         self.assert_refused(self.keys_of("tebo"), tebo, jambi)
         self.assertIn("person-operator.pem", tebo.type("cat /etc/kembar/kembarctl.toml"))
         self.assertIn("person-agus.pem was not renewed", tebo.type("kembar-certificates renew offline-tebo"))
@@ -191,7 +191,7 @@ class EndAccessTest(unittest.TestCase):
         self.assert_office_is_well(tebo)
 
         jambi.type("rm -r old-jambi; cp -a /etc/kembar old-jambi")
-        self.assertIn("0.7.0 and earlier cannot", self.distrust_stolen(tebo, "jambi.go.id"))
+        self.assertNotIn("0.7.0", self.distrust_stolen(tebo, "jambi.go.id"))
         self.assert_refused(self.keys_of("jambi"), tebo)
         self.replace_jambi()
         self.assert_refused(self.keys_of("jambi"), tebo, jambi)
@@ -205,7 +205,6 @@ class EndAccessTest(unittest.TestCase):
         keys = self.keys_of("jambi")
         self.replace_jambi()
         said = self.distrust_stolen(tebo, "jambi.go.id", unused=True)
-        self.assertIn("With Kembar 0.7.0, leave out --stolen. If that is refused, the site STILL ACCEPTS", said)
         without_option = command_in(said).replace("--stolen", "--yes")
         self.assertIn("only CA", spare.begin(without_option).end()[1])
         self.assert_accepted(keys, spare)
@@ -216,7 +215,6 @@ class EndAccessTest(unittest.TestCase):
 
         jambi.type("rm -r old-jambi; cp -a /etc/kembar old-jambi")
         said = agree(tebo, command_in(agree(tebo, printed(RUNBOOK, "kembarctl member remove *"), "jambi")))
-        self.assertIn("0.7.0 and earlier cannot do that, and STILL ACCEPT", said)
         self.assertFalse(spare.works(command_in(said) + " --yes"))
         self.assert_accepted(keys, spare)
         spare.type(UPGRADE)
@@ -245,7 +243,7 @@ class EndAccessTest(unittest.TestCase):
         self.assertEqual(command_in(agree(tebo, printed(RUNBOOK, "kembarctl member remove *"), "jambi")), distrust)
         self.assert_accepted(self.keys_of("jambi"), tebo, spare)
         for server in (tebo, spare):
-            self.assertIn("0.7.0 and earlier cannot", agree(server, distrust))
+            self.assertNotIn("0.7.0", agree(server, distrust))
             self.forget_peer(server, "jambi")
         self.assert_refused(self.keys_of("jambi"), tebo, spare)
         self.assert_office_is_well(tebo)
