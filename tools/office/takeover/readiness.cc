@@ -11,6 +11,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/log/record.h"
 #include "replicator/text/paragraphs.h"
+#include "replicator/text/texts.h"
 #include "tools/office/leftovers/drill_records.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/rebuild/own_office.h"
@@ -238,23 +239,23 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
     text = Paragraphs(
         {RunsHereMsg(preflight), setting.restore_target.IsGiven() ? OutlookText(preview) : Msg()});
   }
-  return Readiness{std::move(json), text, agenda.lacks.empty()};
+  return Readiness{std::move(json), text, agenda.lacks.empty(), LacksText(agenda.lacks)};
 }
 
-void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
+Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
                            const TlsFiles& tls) {
-  if (::geteuid() != 0 || here.empty()) return;
+  if (::geteuid() != 0 || here.empty()) return {};
   common::TakeoverOptions options;
   options.config_dir = common::kConfigDir;
   options.here = here;
   options.tls = tls;
   options.dry_run = options.due = true;
   const Result<Readiness> found = CheckReadiness(handle, options);
-  if (!found.ok()) return handle.audience()->Warn(found.status());
-  if (found->ready) return;
-  handle.audience()->Note(
-      Msg("The drill has also checked the plan for a takeover. Nothing was changed.") + "\n" +
-      found->text);
+  if (!found.ok()) handle.audience()->Warn(found.status());
+  if (!found.ok() || found->ready) return {};
+  return "\n" + Msg("The drill has also checked the plan for a takeover. Nothing was changed.") + "\n" +
+         Msg("Warning: {} is not ready to take over:", {SiteName(here)}) + "\n" + found->lacks +
+         Msg("Next: {}", {Msg("fix that, and check again: {}", {"sudo kembarctl takeover --dry-run"})}) + "\n";
 }
 
 void PrepareTakeover(const std::string& config_dir, const std::string& log,

@@ -16,13 +16,14 @@ struct Readiness {
   common::Json json;  // null: the check was not due
   Msg text;
   bool ready = true;
+  Msg lacks = {};  // the part of `text` that says why it is not ready
 };
 // `takeover --dry-run`. At a site that was set up to take over, the log gets the result.
 Result<Readiness> CheckReadiness(const client::LogHandle& given,
                                  const common::TakeoverOptions& options);
-// The same after a drill by root, if this site was set up to take over. It tells only what is
+// The same after a drill by root, if this site was set up to take over. It returns only what is
 // wrong.
-void CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
+Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
                            const TlsFiles& tls);
 // Writes the options that were typed into takeover.toml.
 Status RememberOptions(const TakeoverSetting& setting);
