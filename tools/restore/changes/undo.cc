@@ -2,15 +2,21 @@
 #include "tools/restore/changes/undo.h"
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "node/service/clock.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/join.h"
+#include "replicator/log/record.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/postgres/standby_names.h"
 #include "tools/restore/changes/capture_wait.h"
 #include "tools/restore/changes/lock_holders.h"
+#include "tools/restore/repair/old_rows.h"
 #include "tools/restore/repair/repair_writer.h"
 #include "tools/restore/rows/schema_objects.h"
 
@@ -18,6 +24,36 @@ namespace kembar::changes {
 namespace {
 
 Status NothingWritten(const Status& why) { return sql::RolledBack(why).WithHint(why.advice()); }
+
+// The old values of a few packages can be typed into SPSE again. For more, and for rows outside the
+// packages, only a restored database shows them.
+Msg HowToSeeOldValues(const client::LogHandle& handle, LogReader* log,
+                      std::span<const Transaction> changes) {
+  constexpr size_t kPackagesMax = 3;
+  const Msg restore_all = restore::HowToSeeOldRows(changes.front().before.index);
+  std::map<std::string, uint64_t> before;  // the boundary before each package's first change
+  for (const Transaction& change : changes) {
+    const Status read = ForEachChangedKey(log, change, [&](const ChangedKey& key) {
+      if (key.before != nullptr) before.try_emplace(key.before->package, change.before.index);
+      return before.size() - before.count(kNoPackage) > kPackagesMax
+                 ? Status(Code::kCancelled, Msg("it is found"))
+                 : Status();
+    });
+    if (!read.ok()) return restore_all;
+  }
+  const bool has_others = before.erase(kNoPackage) > 0;
+  if (before.empty()) return restore_all;
+  const std::string& name = handle.options().log;
+  std::vector<std::string> commands;
+  commands.reserve(before.size());
+  for (const auto& [package, index] : before) {
+    commands.push_back("kembarctl package show " + ShellWord(package) + " --payload --as-of " +
+                       std::to_string(index) + (name.empty() ? "" : " --log " + ShellWord(name)));
+  }
+  const Msg show = Msg("this shows the old values, so that you can enter them in SPSE again: {}",
+                       {Join(commands, "; ")});
+  return has_others ? Msg("{}; for the rows outside the packages, {}", {show, restore_all}) : show;
+}
 
 class Undoer {
  public:
@@ -34,7 +70,9 @@ class Undoer {
     RETURN_IF_ERROR(AwaitCapture(handle_, log_.get(), connection_.get()));
     RETURN_IF_ERROR(AwaitHistory());
     RETURN_IF_ERROR(files_.emplace(handle_, log_.get(), options.uploads).CheckFolder());
-    ASSIGN_OR_RETURN(UndoPlan plan, PlanWithoutLocks());
+    Result<UndoPlan> planned = PlanWithoutLocks();
+    RETURN_IF_ERROR(WithOldValues(planned.status(), changes_));
+    UndoPlan& plan = *planned;
     ASSIGN_OR_RETURN(locks_, restore::LocksToWrite(connection_.get(), plan.rows));
     for (const auto& [name, table] : plan.report.tables) locked_tables_.insert(name);
     return std::move(plan.report);
@@ -96,6 +134,12 @@ class Undoer {
   }
 
  private:
+  // Gives a refusal that has no remedy its hint.
+  Status WithOldValues(const Status& status, std::span<const Transaction> changes) {
+    if (status.code() != Code::kPrecondition || !status.hint().empty()) return status;
+    return status.WithHint(HowToSeeOldValues(handle_, log_.get(), changes));
+  }
+
   Status NoteWritten(const std::vector<restore::PlannedRow>& rows) {
     ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(present_.mapping, "mapping"));
     written_ = {};
@@ -161,7 +205,7 @@ class Undoer {
     history_.emplace(log_.get(), std::move(lineage), present_.tables, *floats_);
     RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
     ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection_.get()));
-    for (const Transaction& change : changes_) RETURN_IF_ERROR(history_->Add(change, keys));
+    for (const Transaction& change : changes_) RETURN_IF_ERROR(WithOldValues(history_->Add(change, keys), {&change, 1}));
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     return FollowLog();
   }

@@ -5,7 +5,6 @@
 
 #include "tools/common/sql/row_item.h"
 #include "tools/restore/plan/item_versions.h"
-#include "tools/restore/repair/old_rows.h"
 
 namespace kembar::changes {
 namespace {
@@ -13,7 +12,7 @@ namespace {
 using capture::TableRecord;
 using capture::TableShape;
 
-// Add gives it its hint.
+// The undo gives it its hint.
 Status CannotKnow(Msg why) { return {Code::kPrecondition, std::move(why)}; }
 
 // An update can move a row between the partitions or the heirs of one table.
@@ -293,8 +292,6 @@ Status UndoHistory::Add(const Transaction& change, const std::vector<postgres::F
   };
   Status taken = CheckRecorded(lineage_.history(), change);
   if (taken.ok()) taken = ForEachChangedKey(log_, change, take);
-  if (taken.code() == Code::kPrecondition && taken.hint().empty())
-    taken = taken.WithHint(restore::HowToSeeOldRows(change.before.index));
   read_ = change.end;
   return taken.Prepend(Msg("cannot undo change {}", {change.end.index}));
 }

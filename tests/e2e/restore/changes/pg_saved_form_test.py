@@ -70,8 +70,22 @@ class SavedForm(UndoCase):
         }.items():
             with self.subTest(name):
                 self.assert_refused("both removes and adds keys", self.slip(change))
+        self.check_a_refusal_shows_the_old_values()
         self.check_rows_in_doubt()
         self.check_a_form_that_saves_wrong_values_again()
+
+    def check_a_refusal_shows_the_old_values(self):
+        def edit(*packages):
+            return "".join(save("lokasi", one, "paket, isi || '!' FROM old") for one in packages)
+
+        hint = self.assert_refused("both removes", self.slip(edit(6, 7) + "UPDATE paket SET nama = '?' WHERE id = 7"))
+        commands = re.findall(r"kembarctl (package show \S+ --payload --as-of \d+)", hint)
+        self.assertEqual([command.split()[2] for command in commands], ["paket/6", "paket/7"])
+        self.assertIn("Jalan 7", self.cluster.ctl(*commands[1].split()).out)
+        self.assertNotIn("restore postgres", hint)
+        outside = self.slip(edit(6) + "UPDATE label SET isi = 'b'")
+        self.assertRegex(self.assert_refused("both removes", outside), "package show paket/6 .*restore postgres")
+        self.assertNotIn("package show", self.assert_refused("both removes", self.slip(edit(2, 6, 7, 8))))
 
     def check_a_form_that_saves_wrong_values_again(self):
         wrong = self.slip("UPDATE jadwal SET isi = 'salah ' || isi WHERE paket = 8")
