@@ -16,6 +16,8 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "they all fail at once. The renewed CA certificate must be brought to both sites.",
      "An authority vouches for all certificates of one institution. When it ends, they all fail at "
      "once. The renewed authority must be brought to both sites."},
+    {"a file or a folder was deleted from the disk by mistake",
+     "a file or a folder was deleted by mistake"},
     {"a new server needs only kembard: it fetches the log automatically (runbook, \"The server "
      "comes back\")",
      "a new server needs only kembard: it fetches the log by itself (runbook, \"The server comes "
@@ -289,6 +291,11 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "get no second copy meanwhile."},
     {"the initial sync has not started, because {}", "the first copy is not begun, because {}"},
     {"the initial sync is not finished", "the first copy is not finished"},
+    {"the newest data of {} may not have been copied",
+     "nothing proves that the newest data of {} is recorded"},
+    {"the old agent on {} still runs, but no longer records {} on that server",
+     "the old agent on {} still runs, and {} is not recorded any more"},
+    {"documents were deleted in SPSE, or you do not know the cause", "you do not know the cause"},
     {"The initial sync is not finished, or a takeover has ended it. So this package may have more "
      "files than are stored.",
      "The first copy is not finished, or a takeover has ended it. So this package may have more "
@@ -476,7 +483,8 @@ constexpr RewordedPattern kRewordedPatterns[] = {
     {"{} is not a warm standby of {}", "{} is not a warm copy of {}"},
     {"{} is not responding", "{} does not answer"},
     {"{} is not responding at {}.", "{} does not answer at {}."},
-    {"{} is not responding, and is needed", "{} does not answer, and is needed"},
+    {"{} is not responding, and replication cannot work without it",
+     "{} does not answer, and is needed"},
     {"{} is not responding, or does not hold {}", "{} does not answer, or does not hold {}"},
     {"{} is not responding, so its logs are not shown: {}",
      "{} does not answer, so its logs are not shown: {}"},

@@ -118,6 +118,19 @@ inline constexpr StepRow kFindFolder = {
 inline constexpr StepRow kFolderMoved = {MsgPattern("the uploads have moved to another folder"),
                                          MsgPattern("tell Kembar"), At::kSpse,
                                          "kembarctl protect --spse-is-here --documents DIR"};
+inline constexpr StepRow kShowPackage = {
+    MsgPattern("documents were deleted in SPSE, or you do not know the cause"),
+    MsgPattern("see what each one lacks, and what brings it back"), At::kSpse,
+    "kembarctl package show PACKAGE{log}"};
+inline constexpr FixedList<StepRow, 7> kUndoSharedChange = {
+    Do(MsgPattern("see which packages are incomplete"), At::kSite,
+       "kembarctl package list --state incomplete{log}"),
+    {MsgPattern("it was a mistake"),
+     MsgPattern("undo the transaction that deleted documents of several packages"), At::kSpse,
+     "kembarctl change undo {change}{log}"},
+    {MsgPattern("you do not want to undo all of it"), kShowPackage.text, At::kSpse,
+     kShowPackage.command},
+    EndIf(MsgPattern("it was intended, and the committee knows"))};
 inline constexpr StepRow kMountUploads = {MsgPattern("the disk of the uploads is not mounted"),
                                           MsgPattern("stop SPSE, mount it, and start SPSE again"),
                                           At::kSpse, "", kMuchLost};

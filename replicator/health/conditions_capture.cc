@@ -120,7 +120,7 @@ constexpr Row kCaptureRows[] = {
         .Step(MsgPattern("give the agent the right to write its canary. This tells more"),
               At::kSite, kTypeDoctor),
     Row(kSourceStale, "source-stale", kWarning, Layer::kCapture, kNothingSent)
-        .Says(MsgPattern("nothing proves that the newest data of {} is recorded"), {Field::kSource})
+        .Says(MsgPattern("the newest data of {} may not have been copied"), {Field::kSource})
         .SaysOf(Cause::kBacklog, MsgPattern("{} has a backlog of new uploads"))
         .Means(MsgPattern(
             "The recovery point of this database or folder is old, because the agent has "
@@ -277,15 +277,11 @@ constexpr Row kCaptureRows[] = {
                         MsgPattern("bring the files on a disk"), At::kSite,
                         "kembarctl import contents DIR --at {site}{log}"}
                     .If(Only::kLackedHere),
-                StepRow{MsgPattern("a file or a folder was deleted by mistake"),
+                StepRow{MsgPattern("a file or a folder was deleted from the disk by mistake"),
                         MsgPattern("bring it back"), At::kSpse,
                         "kembarctl restore documents --to {uploads} --path PATH{log}"}
                     .If(Only::kLackedEverywhere),
-                kFolderMoved.If(Only::kLackedEverywhere),
-                StepRow{MsgPattern("you do not know the cause"),
-                        MsgPattern("see what each one lacks, and what brings it back"), At::kSpse,
-                        "kembarctl package show PACKAGE{log}"}
-                    .If(Only::kLackedEverywhere),
+                kFolderMoved.If(Only::kLackedEverywhere), kShowPackage.If(Only::kLackedEverywhere),
                 EndIf(MsgPattern("nothing can bring it back, and the committee knows"))
                     .If(Only::kLackedEverywhere)}),
     Row(kFilesUnassigned, "files-unassigned", kWarning, Layer::kCapture)

@@ -46,7 +46,8 @@ constexpr Row kSiteRows[] = {
         .Explains({0, {kStalled, kBehind, kFarBehind}})
         .Steps({Do(kFindFault, At::kSite, kTypeDoctor)}),
     Row(kNeededNodeSilent, "needed-node-silent", kCritical, Layer::kLink)
-        .Says(MsgPattern("{} is not responding, and is needed"), {Field::kSite})
+        .Says(MsgPattern("{} is not responding, and replication cannot work without it"),
+              {Field::kSite})
         .Means(kMeaningOfCertificateRefused)
         .Is(trait::kOfKembarctl | trait::kOfRestart | trait::kSiteSilent)
         .Explains(kLogTakesNothing)

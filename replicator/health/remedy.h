@@ -74,7 +74,7 @@ constexpr Only operator|(Only one, Only other) {
 // A command may have these places, which are quoted for the shell: {site}, {other}, {spse},
 // {uploads}, {source}, {place} of that source, {id} of the alarm, {name} of what it is about, the
 // {file} that it names first, and the {database} and {table} of an incident. {log} and {tables} are
-// options, and {given} is Alarm::command.
+// options, {given} is Alarm::command, and {change} is SituationFacts::shared_change.
 struct StepRow {
   MsgPattern when, text;  // "{}" is the other site in `when`, and the site in `text`
   At at = At::kAny;

@@ -56,6 +56,8 @@ struct SituationFacts {
   std::string here = {};  // the site at whose server the reader types; empty: none
   bool probed = false;    // he has typed `doctor` there
   std::optional<TakeoverRecord> takeover = {};  // the last one, if the reader has looked it up
+  // A change that has made several packages incomplete, if the reader has found one; 0: none.
+  uint64_t shared_change = 0;
 
   const Site* Find(const std::string& name) const;
   const std::string& Application() const;  // the site of SPSE's server

@@ -10,6 +10,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/health/causes.h"
+#include "replicator/health/condition_table.h"
 #include "replicator/health/gaps.h"
 #include "replicator/health/takeover_steps.h"
 #include "replicator/schema/items.h"
@@ -78,6 +79,7 @@ std::string CommandOfRow(const StepContext& context, const StepRow& row, const s
       {"database", word(alarm.Get(Field::kDatabase), "DSN")},
       {"table", word(alarm.Get(Field::kTable), "TABLE")},
       {"given", alarm.command.empty() ? "kembarctl takeover" : alarm.command},
+      {"change", std::to_string(facts.shared_change)},
       {"log", names_log ? " --log " + ShellWord(facts.log) : ""},
       {"tables", tables}};
   return Fill(row.command, {}, [&values](std::string_view name) { return values.at(name); });
@@ -184,7 +186,10 @@ StepContext ContextOf(const SituationFacts& facts, const SituationFacts::Raised&
 std::vector<NextStep> StepsOfAlarm(const SituationFacts& facts,
                                    const SituationFacts::Raised& raised) {
   std::vector<NextStep> steps;
-  const FixedList<StepRow, 7>* const known = StepsAfterTakeover(facts, raised.alarm);
+  const FixedList<StepRow, 7>* known = StepsAfterTakeover(facts, raised.alarm);
+  if (facts.shared_change != 0 && raised.alarm.condition == Condition::kPackagesIncomplete &&
+      std::ranges::none_of(raised.alarm.subjects, IsLackedHere))
+    known = &condition_table::kUndoSharedChange;
   ContextOf(facts, raised).Add(known != nullptr ? *known : RemedyOf(raised.alarm).steps, &steps);
   return steps;
 }

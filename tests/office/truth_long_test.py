@@ -60,7 +60,7 @@ dir = "/srv/siaga"
 at = "jambi"
 lag_warn_s = 20
 """
-SILENT_SOURCE = "has sent nothing|nothing proves"
+SILENT_SOURCE = "has sent nothing|nothing proves|may not have been copied"
 # The second wording of each is that of the notifier of 0.6.0, for KEMBAR_TRUTH_RELEASE.
 SILENT_SITE = "is not responding|does not answer|waits for the other"
 LAST_GOOD = "last good recovery point|last good moment"

@@ -9,6 +9,7 @@
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/found_changes_text.h"
@@ -76,11 +77,10 @@ common::Json ListedChangeJson(const changes::ListedChange& change) {
           {"packages", change.packages}};
 }
 
-// Two lines. The second has the tables: those that were asked for, and then those with the most
+// A heading, and a line for each table: those that were asked for, and then those with the most
 // overwritten rows.
-std::string ListedChangeText(const changes::ListedChange& change,
-                             const std::set<TableName>& asked) {
-  constexpr size_t kLineCharacters = 76;
+std::string ListedChangeText(const changes::ListedChange& change, const std::set<TableName>& asked,
+                             const PackageLabels& labels) {
   std::multimap<std::pair<bool, uint64_t>, std::string, std::greater<>> by_rows;
   for (const auto& [name, table] : change.tables) {
     std::vector<std::string> parts;
@@ -101,15 +101,16 @@ std::string ListedChangeText(const changes::ListedChange& change,
                     Printable(name.Display()) + ": " + Join(parts, ", "));
   }
   std::string tables;
-  for (const auto& table : by_rows) tables += (tables.empty() ? "" : "; ") + table.second;
+  for (const auto& table : by_rows) tables += "  " + table.second + "\n";
   std::string heading =
       Say("Change {} at {}: {} {row|rows}",
           {change.end.index, TimestampMsg(change.end.time_us), CountMsg(change.rows)});
   // A row outside the packages may still lead one to its file, so "in 0 packages" could be false.
-  if (change.packages.size() == 1) heading += ", " + Printable(*change.packages.begin());
+  if (change.packages.size() == 1)
+    heading += ", " + Say(TenderWithKeyMsg(LabelIn(labels, *change.packages.begin())));
   if (change.packages.size() > 1)
     heading += ", " + Say("in {} {package|packages}", {CountMsg(change.packages.size())});
-  return heading + "\n  " + FirstCharactersOf(tables, kLineCharacters) + "\n";
+  return heading + "\n" + tables;
 }
 
 Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
@@ -122,8 +123,14 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   ASSIGN_OR_RETURN(const std::vector<std::string> packages, context->Packages());
   query.packages = {packages.begin(), packages.end()};
   ASSIGN_OR_RETURN(const changes::ChangeList list, changes::ListChanges(log.get(), query));
+  std::vector<std::string> named;
+  for (const changes::ListedChange& one : list.largest) {
+    if (one.packages.size() == 1) named.push_back(*one.packages.begin());
+  }
+  const PackageLabels labels = client::LabelsOrKeys(context->handle, named);
   std::string text;
-  for (const changes::ListedChange& one : list.largest) text += ListedChangeText(one, list.tables);
+  for (const changes::ListedChange& one : list.largest)
+    text += ListedChangeText(one, list.tables, labels);
   if (list.found > list.largest.size()) {
     text +=
         Say("{} changes have overwritten or deleted rows. Choose with --table, --package, --since "
@@ -263,7 +270,7 @@ Layout ShowWhatStays() {
        FirstRows(
            "staying", kValuesShown,
            Rows("staying", "PACKAGE {package} | TABLE {table} | KEY {key} | COLUMNS {columns}")),
-       If("deleted_later", Line("These rows were deleted later, so they stay away:")),
+       If("deleted_later", Line("These rows were deleted later, so they are not restored:")),
        rows("deleted_later"),
        If("inserted", Line("These rows were inserted. The undo does not delete them:")),
        rows("inserted"),
@@ -278,7 +285,7 @@ Layout ShowWhatStays() {
 
 Layout ShowUndoWarnings() {
   return Stack({If("dropped_columns", Line("Warning: these columns were dropped, so their values "
-                                           "stay away: {dropped_columns}")),
+                                           "are not restored: {dropped_columns}")),
                 If("tables", Line("Warning: what was computed from a wrong value stays wrong."))});
 }
 
@@ -286,8 +293,8 @@ Layout ShowUndoWarnings() {
 Layout CountWhatStays() {
   return Stack(
       {If("staying", Line("Later values stay in {staying:size} {row|rows}.")),
-       If("deleted_later",
-          Line("{deleted_later:size} {row was|rows were} deleted later, and will stay away.")),
+       If("deleted_later", Line("{deleted_later:size} {row was|rows were} deleted later, and "
+                                "{is|are} not restored.")),
        If("held_back", Line("{held_back:size} {row is|rows are} held back.")),
        If("missing_files", Line("{missing_files:size} {file is|files are} still missing."))});
 }
@@ -360,6 +367,29 @@ Layout ShowIncomplete(const changes::UndoReport& report) {
   return FirstRows("incomplete", kPackagesShown, Each("incomplete", package));
 }
 
+// Names the packages whose committees have something to check.
+Msg TendersToCheck(const Context& context, const changes::UndoReport& report) {
+  constexpr size_t kTendersShown = 10;
+  std::set<std::string> all;
+  for (const changes::NamedRow& row : report.staying) all.insert(row.package);
+  for (const changes::HeldRow& row : report.held_back) all.insert(row.package);
+  for (const files::DocumentTrouble& file : report.files.missing) all.insert(file.package);
+  if (report.incomplete.ok()) {
+    for (const auto& one : *report.incomplete) all.insert(one.first);
+  }
+  all.erase(kNoPackage);
+  if (all.empty()) return {};
+  std::vector<std::string> shown(all.begin(), all.end());
+  shown.resize(std::min(shown.size(), kTendersShown));
+  const PackageLabels labels = client::LabelsOrKeys(context.handle, shown);
+  Msg text = Msg("Check these tenders in SPSE:") + "\n";
+  for (const std::string& package : shown) text += TenderListItem(LabelIn(labels, package));
+  if (shown.size() == all.size()) return text;
+  return text +
+         Msg("… and {} more. --output json lists all.", {CountMsg(all.size() - shown.size())}) +
+         "\n";
+}
+
 // What a person can do about the things that stay.
 Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
                      const changes::UndoReport& report) {
@@ -386,7 +416,7 @@ Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
   if (first(changes::UndoObstacle::Kind::kFileTaken) != report.held_back.end())
     hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
   return Stack(
-      {Fixed(hints),
+      {Fixed(TendersToCheck(context, report)), Fixed(hints),
        If("unchecked_files", Line("The uploads folder was not available, so {unchecked_files} "
                                   "{file was|files were} only checked in the log.")),
        If("files_command",

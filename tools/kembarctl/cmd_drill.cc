@@ -88,17 +88,18 @@ Result<Answer> RunDrillRun(Context* context, const office::DrillOptions& options
   ASSIGN_OR_RETURN(const office::DrillOutcome done,
                    office::DrillAndRecord(context->handle, options));
   const Drill& drill = done.drill;
-  const Msg not_ready = office::CheckReadinessIfSetUp(context->handle.OfLog(context->globals.log), context->globals.here,
-                                context->globals.tls);
+  const Msg not_ready = office::CheckReadinessIfSetUp(context->handle.OfLog(context->globals.log),
+                                                      context->globals.here, context->globals.tls);
   if (context->globals.output == "json" && !not_ready.empty()) Note(not_ready);
   const Layout restored = Line(
       "From {site}, {rows} {row|rows} and {files} {file|files} were restored and compared in "
       "{seconds} s.\n"
       "The recovery point was {age_seconds} s old.");
-  return Answer{DrilledJson(done),
-                Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"),
-                       If("as_of", restored), Each("troubles", Line("- {:word}")), Fixed(not_ready)}),
-                CodeOf(drill)};
+  return Answer{
+      DrilledJson(done),
+      Stack({Fixed(Msg("The drill: {}.", {DrillResultMsg(drill)}) + "\n"), If("as_of", restored),
+             Each("troubles", Line("- {:word}")), Fixed(not_ready)}),
+      CodeOf(drill)};
 }
 
 Result<Answer> RunDrillList(Context* context) {

@@ -347,10 +347,7 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
   AddNeededDocuments(shown, &json);
   RETURN_IF_ERROR(AddFiles(context, request, &json));
   AddOwnNames(shown, &json);
-  const Result<common::Json> deleted =
-      restore::DeletionJson(context->handle, request.package(), request.as_of());
-  if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
-  json["deleted"] = deleted.ok() ? *deleted : common::Json();
+  json["deleted"] = DeletedJson(*context, request.package(), request.as_of());
   const bool lacks = shown.package().missing_documents() > 0;
   json["earlier"] =
       lacks ? EarlierJson(*context, request.package(), request.as_of()) : common::Json();

@@ -13,6 +13,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/schema/percent.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/settings/application.h"
@@ -75,8 +76,10 @@ Layout RekeyedRowsLayout() {
   constexpr size_t kRowsShown = 5;
   return If(
       "rekeyed_rows",
-      Stack({Line("SPSE has replaced these rows by equal ones with new keys. They stay away, and "
-                  "so do deleted rows that referred to them. To have both rows, repeat the command "
+      Stack({Line("SPSE has replaced these rows by equal ones with new keys. They are not "
+                  "restored, and "
+                  "neither are deleted rows that referred to them. To have both rows, repeat the "
+                  "command "
                   "with "
                   "--keep-newer --as-of RECORD --also TABLE."),
              FirstRows(
@@ -94,6 +97,8 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
     RETURN_IF_ERROR(Open());
     RETURN_IF_ERROR(CompareFiles());
+    shared_ = SharedChangesJson(*context_, package_,
+                                wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
     wanted_.rules.overwrite = options_.overwrite;
     wanted_.rules.keep_refused = options_.keep_newer;
     wanted_.rules.given = given;
@@ -348,14 +353,16 @@ class PackageRestorer {
                {wanted_.left.status().what()}));
     }
     return Stack(
-        {If("left_packages", Line("Warning: the same transaction deleted rows of {left_packages}. "
-                                  "Restore each of these packages separately.")),
-         If("left_tables",
-            Stack({Line("Warning: these rows were deleted with the package, and stay away. No rule "
-                        "and no foreign key ties them to it."),
-                   Rows("left_tables", "TABLE {name} | ROWS {rows}"),
-                   Line("If they belong to it, this command brings them back:"),
-                   Fixed("  " + CommandForLeft() + "\n")}))});
+        {shared_.empty() ? If("left_packages",
+                              Line("Warning: the same transaction deleted rows of {left_packages}. "
+                                   "Restore each of these packages separately."))
+                         : Fixed(SharedChangesText(shared_)),
+         If("left_tables", Stack({Line("Warning: these rows were deleted with the package, but are "
+                                       "not restored. No rule "
+                                       "and no foreign key ties them to it."),
+                                  Rows("left_tables", "TABLE {name} | ROWS {rows}"),
+                                  Line("If they belong to it, this command brings them back:"),
+                                  Fixed("  " + CommandForLeft() + "\n")}))});
   }
 
   common::Json Facts() const {
@@ -399,6 +406,7 @@ class PackageRestorer {
             {"left_tables", common::OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages",
              wanted_.left.ok() ? common::Json(wanted_.left->packages) : common::Json()},
+            {"shared_changes", shared_},
             {"seconds", SecondsSince(start_ns_)}};
   }
 
@@ -466,8 +474,10 @@ class PackageRestorer {
     parts.push_back(If("released", Line("The sites have erased the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
     if (lost_.empty()) {
-      if (!nothing && !options_.dry_run && LeftTables().empty())
-        parts.push_back(NextLine(Msg("ask the committee to check {} in SPSE.", {package_})));
+      if (!nothing && !options_.dry_run && LeftTables().empty()) {
+        const Msg tender = TenderWithKeyMsg(client::LabelOrKey(context_->handle, package_));
+        parts.push_back(NextLine(Msg("ask the committee to check {} in SPSE.", {tender})));
+      }
       return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
     }
     if (never_had_ > 0) {
@@ -492,7 +502,7 @@ class PackageRestorer {
   restore::WantedPackage wanted_;
   restore::DocumentSnapshot& found_ = wanted_.plan.files.found;
   std::vector<files::DocumentTrouble>& lost_ = found_.referenced.dangling;
-  common::Json earlier_, removed_, replaced_ = common::Json::array();
+  common::Json earlier_, removed_, shared_, replaced_ = common::Json::array();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;

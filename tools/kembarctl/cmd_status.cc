@@ -15,6 +15,7 @@
 #include "tools/common/status/verdict_facts.h"
 #include "tools/kembarctl/checkpoints.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/deletions.h"
 #include "tools/kembarctl/hub_status.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/kembarctl/page_commands.h"
@@ -55,7 +56,9 @@ Result<Answer> ShowStatus(Context* context) {
       if (std::ranges::all_of(newer.nodes, &common::NodeRow::reachable)) view = std::move(newer);
     }
   }
+  context->handle.OmitUncommittedNote();
   AddLastTakeover(context->handle, &view);
+  AddSharedChange(context->handle, &view);
   common::Json json = common::StatusJson(view);
   json["next"] = common::StepsJson(NextSteps(common::SituationsIn(view)));
   const std::optional<StatusRecovery> recovery = ReadStatusRecovery(context->handle, view);

@@ -5,9 +5,12 @@
 #include <span>
 
 #include "replicator/base/escape.h"
+#include "replicator/health/gaps.h"
 #include "replicator/log/record.h"
 #include "tools/common/sql/sql.h"
+#include "tools/kembarctl/removed_documents.h"
 #include "tools/kembarctl/terminal/layout.h"
+#include "tools/restore/changes/shared_changes.h"
 #include "tools/restore/plan/earlier_rows.h"
 #include "tools/restore/repair/wanted_package.h"
 
@@ -24,7 +27,87 @@ std::string NamesOfDeleted(const common::Json& deleted) {
   return Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
 }
 
+std::string SharedChangeLine(const common::Json& change) {
+  return Line(
+      "At {time:time}, one transaction deleted data of several packages. If that was a mistake, "
+      "this command undoes it in all of them.")(change);
+}
+
+void WarnOfUnknownChanges(const Status& why) {
+  Note(Msg("warning: it is not known whether one transaction has damaged several packages: {}",
+           {why.what()}));
+}
+
 }  // namespace
+
+common::Json SharedChangesJson(const Context& context, const std::string& package,
+                               const std::set<uint64_t>& deletions) {
+  const auto found = [&]() -> Result<std::vector<changes::SharedChange>> {
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(context.handle));
+    return changes::FindSharedChanges(log.get(), package, deletions);
+  }();
+  if (!found.ok()) WarnOfUnknownChanges(found.status());
+  if (!found.ok()) return common::Json::array();
+  return common::ListOf(*found, [&context](const changes::SharedChange& one) -> common::Json {
+    return {{"index", one.end.index},
+            {"time", JsonTime(one.end.time_us)},
+            {"has_all", one.has_all},
+            {"command", UndoCommand(context, {one.end.index})}};
+  });
+}
+
+std::string SharedChangesText(const common::Json& shared) {
+  std::string text;
+  for (const common::Json& one : shared)
+    text += SharedChangeLine(one) + "  " + Printable(one["command"].get<std::string>()) + "\n";
+  return text;
+}
+
+void AddSharedChange(const client::LogHandle& handle, common::LogView* view) {
+  constexpr size_t kPackagesAsked = 20;
+  std::vector<std::string> packages;
+  for (const common::AlarmRow& row : view->alarms) {
+    if (!row.alarm) continue;
+    if (row.alarm->condition == Condition::kIndexBuilding) return;  // a reader would wait for it
+    if (row.alarm->condition == Condition::kPackagesIncomplete &&
+        std::ranges::none_of(row.alarm->subjects, IsLackedHere))
+      packages = SubjectNames(row.alarm->subjects);
+  }
+  if (packages.size() < 2 || !view->primary_reachable) return;
+  packages.resize(std::min(packages.size(), kPackagesAsked));
+  const client::Deadline deadline = client::Deadline::After(client::Millis(3'000));
+  const Status read = [&]() -> Status {
+    const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); }};
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
+    for (const std::string& package : packages) {
+      ASSIGN_OR_RETURN(const auto found, changes::FindSharedChanges(log.get(), package, {}));
+      if (found.empty()) continue;
+      view->shared_change = found.front().end.index;
+      break;
+    }
+    return {};
+  }();
+  // The usual steps lead to the same undo. A certificate for monitoring may read no records.
+  if (!read.ok() && read.code() != Code::kTimeout && read.code() != Code::kDenied)
+    WarnOfUnknownChanges(read);
+}
+
+common::Json DeletedJson(const Context& context, const std::string& package,
+                         const v1::AsOf& as_of) {
+  Result<common::Json> deleted = restore::DeletionJson(context.handle, package, as_of);
+  if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
+  if (!deleted.ok() || deleted->is_null()) return {};
+  common::Json json = *std::move(deleted);
+  json["shared_changes"] = common::Json::array();
+  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return json;
+  const auto deletions = [&]() -> Result<std::set<uint64_t>> {
+    ASSIGN_OR_RETURN(const auto log, history::OpenLog(context.handle));
+    return changes::DeletionsOfRows(log.get(), package, json["items"].get<std::set<std::string>>());
+  }();
+  if (!deletions.ok()) WarnOfUnknownChanges(deletions.status());
+  if (deletions.ok()) json["shared_changes"] = SharedChangesJson(context, package, *deletions);
+  return json;
+}
 
 std::string DeletionText(const common::Json& deleted) {
   if (deleted.is_null()) return {};
@@ -36,10 +119,23 @@ std::string DeletionText(const common::Json& deleted) {
 std::string DeletionAdvice(const common::Json& deleted) {
   if (deleted.is_null()) return {};
   const std::string command = deleted["command"];
-  if (deleted["standing"] == true) {
-    return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
+  const common::Json shared = deleted.value("shared_changes", common::Json::array());
+  const bool standing = deleted["standing"] == true;
+  const std::string doubt =
+      standing
+          ? ""
+          : Say("If SPSE has newer rows in its place, it will have both after a restore.") + "\n";
+  if (!shared.empty()) {
+    const bool is_next = standing && shared[0]["has_all"] == true;
+    return doubt +
+           (is_next
+                ? SharedChangeLine(shared[0]) + NextText(shared[0]["command"].get<std::string>())
+                : SharedChangesText(shared)) +
+           Say("To bring back only what this package has lost, type:") + "\n  " + command + "\n";
   }
-  return Say("If SPSE has newer rows in its place, it will have both after a restore.") + "\n" +
+  if (standing)
+    return Say("If that was a mistake, this command brings it back.") + "\n" + NextText(command);
+  return doubt +
          Say("The work on the package went on after that. To bring it back all the same, type:") +
          "\n  " + command + "\n";
 }

@@ -16,7 +16,7 @@ std::pair<const char*, Msg> DescribeMisfit(const restore::Misfit& misfit, uint64
   switch (misfit.kind) {
     case MisfitKind::kNoTable:
       return {"no-table",
-              Msg("Warning: SPSE has no table {} any more, so {} {row stays|rows stay} away.",
+              Msg("Warning: SPSE has no table {} any more, so {} {row is|rows are} not restored.",
                   {name, rows})};
     case MisfitKind::kNoColumn:
       return {
@@ -107,8 +107,9 @@ Layout TakenNotes(size_t shown) {
                              "replaces them. The log keeps the values that it has recorded.")),
        FirstRows("taken_rows", shown,
                  Rows("taken_rows", "PACKAGE {package} | TABLE {table} | KEY {key}")),
-       If("tied_rows", Line("Warning: these rows stay away, because they would lead to a row or a "
-                            "file of another package.")),
+       If("tied_rows",
+          Line("Warning: these rows are not restored, because they would lead to a row or a "
+               "file of another package.")),
        FirstRows("tied_rows", shown, Rows("tied_rows", "TABLE {table} | KEY {key}"))});
 }
 

@@ -160,6 +160,8 @@ Result<std::shared_ptr<NodeStubs>> LogHandle::Reader() const {
   return stubs;
 }
 
+void LogHandle::OmitUncommittedNote() const { connection_->warned_uncommitted = true; }
+
 Result<PrimaryFollower*> LogHandle::Follower() const {
   RETURN_IF_ERROR(Open());
   if (!connection_->follower)

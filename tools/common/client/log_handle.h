@@ -68,6 +68,9 @@ class LogHandle {
   // Returns the node to read from: that of at(), or else BestNode. It skips damage, if losses() is
   // set and no other site has repaired the damage or could.
   Result<std::shared_ptr<NodeStubs>> Reader() const;
+  // Reader notes once that a mirror has records which it cannot show yet. A command whose answer
+  // does not depend on these calls this first.
+  void OmitUncommittedNote() const;
   // Returns the object that finds the primary for appends. The connection owns it.
   Result<PrimaryFollower*> Follower() const;
   Result<std::shared_ptr<NodeStubs>> Primary() const;

@@ -113,6 +113,7 @@ struct LogView {
   std::optional<SituationFacts::Failover> primary_lost_data = {};
   // The takeover by which the primary site runs the office. AddLastTakeover fills it in.
   std::optional<TakeoverRecord> takeover = {};
+  uint64_t shared_change = 0;  // see SituationFacts. AddSharedChange fills it in
 };
 
 // Unknown for a retired source, and for an agent of an older release.

@@ -15,7 +15,8 @@ SituationFacts FactsOfView(const LogView& view) {
                        .names_log = view.names_log,
                        .primary_lost_data = view.primary_lost_data,
                        .here = view.here,
-                       .takeover = view.takeover};
+                       .takeover = view.takeover,
+                       .shared_change = view.shared_change};
   const NodeRow* const best = BestMirror(view);
   for (const NodeRow& row : view.nodes) {
     const bool left_out = row.role == NodeRole::kLeftOut;

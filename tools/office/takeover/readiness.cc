@@ -243,7 +243,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
 }
 
 Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
-                           const TlsFiles& tls) {
+                          const TlsFiles& tls) {
   if (::geteuid() != 0 || here.empty()) return {};
   common::TakeoverOptions options;
   options.config_dir = common::kConfigDir;
@@ -253,9 +253,12 @@ Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& he
   const Result<Readiness> found = CheckReadiness(handle, options);
   if (!found.ok()) handle.audience()->Warn(found.status());
   if (!found.ok() || found->ready) return {};
-  return "\n" + Msg("The drill has also checked the plan for a takeover. Nothing was changed.") + "\n" +
-         Msg("Warning: {} is not ready to take over:", {SiteName(here)}) + "\n" + found->lacks +
-         Msg("Next: {}", {Msg("fix that, and check again: {}", {"sudo kembarctl takeover --dry-run"})}) + "\n";
+  return "\n" + Msg("The drill has also checked the plan for a takeover. Nothing was changed.") +
+         "\n" + Msg("Warning: {} is not ready to take over:", {SiteName(here)}) + "\n" +
+         found->lacks +
+         Msg("Next: {}",
+             {Msg("fix that, and check again: {}", {"sudo kembarctl takeover --dry-run"})}) +
+         "\n";
 }
 
 void PrepareTakeover(const std::string& config_dir, const std::string& log,

@@ -24,7 +24,7 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
 // The same after a drill by root, if this site was set up to take over. It returns only what is
 // wrong.
 Msg CheckReadinessIfSetUp(const client::LogHandle& handle, const std::string& here,
-                           const TlsFiles& tls);
+                          const TlsFiles& tls);
 // Writes the options that were typed into takeover.toml.
 Status RememberOptions(const TakeoverSetting& setting);
 // Records what this site lacks, in English, if the log says something else.

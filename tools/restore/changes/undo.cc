@@ -205,7 +205,8 @@ class Undoer {
     history_.emplace(log_.get(), std::move(lineage), present_.tables, *floats_);
     RETURN_IF_ERROR(connection_->Execute("BEGIN READ ONLY"));
     ASSIGN_OR_RETURN(const auto keys, postgres::ListForeignKeys(connection_.get()));
-    for (const Transaction& change : changes_) RETURN_IF_ERROR(WithOldValues(history_->Add(change, keys), {&change, 1}));
+    for (const Transaction& change : changes_)
+      RETURN_IF_ERROR(WithOldValues(history_->Add(change, keys), {&change, 1}));
     RETURN_IF_ERROR(connection_->Execute("ROLLBACK"));
     return FollowLog();
   }

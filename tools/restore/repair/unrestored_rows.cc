@@ -109,7 +109,7 @@ Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::st
     first = next;
   }
   UnrestoredRows left;
-  std::map<std::string, std::string> of_others;  // the package, by item
+  std::vector<DeletedAlong::Row> of_others;
   size_t looked_up = 0;
   for (const DeletedAlong::Row& row : along.rows()) {
     if (wanted.contains(row.item) || row.package == deletions.front().package) continue;
@@ -120,11 +120,13 @@ Result<UnrestoredRows> FindUnrestoredRows(client::NodeStubs* node, const std::st
                        ++looked_up > kRowsLookedUpMax ? Result(true) : HeldKey(log, row, keys));
     }
     if (belongs) left.items.insert(row.item);
-    if (belongs && row.package != kNoPackage) of_others[row.item] = row.package;
+    if (belongs && row.package != kNoPackage) of_others.push_back(row);
   }
   RETURN_IF_ERROR(DropLiving(log, &left.items));
-  for (const auto& [item, package] : of_others) {
-    if (left.items.erase(item) > 0) left.packages.insert(package);
+  for (const DeletedAlong::Row& row : of_others) {
+    if (left.items.erase(row.item) == 0) continue;
+    left.packages.insert(row.package);
+    left.deletions.insert(row.index);
   }
   return left;
 }

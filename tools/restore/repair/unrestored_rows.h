@@ -18,6 +18,7 @@ namespace kembar::restore {
 struct UnrestoredRows {
   std::set<std::string> items;     // of rows without a package, which are still deleted
   std::set<std::string> packages;  // other packages that lost rows in the same transaction
+  std::set<uint64_t> deletions;    // the records that have deleted the rows of these packages
 };
 
 // `deletions` are those of the package's rows among `wanted`.

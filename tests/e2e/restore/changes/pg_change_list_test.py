@@ -40,7 +40,12 @@ class ChangeList(UndoCase):
                                 input=self.cluster.ctl("change", "list", "--table", "public.tawar").out)
         self.assertEqual(picked.stdout.split(), [str(small), str(again)])
 
-        outside = self.slip("DELETE FROM content")
+        self.slip("UPDATE paket SET nama = 'y'; UPDATE content SET id = id; INSERT INTO content VALUES (2);"
+                  "INSERT INTO tawar (paket, harga) VALUES (1, 1); DELETE FROM tawar WHERE id = 5")
+        self.numbers("--top", 1, "--package", "paket/1", "--table", "public.paket")
+        self.assertRegex(self.shown, "public.paket: .* public.tawar: 1 row deleted, 1 row inserted public.content: ")
+
+        outside = self.slip("DELETE FROM content WHERE id = 1")
         self.assertEqual(self.numbers("--table", "public.content"), [outside])
         self.assertRegex(self.shown, r": 1 row public.content: 1 row deleted")
 

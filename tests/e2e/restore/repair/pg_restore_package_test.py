@@ -195,13 +195,13 @@ class RestorePackageTest(AttachmentsCase):
         self.assertEqual(self.restore("2", "--dry-run", "--output", "json").json()["left_tables"],
                          [{"name": "public.pengamat", "rows": 1}, {"name": "public.riwayat", "rows": 2}])
         told = self.restore("2").out
-        self.assertRegex(told, r"(?s)Restored: .*stay away.*public\.riwayat +2")
+        self.assertRegex(told, r"(?s)Restored: .*are not restored.*public\.riwayat +2")
         self.assertEqual(counts(), [2, 1, 0, 0])
         self.wait_recorded()
         printed = shlex.split(told.splitlines()[-1])
         again = self.cluster.ctl(*[{"DSN": self.dsn, "DIR": self.uploads}.get(word, word)
                                    for word in printed[printed.index("restore"):]])
-        self.assertNotIn("stay away", again.out)
+        self.assertNotIn("are not restored", again.out)
         self.assertEqual(counts(), [2, 3, 1, 0])
         self.assert_one_line_error(self.restore("2", "--also", "public.riwaya"), "public.riwaya")
 
