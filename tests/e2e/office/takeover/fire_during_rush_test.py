@@ -1,0 +1,102 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+# Tier: first
+# Subjects: replicator/health node/http kembarctl
+"""Tebo burns down just before a deadline, while large bids are on a slow link. The committees know their tenders only
+by code and title, so the takeover, `status`, the page and the outage report must all name them in that way."""
+import html
+import os
+import re
+
+from cluster import free_port, main, wait_for
+from documents_case import read
+from pg_case import DATABASE
+from proxy import Proxy
+from spse_office import SpseOfficeCase
+
+FAST_BYTES_PER_S, SLOW_BYTES_PER_S = 100_000_000, 125_000
+LARGE_BYTES = 20_000_000
+
+
+def flat(text):
+    return " ".join(text.split())
+
+
+class FireDuringRush(SpseOfficeCase):
+    def start_cluster(self, *names):
+        cluster = self.make_cluster(*names)
+        self.link = Proxy(free_port(), cluster["jambi"].address)
+        self.addCleanup(self.link.stop)
+        self.link.forward.bytes_per_s = FAST_BYTES_PER_S
+        cluster["tebo"].write_config([("jambi", self.link.address)], usual_times=True)
+        cluster["jambi"].write_config([("tebo", "")], usual_times=True)
+        cluster.start()
+        cluster.create_log("tebo")
+        return cluster
+
+    def rush(self):
+        """Three large bids, each followed by small ones for other tenders. Returns all bids, and the large ones."""
+        self.link.forward.bytes_per_s = SLOW_BYTES_PER_S
+        tenders = self.spse.open_tenders
+        repeated, longest = self.spse.tenders[35], max(tenders, key=lambda tender: len(tender.title))
+        hit = [repeated, tenders[-1], longest]
+        spared = [tender for tender in tenders if tender not in hit]
+        small, large = [], []
+        for turn, tender in enumerate(hit):
+            large.append(self.send_bid(self.tebo, tender, LARGE_BYTES))
+            small += [self.send_bid(self.tebo, other, 5_000) for other in spared[turn::len(hit)]]
+
+        def small_ones_have_passed():
+            items = {record["item"] for record in self.cluster.records("jambi")}
+            return items >= {*(f"document/{bid.file.path}" for bid in small),
+                             *(f"row/public.dok_penawaran/{dict(bid.rows)['dok_penawaran'][0]}" for bid in small)}
+
+        wait_for("the small bids to pass the large ones", small_ones_have_passed, 90, poll_s=1)
+        return small + large, large
+
+    def burn(self):
+        self.link.cut()
+        self.cluster["tebo"].kill9()
+        self.tebo.agent.kill9()
+        self.tebo.server.stop("immediate")
+        wait_for("Jambi to miss Tebo", lambda: self.cluster.try_ctl("status", node="jambi").out.startswith("Critical"),
+                 90, poll_s=1)
+
+    def unreadable(self, bids):
+        """The bids that SPSE lists in Jambi, but cannot open."""
+        listed = self.jambi.server.sql(DATABASE, "SELECT blb_path FROM content").split()
+        return [bid for bid in bids if bid.file.path in listed and not (
+            os.path.exists(path := f"{self.jambi.dir}/{bid.file.path}") and read(path) == bid.file.content)]
+
+    def page(self):
+        return html.unescape(re.sub(r"(?s)<style.*?</style>|<[^>]*>", " ", self.cluster["jambi"].get("/?lang=en")[1]))
+
+    def named_in(self, text, bids):
+        """The codes of those bids' tenders that the text names with code, title, work unit and file, in its order."""
+        codes = "|".join(str(tender.code) for tender in self.spse.tenders)
+        entries = re.split(rf"\b(?=(?:{codes})\b)", flat(text))
+        return list(dict.fromkeys(
+            bid.tender.code for entry in entries for bid in bids if entry.startswith(str(bid.tender.code)) and
+            all(part in entry for part in (bid.tender.title, bid.tender.unit, bid.file.name))))
+
+    def test_each_view_names_the_tenders_that_lack_a_file(self):
+        bids, large = self.rush()
+        self.burn()
+        words = self.words(self.jambi, "--without", "tebo")
+        views = {"status in the fire": self.cluster.try_ctl("status").out, "the page in the fire": self.page(),
+                 "the dry run": self.cluster.ctl(*words, "--dry-run").out,
+                 "the takeover": self.cluster.ctl("--yes", *words, seconds=120).out,
+                 "status afterwards": self.cluster.try_ctl("status").out, "the page afterwards": self.page(),
+                 "the outage report": self.cluster.try_ctl("report").out}
+        self.assertEqual(self.unreadable(bids), large)
+
+        by_deadline = [bid.tender.code for bid in sorted(large, key=lambda bid: bid.tender.deadline)]
+        self.assertEqual(len({bid.tender.deadline for bid in large}), len(large), "the order must not be ambiguous")
+        for view, text in views.items():
+            with self.subTest(view):
+                self.assertEqual(self.named_in(text, bids), by_deadline, text)
+                self.assertRegex(flat(text), r"\b3 tenders\b")
+
+
+if __name__ == "__main__":
+    main()
