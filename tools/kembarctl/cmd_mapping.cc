@@ -12,6 +12,7 @@
 #include "tools/kembarctl/ask_example.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/confirm_mapping.h"
+#include "tools/office/propose/choices.h"
 #include "tools/office/propose/propose.h"
 #include "tools/office/site/live_survey.h"
 #include "tools/office/site/mappings.h"
@@ -71,23 +72,49 @@ Result<propose::Proposal> ChooseProposal(const Context& context, ComparedProposa
     Note(Msg("The example is not used."));
     return std::move(compared.without);
   }
-  compared.with.notes.push_back(effect.ToMsg().English());
   return std::move(compared.with);
+}
+
+// Without --from, a proposal is meant to replace the mapping of this server's agent.
+mapping::Mapping MappingToReplace(const MappingOptions& options) {
+  if (!options.file.empty()) return {};
+  Result<mapping::Mapping> own = office::ReadOwnMapping();
+  if (own.ok()) return *std::move(own);
+  Note(Msg("Warning: the titles, codes and work units of the agent's mapping are not kept: {}",
+           {own.status().what()}));
+  return {};
+}
+
+Status WarnOfLostChoices(const propose::Survey& survey, const mapping::Mapping& old,
+                         propose::Proposal* proposal) {
+  ASSIGN_OR_RETURN(const auto now, mapping::Mapping::Parse(proposal->text, "the proposal"));
+  for (const Msg& lost : propose::LostChoices(survey, old, now)) {
+    Note(lost);
+    proposal->notes.push_back(lost.English());
+  }
+  return {};
 }
 
 Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options) {
   const int64_t start_ns = MonoNs();
   ASSIGN_OR_RETURN(const common::Application application, ApplicationOf(options));
   ASSIGN_OR_RETURN(const mapping::Mapping given, office::ReadMappingFile(options.file));
-  ASSIGN_OR_RETURN(const auto survey,
-                   office::OpenSurvey(application, propose::TablesOfMapping(given)));
+  const mapping::Mapping old = MappingToReplace(options);
+  const auto tables = propose::TablesOfMapping(options.file.empty() ? old : given);
+  ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey(application, tables));
   bool unchosen = false;
   ASSIGN_OR_RETURN(propose::Proposal named, ProposeByExample(context->terminal, survey.get(), given,
                                                              options.example, &unchosen));
   if (unchosen) Note(Msg("Nobody has chosen, so the first one counts."));
   ASSIGN_OR_RETURN(ComparedProposal compared,
                    CompareWithoutExample(survey.get(), given, std::move(named)));
-  ASSIGN_OR_RETURN(const propose::Proposal proposal, ChooseProposal(*context, std::move(compared)));
+  const ExampleEffect effect = compared.effect;
+  ASSIGN_OR_RETURN(propose::Proposal proposal, ChooseProposal(*context, std::move(compared)));
+  const bool has_example = proposal.example.has_value();
+  ASSIGN_OR_RETURN(proposal,
+                   propose::KeepChoices(survey.get(), old, std::move(proposal), options.example));
+  if (has_example && effect.LosesFiles()) proposal.notes.push_back(effect.ToMsg().English());
+  RETURN_IF_ERROR(WarnOfLostChoices(*survey, old, &proposal));
   if (const Status names = office::CheckColumnNames(*survey, given); !names.ok()) {
     Note(Msg("warning: {}", {names.ToMsg()}));
   }
@@ -97,7 +124,7 @@ Result<Answer> RunMappingPropose(Context* context, const MappingOptions& options
   }
   Note(office::ProposalSummary(proposal));
   if (proposal.has_packages && proposal.files_in_all > 0 && proposal.files_assigned == 0 &&
-      !proposal.example) {
+      !has_example) {
     Note(Msg("If these packages are no tenders, name one tender with --example."));
   }
   Answer answer;

@@ -54,6 +54,13 @@ Result<mapping::Mapping> ReadMappingFile(const std::string& file) {
   return mapping::Mapping::Parse(text, file);
 }
 
+Result<mapping::Mapping> ReadOwnMapping() {
+  if (std::error_code error; !std::filesystem::exists(common::AgentFilePath(), error))
+    return mapping::Mapping();
+  ASSIGN_OR_RETURN(const common::AgentFile agent, common::ReadAgentFile(common::AgentFilePath()));
+  return ReadMappingFile(IsSampleMapping(agent.mapping) ? "" : agent.mapping);
+}
+
 Status CheckColumnNames(const propose::Survey& survey, const mapping::Mapping& mapping) {
   std::vector<capture::TableShape> shapes;
   for (const propose::SurveyedTable& table : survey.tables()) {
@@ -91,10 +98,16 @@ Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
 }
 
 Msg HowToReplaceMapping(const std::string& file) {
-  return Msg(
+  const Msg steps = Msg(
       "write new rules with `{} > new.toml`, and read them. To use them: {}",
       {common::ApplicationCommand("mapping propose"),
        "sudo cp --backup new.toml " + ShellWord(file) + " && sudo systemctl reload kembar-agent"});
+  const Result<mapping::Mapping> own = ReadOwnMapping(), replaced = ReadMappingFile(file);
+  // `mapping propose` knows only the mapping of this server's agent.
+  if (!replaced.ok() || IsSampleMapping(file) || (own.ok() && *own == *replaced) ||
+      (!replaced->unit_table() && CodeColumnsOf(replaced->text()).empty()))
+    return steps;
+  return Msg("keep the titles, codes and work units of {} by hand", {file}) + "; " + steps;
 }
 
 std::vector<CheckResult> MappingChecks(const std::string& agent_file) {

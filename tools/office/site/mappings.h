@@ -15,6 +15,8 @@ namespace kembar::office {
 
 // An empty name gives an empty mapping.
 Result<mapping::Mapping> ReadMappingFile(const std::string& file);
+// The mapping of this server's agent. It is empty without an agent, and if it is still the sample.
+Result<mapping::Mapping> ReadOwnMapping();
 // Whether the tables have the columns that the rules name.
 Status CheckColumnNames(const propose::Survey& survey, const mapping::Mapping& mapping);
 // Before the install, it is `init` that asks about doubtful rules.
