@@ -13,6 +13,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/join.h"
 #include "replicator/text/texts.h"
+#include "tools/office/propose/choices.h"
 #include "tools/office/propose/preview.h"
 #include "tools/office/propose/proposal_text.h"
 #include "tools/office/site/mappings.h"
@@ -47,6 +48,15 @@ std::optional<size_t> ChooseExampleTable(const Terminal& terminal,
   return std::nullopt;
 }
 
+Result<std::optional<MappingByExample>> WithCodeColumn(const mapping::Mapping& now,
+                                                       const std::optional<CodeColumn>& code) {
+  if (!code || std::ranges::count(CodeColumnsOf(now.text()), *code) > 0)
+    return std::optional<MappingByExample>();
+  ASSIGN_OR_RETURN(mapping::Mapping with_code,
+                   mapping::Mapping::Parse(now.text() + CodeColumnLines({*code}), "the proposal"));
+  return std::optional(MappingByExample{std::move(with_code), ""});
+}
+
 // The rules of `now` stay if its packages are right. The example may still show a way to more
 // files.
 Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* survey,
@@ -54,12 +64,15 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
                                                             const std::string& text,
                                                             propose::Proposal proposal) {
   const propose::ExampleFit fit = proposal.example.value_or(propose::ExampleFit());
-  if (now.FindPackage(fit.table) != nullptr) {
-    const auto as_before = [&fit](const std::vector<propose::ExampleFit>& fits) {
-      const auto at = std::ranges::find(fits, fit.table, &propose::ExampleFit::table);
-      return at == fits.end() ? std::nullopt : std::optional<size_t>(at - fits.begin());
-    };
-    ASSIGN_OR_RETURN(proposal, propose::ProposeMapping(survey, now, {text, as_before}));
+  if (const std::optional<CodeColumn> code = propose::CodeOfMember(*survey, now, fit)) {
+    Note(Msg("The rows of this table belong to packages already, and give them their codes."));
+    return WithCodeColumn(now, code);
+  }
+  if (now.FindPackage(fit.table) == nullptr) {
+    ASSIGN_OR_RETURN(proposal, propose::KeepChoices(survey, now, std::move(proposal), text));
+  } else {
+    ASSIGN_OR_RETURN(proposal,
+                     propose::ProposeMapping(survey, now, propose::SameExample(text, fit)));
     const std::string known = propose::WithDoubtful(now.text(), nullptr);
     const auto is_known = [&known](const propose::ProposedRule& rule) {
       return known.find(propose::RuleLines(rule)) != std::string::npos;
@@ -68,17 +81,13 @@ Result<std::optional<MappingByExample>> MappingAfterExample(propose::Survey* sur
     if (std::ranges::any_of(proposal.rules, is_known) ||
         std::ranges::all_of(proposal.doubtful, is_known)) {
       Note(Msg("The mapping already takes the rows of this table as packages."));
-      if (!fit.code || std::ranges::count(CodeColumnsOf(now.text()), *fit.code) > 0)
-        return std::optional<MappingByExample>();
-      ASSIGN_OR_RETURN(
-          mapping::Mapping with_code,
-          mapping::Mapping::Parse(now.text() + CodeColumnLines({*fit.code}), "the proposal"));
-      return std::optional(MappingByExample{std::move(with_code), ""});
+      return WithCodeColumn(now, fit.code);
     }
   }
   Note(office::ProposalSummary(proposal));
   ASSIGN_OR_RETURN(mapping::Mapping mapping,
                    mapping::Mapping::Parse(proposal.text, "the proposal"));
+  for (const Msg& lost : propose::LostChoices(*survey, now, mapping)) Note(lost);
   const std::vector<std::string_view> key(fit.key.begin(), fit.key.end());
   std::string package =
       FittingName(mapping.FindPackage(fit.table)->prefix, ParseItem(RowItem(fit.table, key)).key);
@@ -151,17 +160,22 @@ Result<propose::Proposal> ProposeByExample(const Terminal& terminal, propose::Su
   return proposal;
 }
 
+bool IsVerdictWord(const std::string& typed) {
+  constexpr std::string_view kWords[] = {"yes", "no", "later", "ya", "tidak", "nanti"};
+  return std::ranges::count(kWords, absl::AsciiStrToLower(typed)) > 0;
+}
+
 Result<std::optional<MappingByExample>> AskForExample(const Terminal& terminal,
                                                       propose::Survey* survey,
-                                                      const mapping::Mapping& now) {
+                                                      const mapping::Mapping& now,
+                                                      ExampleReply* reply) {
   Note(Msg("One example shows Kembar which table has the tenders."));
   for (int attempt = 0; attempt < kExampleAttempts; ++attempt) {
     const Result<std::string> typed = terminal.Ask(
         Msg("The code or the title of one tender in SPSE, or Enter to skip"), "", kExampleWait);
-    // These words answer another question.
-    constexpr std::string_view kNoExample[] = {"",      "-",  "yes",   "no",
-                                               "later", "ya", "tidak", "nanti"};
-    if (!typed.ok() || std::ranges::count(kNoExample, *typed) > 0) break;
+    *reply = typed.ok() ? ExampleReply::kSkipped : ExampleReply::kSilence;
+    if (!typed.ok() || typed->empty() || *typed == "-" || IsVerdictWord(*typed)) break;
+    *reply = ExampleReply::kNamed;
     bool unchosen = false;
     Result<propose::Proposal> proposal = ProposeByExample(terminal, survey, {}, *typed, &unchosen);
     if (unchosen && proposal.ok()) break;

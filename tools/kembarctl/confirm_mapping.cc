@@ -111,23 +111,43 @@ Result<std::optional<MappingVerdict>> OfferExample(const Terminal& terminal,
   return std::optional(answer.verdict);
 }
 
-Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, mapping::Mapping mapping,
-                       const std::string& file) {
+// Returns the verdict on the example's packages. Nothing: the packages in `file` are the same.
+Result<std::optional<MappingVerdict>> TryExample(const Terminal& terminal, propose::Survey* survey,
+                                                 const std::string& file, ExampleReply* reply) {
+  ASSIGN_OR_RETURN(const mapping::Mapping now, office::ReadMappingFile(file));
+  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, now, reply));
+  if (better && !better->package.empty()) return OfferExample(terminal, survey, *better, now, file);
+  if (better) RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
+  return std::optional<MappingVerdict>();
+}
+
+// Up to 0.8.0 the example came after the packages, and scripts answer in that order. Such a script
+// has typed its verdict ahead, or lets the first question pass, or names a tender at the second.
+Result<MappingVerdict> AskExampleAndPackages(const Terminal& terminal, propose::Survey* survey,
+                                             const std::string& file) {
+  const bool packages_first = IsVerdictWord(terminal.TypedAhead().value_or(""));
+  ExampleReply reply = ExampleReply::kSilence;
+  if (!packages_first) {
+    ASSIGN_OR_RETURN(const auto of_example, TryExample(terminal, survey, file, &reply));
+    if (of_example) return *of_example;
+  }
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(file));
   ASSIGN_OR_RETURN(const MappingAnswer answer,
                    AskAboutPackages(terminal, survey, mapping, {}, kCompareWait));
   if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
     RETURN_IF_ERROR(ReplaceMapping(file, text));
-  MappingVerdict verdict = answer.verdict;
-  // This comes second, because scripts answer the questions in their order.
-  ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(file));
-  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, mapping));
-  if (better && better->package.empty()) {
-    RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
-  } else if (better) {
-    ASSIGN_OR_RETURN(const std::optional<MappingVerdict> anew,
-                     OfferExample(terminal, survey, *better, mapping, file));
-    verdict = anew.value_or(verdict);
-  }
+  const std::string typed = answer.typed.value_or("");
+  const bool is_example =
+      reply != ExampleReply::kNamed && typed.find_first_of(" 0123456789") != std::string::npos;
+  if (is_example) terminal.PutBack(typed);
+  if (!packages_first && !is_example && (reply != ExampleReply::kSilence || !answer.typed))
+    return answer.verdict;
+  ASSIGN_OR_RETURN(const auto anew, TryExample(terminal, survey, file, &reply));
+  return anew.value_or(answer.verdict);
+}
+
+Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, const std::string& file) {
+  ASSIGN_OR_RETURN(const MappingVerdict verdict, AskExampleAndPackages(terminal, survey, file));
   if (verdict == MappingVerdict::kSame) return {};
   if (verdict == MappingVerdict::kDifferent) {
     Note(
@@ -178,8 +198,8 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
   answer.asked = true;
   const Result<std::string> typed = terminal.Ask(
       Msg("Does the application show the same files? Type yes, no or later"), "", wait);
-  const std::string word =
-      typed.ok() ? absl::AsciiStrToLower(*typed) : "";  // no answer means later
+  if (typed.ok()) answer.typed = *typed;
+  const std::string word = absl::AsciiStrToLower(answer.typed.value_or(""));  // none means later
   if (word == "no" || word == "tidak") answer.verdict = MappingVerdict::kDifferent;
   if (word != "yes" && word != "ya") return answer;
   answer.verdict = MappingVerdict::kSame;
@@ -206,7 +226,7 @@ Status ConfirmProposal(const Terminal& terminal) {
   ASSIGN_OR_RETURN(mapping::Mapping mapping, office::ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey({agent.dsn, agent.documents},
                                                          propose::TablesOfMapping(mapping)));
-  RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), mapping, agent.mapping));
+  RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), agent.mapping));
   ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(agent.mapping));
   ASSIGN_OR_RETURN(const std::string with_units, AskForUnits(terminal, survey.get(), mapping));
   return with_units.empty() ? Status() : ReplaceMapping(agent.mapping, with_units);

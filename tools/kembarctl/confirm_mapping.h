@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -22,6 +23,7 @@ struct MappingAnswer {
   bool asked = false;  // false: there is no terminal, or no package with files to show
   MappingVerdict verdict = MappingVerdict::kOpen;
   std::string text = {};  // the mapping with the rules that the person has confirmed; empty: none
+  std::optional<std::string> typed = {};  // nothing: nobody has answered
 };
 
 // Three of these packages with their files, in the reader's language.
@@ -38,9 +40,10 @@ Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey
                                        const mapping::Mapping* replaced = nullptr);
 // Rewrites a mapping file. If the agent of this server runs with it, the agent is reloaded.
 Status ReplaceMapping(const std::string& file, const std::string& text);
-// For the mapping that `protect` has just proposed. If the person sees other files, its rules for
-// files become doubtful. Then it asks for one tender (ask_example.h). The mapping of that
-// example needs a yes if it assigns fewer files. The work units come last (ask_units.h).
+// For the mapping that `protect` has just proposed. It asks for one tender (ask_example.h), and
+// then shows the packages. The mapping of that example needs a yes if it assigns fewer files. If
+// the person sees other files, the rules for files become doubtful. The work units come last
+// (ask_units.h).
 Status ConfirmProposal(const Terminal& terminal);
 
 }  // namespace kembar::ctl

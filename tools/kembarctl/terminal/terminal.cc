@@ -50,6 +50,19 @@ void EndOpenLine() {
   std::fputc('\n', stderr);
 }
 
+// Nothing: no line has come within `wait`.
+std::optional<std::string> ReadTypedLine(client::Millis wait) {
+  pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
+  std::string typed;
+  // A terminal tells the end of its input only once.
+  if (std::cin.eof() ||
+      ::poll(&input, 1, static_cast<int>(std::min<int64_t>(wait.count(), INT_MAX))) != 1 ||
+      !std::getline(std::cin, typed))
+    return std::nullopt;
+  absl::StripAsciiWhitespace(&typed);
+  return typed;
+}
+
 }  // namespace
 
 void Print(std::string_view text) {
@@ -118,17 +131,19 @@ Result<std::string> Terminal::Ask(const Msg& question, const std::string& propos
   EndOpenLine();
   std::cerr << Say(question) << (proposal.empty() ? ": " : " [" + Printable(proposal) + "]: ")
             << std::flush;
-  pollfd input = {.fd = STDIN_FILENO, .events = POLLIN, .revents = 0};
-  std::string typed;
-  // A terminal tells the end of its input only once.
-  if (std::cin.eof() ||
-      ::poll(&input, 1, static_cast<int>(std::min<int64_t>(wait.count(), INT_MAX))) != 1 ||
-      !std::getline(std::cin, typed)) {
+  if (ahead_) std::cerr << Printable(*ahead_) << "\n";
+  const std::optional<std::string> typed =
+      ahead_ ? std::exchange(ahead_, std::nullopt) : ReadTypedLine(wait);
+  if (!typed) {
     std::cerr << "\n";
     return Status(Code::kCancelled, Msg("nobody has answered; nothing was changed"));
   }
-  absl::StripAsciiWhitespace(&typed);
-  return typed.empty() ? proposal : typed;
+  return typed->empty() ? proposal : *typed;
+}
+
+std::optional<std::string> Terminal::TypedAhead() const {
+  if (!ahead_ && CanAsk()) ahead_ = ReadTypedLine(client::Millis(0));
+  return ahead_;
 }
 
 }  // namespace kembar::ctl

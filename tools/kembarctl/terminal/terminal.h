@@ -6,6 +6,7 @@
 // Thread-safety: any thread may print a note or an error. The rest is for the command's own thread.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -42,10 +43,15 @@ class Terminal final : public client::Audience {
   // has answered within `wait`.
   Result<std::string> Ask(const Msg& question, const std::string& proposal,
                           client::Millis wait) const;
+  // The line that was typed before its question was asked. The next Ask returns it.
+  std::optional<std::string> TypedAhead() const;
+  // Keeps an answer that was meant for the next Ask.
+  void PutBack(const std::string& typed) const { ahead_ = typed; }
 
  private:
   const bool yes_;
   int64_t next_update_ms_ = 0;  // where a line cannot be drawn again
+  mutable std::optional<std::string> ahead_;
 };
 
 }  // namespace kembar::ctl

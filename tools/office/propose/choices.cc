@@ -48,7 +48,7 @@ class ChosenRules {
   void AddPackage(const mapping::PackageTable& rule) {
     if (SurveyedTableOf(survey_, rule.table) == nullptr) return;
     const mapping::PackageTable* const guess = fresh_.FindPackage(rule.table);
-    const auto column = [&](std::string mapping::PackageTable::* key) {
+    const auto column = [&](std::string mapping::PackageTable::*key) {
       if (Has(rule.table, rule.*key)) return rule.*key;
       return guess != nullptr ? guess->*key : std::string();
     };
@@ -63,7 +63,8 @@ class ChosenRules {
     bool any = false;
     for (const auto& one : units_) any = Place(one.first, {}) || any;
     if (const std::optional<mapping::UnitTable>& names = old_.unit_table(); names && any)
-      rules_.push_back({"unit", names->table.Display(), kKeptEvidence, KeyLine("name", names->name)});
+      rules_.push_back(
+          {"unit", names->table.Display(), kKeptEvidence, KeyLine("name", names->name)});
   }
 
   void AddCode(const CodeColumn& code) {
@@ -84,7 +85,8 @@ class ChosenRules {
  private:
   bool Has(const TableName& table, const std::string& column) const {
     const SurveyedTable* const found = SurveyedTableOf(survey_, table);
-    return found != nullptr && std::ranges::count(found->columns, column, &SurveyedColumn::name) > 0;
+    return found != nullptr &&
+           std::ranges::count(found->columns, column, &SurveyedColumn::name) > 0;
   }
 
   void Add(const char* kind, const TableName& table, const std::string& keys) {
@@ -196,8 +198,9 @@ std::vector<Msg> LostChoices(const Survey& survey, const mapping::Mapping& old,
     const bool stays =
         same != nullptr ? has_titles(*same) : std::ranges::any_of(now.packages(), has_titles);
     if (has_titles(rule) && !stays) {
-      lost.push_back(Msg("Warning: the new mapping has no titles. The current one takes them from {}.",
-                         {rule.table.Display() + "." + rule.title}));
+      lost.push_back(
+          Msg("Warning: the new mapping has no titles. The current one takes them from {}.",
+              {rule.table.Display() + "." + rule.title}));
     }
   }
   const std::vector<CodeColumn> codes = CodeColumnsOf(now.text());

@@ -8,6 +8,7 @@ has no role for root. `protect` proposes the mapping, and the command that `pack
 import json
 import os
 import shutil
+import tomllib
 
 from cluster import BIN, PATIENCE, main, wait_for
 from documents_case import read
@@ -96,7 +97,7 @@ class ServerCase(PgTest):
 
 
 class InitMappingTest(ServerCase):
-    def test_init_asks_for_one_tender_after_its_other_questions(self):
+    def test_init_asks_for_one_tender_before_it_shows_packages(self):
         needs = self.add_messages().needs["tiket/5"]
         jambi = Machine("jambi", self.path("jambi"), self.path("shared"))
         self.addCleanup(jambi.end)
@@ -106,14 +107,15 @@ class InitMappingTest(ServerCase):
             machine.shell("install -d -o kembar -m 700 /var/lib/kembar")
         init = (f"kembarctl init --code {CODE} --institution tebo.go.id --address {ADDRESSES['tebo']}"
                 f" --database epns_prod --documents {UPLOADS}")
-        typed = "tebo\\nyes\\nno\\n2026000005\\nyes\\n"
+        typed = "tebo\\nyes\\n2026000005\\nyes\\n"
         tebo = self.machine.start(["sh", "-c", f"printf '{typed}' | script -qec '{init}' /dev/null"], "root")
         wait_for("tebo to wait for jambi", lambda: ":7401" in self.machine.shell("ss -ltn"))
         told = jambi.start_init("--join", f"{ADDRESSES['tebo']}:7401").communicate(timeout=60 * PATIENCE)[0]
         self.assertIn("are joined", told)
         tebo.wait(timeout=60 * PATIENCE)
         self.assertRegex(" ".join(read(self.machine.log_path).decode().split()),
-                         "yes or no: .*no or later: .*to skip: .*tiket/5 Pembangunan.*The agent runs.*sync is finished")
+                         "yes or no: .*to skip: .*tiket/5 Pembangunan.*no or later: .*The agent runs.*sync is finished")
+        self.assertEqual(read(self.machine.log_path).count(b"Please open these packages"), 1)
 
         def has_its_files():
             shown = jambi.try_shell("kembarctl --output json package show tiket/5")
@@ -174,7 +176,7 @@ class ProtectMappingTest(ServerCase):
                  lambda: self.machine.try_shell('kembarctl compare postgres --dsn "dbname=epns_prod"').code == 0)
         self.wait_complete()
 
-    def test_one_tender_corrects_the_table_that_protect_has_chosen(self):
+    def test_a_script_may_answer_about_the_packages_before_it_names_a_tender(self):
         self.add_messages()
         typed = "yes\\nlater\\nTidak ada\\n2026000005\\nyes\\n"
         shown = self.machine.try_shell(f"printf '{typed}' | script -qec 'kembarctl protect' /dev/null").out
@@ -189,16 +191,25 @@ class ProtectMappingTest(ServerCase):
         self.assertIn("The initial sync is finished", shown)
         return " ".join(shown.split()), self.machine.shell("cat /etc/kembar/spse-mapping.toml")
 
-    def test_the_chosen_work_units_reach_the_packages(self):
+    def test_a_script_may_pass_over_the_packages_before_it_names_a_tender(self):
+        self.add_messages()
+        self.assertIn('prefix = "tiket/"', self.answer_protect("yes", "", "2026000005", "yes")[1])
+
+    def test_the_chosen_work_units_reach_the_packages_and_stay_in_a_new_proposal(self):
         self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
                            " REFERENCES satuan_kerja'")
-        shown, mapping = self.answer_protect("yes", "yes", "", "Dinas", "0", "99", "1")
+        shown, mapping = self.answer_protect("yes", "", "yes", "Dinas", "0", "99", "1")
+        self.assertRegex(shown, "tender in SPSE, or Enter to skip: .*Please open these packages")
+        self.assertEqual((shown.count("tender in SPSE"), shown.count("Please open these packages")), (1, 1), shown)
         self.assertRegex(shown, r"1\. Dinas Nomor 1; Dinas Nomor 2.* from public.satuan_kerja, through public.paket.st")
         self.assertEqual(shown.count("is not a number in this list"), 3, shown)
         self.assertNotIn("does not show which table", mapping)
         self.wait_complete()
         for package in json.loads(self.machine.shell("kembarctl --output json package list")):
             self.assertRegex(package["unit"], r"^Dinas Nomor \d+$")
+        old, new = tomllib.loads(mapping), tomllib.loads(self.machine.shell("kembarctl mapping propose"))
+        for kind in old:
+            self.assertCountEqual(new[kind], old[kind])
 
     def test_the_work_units_can_be_skipped(self):
         self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
@@ -210,7 +221,7 @@ class ProtectMappingTest(ServerCase):
     def name_a_plan(self, answer):
         self.path("shared/plans.sql", PLANS)
         self.machine.shell("runuser -u appserv -- psql epns_prod </mnt/plans.sql")
-        shown, mapping = self.answer_protect("yes", "yes", PLAN_CODE, answer)
+        shown, mapping = self.answer_protect("yes", PLAN_CODE, answer)
         self.assertRegex(shown, "only 0 of 51 files to packages. Without it, it assigns 41 of 51. Use the example")
         return mapping
 

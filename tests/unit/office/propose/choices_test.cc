@@ -32,8 +32,9 @@ document_column = [{table = "s.milik", column = "satker_id"}]
       return Reference{{table + "_id"}, {"s", table}, {"id"}};
     };
     survey_.Add("satker", 6, {Serial("id"), words("nama", "Dinas Nomor ")});
-    survey_.Add("paket", 30,
-                {Serial("id"), Titles("nama"), words("uraian", "Uraian pekerjaan "), Amounts("pagu")});
+    survey_.Add(
+        "paket", 30,
+        {Serial("id"), Titles("nama"), words("uraian", "Uraian pekerjaan "), Amounts("pagu")});
     survey_.Add("lelang", 30, {Serial("id"), Serial("paket_id"), words("kode", "TDR/X/")})
         .references = {to("paket")};
     survey_
@@ -68,7 +69,8 @@ document_column = [{table = "s.milik", column = "satker_id"}]
     EXPECT_EQ(now.FindMember({"s", "milik"})->column, "lelang_id");
     EXPECT_EQ(now.FindMember({"s", "milik"})->unit, "satker_id");
     EXPECT_TRUE(now.IsUnitTable({"s", "satker"}));
-    EXPECT_THAT(CodeColumnsOf(now.text()), testing::ElementsAre(CodeColumn{{"s", "lelang"}, "kode"}));
+    EXPECT_THAT(CodeColumnsOf(now.text()),
+                testing::ElementsAre(CodeColumn{{"s", "lelang"}, "kode"}));
     EXPECT_THAT(now.document_columns(), testing::IsEmpty());
     EXPECT_THAT(lost_, testing::IsEmpty());
   }
