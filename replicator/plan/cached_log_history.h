@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// cached_log_history.h — remembers short answers of a LogHistory during one search.
+// cached_log_history.h — saves queries to a LogHistory during one search. For a tool, each query is
+// a call to a node. The history up to a given record does not change.
 //
-// The search for a restore's shortfall repeats most of its queries for each damaged file, and for a
-// tool each query is a call to a node. The history up to a given record does not change.
+// A search repeats most of its queries for each damaged file, so short answers are remembered.
+//
+// After ransomware, it asks about thousands of files and about their rows, which one listing of all
+// files can answer. But an office may have millions of files. So a listing is tried when the single
+// queries of one kind have become many, and it is given up once it costs more than they did.
 //
 // Pure. Thread-safety: none.
 #pragma once
@@ -11,7 +15,6 @@
 #include <cstdint>
 #include <map>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "replicator/plan/log_history.h"
@@ -22,33 +25,12 @@ class CachedLogHistory final : public LogHistory {
  public:
   static constexpr size_t kAnswerBytesMax = 16'384;
   static constexpr size_t kAnswersMax = 1'024;
+  static constexpr size_t kSingleQueriesMin = 64;  // before the first listing is tried
+  static constexpr size_t kVersionsPerQuery = 64;  // listing so many costs as much as one query
 
   explicit CachedLogHistory(LogHistory* log) : log_(log) {}
 
-  Status Versions(const HistoryQuery& query, const Each& each) override {
-    if (const auto known = answers_.find(query); known != answers_.end()) {
-      const Answer copy = known->second;  // `each` may query too, and so empty the cache
-      for (const LoggedVersion& one : copy) {
-        if (!each(one)) break;
-      }
-      return {};
-    }
-    Answer answer;
-    size_t bytes = 0;
-    bool keeps = query.as_of != kNewestRecord;
-    RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& one) {
-      bytes += sizeof one + one.item.size() + one.payload.size();
-      const bool goes_on = each(one);
-      keeps = keeps && goes_on && bytes <= kAnswerBytesMax;
-      if (keeps) answer.push_back(one);
-      return goes_on;
-    }));
-    if (!keeps) return {};
-    if (answers_.size() >= kAnswersMax) answers_.clear();
-    answers_[query] = std::move(answer);
-    return {};
-  }
-
+  Status Versions(const HistoryQuery& query, const Each& each) override;
   Status Records(uint64_t after, uint64_t to, const Each& each) override {
     return log_->Records(after, to, each);
   }
@@ -61,10 +43,21 @@ class CachedLogHistory final : public LogHistory {
   }
 
  private:
-  using Answer = std::vector<LoggedVersion>;
+  using Answer = std::vector<LoggedVersion>;  // in the order of the log's answer
+  struct Listing {
+    size_t queries = 0;
+    size_t try_at = kSingleQueriesMin;
+    bool complete = false;
+    Answer versions;
+    std::vector<size_t> by_item;  // their positions
+  };
+  Status AskAndRemember(const HistoryQuery& query, const Each& each);
+  Status TryToList(const HistoryQuery& all, Listing* listing);
 
   LogHistory* const log_;
   std::map<HistoryQuery, Answer> answers_;
+  size_t bytes_left_ = size_t{64} << 20;  // for all listings together
+  std::map<HistoryQuery, Listing> listings_;
 };
 
 }  // namespace kembar

@@ -11,7 +11,7 @@
 
 #include "replicator/health/reports.h"
 #include "replicator/log/record.h"
-#include "replicator/plan/batched_log_history.h"
+#include "replicator/plan/cached_log_history.h"
 #include "replicator/plan/file_version.h"
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/attachment.h"
@@ -202,8 +202,8 @@ Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope&
   ASSIGN_OR_RETURN(const RecentUploads recent, ReadRecentUploads(log, scope));
   if (scope.has_unassigned || recent.placed_by_path) account.proof = FileProof::kPartial;
   account.hashed = account.hashed && AreAllHashed(recent);
-  BatchedLogHistory batched(log);
-  RETURN_IF_ERROR(AddMissingOutsidePackages(&batched, scope.last, recent, &account));
+  CachedLogHistory cached(log);
+  RETURN_IF_ERROR(AddMissingOutsidePackages(&cached, scope.last, recent, &account));
   return account;
 }
 

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "replicator/log/record.h"
-#include "replicator/plan/batched_log_history.h"
 #include "replicator/plan/cached_log_history.h"
 #include "replicator/plan/file_history.h"
 #include "replicator/plan/fitting_files.h"
@@ -555,8 +554,7 @@ Shortfall FindShortfall(LogHistory* log, const ShortfallScope& scope, const Capt
   Shortfall found{.unfinished = copies.unfinished};
   // Nothing was promised yet, and nearly all files may be missing.
   if (!copies.unfinished.empty() && copies.folders_reported_at == 0) return found;
-  BatchedLogHistory batched(log);
-  CachedLogHistory cached(&batched);
+  CachedLogHistory cached(log);
   const Status searched = FindInPackages(&cached, scope, copies, &found);
   if (!searched.ok()) found.unknown = searched.what();
   return found;

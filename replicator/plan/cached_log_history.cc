@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "replicator/plan/batched_log_history.h"
+#include "replicator/plan/cached_log_history.h"
 
 #include <algorithm>
 #include <numeric>
@@ -26,14 +26,35 @@ std::string PrefixOfListing(const HistoryQuery& query) {
   return all == prefix || query.as_of == kNewestRecord ? std::string() : all;
 }
 
+size_t BytesToRemember(const LoggedVersion& one) {
+  return sizeof one + one.item.size() + one.payload.size();
+}
+
 }  // namespace
 
-Status BatchedLogHistory::TryToList(const HistoryQuery& all, Listing* listing) {
-  std::vector<LoggedVersion> versions;
+Status CachedLogHistory::AskAndRemember(const HistoryQuery& query, const Each& each) {
+  Answer answer;
+  size_t bytes = 0;
+  bool keeps = query.as_of != kNewestRecord;
+  RETURN_IF_ERROR(log_->Versions(query, [&](const LoggedVersion& one) {
+    bytes += BytesToRemember(one);
+    const bool goes_on = each(one);
+    keeps = keeps && goes_on && bytes <= kAnswerBytesMax;
+    if (keeps) answer.push_back(one);
+    return goes_on;
+  }));
+  if (!keeps) return {};
+  if (answers_.size() >= kAnswersMax) answers_.clear();
+  answers_[query] = std::move(answer);
+  return {};
+}
+
+Status CachedLogHistory::TryToList(const HistoryQuery& all, Listing* listing) {
+  Answer versions;
   size_t bytes = 0;
   bool fits = true;
   const Status read = log_->Versions(all, [&](const LoggedVersion& one) {
-    bytes += sizeof one + one.item.size() + one.payload.size();
+    bytes += BytesToRemember(one);
     fits = bytes <= bytes_left_ && versions.size() < listing->queries * kVersionsPerQuery;
     if (fits) versions.push_back(one);
     return fits;
@@ -54,16 +75,23 @@ Status BatchedLogHistory::TryToList(const HistoryQuery& all, Listing* listing) {
   return {};
 }
 
-Status BatchedLogHistory::Versions(const HistoryQuery& query, const Each& each) {
+Status CachedLogHistory::Versions(const HistoryQuery& query, const Each& each) {
+  if (const auto known = answers_.find(query); known != answers_.end()) {
+    const Answer copy = known->second;  // `each` may query too, and so empty the cache
+    for (const LoggedVersion& one : copy) {
+      if (!each(one)) break;
+    }
+    return {};
+  }
   HistoryQuery all = query;
   all.prefix = PrefixOfListing(query);
   all.strict = true;
   all.exact = false;
-  if (all.prefix.empty()) return log_->Versions(query, each);
+  if (all.prefix.empty()) return AskAndRemember(query, each);
   Listing& listing = listings_[all];
   if (!listing.complete && ++listing.queries >= listing.try_at)
     RETURN_IF_ERROR(TryToList(all, &listing));
-  if (!listing.complete) return log_->Versions(query, each);
+  if (!listing.complete) return AskAndRemember(query, each);
   const auto item_at = [&listing](size_t at) -> const std::string& {
     return listing.versions[at].item;
   };
