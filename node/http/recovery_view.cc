@@ -22,7 +22,8 @@ struct OutageSearch {
 };
 
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
-                                  const std::string& only, const ReadRules& rules, bool offers) {
+                                  const std::string& only, const ReadRules& rules, bool offers,
+ std::optional<CapturesAsOf> captures = {}) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
   const ShortfallScope scope{
       .as_of = outage.left_at,
@@ -43,7 +44,7 @@ Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
     packages[only] = true;
     search.allowed = {only};
   }
-  Result<Shortfall> found = SearchPackages(&history, scope, packages, FindShortfall);
+  Result<Shortfall> found = SearchPackages(&history, scope, packages, std::move(captures));
   search.shortfall = found.ok() ? *std::move(found) : Shortfall{.unknown = found.status().what()};
   return search;
 }
@@ -57,9 +58,9 @@ Result<AccountInTime> ReadAccountOfOutage(const LogAccess& access, const Outage&
                      .last = outage.left_at,
                      .safe_until_us = outage.safe_until_us,
                      .captures = access.node->logs.at(access.log()).proof.captures};
-  return FindAccountInTime(&history, rules, scope, [&]() -> Result<RecoveryAccount> {
+  return FindAccountInTime(&history, rules, scope, [&](const CapturesAsOf& captures) -> Result<RecoveryAccount> {
     ASSIGN_OR_RETURN(const OutageSearch search,
-                     SearchOutage(access, outage, {}, rules, /*offers=*/false));
+                     SearchOutage(access, outage, {}, rules, /*offers=*/false, captures));
     scope.has_unassigned = search.has_unassigned;
     ASSIGN_OR_RETURN(RecoveryAccount account,
                      FindRecoveryAccount(&history, scope, search.shortfall));

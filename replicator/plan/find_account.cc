@@ -179,14 +179,16 @@ bool AreAllHashed(const RecentUploads& recent) {
 
 Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
-                                 const ShortfallSearch& find) {
+                                 std::optional<CapturesAsOf> captures) {
   ASSIGN_OR_RETURN(const std::optional<uint64_t> cut, EndBeforeCut(log, scope.as_of));
   for (const auto& [package, misses_documents] : packages) {
     // Half of a transaction can make a package look complete.
     if (misses_documents || cut) scope.lacking.push_back(package);
   }
-  ASSIGN_OR_RETURN(const CapturesAsOf captures, FindCapturesAsOf(log, scope.as_of, scope.last));
-  return find(log, scope, captures);
+  if (!captures) {
+    ASSIGN_OR_RETURN(captures, FindCapturesAsOf(log, scope.as_of, scope.last));
+  }
+  return FindShortfall(log, scope, *captures);
 }
 
 Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
@@ -209,13 +211,13 @@ Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope&
 
 Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
                                         const AccountScope& scope,
-                                        const std::function<Result<RecoveryAccount>()>& find) {
+                                        const AccountSearch& find) {
   RecoveryAccount points{.safe_until_us = scope.safe_until_us};
   const auto search = [&]() -> Result<RecoveryAccount> {
     ASSIGN_OR_RETURN(const CapturesAsOf captures, FindCapturesAsOf(log, scope.as_of, scope.last));
     ASSIGN_OR_RETURN(points.rows_until_us,
                      FindRowsRecoveryPoint(log, scope, {.unfinished = captures.unfinished}));
-    return find();
+    return find(captures);
   };
   Result<RecoveryAccount> whole = search();
   // A search for the shortfall never fails, so only the clock shows that it was cut short.

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,13 +30,11 @@ struct AccountScope {
   bool has_unassigned = false;  // rows lead to files that no rule of the mapping assigns
 };
 
-using ShortfallSearch =
-    std::function<Shortfall(LogHistory*, const ShortfallScope&, const CapturesAsOf&)>;
-// Runs `find` on those `packages` that may lack something. Each is true if the inventory at
-// `scope.as_of` misses one of its documents.
+// Searches those `packages` that may lack something. Each is true if the inventory at `scope.as_of`
+// misses one of its documents. `captures` are those of the scope, if the caller has them.
 Result<Shortfall> SearchPackages(LogHistory* log, ShortfallScope scope,
                                  const std::map<std::string, bool>& packages,
-                                 const ShortfallSearch& find);
+                                 std::optional<CapturesAsOf> captures);
 
 // `shortfall` is that of the same state.
 Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope& scope,
@@ -45,10 +44,11 @@ struct AccountInTime {
   RecoveryAccount account;
   bool late = false;  // it has only recovery points, and neither names nor proves a file
 };
+using AccountSearch = std::function<Result<RecoveryAccount>(const CapturesAsOf&)>;
 // For `status` and the page. `log` reads by these `rules`, and so does `find`, which computes the
 // whole account. The recovery point of the rows is cheap, so it is found first.
 Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
                                         const AccountScope& scope,
-                                        const std::function<Result<RecoveryAccount>()>& find);
+                                        const AccountSearch& find);
 
 }  // namespace kembar

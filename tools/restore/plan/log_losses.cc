@@ -282,11 +282,8 @@ class LossFinder {
   // A reloaded or renamed table awaits its copy at the last record that has its former rows. True:
   // that copy came next, and found no new row in the wanted packages, or outside all packages.
   Result<bool> CopyFoundNothingNew(const history::CapturedDatabase& then,
-                                   const TableName& table) const {
+const capture::SchemaHistory& schema, const TableName& table) const {
     const uint64_t index = then.boundary.index;
-    if (scope_.packages.empty()) return false;
-    ASSIGN_OR_RETURN(const capture::SchemaHistory schema,
-                     history::ReadSchemaHistory(history_, history::AtIndex(last())));
     const capture::TableShape* const mark = schema.ShapeAt(table, index);
     if (mark == nullptr || mark->gap || mark->identity.missed) return false;
     const capture::TableRecord* const end = schema.NextEnd(table, index);
@@ -327,11 +324,14 @@ class LossFinder {
     const DatabaseCopy& copy = *plan_->database;
     const Msg wait = Msg("wait if the office still runs");
     std::set<std::string> awaiting, by_name;
+    Result<capture::SchemaHistory> schema = capture::SchemaHistory();
+    if (!scope_.packages.empty() && !copy.captured.incomplete.empty())
+      schema = history::ReadSchemaHistory(history_, history::AtIndex(last()));
     for (const TableName& table : copy.captured.incomplete) {
       if (gap_tables_.contains(table.Display()) ||
           (!scope_.tables.empty() && !scope_.tables.contains(table)))
         continue;
-      const Result<bool> is_whole = CopyFoundNothingNew(copy.captured, table);
+      const Result<bool> is_whole = schema.ok() ? CopyFoundNothingNew(copy.captured, *schema, table) : Result<bool>(schema.status());
       if (is_whole.status().code() != Code::kCorrupt) RETURN_IF_ERROR(is_whole.status());
       if (!is_whole.ok() || !*is_whole) awaiting.insert(table.Display());
     }

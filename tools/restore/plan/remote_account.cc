@@ -14,19 +14,21 @@
 namespace kembar::restore {
 namespace {
 
+// `known` is the shortfall of the same state, or null.
 Result<RecoveryAccount> AskForAccount(history::LogReader* log, AccountScope scope,
-                                      const ShortfallSearch& find) {
+                                      const Shortfall* known, std::optional<CapturesAsOf> captures = {}) {
   ASSIGN_OR_RETURN(const auto listed, log->Packages(history::AtIndex(scope.as_of)));
   std::map<std::string, bool> packages;
   for (const v1::Package& one : listed) {
     packages[one.package()] = one.missing_documents() > 0;
     if (!one.unassigned_documents().empty()) scope.has_unassigned = true;
   }
+  if (known != nullptr) return FindRecoveryAccount(log, scope, *known);
   const ShortfallScope search{.as_of = scope.as_of,
                               .last = scope.last,
                               .safe_until_us = scope.safe_until_us,
                               .offers = false};
-  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(log, search, packages, find));
+  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(log, search, packages, std::move(captures)));
   return FindRecoveryAccount(log, scope, shortfall);
 }
 
@@ -50,9 +52,7 @@ RecoveryAccount AccountOfPlan(const client::LogHandle& handle, const PlanRequest
     AccountScope scope{plan.index, std::max(request.last, plan.index), plan.safe_until_us,
                        ReportedCaptures(handle)};
     if (request.as_of.has_index()) scope.restored_us = plan.database->captured.boundary.time_us;
-    ShortfallSearch find = FindShortfall;
-    if (request.seeks_repairs) find = [&plan](const auto&...) { return plan.shortfall; };
-    return AskForAccount(log.get(), scope, find);
+    return AskForAccount(log.get(), scope, request.seeks_repairs ? &plan.shortfall : nullptr);
   };
   const Result<RecoveryAccount> found = ask();
   return found.ok() ? *found : UnknownAccount(handle, found.status(), plan.safe_until_us);
@@ -68,7 +68,7 @@ AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
     const AccountScope scope{site.last, site.last, safe_until_us, ReportedCaptures(handle)};
     return FindAccountInTime(log.get(), rules, scope,
-                             [&] { return AskForAccount(log.get(), scope, FindShortfall); });
+                             [&](const CapturesAsOf& captures) { return AskForAccount(log.get(), scope, nullptr, captures); });
   };
   Result<AccountInTime> found = ask();
   if (found.ok() && skipped) found->account.proof = FileProof::kNone;

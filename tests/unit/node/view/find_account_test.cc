@@ -159,7 +159,7 @@ TEST_F(FindAccountTest, AnAccountIsWholeOrSaysThatItIsLate) {
     int64_t left_ms = limit_ms;
     const ReadRules rules{.left_ms = [&left_ms] { return left_ms--; }};
     LocalLogHistory history(&store_, {.log = kLog}, rules);
-    const auto found = FindAccountInTime(&history, rules, scope_, [&] {
+    const auto found = FindAccountInTime(&history, rules, scope_, [&](const CapturesAsOf&) {
       const ShortfallScope search{last_, last_, scope_.safe_until_us, {"p/1", "p/2"}};
       return FindRecoveryAccount(&history, scope_, FindShortfall(&history, search, {}));
     });
