@@ -3,7 +3,6 @@
 #include "node/node.h"
 
 #include <fcntl.h>
-#include <grpcpp/grpcpp.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,7 +13,6 @@
 #include <sstream>
 #include <system_error>
 
-#include "kembar/v1/admin.grpc.pb.h"
 #include "node/certificate_files.h"
 #include "node/chunk_bucket.h"
 #include "node/config/access_rules.h"
@@ -28,11 +26,9 @@
 #include "node/service/own_address.h"
 #include "node/service/program.h"
 #include "node/store/rocks_database.h"
-#include "proto/wire/connection.h"
 #include "proto/wire/credentials.h"
-#include "proto/wire/probe.h"
 #include "proto/wire/release.h"
-#include "proto/wire/rpc_status.h"
+#include "proto/wire/status_at_address.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
@@ -40,25 +36,6 @@
 
 namespace kembar {
 namespace {
-
-constexpr auto kAnswerWait = std::chrono::seconds(3);
-// A new connection takes four round trips, of up to two seconds each on a slow link.
-constexpr auto kPeerAnswerWait = std::chrono::seconds(9);
-
-// Asks the node at `address` for its name and its time.
-Result<v1::StatusResponse> Ask(const std::string& address,
-                               std::chrono::seconds wait = kAnswerWait) {
-  SideProbe probe(address, wait);
-  const auto admin = v1::Admin::NewStub(Connect(address, static_cast<int>(wait.count() * 1'000)));
-  grpc::ClientContext context;
-  context.set_deadline(std::chrono::system_clock::now() + wait);
-  v1::StatusResponse response;
-  const grpc::Status status = admin->Status(&context, {}, &response);
-  if (status.ok()) return response;
-  Status failure = FromGrpc(status, context);
-  if (failure.code() != Code::kUnavailable && failure.code() != Code::kTimeout) return failure;
-  return probe.Explain(failure, kAnswerWait);
-}
 
 Status CheckCertificate(const NodeConfig& config) {
   RETURN_IF_ERROR(UseTls(config.tls));
@@ -126,7 +103,7 @@ Status CheckPort(const NodeConfig& config) {
   Status free = ListeningSocket::Open(config.listen, &error).status();
   if (error == EADDRNOTAVAIL) return NoAddressOfThisServer("kembard.toml", config.listen);
   if (error != EADDRINUSE) return free;
-  const Result<v1::StatusResponse> user = Ask(LocalAddressOf(config.listen), kPeerAnswerWait);
+  const Result<v1::StatusResponse> user = StatusAtAddress(LocalAddressOf(config.listen));
   if (user.ok() && user->node() == config.name) return {};
   const std::string port = config.listen.substr(config.listen.rfind(':') + 1);
   const Msg seen = user.ok() ? Msg("node {} answers there", {user->node()}) : user.status().what();
@@ -229,7 +206,7 @@ Status CheckPeer(const PeerConfig& peer, const std::string& authorities) {
                 {peer.name})};
   }
   const int64_t asked_us = WallUs();
-  const Result<v1::StatusResponse> answer = Ask(peer.address, kPeerAnswerWait);
+  const Result<v1::StatusResponse> answer = StatusAtAddress(peer.address);
   if (!answer.ok()) {
     const Status failure = answer.status();
     const bool is_away = failure.cause() == Cause::kNone &&
@@ -281,7 +258,7 @@ Status WithRecoveryHint(const NodeConfig& config, const Status& damage) {
   const auto holds_records = [](const v1::LogStatus& log) { return log.durable_index() > 0; };
   for (const PeerConfig& peer : config.peers) {
     if (peer.address.empty()) return damage;
-    const Result<v1::StatusResponse> answer = Ask(peer.address);
+    const Result<v1::StatusResponse> answer = StatusAtAddress(peer.address, std::chrono::seconds(3));
     const bool has_copy = answer.ok() && answer->node() == peer.name &&
                           ReleaseOf(*answer).newest_protocol >= kOldestProtocol &&
                           std::ranges::any_of(answer->logs(), holds_records);

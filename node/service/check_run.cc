@@ -13,6 +13,7 @@
 #include "node/service/mutex.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
+#include "replicator/base/postgres_command.h"
 
 namespace kembar {
 namespace {
@@ -27,10 +28,7 @@ Msg WhereToLookAtSilence(const Awaited& awaited) {
     case Awaited::kHostName:
       return Msg("check the DNS servers in /etc/resolv.conf, or add the name to /etc/hosts");
     case Awaited::kNode: return Msg("see which site is not responding: kembarctl status");
-    case Awaited::kPostgres:
-      return Msg(
-          "on its server, see whether its processes are stopped (T), or wait for a disk (D) "
-          "or a lock: ps -u postgres -o pid,stat,cmd");
+    case Awaited::kPostgres: return Msg(kSeeWhyPostgresIsSilent);
     case Awaited::kBucket: return Msg("check that server, and the network to it");
     case Awaited::kProgram: return Msg("see why it hangs: journalctl -p warning -n 20");
     case Awaited::kPath: break;

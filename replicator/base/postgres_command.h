@@ -13,6 +13,11 @@
 
 namespace kembar {
 
+// For a server that gives no answer, although no network is to blame.
+inline constexpr MsgPattern kSeeWhyPostgresIsSilent(
+    "on its server, see whether its processes are stopped (T), or wait for a disk (D) or a lock: "
+    "ps -u postgres -o pid,stat,cmd");
+
 // `place` is "host=HOST port=PORT dbname=NAME", as a connection and the log name a database. A port
 // that it lacks is printed as PORT. Each statement gets its own -c. With `in_database`, psql
 // connects to that database. The command is for the machine on which PostgreSQL runs.

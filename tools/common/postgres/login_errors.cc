@@ -73,11 +73,7 @@ LoginVerdict JudgeSilence(const FailedLogin& login) {
   const bool is_silent = !WhyServerIsUnreachable(login.error).empty();
   verdict.cause = is_silent && !login.over_socket ? Cause::kServerUnreachable : Cause::kNone;
   // No network is to blame here, and silence does not tell what is.
-  if (is_silent && login.over_socket) {
-    verdict.hint =
-        Msg("on its server, see whether its processes are stopped (T), or wait for a disk (D) or a "
-            "lock: ps -u postgres -o pid,stat,cmd");
-  }
+  if (is_silent && login.over_socket) verdict.hint = Msg(kSeeWhyPostgresIsSilent);
   return verdict;
 }
 

@@ -19,6 +19,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/probe.h"
 #include "proto/wire/rpc_status.h"
+#include "proto/wire/status_at_address.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/text/texts.h"
@@ -188,19 +189,6 @@ void CheckBothDirections(const NodeConfig& node, const v1::StatusResponse& here,
 }
 
 }  // namespace
-
-Result<v1::StatusResponse> StatusAtAddress(const std::string& address, client::Millis wait) {
-  SideProbe probe(address, wait);
-  client::ChannelPool channels(wait);
-  grpc::ClientContext call;
-  client::Deadline::After(wait).ApplyTo(&call);
-  v1::StatusResponse response;
-  const Status failure = FromGrpc(channels.Get(address)->admin->Status(&call, {}, &response), call);
-  if (failure.ok()) return response;
-  const bool is_unreached =
-      failure.code() == Code::kUnavailable || failure.code() == Code::kTimeout;
-  return is_unreached ? probe.Explain(failure, client::Millis(1'000)) : failure;
-}
 
 Status UseSavedCertificate(const std::string& dir) {
   ASSIGN_OR_RETURN(const common::SavedSites saved, common::ReadSavedSites(dir));

@@ -21,10 +21,6 @@ std::vector<std::string> NodeAddressesIn(const std::string& text);
 // node. The error says what fails without that direction, and what to do.
 Status DialNewcomer(const client::LogHandle& own, const v1::Site& other);
 
-// Asks the node at this address, on a connection of its own.
-Result<v1::StatusResponse> StatusAtAddress(const std::string& address,
-                                           client::Millis wait = client::kUsualPatience);
-
 // What each address has answered to this program. No check of `doctor` waits for one again.
 using AnswersByAddress = std::map<std::string, Result<v1::StatusResponse>>;
 // Connects `handle`, and returns what that has shown. `failure` gets its error.
