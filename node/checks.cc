@@ -114,8 +114,8 @@ Status CheckPort(const NodeConfig& config) {
       is_other
           ? Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
                 {port})
-          : Msg("it could not be told whether this node has the port. This names the "
-                "program: sudo ss -ltnp 'sport = :{}'",
+          : Msg("see which program has this port: sudo ss -ltnp 'sport = :{}'. If it is kembard, "
+                "see why it does not answer: sudo journalctl -n 20 -u kembard",
                 {port})};
 }
 

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <iterator>
 #include <optional>
+#include <sstream>
 #include <stop_token>
 
 #include "node/service/daemon.h"
@@ -21,6 +22,7 @@
 #include "replicator/base/json.h"
 #include "tools/common/json/json.h"
 #include "tools/office/site/initial_sync.h"
+#include "tools/office/site/installed_cluster.h"
 #include "tools/office/site/protect.h"
 
 namespace kembar::office {
@@ -72,6 +74,24 @@ Status CheckNotStopped(const std::string& program, int process) {
       .Fix("sudo kill -CONT " + id);
 }
 
+// A daemon without descriptors closes each connection, so it cannot say this itself. A process that
+// has just ended, or that belongs to another user, shows none.
+Status CheckDescriptors(const std::string& program, int process) {
+  constexpr std::string_view kLimit = "Max open files";
+  constexpr uint64_t kFreeMin = 3;  // the daemon frees one to refuse a connection
+  const std::string folder = "/proc/" + std::to_string(process);
+  const std::string limits = ContentOrNothing(folder + "/limits");
+  const size_t at = limits.find(kLimit);
+  uint64_t limit = 0;
+  if (at == limits.npos || !(std::istringstream(limits.substr(at + kLimit.size())) >> limit))
+    return {};
+  const uint64_t open = EntriesOfDirectory(folder + "/fd").size();
+  if (open + kFreeMin <= limit) return {};
+  return Status(Code::kPrecondition,
+                Msg("{} has {} open files, and its limit is {}", {program, open, limit}))
+      .Because(Cause::kTooManyFiles);
+}
+
 // A daemon that passes all its own checks still protects nothing while it does not run.
 CheckResult CheckRunning(const std::string& program, const std::string& file) {
   const auto blocks = [&program](Status fault) {
@@ -89,6 +109,7 @@ CheckResult CheckRunning(const std::string& program, const std::string& file) {
   if (process == 0)
     return blocks(WhyNotRunning(program, ReadUnitFacts(program), CanProtect().ok()));
   if (Status stopped = CheckNotStopped(program, process); !stopped.ok()) return blocks(stopped);
+  if (Status full = CheckDescriptors(program, process); !full.ok()) return blocks(full);
   if (program != "kembar-agent") return blocks({});
   const Result<common::AgentFile> config = common::ReadAgentFile(file);
   if (!config.ok() || config->http.empty()) return blocks(config.status());
@@ -182,12 +203,6 @@ std::vector<CheckResult> SelfTestOf(const std::string& program, const std::strin
   return checks;
 }
 
-// If that cannot be told, the daemon's own check says why it cannot read the file.
-bool MayBeConfigured(const std::string& file) {
-  std::error_code error;
-  return std::filesystem::exists(file, error) || error;
-}
-
 }  // namespace
 
 // A daemon whose start fails leaves the reason with systemd (daemon.cc), which keeps trying.
@@ -220,7 +235,7 @@ Result<std::vector<CheckResult>> CheckDaemons(const std::string& dir) {
   std::vector<CheckResult> checks;
   for (const auto& [program, config] : kDaemons) {
     const std::string file = dir + "/" + config;
-    if (!MayBeConfigured(file)) continue;
+    if (IsKnownMissing(file)) continue;
     std::ranges::move(SelfTestOf(program, file, kChecksUsualMs), std::back_inserter(checks));
     checks.push_back(CheckRunning(program, file));
   }
@@ -241,10 +256,10 @@ DaemonChecks AddDaemonChecks(const std::string& program, const std::string& file
   const Awaited its_file{Awaited::kPath, file};
   return {run->Add({.what = program, .awaited = its_file, .program = program},
                    [=] {
-                     return MayBeConfigured(file) ? SelfTestOf(program, file, limit_ms) : Results();
+                     return IsKnownMissing(file) ? Results() : SelfTestOf(program, file, limit_ms);
                    }),
           run->Add({.what = "running", .awaited = its_file, .program = program}, [=] {
-            if (!MayBeConfigured(file)) return Results();
+            if (IsKnownMissing(file)) return Results();
             const Awaiting awaiting(Awaited::kProgram, program);
             return Results{CheckRunning(program, file)};
           })};

@@ -4,6 +4,7 @@
 """A check that fails says what it saw, and offers no remedy that this does not support."""
 import contextlib
 import os
+import resource
 import socket
 import ssl
 import sys
@@ -94,12 +95,18 @@ class DoctorEvidence(DocumentsCase):
             self.assertIn(said, found["fault"])
             self.assertNotIn("CAP_DAC_READ_SEARCH", found["hint"])
 
-    def test_a_stopped_node_and_a_broken_systemctl(self):
+    def test_an_impaired_node_and_a_broken_systemctl(self):
         cluster = self.start_cluster("tebo", "jambi")
         tebo, folder = cluster["tebo"], self.path("etc")
         os.mkdir(folder)
         os.symlink(tebo.config_path, f"{folder}/kembard.toml")
         doctor = program("kembarctl"), "--node", tebo.address, "--output", "json", "doctor", "--dir", folder
+        limits = resource.prlimit(tebo.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(tebo.process.pid, resource.RLIMIT_NOFILE, (20, limits[1]))
+        done = run(*doctor)
+        self.assertIn("open files, and its limit is 20", done.out)
+        self.assertIn("LimitNOFILE", done.json()["next"][0]["command"], str(done))
+        resource.prlimit(tebo.process.pid, resource.RLIMIT_NOFILE, limits)
         tebo.pause()
         done = run(*doctor)
         self.assertEqual(done.json()["next"][0]["command"], f"sudo kill -CONT {tebo.process.pid}", str(done))
