@@ -17,6 +17,7 @@ namespace kembar {
 // As CertificateExpiries::files. It has the page's certificate, each agent-NAME.pem, and each
 // person-NAME.pem for which there is a person-NAME.crt. That is the part without the key, which
 // `init` leaves on the server. A certificate that is revoked, or of another CA, is left out.
-std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config);
+// So is one that cannot be read, and `unread` gets that error.
+std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config, Status* unread = nullptr);
 
 }  // namespace kembar

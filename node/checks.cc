@@ -51,9 +51,9 @@ Status CheckCertificate(const NodeConfig& config) {
 }
 
 // The CAs of the peers are known only after these have been asked.
-Status CheckRenewals(const NodeConfig& config) {
+Status CheckRenewals(const NodeConfig& config, Status* unread) {
   const std::vector<Alarm> alarms =
-      WorstFirst(RenewalAlarms({CertificateFileExpiries(config), CaExpiriesInUse()}, WallUs()));
+      WorstFirst(RenewalAlarms({CertificateFileExpiries(config, unread), CaExpiriesInUse()}, WallUs()));
   if (alarms.empty()) return {};
   const Status due(Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front()));
   const bool is_own = alarms.front().Get(Field::kName).empty();  // otherwise it names a CA
@@ -319,7 +319,10 @@ void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
   }
   const std::string others = Msg("other certificates").English();
   const auto renewals = [&config, others] {
-    return OwnIdentity() == nullptr ? Results() : Results{{others, CheckRenewals(config)}};
+    if (OwnIdentity() == nullptr) return Results();
+    Status unread;
+    const Status due = CheckRenewals(config, &unread);
+    return Results{{others, due, unread.Prepend(Msg("Kembar cannot warn before a certificate expires"))}};
   };
   add(others, files, renewals, peers);
 }

@@ -80,11 +80,14 @@ std::string HostSystem::PostgresService(int major) const {
 
 std::string HostSystem::PostgresFolder(const std::string& program) const {
   const std::string inside = "/bin/" + program;
-  std::map<int, std::string> having;
-  if (Has("/usr" + inside)) having[0] = "/usr";  // Red Hat's own package
+  // One that cannot be looked at is not called missing. Its start will give the system's error.
+  std::map<std::pair<bool, int>, std::string> having;
+  if (Has("/usr" + inside)) having[{true, 0}] = "/usr";  // Red Hat's own package
   for (const auto& versions : {Numbered("/usr/lib/postgresql", ""), Numbered("/usr", "pgsql-")}) {
     for (const auto& [major, folder] : versions) {
-      if (Has(folder + inside)) having[major] = folder;
+      std::error_code error;
+      const bool has = std::filesystem::exists(root_ + folder + inside, error);
+      if (has || error) having[{has, major}] = folder;
     }
   }
   return having.empty() ? "" : having.rbegin()->second + "/bin";

@@ -4,30 +4,52 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <atomic>
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <sstream>
 
+#include "node/service/clock.h"
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/host.h"
+#include "node/service/log.h"
 #include "replicator/base/config_text.h"
 
 namespace kembar {
 namespace {
 
+// No alarm has a place for this error, but `doctor` shows it from the journal. Once a minute.
+void NoteUnreadable(const Status& error) {
+  static std::atomic<int64_t> next_ms = 0;
+  if (MonoMs() < next_ms) return;
+  next_ms = MonoMs() + 60'000;
+  LogWarning("notify_state_unknown error=\"{}\"", error.ToString());
+}
+
+std::string NoteOfNotify(const std::string& folder) {
+  Result<std::string> text = ReadFileIfAny(folder + "/" + kUndeliveredNote);
+  if (!text.ok()) NoteUnreadable(text.status());
+  return text.ok() ? *std::move(text) : "";
+}
+
 // 0: there is no such file.
-int64_t FileWrittenUs(const std::filesystem::path& file) {
+int64_t FileWrittenUs(const std::filesystem::path& file, int64_t if_unknown = 0) {
   struct stat facts {};
-  if (::stat(file.c_str(), &facts) != 0) return 0;
+  if (::stat(file.c_str(), &facts) != 0) {
+    if (errno == ENOENT || errno == ENOTDIR) return 0;
+    NoteUnreadable(SystemError(Msg::Plain(file.native())));
+    return if_unknown;
+  }
   return int64_t{facts.st_mtim.tv_sec} * 1'000'000 + facts.st_mtim.tv_nsec / 1'000;
 }
 
 // The first line of the note is about the whole node. Each further one begins with a log and a tab.
 void ReadUndelivered(const std::string& data, NodeFacts* facts) {
-  std::string text = ContentOrNothing(data + "/../" + kUndeliveredNote);
-  if (text.empty()) text = ContentOrNothing(std::string(kStateFolder) + "/" + kUndeliveredNote);
+  std::string text = NoteOfNotify(data + "/..");
+  if (text.empty()) text = NoteOfNotify(kStateFolder);
   std::istringstream lines(text);
   std::getline(lines, facts->undelivered);
   for (std::string log, what; std::getline(lines, log, '\t') && std::getline(lines, what);) {
@@ -56,7 +78,8 @@ void DescribeNotify(const std::string& config_file, const std::string& data, int
                     NodeFacts* facts) {
   const std::filesystem::path folder = std::filesystem::path(config_file).parent_path();
   const bool installed = folder == "/etc/kembar";
-  const int64_t set_up_us = installed ? FileWrittenUs(folder / "notify.toml") : 0;
+  const int64_t config_us = FileWrittenUs(folder / "notify.toml", /*if_unknown=*/1);
+  const int64_t set_up_us = installed ? config_us : 0;
   int64_t ran_us = FileWrittenUs(std::filesystem::path(data) / ".." / kUndeliveredNote);
   if (installed) {
     const int64_t usual_us = FileWrittenUs(std::filesystem::path(kStateFolder) / kUndeliveredNote);
@@ -66,7 +89,7 @@ void DescribeNotify(const std::string& config_file, const std::string& data, int
     // `init` writes both files.
     const bool by_init = FileWrittenUs(folder / "notify.draft.toml") != 0 ||
                          (installed && FileWrittenUs(folder / "kembarctl.toml") != 0);
-    facts->no_notifier = by_init && FileWrittenUs(folder / "notify.toml") == 0;
+    facts->no_notifier = by_init && config_us == 0;
     return;
   }
   facts->notified_us = ran_us;

@@ -42,6 +42,7 @@ constexpr std::pair<Cause, std::string_view> kCauseNames[] = {
     {Cause::kFileTooLarge, "file-too-large"},
     {Cause::kPathTooLong, "path-too-long"},
     {Cause::kPathTaken, "path-taken"},
+    {Cause::kWatchFails, "watch-fails"},
     {Cause::kClone, "clone"},
     {Cause::kBacklog, "backlog"},
     {Cause::kUploadLimit, "upload-limit"},

@@ -50,6 +50,7 @@ enum class Cause : uint8_t {
   kFileTooLarge,     // for a document
   kPathTooLong,      // or it has too many folders
   kPathTaken,        // another captured folder has a different file under the same path
+  kWatchFails,       // inotify refuses a folder, and not because of its limit
   // Data that is not in SPSE.
   kClone,  // it is from a copy of SPSE's server, and there was no takeover
   // Nothing has failed. Files are arriving, as fast as one of these allows.

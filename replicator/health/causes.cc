@@ -147,6 +147,11 @@ constexpr CauseRow kCauseRows[] = {
      OfFiles(
          MsgPattern("another captured folder has a different file under the same path. Mount both "
                     "folders below one directory, and capture that"))},
+    {Cause::kWatchFails,
+     {Layer::kCapture,
+      kNoSection,
+      {Do(MsgPattern("see the error of inotify in the agent's journal"), At::kSite,
+          "journalctl -u kembar-agent | grep unwatched")}}},
     {Cause::kClone,
      {Layer::kUpkeep,
       kAgentAlarm,
@@ -187,7 +192,7 @@ const Remedy* RemedyOfCause(Cause cause) {
 const Remedy& RemedyOf(const Alarm& alarm) {
   const bool by_cause = alarm.Has(trait::kHasCauses) || IsBacklog(alarm.cause) ||
                         alarm.cause == Cause::kClone || alarm.cause == Cause::kNoInodes ||
-                        alarm.cause == Cause::kTooManyFiles;
+                        alarm.cause == Cause::kTooManyFiles || alarm.cause == Cause::kWatchFails;
   const Remedy* const own = by_cause ? RemedyOfCause(alarm.cause) : nullptr;
   return own != nullptr && own->steps.size() > 0 ? *own : InfoOf(alarm.condition).remedy;
 }

@@ -242,6 +242,8 @@ std::vector<Alarm> DocumentsAlarms(const documents::SourceStatus& status,
     alarms.push_back(
         {Condition::kUnwatched,
          {std::to_string(status.unwatched), std::to_string(options.reconcile_every_s)}});
+    if (status.watch_error != 0 && status.watch_error != ENOSPC)
+      alarms.back().cause = Cause::kWatchFails;
   }
   AddAuditAlarms(status.audit_differences, or_start(status.audit_us), options.audit_every_s, now_us,
                  &alarms);

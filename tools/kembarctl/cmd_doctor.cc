@@ -192,14 +192,21 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         });
   }
 
-  // If the sites cannot tell, the checks of the daemons say why.
+  // The checks of the daemons report a file that cannot be read, and a site that is away.
   Results CheckSources() {
     const Result<office::Departure> departure = office::FindDeparture(context_->handle, dir_);
     if (departure.ok() && !departure->elsewhere.empty()) departure_ = *departure;
-    if (context_->globals.here.empty() || dir_ != common::kConfigDir) return {};
+    Results checks;
+    const Code code = departure.status().code();
+    if (!departure.ok() && code != Code::kUnavailable && code != Code::kTimeout &&
+        code != Code::kNotFound && common::ReadAgentFile(agent_file_).ok()) {
+      const Msg unknown = Msg("it is not known whether another server's agent has taken over");
+      checks.push_back({"source", {}, departure.status().Prepend(unknown), "kembar-agent"});
+    }
+    if (context_->globals.here.empty() || dir_ != common::kConfigDir) return checks;
     const Status kept = office::CheckAgentFileKept(context_->handle);
-    if (kept.command().empty()) return {};
-    return {{.what = "configuration", .result = kept, .program = "kembar-agent"}};
+    if (!kept.command().empty()) checks.push_back({"configuration", kept, {}, "kembar-agent"});
+    return checks;
   }
 
   // If PostgreSQL or the uploads do not answer, the agent's own checks report the fault.

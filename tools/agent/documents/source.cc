@@ -524,6 +524,7 @@ class DocumentsSource::Capture {
     facts_.unsynced = recorder_.disk().failures();
     facts_.watches = watcher_.watches();
     facts_.unwatched = watcher_.unwatched();
+    facts_.watch_error = watcher_.watch_error();
     facts_.auditing = auditor_.running();
     const std::lock_guard lock(source_->mutex_);
     source_->shown_ = facts_;

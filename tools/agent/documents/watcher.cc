@@ -12,6 +12,8 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/log.h"
+#include "replicator/base/escape.h"
 
 namespace kembar::documents {
 namespace {
@@ -60,6 +62,7 @@ Status InotifyWatcher::Reset() {
   hears_reads_.clear();
   hears_reads_soon_.clear();
   unwatched_ = 0;
+  watch_error_ = 0;
   // The event that closes a file may be lost now, so no file is known to be open any more.
   closed_before_.clear();
   for (const auto& [path, writer] : writers_) {
@@ -72,6 +75,10 @@ Status InotifyWatcher::Reset() {
 void InotifyWatcher::Watch(const std::string& path, int fd) {
   const int watch = AddWatch(inotify_, fd, kMask);
   if (watch < 0) {
+    const int error = errno;
+    // The limit is the error that has a remedy, so no other one replaces it.
+    if (watch_error_ != ENOSPC && std::exchange(watch_error_, error) != error && error != ENOSPC)
+      LogWarning("unwatched path=\"{}\" error=\"{}\"", PlainLine(path), ErrnoMsg(error).English());
     ++unwatched_;
   } else {
     paths_[watch] = path;

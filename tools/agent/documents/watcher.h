@@ -71,6 +71,7 @@ class InotifyWatcher {
   size_t watches() const { return paths_.size(); }
   // Directories that could not be watched since Reset (fs.inotify.max_user_watches).
   uint64_t unwatched() const { return unwatched_; }
+  int watch_error() const { return watch_error_; }  // the errno of those failures; 0: none
 
  private:
   void Handle(const inotify_event& event, ChangeHints* hints);
@@ -83,6 +84,7 @@ class InotifyWatcher {
   std::unordered_map<int, std::string> paths_;    // watch -> directory
   std::set<int> hears_reads_, hears_reads_soon_;  // watches; older events of the second may wait
   uint64_t unwatched_ = 0;
+  int watch_error_ = 0;
   std::unordered_map<std::string, files::OpenForWriting>
       writers_;                          // by path, from the events since Reset
   std::set<std::string> closed_before_;  // files that were closed before that Reset

@@ -22,6 +22,7 @@
 #include "tools/common/settings/writer_instance.h"
 #include "tools/common/target/handover.h"
 #include "tools/office/rebuild/preflight.h"
+#include "tools/office/site/installed_cluster.h"
 #include "tools/office/site/local_postgres.h"
 #include "tools/office/site/site_files.h"
 #include "tools/office/site/this_server.h"
@@ -109,7 +110,7 @@ bool IsRecordedElsewhere(const WriterItems& items, const OwnSourceFacts& own, in
 
 Result<Departure> FindDeparture(const client::LogHandle& given, const std::string& config_dir) {
   const std::string path = config_dir + "/agent.toml";
-  if (std::error_code error; !std::filesystem::exists(path, error)) return Departure();
+  if (IsKnownMissing(path)) return Departure();
   ASSIGN_OR_RETURN(const common::AgentFile file, common::ReadAgentFile(path));
   const client::LogHandle handle = HandleOfAgent(given, file);
   ASSIGN_OR_RETURN(const auto writers, ReadWriters(handle));

@@ -88,6 +88,11 @@ class DoctorEvidence(DocumentsCase):
         for error, said in (("EMFILE", "Too many open files"), ("EDQUOT", "quota")):
             found = self.check(tebo, "data directory", *self.failing("openat", error, "-P", tebo.data))
             self.assertIn(said, found["fault"])
+        pem = f"{cluster.folder}/agent-x.pem"
+        with open(pem, "w", encoding="utf-8"):
+            done = run(*self.failing("openat", "EIO", "-P", pem), program("kembard"), "--config", tebo.config_path,
+                       "--check")
+        self.assertRegex(done.out, "cannot warn before a certificate expires: .*agent-x.pem.*Input/output error")
         self.write("a", b"a")
         agent = DocumentsAgent("uji", self.path("agent")).write_config(cluster, self.uploads)
         for error, said in (("ESTALE", "Stale file handle"), ("EMFILE", "Too many open files")):

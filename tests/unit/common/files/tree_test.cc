@@ -222,6 +222,13 @@ documents::ChangeHints HintsOf(const Tree& tree, const Act& act) {
   return hints;
 }
 
+TEST_F(TreeTest, WatcherKeepsWhyItCannotWatch) {
+  documents::InotifyWatcher watcher;
+  ASSERT_OK(watcher.Reset());
+  watcher.Watch("d", -1);
+  EXPECT_EQ(watcher.watch_error(), ENOENT);
+}
+
 TEST_F(TreeTest, WatcherTellsOfFiles) {
   Write("d/a", "1");
   Write("d/b", "1");

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "proto/wire/convert.h"
+#include "replicator/base/cause.h"
 #include "replicator/health/full_site.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/kembarctl/status_text.h"
@@ -82,6 +83,26 @@ TEST(LogView, ASilentMirrorIsShownAsThePrimaryKnowsIt) {
   EXPECT_EQ(view.nodes[0].last_contact_us, kNow - 120'000'000);
   EXPECT_EQ(view.nodes[0].role, NodeRole::kMirror);
   EXPECT_FALSE(view.nodes[0].linked);
+}
+
+TEST(LogView, APrimaryWithoutANameIsCriticalOnceItsAgentIsSilentToo) {
+  const auto is_critical = [](Cause cause, int64_t silent_ms, bool retired = false) {
+    std::vector<client::NodeView> nodes{View("jambi", v1::ROLE_MIRROR), Silent("tebo")};
+    nodes[1].error = nodes[1].error.Because(cause);
+    v1::LogStatus* const log = LogOf(&nodes[0]);
+    log->mutable_control()->mutable_config()->set_mode(v1::MODE_MAX_PERFORMANCE);
+    v1::SourceStatus* const source = log->add_sources();
+    source->set_source("postgres/epns");
+    source->set_silent_ms(silent_ms);
+    source->set_retired(retired);
+    return std::ranges::any_of(MakeLogView(nodes, "lpse").alarms, [](const AlarmRow& row) {
+      return row.alarm && row.alarm->condition == Condition::kNeededNodeSilent;
+    });
+  };
+  EXPECT_TRUE(is_critical(Cause::kNameUnresolved, 61'000));
+  EXPECT_FALSE(is_critical(Cause::kNameUnresolved, 30'000)) << "only this tool lacks the name";
+  EXPECT_FALSE(is_critical(Cause::kNameUnresolved, 61'000, /*retired=*/true));
+  EXPECT_FALSE(is_critical(Cause::kNodeUnreachable, 61'000)) << "it may be only the link";
 }
 
 TEST(LogView, WhatIsNotKnownIsNull) {

@@ -25,9 +25,15 @@ class HostSystemTest : public testing::Test {
     return HostSystem(root_);
   }
 
- private:
   std::string root_ = testing::TempDir() + "kembar-host-XXXXXX";
 };
+
+TEST_F(HostSystemTest, AProgramThatCannotBeLookedAtIsNotCalledMissing) {
+  const HostSystem host = With({"/usr/pgsql-15/README"});
+  std::filesystem::create_symlink("bin", root_ + "/usr/pgsql-15/bin");  // ELOOP, also for root
+  EXPECT_EQ(host.PostgresFolder("initdb"), "/usr/pgsql-15/bin");
+  EXPECT_EQ(With({"/usr/pgsql-10/bin/initdb"}).PostgresFolder("initdb"), "/usr/pgsql-10/bin");
+}
 
 TEST_F(HostSystemTest, CentOs7WithPostgres10) {
   const HostSystem host = With({"/usr/bin/yum", "/usr/lib/systemd/system/postgresql-10.service",
