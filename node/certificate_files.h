@@ -18,6 +18,7 @@ namespace kembar {
 // person-NAME.pem for which there is a person-NAME.crt. That is the part without the key, which
 // `init` leaves on the server. A certificate that is revoked, or of another CA, is left out.
 // So is one that cannot be read, and `unread` gets that error.
-std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config, Status* unread = nullptr);
+std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config,
+                                                       Status* unread = nullptr);
 
 }  // namespace kembar

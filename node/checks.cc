@@ -52,8 +52,8 @@ Status CheckCertificate(const NodeConfig& config) {
 
 // The CAs of the peers are known only after these have been asked.
 Status CheckRenewals(const NodeConfig& config, Status* unread) {
-  const std::vector<Alarm> alarms =
-      WorstFirst(RenewalAlarms({CertificateFileExpiries(config, unread), CaExpiriesInUse()}, WallUs()));
+  const std::vector<Alarm> alarms = WorstFirst(
+      RenewalAlarms({CertificateFileExpiries(config, unread), CaExpiriesInUse()}, WallUs()));
   if (alarms.empty()) return {};
   const Status due(Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front()));
   const bool is_own = alarms.front().Get(Field::kName).empty();  // otherwise it names a CA
@@ -115,7 +115,7 @@ Status CheckPort(const NodeConfig& config) {
           ? Msg("stop the program that has this port. This names it: sudo ss -ltnp 'sport = :{}'",
                 {port})
           : Msg("see which program has this port: sudo ss -ltnp 'sport = :{}'. If it is kembard, "
-                "see why it does not answer: sudo journalctl -n 20 -u kembard",
+                "see why it is not responding: sudo journalctl -n 20 -u kembard",
                 {port})};
 }
 
@@ -258,7 +258,8 @@ Status WithRecoveryHint(const NodeConfig& config, const Status& damage) {
   const auto holds_records = [](const v1::LogStatus& log) { return log.durable_index() > 0; };
   for (const PeerConfig& peer : config.peers) {
     if (peer.address.empty()) return damage;
-    const Result<v1::StatusResponse> answer = StatusAtAddress(peer.address, std::chrono::seconds(3));
+    const Result<v1::StatusResponse> answer =
+        StatusAtAddress(peer.address, std::chrono::seconds(3));
     const bool has_copy = answer.ok() && answer->node() == peer.name &&
                           ReleaseOf(*answer).newest_protocol >= kOldestProtocol &&
                           std::ranges::any_of(answer->logs(), holds_records);
@@ -322,7 +323,8 @@ void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
     if (OwnIdentity() == nullptr) return Results();
     Status unread;
     const Status due = CheckRenewals(config, &unread);
-    return Results{{others, due, unread.Prepend(Msg("Kembar cannot warn before a certificate expires"))}};
+    return Results{
+        {others, due, unread.Prepend(Msg("Kembar cannot warn before a certificate expires"))}};
   };
   add(others, files, renewals, peers);
 }

@@ -23,7 +23,7 @@ struct OutageSearch {
 
 Result<OutageSearch> SearchOutage(const LogAccess& access, const Outage& outage,
                                   const std::string& only, const ReadRules& rules, bool offers,
- std::optional<CapturesAsOf> captures = {}) {
+                                  std::optional<CapturesAsOf> captures = {}) {
   // The recovery point of an incident is earlier than the one up to which the log has everything.
   const ShortfallScope scope{
       .as_of = outage.left_at,
@@ -58,15 +58,16 @@ Result<AccountInTime> ReadAccountOfOutage(const LogAccess& access, const Outage&
                      .last = outage.left_at,
                      .safe_until_us = outage.safe_until_us,
                      .captures = access.node->logs.at(access.log()).proof.captures};
-  return FindAccountInTime(&history, rules, scope, [&](const CapturesAsOf& captures) -> Result<RecoveryAccount> {
-    ASSIGN_OR_RETURN(const OutageSearch search,
-                     SearchOutage(access, outage, {}, rules, /*offers=*/false, captures));
-    scope.has_unassigned = search.has_unassigned;
-    ASSIGN_OR_RETURN(RecoveryAccount account,
-                     FindRecoveryAccount(&history, scope, search.shortfall));
-    if (skipped) account.proof = FileProof::kNone;
-    return AccountForReader(access, std::move(account));
-  });
+  return FindAccountInTime(
+      &history, rules, scope, [&](const CapturesAsOf& captures) -> Result<RecoveryAccount> {
+        ASSIGN_OR_RETURN(const OutageSearch search,
+                         SearchOutage(access, outage, {}, rules, /*offers=*/false, captures));
+        scope.has_unassigned = search.has_unassigned;
+        ASSIGN_OR_RETURN(RecoveryAccount account,
+                         FindRecoveryAccount(&history, scope, search.shortfall));
+        if (skipped) account.proof = FileProof::kNone;
+        return AccountForReader(access, std::move(account));
+      });
 }
 
 }  // namespace

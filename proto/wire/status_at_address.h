@@ -14,7 +14,7 @@ namespace kembar {
 
 // If the node cannot be reached, the error says what a probe has seen (probe.h). A new connection
 // takes four round trips, of up to two seconds each on a slow link.
-Result<v1::StatusResponse> StatusAtAddress(const std::string& address,
-                                           std::chrono::milliseconds wait = std::chrono::seconds(9));
+Result<v1::StatusResponse> StatusAtAddress(
+    const std::string& address, std::chrono::milliseconds wait = std::chrono::seconds(9));
 
 }  // namespace kembar

@@ -210,8 +210,7 @@ Result<RecoveryAccount> FindRecoveryAccount(LogHistory* log, const AccountScope&
 }
 
 Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
-                                        const AccountScope& scope,
-                                        const AccountSearch& find) {
+                                        const AccountScope& scope, const AccountSearch& find) {
   RecoveryAccount points{.safe_until_us = scope.safe_until_us};
   const auto search = [&]() -> Result<RecoveryAccount> {
     ASSIGN_OR_RETURN(const CapturesAsOf captures, FindCapturesAsOf(log, scope.as_of, scope.last));

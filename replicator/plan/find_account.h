@@ -48,7 +48,6 @@ using AccountSearch = std::function<Result<RecoveryAccount>(const CapturesAsOf&)
 // For `status` and the page. `log` reads by these `rules`, and so does `find`, which computes the
 // whole account. The recovery point of the rows is cheap, so it is found first.
 Result<AccountInTime> FindAccountInTime(LogHistory* log, const ReadRules& rules,
-                                        const AccountScope& scope,
-                                        const AccountSearch& find);
+                                        const AccountScope& scope, const AccountSearch& find);
 
 }  // namespace kembar

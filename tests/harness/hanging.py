@@ -27,8 +27,13 @@ def call(function, *arguments):
         raise OSError(ctypes.get_errno(), function.__name__)
 
 
-def hang_folder(path, _):
+def hang_folder(path, scratch):
     """Once FUSE has handed a request over, its caller sleeps uninterruptibly. Not even SIGKILL ends it."""
+    if not os.path.exists(path):  # it is made only in this namespace
+        parent, name = os.path.split(path)
+        os.mkdir(f"{scratch}/{name}")
+        os.chmod(scratch, 0o755)
+        call(LIBC.mount, "overlay", parent, "overlay", 0, f"lowerdir={scratch}:{parent}")
     device = os.open("/dev/fuse", os.O_RDWR)
     call(LIBC.mount, "nas", path, "fuse", 0, f"fd={device},rootmode=40000,user_id=0,group_id=0,allow_other")
     request = os.read(device, 1 << 20)  # FUSE_INIT

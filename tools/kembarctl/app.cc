@@ -246,6 +246,16 @@ Status CompleteGlobals(const CommandTraits& traits, GlobalOptions* globals) {
   return UseTls(globals->tls);
 }
 
+// The folder of the settings may hang like any other.
+Status CompleteGlobalsInTime(const CommandTraits& traits, GlobalOptions* globals) {
+  if (!traits.runs_checks) return CompleteGlobals(traits, globals);
+  CheckRun run(kChecksUsualMs);
+  run.AddOne({"configuration", {Awaited::kPath, common::kConfigDir}},
+             [traits, globals] { return CompleteGlobals(traits, globals); });
+  const CheckResult check = run.Wait().front();
+  return check.result.ok() ? check.warning : check.result;
+}
+
 // ---- Help and manual ---------------------------------------------------------------------------
 
 // The texts of commands and options have their line breaks where the source code needs them.
@@ -573,7 +583,8 @@ int Main(int argc, char** argv) {
   const CommandTraits traits = line.TraitsOf(command);
   if (traits.runs_checks) ContinueInExpendableProcess();
   globals.has_timeout = app.count("--timeout") > 0;
-  const Status settled = CompleteGlobals(traits, &globals);
+  const Status settled = CompleteGlobalsInTime(traits, &globals);
+  if (HasLateChecks()) return EndCommand(Fail(traits, settled, kExitFailed));
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
   if (OnlyReadsData(command)) context.handle = context.handle.NotAwaitingAbsentSites();

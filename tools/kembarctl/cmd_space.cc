@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_space.cc — `space`: the disk space at each site, and what uses it.
 #include <algorithm>
+#include <memory>
 #include <optional>
 
+#include "node/service/check_run.h"
 #include "replicator/health/disk_space.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/reader.h"
@@ -22,6 +24,20 @@ uint64_t BytesOfLog(const v1::LogStatus& log) {
 }
 
 using MeasuredWal = Result<std::optional<office::WalUse>>;
+
+// The disk of the WAL may hang, and the rest is still worth showing.
+MeasuredWal MeasureWalInTime(const Context& context) {
+  const auto wal = std::make_shared<MeasuredWal>(std::optional<office::WalUse>());
+  CheckRun run(
+      std::max(kChecksUsualMs, context.globals.has_timeout ? context.handle.timeout().count() : 0));
+  run.AddOne({"WAL", {Awaited::kPath, common::kConfigDir}}, [wal] {
+    *wal = office::MeasureWalUse();
+    return Status();
+  });
+  const CheckResult check = run.Wait().front();
+  if (!check.result.ok()) return check.result;
+  return check.warning.ok() ? *wal : MeasuredWal(check.warning);
+}
 
 bool HasWalOnItsDisk(const client::NodeView& node, const MeasuredWal& wal) {
   return wal.ok() && wal->has_value() && node.status.has_disk() && node.name == (*wal)->site;
@@ -120,8 +136,9 @@ Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t 
     last = answer;
     return true;
   };
+  // The node answers after each slice of the log, unless its disk hangs.
   const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take,
-                                         client::Deadline::Never(), client::kMayBeSilent);
+                                         client::Deadline::Never(), 4 * handle.timeout());
   if (read.code() == Code::kUnimplemented) {
     return Status(read.code(), Msg("the node is too old to say what uses its disk space"),
                   Msg("upgrade it, or name another site with --at"));
@@ -158,7 +175,7 @@ Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
   const bool brief = given_top == 0 && context->globals.output != "json";
   const client::LogHandle& handle = context->handle;
   ASSIGN_OR_RETURN(const client::Cluster* const cluster, handle.Connect());
-  const MeasuredWal wal = office::MeasureWalUse();
+  const MeasuredWal wal = MeasureWalInTime(*context);
   if (context->globals.log.empty() && cluster->Logs().size() > 1) {
     return SpaceOfManyLogs(*cluster, top, wal);
   }
@@ -186,6 +203,7 @@ void AddSpaceCommand(CommandLine* line) {
   line->Add("space",
             Msg("Show the disk space at each site, and which tables, folders and files use it"),
             RunSpace, top)
+      .Is({.runs_checks = true})
       .Option("--top", top.get(),
               Msg("{} (default: {}; in JSON: {})",
                   {Msg("How many tables, folders and files to name, of each"), kSpaceTopOfText,

@@ -69,7 +69,7 @@ struct SourceStatus {
   uint64_t unreadable_records = 0;  // records of any source that cannot be decoded
   uint64_t watches = 0;
   uint64_t unwatched = 0;  // directories without inotify events
-  int watch_error = 0;  // the errno that they got
+  int watch_error = 0;     // the errno that they got
   uint64_t reconciliations = 0;
   uint64_t events_lost = 0;
   uint64_t canaries = 0;  // how many of the recorded files were canaries

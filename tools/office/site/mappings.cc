@@ -120,10 +120,13 @@ std::vector<CheckResult> MappingChecks(const std::string& agent_file) {
   if (!mapping.ok()) return {};
   // The agent's own checks report a server that is away. But its login is not the operator's.
   const Status login = postgres::OpenForOperator(application.dsn).status();
-  const bool is_refused = login.cause() == Cause::kLoginRefused || login.cause() == Cause::kPasswordWanted || login.cause() == Cause::kAccessLacking;
+  const bool is_refused = login.cause() == Cause::kLoginRefused ||
+                          login.cause() == Cause::kPasswordWanted ||
+                          login.cause() == Cause::kAccessLacking;
   if (!login.ok() && !is_refused) return {};
   const Awaiting awaiting(Awaited::kPath, application.dir.empty() ? file : application.dir);
-  const Result<std::unique_ptr<propose::Survey>> survey = login.ok() ? OpenSurvey(application, propose::TablesOfMapping(*mapping)) : login;
+  const Result<std::unique_ptr<propose::Survey>> survey =
+      login.ok() ? OpenSurvey(application, propose::TablesOfMapping(*mapping)) : login;
   // The documents may have a mapping of their own. Then this one says nothing about them.
   const bool own_files =
       agent->documents_mapping.empty() || agent->documents_mapping == agent->mapping;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/config/config.h"
+#include "node/service/awaiting.h"
 #include "replicator/base/postgres_command.h"
 #include "replicator/text/texts.h"
 #include "tools/common/postgres/access_facts.h"
@@ -83,6 +84,7 @@ Result<std::optional<WalUse>> MeasureWalUse() {
     if (!cluster) return none;
     wal.dir = cluster->data_dir / "pg_wal";
   }
+  const Awaiting awaiting(Awaited::kPath, wal.dir);
   const Result<common::WalFiles> files = common::MeasureWal(wal.dir);
   if (!files.ok() && ::geteuid() != 0) return Status(Code::kDenied, Msg("only root can do this"));
   ASSIGN_OR_RETURN(wal.files, files);

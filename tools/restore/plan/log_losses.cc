@@ -282,7 +282,8 @@ class LossFinder {
   // A reloaded or renamed table awaits its copy at the last record that has its former rows. True:
   // that copy came next, and found no new row in the wanted packages, or outside all packages.
   Result<bool> CopyFoundNothingNew(const history::CapturedDatabase& then,
-const capture::SchemaHistory& schema, const TableName& table) const {
+                                   const capture::SchemaHistory& schema,
+                                   const TableName& table) const {
     const uint64_t index = then.boundary.index;
     const capture::TableShape* const mark = schema.ShapeAt(table, index);
     if (mark == nullptr || mark->gap || mark->identity.missed) return false;
@@ -331,7 +332,8 @@ const capture::SchemaHistory& schema, const TableName& table) const {
       if (gap_tables_.contains(table.Display()) ||
           (!scope_.tables.empty() && !scope_.tables.contains(table)))
         continue;
-      const Result<bool> is_whole = schema.ok() ? CopyFoundNothingNew(copy.captured, *schema, table) : Result<bool>(schema.status());
+      const Result<bool> is_whole = schema.ok() ? CopyFoundNothingNew(copy.captured, *schema, table)
+                                                : Result<bool>(schema.status());
       if (is_whole.status().code() != Code::kCorrupt) RETURN_IF_ERROR(is_whole.status());
       if (!is_whole.ok() || !*is_whole) awaiting.insert(table.Display());
     }

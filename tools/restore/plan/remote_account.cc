@@ -16,7 +16,8 @@ namespace {
 
 // `known` is the shortfall of the same state, or null.
 Result<RecoveryAccount> AskForAccount(history::LogReader* log, AccountScope scope,
-                                      const Shortfall* known, std::optional<CapturesAsOf> captures = {}) {
+                                      const Shortfall* known,
+                                      std::optional<CapturesAsOf> captures = {}) {
   ASSIGN_OR_RETURN(const auto listed, log->Packages(history::AtIndex(scope.as_of)));
   std::map<std::string, bool> packages;
   for (const v1::Package& one : listed) {
@@ -28,7 +29,8 @@ Result<RecoveryAccount> AskForAccount(history::LogReader* log, AccountScope scop
                               .last = scope.last,
                               .safe_until_us = scope.safe_until_us,
                               .offers = false};
-  ASSIGN_OR_RETURN(const Shortfall shortfall, SearchPackages(log, search, packages, std::move(captures)));
+  ASSIGN_OR_RETURN(const Shortfall shortfall,
+                   SearchPackages(log, search, packages, std::move(captures)));
   return FindRecoveryAccount(log, scope, shortfall);
 }
 
@@ -67,8 +69,9 @@ AccountInTime AccountAtSite(const client::LogHandle& handle, int64_t safe_until_
     ASSIGN_OR_RETURN(const PlanRequest site, RequestAtSite(handle, {}));
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle, rules));
     const AccountScope scope{site.last, site.last, safe_until_us, ReportedCaptures(handle)};
-    return FindAccountInTime(log.get(), rules, scope,
-                             [&](const CapturesAsOf& captures) { return AskForAccount(log.get(), scope, nullptr, captures); });
+    return FindAccountInTime(log.get(), rules, scope, [&](const CapturesAsOf& captures) {
+      return AskForAccount(log.get(), scope, nullptr, captures);
+    });
   };
   Result<AccountInTime> found = ask();
   if (found.ok() && skipped) found->account.proof = FileProof::kNone;

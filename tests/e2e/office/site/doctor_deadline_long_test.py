@@ -74,6 +74,12 @@ class DoctorDeadline(DocumentsCase):
         self.assertEqual(done.code, 1, str(done))
         self.assertIn(f"no answer from {folder}", str(faults_of(done)))
 
+    def test_the_settings_hang(self):
+        for command in ("doctor", "space"):
+            done = self.beside("folder", "/etc/kembar", program("kembarctl"), command)
+            self.assertEqual(done.code, 1, str(done))
+            self.assertIn("no answer from /etc/kembar", done.err)
+
     def test_systemctl_hangs(self):
         cluster = self.start_cluster("tebo", "jambi")
         cluster["tebo"].terminate()
