@@ -303,21 +303,15 @@ Status CrossChecker::ReadToEnd(history::LogReader* log) {
   request.set_from(from);
   request.set_past_damage(true);
   request.set_without_row_payloads(true);
-  uint64_t commit = 0;
-  bool continues = true;
+  TailReading reading(&end_);
   const auto take = [&](const v1::ReadResponse& response) {
-    if (commit == 0) commit = response.commit_index();
-    for (const v1::Record& record : response.records()) {
-      continues = record.index() != end_.index || record.time_us() == end_.time_us;
-      if (!continues) return false;
+    return reading.Take(response, [this](const v1::Record& record) {
       for (const auto& [source, witness] : witnesses_) witness->Take(record);
-      if (record.index() > end_.index) end_ = {record.index(), record.time_us()};
-    }
-    return response.records().empty() || response.records().rbegin()->index() < commit;
+    });
   };
   RETURN_IF_ERROR(client::ReadStream(log->node()->log, &v1::Log::Stub::Read, request, take,
                                      client::Deadline::After(kReadingMax)));
-  if (continues && commit >= end_.index) return {};
+  if (!reading.WasCut()) return {};
   Forget();
   return {Code::kUnavailable, Msg("the end of the log has changed")};
 }

@@ -16,6 +16,7 @@
 
 #include "tools/agent/base/component.h"
 #include "tools/agent/base/log_client.h"
+#include "tools/agent/base/log_tail.h"
 
 namespace kembar::agent {
 
@@ -32,17 +33,13 @@ class CrossChecker {
 
  private:
   class Witness;
-  struct Position {
-    uint64_t index = 0;
-    int64_t time_us = 0;
-  };
 
   Status Follow(history::LogReader* log, const std::vector<ComponentReport>& reports);
   Status ReadToEnd(history::LogReader* log);
 
   const common::AgentConfig& config_;
   std::map<std::string, std::unique_ptr<Witness>> witnesses_;  // by source
-  Position end_;                                               // the last record that was read
+  LastRead end_;
   int64_t read_ms_ = 0;  // when the end was last reached, by the steady clock; 0: it must be read
 };
 
