@@ -30,6 +30,7 @@
 #include <utility>
 
 #include "node/service/clock.h"
+#include "node/service/free_memory.h"
 #include "node/service/expendable_process.h"
 #include "node/service/language.h"
 #include "node/service/refusals.h"
@@ -368,6 +369,8 @@ int RunDaemon(int argc, char** argv, const DaemonInfo& info, Daemon* daemon) {
   if (!started.ok()) return FailToStart(started.status());
   std::fprintf(stderr, "%s ready %s\n", info.name.c_str(), started->c_str());
   sd_notify(0, "READY=1");
+  Workers memory("kembar-memory", 1);
+  KeepReturningFreeMemory(&memory);
 
   WaitForEnd(signals, line.config, daemon);
   sd_notify(0, "STOPPING=1");

@@ -16,7 +16,6 @@
 #include "node/service/mutex.h"
 #include "replicator/health/alarms.h"
 #include "tools/agent/base/reporter.h"
-#include "tools/agent/free_memory.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/removal.h"
 #include "tools/agent/tasks.h"
@@ -58,7 +57,6 @@ class AgentDaemon final : public Daemon {
       ASSIGN_OR_RETURN(socket, ListeningSocket::Open(config_.http));
     }
     Apply({}, {.may_refuse = true, .accept_new_database = options.contains(kAcceptNewDatabase)});
-    memory_ = std::jthread(ReturnFreeMemory);
     // HTTP starts last, so that every answer includes all components.
     const auto health = [this](const HttpQuery&) { return HealthOf(Reports()); };
     const auto alarms = [this](const HttpQuery&) { return AlarmsJsonOf(Reports()); };
@@ -183,7 +181,6 @@ class AgentDaemon final : public Daemon {
   Status failure_ GUARDED_BY(mutex_);  // why the agent had to end
   std::map<Section, std::jthread> threads_;
   std::jthread reporter_;
-  std::jthread memory_;
 };
 
 }  // namespace

@@ -1,27 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/agent/free_memory.h"
+#include "node/service/free_memory.h"
 
 #include <gperftools/malloc_extension_c.h>
 
 #include <chrono>
 #include <cstddef>
 
-#include "tools/common/client/deadline.h"
-
 // A build with sanitizers has another allocator.
 #pragma weak MallocExtension_SetNumericProperty
 #pragma weak MallocExtension_ReleaseFreeMemory
 
-namespace kembar::agent {
+namespace kembar {
 
-void ReturnFreeMemory(const std::stop_token& stop) {
+void KeepReturningFreeMemory(Workers* workers) {
   constexpr std::chrono::seconds kReturnEvery{3};
   constexpr size_t kThreadCachesBytes = size_t{4} << 20;  // the default is 32 MiB
   if (&MallocExtension_ReleaseFreeMemory == nullptr) return;
   MallocExtension_SetNumericProperty("tcmalloc.max_total_thread_cache_bytes", kThreadCachesBytes);
-  while (client::WaitUnlessStopped(stop, std::chrono::steady_clock::now() + kReturnEvery)) {
-    MallocExtension_ReleaseFreeMemory();
-  }
+  workers->Every(kReturnEvery, [] { MallocExtension_ReleaseFreeMemory(); });
 }
 
-}  // namespace kembar::agent
+}  // namespace kembar

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// free_memory.h — returns the memory that a daemon has freed to the operating system.
+//
+// The allocator would keep it. Then the buffers of each initial sync, audit and count would stay
+// resident for ever.
+#pragma once
+
+#include "node/service/workers.h"
+
+namespace kembar {
+
+// Does that every few seconds on one of these threads, until they stop.
+void KeepReturningFreeMemory(Workers* workers);
+
+}  // namespace kembar
