@@ -45,6 +45,7 @@ void CountMarks::Add(const RecordView& record) {
   const std::string_view item = record.item;
   const bool loose = record.package == kNoPackage;
   if (loose && IsCanaryOfAgent(item)) return;
+  if (item.starts_with(kRowPrefix)) row = record.index;
   if (IsDocument(item)) {
     package = document = record.index;
   } else if (!loose || item.starts_with(kAttachmentPrefix) || item.starts_with(kMappingPrefix)) {
@@ -98,9 +99,11 @@ bool CountBasis::IsOutdated(const CountInputs& now) const {
 }
 
 bool CountBasis::InitialSyncGoesOn(const CountMarks& now) const {
-  const uint64_t counted = inputs.scope.as_of;
-  return (unfinished.of_rows && now.rows_copied <= counted) ||
-         (unfinished.of_files && now.files_copied <= counted);
+  return SyncOfRowsGoesOn(now) || (unfinished.of_files && now.files_copied <= inputs.scope.as_of);
+}
+
+bool CountBasis::SyncOfRowsGoesOn(const CountMarks& now) const {
+  return unfinished.of_rows && now.rows_copied <= inputs.scope.as_of;
 }
 
 bool CountBasis::IsOvertaken(const CountInputs& now, bool fell_behind) const {

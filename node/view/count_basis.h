@@ -21,9 +21,10 @@ struct CountMarks {
   uint64_t package = 0;  // it may change a package
   uint64_t document = 0;
   uint64_t rows_copied = 0, files_copied = 0;  // they may end an initial sync
+  uint64_t row = 0;  // also one that belongs to no package
 
   // Nothing is known about the records up to this one.
-  static CountMarks Unread(uint64_t index) { return {index, index, index, index}; }
+  static CountMarks Unread(uint64_t index) { return {index, index, index, index, index}; }
   void Add(const RecordView& record);
 };
 
@@ -52,6 +53,7 @@ struct CountBasis {
   bool IsOutdated(const CountInputs& now) const;
   // Whether the initial sync that was unfinished then is still unfinished.
   bool InitialSyncGoesOn(const CountMarks& now) const;
+  bool SyncOfRowsGoesOn(const CountMarks& now) const;
   // Whether a catch-up or an initial sync has ended since. The verdict may turn "Safe" then.
   // `fell_behind`: the log was seen far behind after the count.
   bool IsOvertaken(const CountInputs& now, bool fell_behind = false) const;

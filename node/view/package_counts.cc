@@ -77,16 +77,19 @@ Status PackageCounter::Apply(const std::string& log, std::span<const RecordView>
                              const Applied& end) {
   const MutexLock lock(&mutex_);
   Log& known = AddLog(log);
-  const uint64_t changed_before = known.marks.package;
+  const CountMarks before = known.marks;
   for (const RecordView& record : records) {
     known.marks.Add(record);
     known.changes.Add(record);
   }
   known.changes.applied = end;
   Followed(log, known);
-  if (known.marks.package != changed_before && known.last != nullptr &&
-      known.last->basis.InitialSyncGoesOn(known.marks)) {
-    scheduler_.Postpone(log, MonoUs());
+  if (known.last == nullptr) return {};
+  const CountBasis& basis = known.last->basis;
+  if (known.marks.row != before.row && basis.SyncOfRowsGoesOn(known.marks)) {
+    scheduler_.Postpone(log, MonoUs(), CountScheduler::Sync::kOfRows);
+  } else if (known.marks.package != before.package && basis.InitialSyncGoesOn(known.marks)) {
+    scheduler_.Postpone(log, MonoUs(), CountScheduler::Sync::kOfFiles);
   }
   return {};
 }

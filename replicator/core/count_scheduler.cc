@@ -50,10 +50,11 @@ bool CountScheduler::IsExpedited(const std::string& log) const {
   return logs_.at(log).priority != Priority::kRoutine;
 }
 
-void CountScheduler::Postpone(const std::string& log, int64_t now_us) {
+void CountScheduler::Postpone(const std::string& log, int64_t now_us, Sync sync) {
   if (logs_.at(log).backlog < options_.long_records) return;
   Update(log, [&](Log& known) {
-    const int64_t until_us = std::min(now_us + kSyncStalledUs, known.postponed_max_us);
+    const int64_t max_us = sync == Sync::kOfRows ? INT64_MAX : known.postponed_max_us;
+    const int64_t until_us = std::min(now_us + kSyncStalledUs, max_us);
     if (until_us > known.due_us) known.due_us = IntervalStartUs(until_us);
   });
 }

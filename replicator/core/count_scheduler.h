@@ -60,9 +60,11 @@ class CountScheduler {
   bool Request(const std::string& log, int64_t now_us);
   // Whether one of these two still waits for its job to begin.
   bool IsExpedited(const std::string& log) const;
-  // An initial sync has just changed packages of the log. A long routine count then waits until the
-  // sync stalls, but at most for a minute after the last count, or for that count's full pause.
-  void Postpone(const std::string& log, int64_t now_us);
+  // An initial sync has just added records to the log. A long routine count then waits until the
+  // sync stalls. No package is complete before all rows have come, but files complete one after the
+  // other. So for files it waits at most a minute after the last count, or that count's full pause.
+  enum class Sync : uint8_t { kOfRows, kOfFiles };
+  void Postpone(const std::string& log, int64_t now_us, Sync sync);
 
   // The job that begins now, if there is one. Each log has at most one job at a time.
   std::optional<Job> Next(int64_t now_us);

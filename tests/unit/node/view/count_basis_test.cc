@@ -92,7 +92,11 @@ TEST_F(CountBasisTest, ACatchUpDuringAnInitialSyncIsNotUrgent) {
   Add("paket/2", "row/a");
   EXPECT_TRUE(count.IsOutdated(now_));
   EXPECT_FALSE(count.IsOvertaken(now_, /*fell_behind=*/true));
+  Add(kNoPackage, "row/s.log/1");
+  EXPECT_EQ(now_.marks.row, now_.scope.as_of);
+  EXPECT_TRUE(count.SyncOfRowsGoesOn(now_.marks));
   Add("-", "transaction/postgres/db");
+  EXPECT_FALSE(count.SyncOfRowsGoesOn(now_.marks));
   EXPECT_TRUE(count.IsOvertaken(now_));
 }
 

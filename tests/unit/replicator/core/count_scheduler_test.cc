@@ -174,19 +174,29 @@ TEST_F(CountSchedulerTest, ALogThatIsExpeditedDuringItsJobGetsAnotherOne) {
   EXPECT_EQ(Begin(), "a");
 }
 
-TEST_F(CountSchedulerTest, AnInitialSyncPostponesALongCountUntilItStallsOrForAMinute) {
+TEST_F(CountSchedulerTest, ASyncOfFilesPostponesALongCountUntilItStallsOrForAMinute) {
   Add("a");
-  scheduler_.Postpone("a", now_us_);
+  scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   EXPECT_EQ(scheduler_.NextUs(), kS);  // a short one is not postponed
   scheduler_.SetBacklog("a", kLarge);
-  scheduler_.Postpone("a", now_us_);
+  scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   EXPECT_EQ(scheduler_.NextUs(), 10 * kS);
-  for (; now_us_ < 100 * kS && Begin().empty(); now_us_ += kS) scheduler_.Postpone("a", now_us_);
+  for (; now_us_ < 100 * kS && Begin().empty(); now_us_ += kS) scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   EXPECT_EQ(now_us_, 60 * kS);
   End("a", kMs);
-  scheduler_.Postpone("a", now_us_);
+  scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   scheduler_.Expedite("a");
   EXPECT_EQ(Begin(), "a");
+}
+
+TEST_F(CountSchedulerTest, ASyncOfRowsPostponesALongCountUntilItStalls) {
+  Add("a");
+  scheduler_.SetBacklog("a", kLarge);
+  for (; now_us_ < 3'600 * kS; now_us_ += kS) {
+    scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfRows);
+    ASSERT_EQ(Begin(), "");
+  }
+  EXPECT_EQ(scheduler_.NextUs(), now_us_ + 9 * kS);
 }
 
 TEST_F(CountSchedulerTest, ARemovedLogFreesItsThread) {
