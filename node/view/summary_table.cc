@@ -195,6 +195,22 @@ Result<bool> SummaryTable::Read(const Accept& accept, const Visitor& each,
   return false;
 }
 
+Result<std::optional<TenderSummary>> SummaryTable::Get(const std::string& package,
+                                                       uint64_t checksum) const {
+  std::optional<TenderSummary> none;
+  ASSIGN_OR_RETURN(const auto bytes, store_->GetSummary(log_, kSummaryKeyPrefix + package));
+  ASSIGN_OR_RETURN(const auto keys, store_->GetSummary(log_, kRowKeysKeyPrefix + package));
+  if (!bytes || !keys || IdOfName(*bytes) != checksum) return none;
+  TenderSummary summary;
+  SummaryDecoder decoder(*bytes);
+  CodeSummary(decoder, summary);
+  ByteReader in(*keys);
+  if (in.U64() != summary.last_index) return none;
+  while (in.ok() && !in.rest().empty()) summary.row_keys.push_back(in.U32());
+  if (!in.ok()) return none;
+  return std::optional(std::move(summary));
+}
+
 Status SummaryTable::VisitWithoutRowKey(
     uint32_t hash, const std::function<void(std::string_view, uint64_t)>& each) const {
   const auto visit = [&](std::string_view key, std::string_view value) {

@@ -65,6 +65,9 @@ class SummaryTable {
   using RowKeysVisitor = std::function<void(std::string_view package, uint64_t checksum)>;
   Result<bool> Read(const Accept& accept, const Visitor& each, const RowKeysVisitor& row_keys = {});
 
+  // One summary with its row keys. Nothing: the table has none with this checksum.
+  Result<std::optional<TenderSummary>> Get(const std::string& package, uint64_t checksum) const;
+
   // Visits the packages that have no row with this HashOfRowKey, each with its `last_index`.
   Status VisitWithoutRowKey(uint32_t hash,
                             const std::function<void(std::string_view, uint64_t)>& each) const;

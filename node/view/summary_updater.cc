@@ -30,6 +30,7 @@ bool IsNumberedAttachment(std::string_view item) {
 
 void SummaryChanges::Add(const RecordView& record) {
   touched.Add(record);
+  patches.Add(record);
   if (record.index == 0) settings = documents = loose_rows = true;  // damaged: it may be anything
   if (!IsItem(record.kind)) return;
   const std::string_view item = record.item;
@@ -67,8 +68,13 @@ Result<bool> SummaryUpdater::Update(const SummaryChanges& changes, const Invento
   // A record that has become unreadable, or readable again, may belong to any package.
   const bool same_damage =
       damaged == header.damaged && (!damaged || scope.documents.damaged == damaged_);
+  const SummarizerOptions options{log_, scope.as_of, rules.unfinished, /*marks=*/true};
+  const uint64_t checksum_before = header.checksum;
   std::optional<PackageNames> names;  // nothing: all
-  if (header.basis == basis && same_damage) names = TouchedPackages(changes.touched, loaded);
+  if (header.basis == basis && same_damage && !changes.touched.touches_all()) {
+    ASSIGN_OR_RETURN(names, Patch(changes, loaded, options));
+  }
+  const bool patched = header.checksum != checksum_before;
   // Even if no summary changes, the header must move past these records, or each reader would
   // repeat this work.
   if (!names || !names->empty()) state_.stored.reset();
@@ -76,22 +82,19 @@ Result<bool> SummaryUpdater::Update(const SummaryChanges& changes, const Invento
   header.damaged = damaged;
   header.basis = basis;
   header.applied = changes.applied;
-  const SummarizerOptions options{log_, scope.as_of, rules.unfinished, /*marks=*/true};
   ASSIGN_OR_RETURN(std::vector<TenderSummary> summaries,
                    SummarizeTenders(*store_, options, settings_, names, go_on_));
   bool changed = false;
   for (TenderSummary& summary : summaries) {
-    const auto known = state_.packages.find(summary.package);
-    const uint64_t before = known == state_.packages.end() ? 0 : known->second.checksum;
-    uint64_t checksum = before;
-    RETURN_IF_ERROR(table_.Put(summary, &checksum));
-    if (checksum == before) continue;
-    changed = true;
-    Take(std::move(summary), checksum);
+    ASSIGN_OR_RETURN(const bool differs, Replace(std::move(summary)));
+    changed = changed || differs;
   }
   if (changes.loose_rows || !same_damage) state_.loose_rows_exact = false;
-  if (changes.loose_rows || changes.documents || changed) header.loose.outdated = true;
-  return changed;
+  // A patch changes no need for a document, but it may raise the limit of the count of rows.
+  if (changes.loose_rows || changes.documents || changed || (patched && !state_.loose_rows_exact)) {
+    header.loose.outdated = true;
+  }
+  return changed || patched;
 }
 
 Result<bool> SummaryUpdater::Load(uint64_t as_of) {
@@ -112,20 +115,51 @@ Result<bool> SummaryUpdater::Load(uint64_t as_of) {
   return true;
 }
 
-std::optional<PackageNames> SummaryUpdater::TouchedPackages(const PackageChanges& touched,
-                                                            bool loaded) const {
-  if (touched.touches_all()) return std::nullopt;
-  PackageNames names = touched.packages();
+Result<std::optional<PackageNames>> SummaryUpdater::Patch(const SummaryChanges& changes,
+                                                          bool loaded,
+                                                          const SummarizerOptions& options) {
+  const std::optional<PackageNames> all;
+  PackageNames names = changes.touched.packages();
+  std::vector<std::string> details, covered;
+  if (!names.empty()) {
+    ASSIGN_OR_RETURN(details, PrefixesOfDetailRows(*store_, options, settings_));
+  }
   // A record that could not be read before the start may have been repaired.
   const auto unread = [](const FlawedNeed& need) { return need.flaw == Flaw::kNotWhole; };
   for (const auto& [name, known] : state_.packages) {
-    if (touched.Touches(name, known.summary) ||
+    if (changes.touched.TouchesFromOutside(known.summary) ||
         (loaded && std::ranges::any_of(known.summary.flawed, unread))) {
+      names.insert(name);
+    } else if (!state_.header.damaged && changes.patches.Covers(name, known.summary, details)) {
+      covered.push_back(name);
+      names.erase(name);
+    }
+  }
+  for (const std::string& name : covered) {
+    if (IsWorthOnePass(names.size(), state_.packages.size())) return all;
+    if (!go_on_()) return Status(Code::kCancelled, Msg("the node is stopping"));
+    ASSIGN_OR_RETURN(auto summary, table_.Get(name, state_.packages.at(name).checksum));
+    ASSIGN_OR_RETURN(
+        const bool applied,
+        summary ? changes.patches.Apply(*store_, log_, changes.touched.after(), &*summary) : false);
+    if (applied) {
+      RETURN_IF_ERROR(Replace(*std::move(summary)).status());
+    } else {
       names.insert(name);
     }
   }
-  if (IsWorthOnePass(names.size(), state_.packages.size())) return std::nullopt;
-  return names;
+  if (IsWorthOnePass(names.size(), state_.packages.size())) return all;
+  return std::optional(std::move(names));
+}
+
+Result<bool> SummaryUpdater::Replace(TenderSummary summary) {
+  const auto known = state_.packages.find(summary.package);
+  const uint64_t before = known == state_.packages.end() ? 0 : known->second.checksum;
+  uint64_t checksum = before;
+  RETURN_IF_ERROR(table_.Put(summary, &checksum));
+  if (checksum == before) return false;
+  Take(std::move(summary), checksum);
+  return true;
 }
 
 void SummaryUpdater::Take(TenderSummary summary, uint64_t checksum) {

@@ -2,9 +2,10 @@
 // summary_updater.h — keeps the package summaries of one log up to date, in memory and in their
 // table (summary_table.h).
 //
-// It summarizes only the packages that new records touch. After a start, it loads the stored
-// summaries and continues from their record. Without them, or when most packages are touched, it
-// makes one pass over the log's index.
+// It patches the summaries in which only plain rows have changed (row_patches.h), and summarizes
+// the other packages that new records touch. After a start, it loads the stored summaries and
+// continues from their record. Without them, or when many packages must be summarized, it makes one
+// pass over the log's index.
 //
 // Memory: about 280 bytes for each package and 24 for each document that it needs.
 //
@@ -19,7 +20,9 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "node/view/row_patches.h"
 #include "node/view/summary_table.h"
 #include "replicator/content/inventory.h"
 #include "replicator/log/fold.h"
@@ -32,6 +35,7 @@ struct SummaryChanges {
   // Where the summaries come from before `touched` is applied to them.
   enum class Base : uint8_t { kNothing, kStored, kMemory } base = Base::kNothing;
   PackageChanges touched = PackageChanges(applied.index);
+  RowPatches patches = {};
   bool settings = false;  // the page's settings
   bool documents = false;
   bool loose_rows = false;  // rows that belong to no package
@@ -90,8 +94,11 @@ class SummaryUpdater {
 
   // Returns false if the table is not usable.
   Result<bool> Load(uint64_t as_of);
-  // Nothing: all packages.
-  std::optional<PackageNames> TouchedPackages(const PackageChanges& touched, bool loaded) const;
+  // Patches what it can, and returns the packages that must be summarized. Nothing: all of them.
+  Result<std::optional<PackageNames>> Patch(const SummaryChanges& changes, bool loaded,
+                                            const SummarizerOptions& options);
+  // Returns whether it differs from the one before.
+  Result<bool> Replace(TenderSummary summary);
   void Take(TenderSummary summary, uint64_t checksum);
   Result<uint64_t> CountLooseItems(const char* prefix, uint64_t most,
                                    const std::function<bool(const ItemVersion&)>& counts) const;

@@ -88,6 +88,12 @@ class DetailsReader {
     return {};
   }
 
+  std::vector<std::string> Prefixes() const {
+    std::vector<std::string> prefixes = keyed_by_code_;
+    for (const RowRule& rule : rules_) prefixes.push_back(rule.prefix);
+    return prefixes;
+  }
+
   // `only`: the one package that is walked; empty: all.
   Status Walk(const std::string& only, const std::function<bool()>& go_on) {
     TenderSummary* tender = nullptr;
@@ -238,6 +244,15 @@ Result<std::vector<TenderSummary>> SummarizeTenders(const Store& store,
   if (!going) return Status(Code::kCancelled, Msg("the node is stopping"));
   RETURN_IF_ERROR(details.Finish());
   return tenders;
+}
+
+Result<std::vector<std::string>> PrefixesOfDetailRows(const Store& store,
+                                                      const SummarizerOptions& options,
+                                                      const PageSettings& settings) {
+  std::vector<TenderSummary> none;
+  DetailsReader details(store, options, settings, &none);
+  RETURN_IF_ERROR(details.ReadRules());
+  return details.Prefixes();
 }
 
 // Another release may summarize differently, and a time without a zone is read in the node's.

@@ -44,6 +44,11 @@ Result<std::vector<TenderSummary>> SummarizeTenders(const Store& store,
                                                     const std::optional<PackageNames>& names,
                                                     const std::function<bool()>& go_on);
 
+// What the items of the rows begin with that give a code or a stage.
+Result<std::vector<std::string>> PrefixesOfDetailRows(const Store& store,
+                                                      const SummarizerOptions& options,
+                                                      const PageSettings& settings);
+
 // Identifies everything beside the records of a package on which its summary depends.
 NameId BasisOfSummaries(const PageSettings& settings, const PackageRules& rules);
 

@@ -50,7 +50,11 @@ void PackageChanges::TouchAll() {
 }
 
 bool PackageChanges::Touches(const std::string& package, const PackageContents& summary) const {
-  if (all_ || packages_.contains(package)) return true;
+  return packages_.contains(package) || TouchesFromOutside(summary);
+}
+
+bool PackageChanges::TouchesFromOutside(const PackageContents& summary) const {
+  if (all_) return true;
   // The record after a deletion, or the end of a renamed table, may show that the row only moved.
   if (summary.deleted && has_records_ && (tables_ || summary.last_index == after_)) return true;
   return std::cmp_less(names_.size(), summary.names.size())

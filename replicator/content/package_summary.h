@@ -81,6 +81,8 @@ class PackageChanges {
   // Whether the summary of `package` may differ between the two ends of the range. `summary` may be
   // from either end.
   bool Touches(const std::string& package, const PackageContents& summary) const;
+  // The same, but the package's own records do not count.
+  bool TouchesFromOutside(const PackageContents& summary) const;
 
  private:
   uint64_t after_;

@@ -7,7 +7,6 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
-#include <random>
 
 #include "node/view/catalog.h"
 #include "node/view/follower.h"
@@ -19,96 +18,10 @@
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"
 #include "tests/unit/node/memory_summaries.h"
+#include "tests/unit/node/view/random_office.h"
 
 namespace kembar {
 namespace {
-
-// Makes records about a few packages, numbers and files, so that they often meet.
-class RandomOffice {
- public:
-  explicit RandomOffice(uint32_t seed) : dice_(seed) {}
-
-  std::vector<Record> Next() {
-    const std::string package = "paket/" + Number(), item = "row/" + Table() + "/100" + Number();
-    const std::string file = "document/f" + Number(2) + "/" + Number();
-    switch (Below(12)) {
-      case 0:
-      case 1: return {Row(package, item)};
-      case 2: return {Deletion(package, item)};
-      case 3: return {Deletion(package, "row/public.paket/" + package.substr(6))};
-      case 4: {
-        Record own = Row(package, "row/public.paket/" + package.substr(6));
-        own.title = "Jalan " + Number();
-        own.unit = "Dinas " + Number();
-        own.value = Number() + "000";
-        return {own};
-      }
-      case 5: {  // the mapping moves the package's own row
-        const std::string own = "row/public.paket/" + package.substr(6);
-        return {Deletion(package, own), Row("paket/" + Number(), own)};
-      }
-      case 6: return {Holder(package, item, file)};
-      case 7: return {FileRow(file)};
-      case 8: return {Deletion(Below(3) == 0 ? package : kNoPackage, file, "documents/d")};
-      case 9: {
-        Record row = Row(package, item);
-        row.documents = {file};
-        return {row};
-      }
-      default: return {File(Below(4) == 0 ? package : kNoPackage, file)};
-    }
-  }
-  uint32_t Below(uint64_t limit) { return static_cast<uint32_t>(dice_() % limit); }
-
- private:
-  std::string Number(uint32_t limit = 3) { return std::to_string(Below(limit)); }
-  std::string Table() {
-    return std::array{"public.lelang_seleksi", "public.jadwal", "public.kode"}.at(Below(3));
-  }
-  static Record Deletion(const std::string& package, const std::string& item,
-                         const std::string& source = "postgres/db") {
-    return {.kind = RecordKind::kDelete, .source = source, .package = package, .item = item};
-  }
-  Record Row(const std::string& package, const std::string& item) {
-    const std::string payload = fmt::format(
-        R"({{"dtj_tglawal":"2026-01-01","dtj_tglakhir":"2026-02-1{}","thp_id":"{}","kode":"K{}"}})",
-        Number(), Number(), Number());
-    return {.source = "postgres/db", .package = package, .item = item, .payload = payload};
-  }
-  Record File(const std::string& package, const std::string& item) {
-    Document file{.path = item.substr(9), .size = Below(3)};
-    file.sha256 = Sha256({std::string(file.size, 'x')});
-    if (file.size > 0) file.chunks = {file.sha256};
-    return {
-        .source = "documents/d", .package = package, .item = item, .payload = EncodeDocument(file)};
-  }
-  Record Attached(const AttachmentName& name, const Attachment& attachment) {
-    if (Below(5) == 0) return Deletion(kNoPackage, AttachmentItem(name));
-    return {.source = "postgres/db",
-            .package = kNoPackage,
-            .item = AttachmentItem(name),
-            .payload = EncodeAttachment(attachment)};
-  }
-  Record Holder(const std::string& package, const std::string& row, const std::string& file) {
-    Attachment holds{row, package};
-    (Below(3) == 0 ? holds.watched.numbers : holds.numbers).push_back({"s.blob", Number()});
-    if (Below(4) == 0) holds.watched.documents = {file};
-    return Attached({HolderOfPackage(package), IdOfRow(row, false)}, holds);
-  }
-  Record FileRow(const std::string& file) {
-    const std::string number = Number();
-    Attachment row{"row/s.blob/" + number, kNoPackage};
-    if (Below(4) == 0) {
-      row.folder = file.substr(0, file.rfind('/') + 1);
-    } else {
-      row.document = file;
-      if (Below(2) == 0) row.stated.size = Below(3);
-    }
-    return Attached({HolderOfNumber("s.blob", number), IdOfRow(row.row, true)}, row);
-  }
-
-  std::mt19937 dice_;
-};
 
 std::vector<std::string> LinesOfTenders(const std::vector<TenderInfo>& tenders) {
   std::vector<std::string> lines;
@@ -306,6 +219,25 @@ TEST_P(SeededSummariesTest, EqualAFullPassAfterEveryRecord) {
   }
   EXPECT_GT(answered, steps * 3 / 4);
 }
+
+TEST_P(SeededSummariesTest, PatchedOnesEqualAFullPass) {
+  RandomOffice office(GetParam());
+  Append({.source = "postgres/db",
+          .package = kNoPackage,
+          .item = "mapping/postgres/db",
+          .payload = "# Kembar finds the codes of tenders in public.kode:kode\n"});
+  for (int count = 0; count < 250 && !HasFailure(); ++count) {
+    SCOPED_TRACE(count);
+    const bool restarts = office.Below(20) == 0;
+    if (restarts) Stop();
+    for (uint32_t left = 1 + office.Below(4); left > 0; --left) {
+      for (const Record& record : office.NextOfDailyWork()) Append(record);
+    }
+    if (restarts) Restart();
+    ExpectSameCounts();
+    EXPECT_TRUE(ExpectSameList(ReadContext(last_)));
+  }
+}
 INSTANTIATE_TEST_SUITE_P(Seeds, SeededSummariesTest, ::testing::Range(0U, 4U));
 
 TEST_F(SummariesTest, ARestartGoesOnFromTheTableAndFollowsWhatWasWrittenMeanwhile) {
@@ -318,6 +250,32 @@ TEST_F(SummariesTest, ARestartGoesOnFromTheTableAndFollowsWhatWasWrittenMeanwhil
   Restart();
   EXPECT_EQ(Count().rows, 7U + 1U);
   EXPECT_EQ(Count().incomplete, 1U);
+}
+
+TEST_F(SummariesTest, APlainRowIsAppliedWithoutReadingItsPackage) {
+  AppendRow("paket/1");
+  Count();
+  Stop();
+  Falsify([](TenderSummary* one) { one->items = 7; });  // a reading would correct this
+  Restart();
+  AppendRow("paket/1");
+  EXPECT_EQ(Count().rows, 7U);
+  Append({.source = "postgres/db", .package = "paket/1", .item = "row/s.t/2", .payload = "{}"});
+  EXPECT_EQ(Count().rows, 8U);
+  EXPECT_EQ(VerifySummaries(ReadContext(0), Always).code(), Code::kCorrupt);
+  AppendRow("paket/1");
+  EXPECT_EQ(Count().rows, 2U);
+}
+
+TEST_F(SummariesTest, ASummaryThatWasDamagedInTheTableIsNotPatched) {
+  AppendRow("paket/1");
+  for (const std::string key : {"ppaket/1", "rpaket/1"}) {
+    Count();
+    ASSERT_OK(summaries_.PutSummaries("tebo", {{key, summaries_.Of("tebo").at(key) + "x"}}));
+    AppendRow("paket/1");
+    ExpectSameCounts();
+    EXPECT_TRUE(ExpectSameList(ReadContext(last_))) << key;
+  }
 }
 
 TEST_F(SummariesTest, VerifyFindsAWrongSummaryAndTheCounterRebuildsIt) {
