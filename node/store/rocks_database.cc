@@ -119,7 +119,9 @@ rocksdb::DBOptions OptionsOf(const RocksDatabaseOptions& options) {
 
 rocksdb::ColumnFamilyOptions OptionsOf(Family which, const RocksDatabaseOptions& options) {
   rocksdb::ColumnFamilyOptions family;
-  family.write_buffer_size = options.write_buffer_bytes / 2;
+  // A family fills one buffer while it flushes another. The records get half of a node's budget,
+  // because the index and the chunks have databases of their own.
+  family.write_buffer_size = options.write_buffer_bytes / (which == Family::kLog ? 4 : 2);
   family.level_compaction_dynamic_level_bytes = true;
   rocksdb::BlockBasedTableOptions table = RocksTableLayout();
   table.block_cache = options.cache;

@@ -81,11 +81,13 @@ class AlarmJudge {
   }
   // Of these, what a person has accepted becomes a note.
   void RaiseAll(const std::vector<Alarm>& alarms) {
-    for (const Alarm& alarm : alarms) {
-      for (Alarm& part : accepted_ != nullptr ? accepted_->Split(alarm) : std::vector{alarm}) {
-        alarms_.emplace_back(std::move(part)).log = log_;
-      }
-    }
+    for (const Alarm& alarm : alarms) RaiseUnlessAccepted(alarm);
+  }
+  // An alarm may have a subject for each file of an office, so it is moved.
+  void RaiseUnlessAccepted(Alarm alarm) {
+    alarm.log = log_;
+    if (accepted_ == nullptr || accepted_->empty()) return alarms_.push_back(std::move(alarm));
+    for (Alarm& part : accepted_->Split(alarm)) alarms_.push_back(std::move(part));
   }
   // Raises an alarm that lasts until a person at this site acknowledges it for this occasion.
   void RaiseUntilAcknowledged(const LogFacts& log, Condition condition, const std::string& value,
@@ -215,7 +217,7 @@ class AlarmJudge {
     if (log.packages && log.packages->unassigned) {
       Alarm alarm{Condition::kFilesUnassigned, {std::to_string(log.packages->unassigned->size())}};
       alarm.subjects = *log.packages->unassigned;
-      RaiseAll({alarm});
+      RaiseUnlessAccepted(std::move(alarm));
     }
     if (!log.began_empty.empty() && facts_.not_mounted.empty()) {
       RaiseUntilAcknowledged(log, Condition::kBeganEmpty, log.began_empty, facts_.node_uuid);
@@ -243,7 +245,7 @@ class AlarmJudge {
     Alarm alarm{Condition::kPackagesIncomplete, {std::to_string(log.packages->incomplete)}};
     if (log.packages->lacks) alarm.subjects = *log.packages->lacks;
     const size_t first = alarms_.size();
-    RaiseAll({alarm});
+    RaiseUnlessAccepted(std::move(alarm));
     for (Alarm& part : std::span(alarms_).subspan(first)) {
       if (!is_filled || IsNote(part)) continue;
       part.subjects = SubjectNames(part.subjects);

@@ -23,10 +23,10 @@ inline bool SaysSiteIsFull(const Alarm& alarm) {
 }
 
 // The alarms of one node for metrics, hooks and gRPC: each full log also has one `log-stopped`.
-inline std::vector<Alarm> AlarmsForPrograms(const std::vector<Alarm>& alarms) {
-  std::vector<Alarm> all = alarms;
+inline std::vector<Alarm> AlarmsForPrograms(std::vector<Alarm> all) {
   std::set<std::string> logs;
-  for (const Alarm& alarm : alarms) {
+  for (size_t i = 0, given = all.size(); i < given; ++i) {
+    const Alarm& alarm = all[i];
     if (!SaysSiteIsFull(alarm) || !logs.insert(alarm.log).second) continue;
     const Msg why = alarm.condition == Condition::kNoSpace
                         ? Msg("{}: new records are refused", {alarm.Get(Field::kReason)})

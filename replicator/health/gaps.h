@@ -58,6 +58,7 @@ class AcceptedGaps {
   static constexpr size_t kGapsMax = 200'000;
 
   void Add(const GapConsent& acceptance);
+  bool empty() const { return gaps_.empty(); }
   // Returns one note for each person and reason that cover subjects of the alarm, and the alarm
   // with the other subjects, if there are any.
   std::vector<Alarm> Split(const Alarm& alarm) const;
