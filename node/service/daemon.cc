@@ -30,8 +30,8 @@
 #include <utility>
 
 #include "node/service/clock.h"
-#include "node/service/free_memory.h"
 #include "node/service/expendable_process.h"
+#include "node/service/free_memory.h"
 #include "node/service/language.h"
 #include "node/service/refusals.h"
 #include "node/service/users.h"

@@ -21,7 +21,7 @@ struct CountMarks {
   uint64_t package = 0;  // it may change a package
   uint64_t document = 0;
   uint64_t rows_copied = 0, files_copied = 0;  // they may end an initial sync
-  uint64_t row = 0;  // also one that belongs to no package
+  uint64_t row = 0;                            // also one that belongs to no package
 
   // Nothing is known about the records up to this one.
   static CountMarks Unread(uint64_t index) { return {index, index, index, index, index}; }

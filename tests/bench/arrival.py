@@ -9,6 +9,7 @@ import itertools
 import os
 import random
 import statistics
+import subprocess
 import tempfile
 import time
 from argparse import Namespace
@@ -19,14 +20,19 @@ from typing import Any, TypeVar
 
 import line
 import pg_server
-from cluster import wait_for
+from cluster import die_with_parent, wait_for
 from commit_times import follow_commits
 from line_office import LineOffice
 from office_tables import WIDE_ROWS
+from standstill import POLL_S, STANDSTILLS
 
 Row = dict[str, Any]
 Sent = tuple[str, float]  # an item, and when the application had written it
 Sample = TypeVar("Sample")
+
+VISITS = "CREATE TABLE kunjungan (id bigserial PRIMARY KEY, halaman text)"
+VISIT = "INSERT INTO kunjungan (halaman) VALUES ('beranda');"
+VISITS_A_SECOND = 10
 
 
 class Work:
@@ -71,14 +77,38 @@ def row(what: str, seconds: list[float]) -> Row:
             "worst_s": round(max(seconds), 2)}
 
 
+def after_bulk_job(office: LineOffice, rows: int, seconds: int) -> Row:
+    """Small commits go on all the time. The figures begin when both sites have the job's rows."""
+    server = office.server
+    with subprocess.Popen([f"{pg_server.bin_dir()}/pgbench", "-n", "-T", "86400", "-R", str(VISITS_A_SECOND), "-f", "-",
+                           server.dsn("epns")], stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True,
+                          env=server.environment(), preexec_fn=die_with_parent) as visitors:
+        try:
+            assert visitors.stdin
+            visitors.stdin.write(VISIT)
+            visitors.stdin.close()
+            server.sql("epns", f"INSERT INTO kunjungan (halaman) SELECT md5(n::text) FROM generate_series(1, {rows}) n")
+            confirmed = f"SELECT bool_and(confirmed_flush_lsn >= '{server.wal_position()}') FROM pg_replication_slots"
+            wait_for("both sites to have the rows", lambda: server.sql("epns", confirmed) == "t", 3600, poll_s=0.5)
+            stored = time.monotonic()
+            time.sleep(seconds + POLL_S)
+            assert visitors.poll() is None, "pgbench has ended"
+        finally:
+            visitors.kill()
+    standstill = STANDSTILLS.longest(stored)
+    assert standstill is not None, "the office has no recovery point"
+    return row(f"the longest standstill of the recovery point after a job of {rows} rows", [standstill])
+
+
 def arrival(args: Namespace) -> list[Row]:
-    assert args.seconds > 0 and args.bytes > 0, "--seconds and --bytes must be above 0"
+    assert min(args.seconds, args.bytes, args.rows) > 0, "--seconds, --bytes and --rows must be above 0"
     assert os.path.isdir(args.dir), f"--dir {args.dir} is no directory"
     assert not (missing := pg_server.absent() or line.absent()), missing
     tempfile.tempdir = args.dir
     with contextlib.ExitStack() as stack:
-        office = LineOffice(stack)
-        work = Work(stack, office)
+        office = LineOffice(stack, schema=VISITS)
+        following = stack.enter_context(contextlib.ExitStack())
+        work = Work(following, office)
         with ThreadPoolExecutor(3) as pool:
             bids = pool.submit(repeated, work.bid, 0.5, args.seconds)
             uploads = pool.submit(repeated, lambda: work.upload(args.bytes), 6, args.seconds)
@@ -89,5 +119,7 @@ def arrival(args: Namespace) -> list[Row]:
         before = office.wire.carried().payload
         late = work.delays([work.bid("".join(f"UPDATE uraian SET tahap = 1 WHERE id = {number + 1};"
                                              for number in range(WIDE_ROWS)))])
-        return [*rows, {**row(f"a commit after {WIDE_ROWS} updates of wide rows", late),
-                        "line_bytes_an_update": (office.wire.carried().payload - before) // WIDE_ROWS}]
+        rows.append({**row(f"a commit after {WIDE_ROWS} updates of wide rows", late),
+                     "line_bytes_an_update": (office.wire.carried().payload - before) // WIDE_ROWS})
+        following.close()  # it would take the processors from the bulk job
+        return [*rows, after_bulk_job(office, args.rows, args.seconds)]

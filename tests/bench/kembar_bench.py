@@ -159,7 +159,8 @@ def parse():
     large = local("large-office", "the initial sync, searches, a restart, capture and takeovers of an office with "
                                   "packages, each beside PostgreSQL's own tools; it needs root",
                   tables=(200, "tables of the database"), rate=(50, "transactions a second of the part capture"),
-                  seconds=(20, "how long the part capture lasts"))
+                  seconds=(20, "how long the part capture lasts"),
+                  rest=(60, "seconds between the initial sync and the look at the nodes' memory"))
     large.add_argument("--rows", type=int, nargs="+", default=[200_000, 2_000_000],
                        help="rows of each office; it has a twentieth as many files of 8 kB (200000 2000000)")
     parts = ["initial-sync", "restart", "questions", "capture", "cold", "warm"]
@@ -192,7 +193,8 @@ def parse():
           rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
           changed=(100_000, "rows that the UPDATE changes"))
     local("arrival", "the replication lag and the age of the recovery point on 5 Mbit/s; it needs root",
-          seconds=(60, "how long the office works"), bytes=(1_000_000, "bytes of an upload")
+          seconds=(60, "how long the office works, and works on after the bulk job"),
+          bytes=(1_000_000, "bytes of an upload"), rows=(300_000, "rows that the bulk job inserts")
           ).add_argument("--kembar-bin", help="the directory of kembard (default: that of this program)")
     deadline = local("deadline", "how soon bids are protected at a tender's deadline on a slow link, and which alarms "
                                  "are raised meanwhile; it needs root",
@@ -289,8 +291,9 @@ def main():
     modules["large-office"] = "large_office"
     by_build = getattr(args, "release", []) and not args.compares
     module = __import__(modules.get(args.command, "measure"))
+    from standstill import STANDSTILLS
     try:
-        measure = getattr(module, args.command.replace("-", "_"))
+        measure = STANDSTILLS.reported(getattr(module, args.command.replace("-", "_")))
         result = (results_by_build(measure, args) if by_build else
                   medians([measure(args) for _ in range(getattr(args, "repeat", 1))]))
     except (AssertionError, OSError, subprocess.SubprocessError) as error:

@@ -4,6 +4,7 @@
 Both figures of a ratio come from the same office in the same run. docs/internals/performance.md has the method."""
 import contextlib
 import re
+import time
 from argparse import Namespace
 from collections.abc import Callable
 from functools import partial
@@ -14,6 +15,7 @@ from builds import cpu_seconds, cpu_with_children
 from cluster import wait_for
 from measure import memory_of
 from office_tables import ROWS_OF_PACKAGE
+from standstill import STANDSTILLS
 from takeover_speed import PEERS, Disaster, Target, bytes_read, dump, open_office
 from years_office import LONGEST_S, POLL_S
 
@@ -22,6 +24,7 @@ Row = dict[str, Any]
 ROWS_OF_FILE = 20
 FILE_BYTES = 8_000
 NODE_LIMIT_MIB = 300
+STANDSTILL_LIMIT_S = 10
 SITES = {"tebo": "primary", "jambi": "mirror"}
 # A bidder joins a package, and a row two levels below another package changes.
 TRANSACTION = r"""\set package random(1, {packages})
@@ -82,6 +85,10 @@ class LargeOffice:
         office.capture_all()
         office.wait_at_rest()
         of_files = self._read()
+        if "initial-sync" in self._args.only:
+            time.sleep(self._args.rest)
+            rows += [row(f"memory of the {role} after the sync", "MiB", memory_of(office.cluster[site], "VmRSS"),
+                         "the limit", NODE_LIMIT_MIB) for site, role in SITES.items()]
         office.agent.terminate(LONGEST_S)
         self._note_peaks()
         for site in SITES:  # a start writes all that the node holds into its tables
@@ -124,9 +131,10 @@ class LargeOffice:
             return cpu_seconds([*office.nodes, office.agent]), cpu_with_children(office.server.process.pid)
 
         office.wait_at_rest()
-        before = used()
+        before, began = used(), time.monotonic()
         report = office.server.pgbench("epns", "-n", "-M", "prepared", "-c", "4", "-R", str(self._args.rate),
                                        "-T", str(seconds), "-f", office.path("work.sql"), seconds=seconds + 120)
+        standstill = STANDSTILLS.longest(began) or seconds  # no recovery point was seen
         office.wait_streamed()
         office.wait_at_rest()
         found = re.search(r"actually processed: (\d+)", report)
@@ -134,7 +142,8 @@ class LargeOffice:
         ours, theirs = (1e3 * (now - then) / done for now, then in zip(used(), before))
         office.tables = [table._replace(rows=table.rows + done) if table.name == "peserta" else table
                          for table in office.tables]
-        return [row("steady capture", "CPU ms a transaction", ours, "PostgreSQL", theirs)]
+        return [row("steady capture", "CPU ms a transaction", ours, "PostgreSQL", theirs),
+                row("longest standstill of the recovery point", "s", standstill, "the limit", STANDSTILL_LIMIT_S)]
 
     def takeovers(self) -> list[Row]:
         self._note_peaks()

@@ -224,9 +224,10 @@ def wait_at_rest(daemons):
     wait_for("the nodes to be at rest", at_rest, 3600)
 
 
-def memory_of(daemon):
+def memory_of(daemon, field="VmHWM"):
+    """The peak of its resident memory in MiB, or with VmRSS the present size."""
     with open(f"/proc/{daemon.process.pid}/status", encoding="ascii") as status:
-        return int(re.search(r"VmHWM:\s+(\d+)", status.read())[1]) // 1024
+        return int(re.search(rf"{field}:\s+(\d+)", status.read())[1]) // 1024
 
 
 def dump_and_restore(server):

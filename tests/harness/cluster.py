@@ -141,6 +141,7 @@ class Daemon:
     """A daemon of this project, with its folder, log and HTTP port."""
 
     PROGRAM = ""
+    observers = []  # each is called with every daemon that has started
 
     def __init__(self, name, folder):
         self.name, self.folder = name, folder
@@ -159,6 +160,8 @@ class Daemon:
                 [*self.launcher, program(self.PROGRAM), "--config", self.config_path, *options],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent,
                 env=dict(os.environ, **(env or {})))
+        for observer in self.observers:
+            observer(self)
         if wait:
             wait_for(f"{self.name} to listen", self._listens)
         return self

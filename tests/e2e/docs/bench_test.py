@@ -137,11 +137,12 @@ class Bench(ClusterTest):
 
     @unittest.skipIf(absent() or os.geteuid() != 0 or not shutil.which("rsync"), "it needs PostgreSQL, root and rsync")
     def test_large_office(self):
-        figures = self.bench("large-office", "--rows", 4000, "--tables", 10, "--seconds", 1, seconds=400)
+        figures = self.bench("large-office", "--rows", 4000, "--tables", 10, "--seconds", 1, "--rest", 1, seconds=400)
         rows = {row["what"]: row for row in figures}
         for what in ("initial sync of rows", "read by the mirror in the sync of rows", "a restart until counted",
                      "package list", "package find", "the page's first list", "steady capture", "cold takeover",
-                     "warm takeover", "peak memory of the mirror"):
+                     "warm takeover", "peak memory of the mirror", "memory of the mirror after the sync",
+                     "longest standstill of the recovery point"):
             row = rows[what]
             self.assertLess(0, row["ratio"], row)
             self.assertAlmostEqual(row["ratio"], row["value"] / row["base"], delta=0.01 + row["ratio"] / 50)
@@ -235,8 +236,11 @@ class Bench(ClusterTest):
 
     @unittest.skipIf(absent() or line.absent(), absent() or line.absent())
     def test_arrival(self):
-        commit, upload, moment, wide = self.bench("arrival", "--seconds", 3, "--bytes", 10_000, seconds=300)
-        for row in (commit, upload, moment, wide):
+        done = run(program("kembar-bench"), "--output", "json", "arrival", "--seconds", 3, "--bytes", 10_000,
+                   "--rows", 1_000, seconds=300)
+        self.assertRegex(done.err, r"longest standstill of the recovery point: \d+ s")
+        commit, upload, moment, wide, standstill = done.json()
+        for row in (commit, upload, moment, wide, standstill):
             self.assertTrue(0.03 <= row["median_s"] <= row["worst_s"], f"nothing is faster than the line: {row}")
         self.assertLess(4_000, wide["line_bytes_an_update"])
         say(f"arrival: {[commit, upload, moment, wide]}")

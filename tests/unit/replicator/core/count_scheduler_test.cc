@@ -181,7 +181,8 @@ TEST_F(CountSchedulerTest, ASyncOfFilesPostponesALongCountUntilItStallsOrForAMin
   scheduler_.SetBacklog("a", kLarge);
   scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   EXPECT_EQ(scheduler_.NextUs(), 10 * kS);
-  for (; now_us_ < 100 * kS && Begin().empty(); now_us_ += kS) scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
+  for (; now_us_ < 100 * kS && Begin().empty(); now_us_ += kS)
+    scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
   EXPECT_EQ(now_us_, 60 * kS);
   End("a", kMs);
   scheduler_.Postpone("a", now_us_, CountScheduler::Sync::kOfFiles);
