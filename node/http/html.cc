@@ -36,10 +36,15 @@ StateMark MarkOfArrival() {
   return {"arriving", "M2 0h12v3.5L9.7 8l4.3 4.5V16H2v-3.5L6.3 8 2 3.5Zm2 2v.7l4 4.2 4-4.2V2Z"};
 }
 
-StateMark MarkOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us) {
-  const Severity severity = SeverityOfPackage(package, stale_us);
-  const bool arriving = package.state == PackageState::kArriving && severity == Severity::kOk;
-  return arriving ? MarkOfArrival() : MarkOfSeverity(severity);
+StateMark MarkOfPackage(PackageSign sign) {
+  switch (sign) {
+    case PackageSign::kGood: return MarkOfSeverity(Severity::kOk);
+    case PackageSign::kNeutral:  // a ring
+      return {"neutral", "M8 1a7 7 0 1 0 .1 0Zm0 2a5 5 0 1 0 .1 0Z"};
+    case PackageSign::kArriving: return MarkOfArrival();
+    case PackageSign::kWarning: break;
+  }
+  return MarkOfSeverity(Severity::kWarning);
 }
 
 std::string CodeOf(Language language) { return language == Language::kEnglish ? "en" : "id"; }
@@ -127,9 +132,9 @@ void HtmlPage::ReloadSoon() {
   out_.insert(out_.find("<title>"), "<meta http-equiv=refresh content=5>");
 }
 
-void HtmlPage::Begin(Severity worst, const std::string& title, const std::string& below,
+void HtmlPage::Begin(const std::string& state, const std::string& title, const std::string& below,
                      const MsgPattern& search, const std::string& log) {
-  Head(SeverityWord(worst, language) + ": " + title);
+  Head(state + ": " + title);
   Html("<header><div><h1>{}</h1><p class=dim>{}</p></div>\n", {title, below});
   if (!search.english.empty()) {
     Html(R"(<form role=search action="./"><label>{}<input type=search name=q value="{}"></label>)",
@@ -181,13 +186,13 @@ void HtmlPage::State(Severity severity, const std::string& text) {
   AddState(MarkOfSeverity(severity), text, this);
 }
 
-void HtmlPage::VerdictOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us,
-                                const std::string& sentence) {
-  AddVerdict(MarkOfPackage(package, stale_us), StateWord(package, stale_us), sentence, this);
+void HtmlPage::Verdict(const PackageVerdict& verdict) {
+  AddVerdict(MarkOfPackage(verdict.sign), TextIn(language, verdict.word),
+             TextIn(language, verdict.sentence), this);
 }
 
-void HtmlPage::StateOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us) {
-  AddState(MarkOfPackage(package, stale_us), StateWord(package, stale_us), this);
+void HtmlPage::State(const PackageVerdict& verdict) {
+  AddState(MarkOfPackage(verdict.sign), TextIn(language, verdict.word), this);
 }
 
 void HtmlPage::Arriving(const std::string& text) { AddState(MarkOfArrival(), text, this); }

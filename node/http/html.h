@@ -44,7 +44,11 @@ class HtmlPage : public PageWording {
   // Begins a page that shows a state: its title with the worst severity, a line below it, and a
   // field that searches in `log`. Without `search`, there is no such field.
   void Begin(Severity worst, const std::string& title, const std::string& below,
-             const MsgPattern& search = {}, const std::string& log = {});
+             const MsgPattern& search = {}, const std::string& log = {}) {
+    Begin(SeverityWord(worst, language), title, below, search, log);
+  }
+  void Begin(const std::string& state, const std::string& title, const std::string& below,
+             const MsgPattern& search, const std::string& log);
   // Makes the browser load the page again after a few seconds. Call it after Head or Begin.
   void ReloadSoon();
   // Ends the page with a line of facts and with links. `account`: who can log out; may be null.
@@ -66,10 +70,9 @@ class HtmlPage : public PageWording {
   // Begins the most prominent part of the page: a word and a sentence. EndSection ends it.
   void Verdict(Severity severity, const std::string& word, const std::string& sentence);
   void State(Severity severity, const std::string& text);
-  // The same two for a package. One that is arriving looks neither complete nor in trouble.
-  void VerdictOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us,
-                        const std::string& sentence);
-  void StateOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us);
+  // The same two for a package.
+  void Verdict(const PackageVerdict& verdict);
+  void State(const PackageVerdict& verdict);
   // Like State, for something that is on its way.
   void Arriving(const std::string& text);
   // Says whom to call, with a link for each telephone number.

@@ -10,6 +10,7 @@
 #include "node/service/clock.h"
 #include "replicator/base/decimal.h"
 #include "replicator/log/items.h"
+#include "replicator/text/package_choice.h"
 
 namespace kembar {
 namespace {
@@ -117,20 +118,20 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
   Result<TenderInfo> named = Tender(typed);
   if (named.ok() || named.status().code() != Code::kNotFound) return named;
   ASSIGN_OR_RETURN(const Seen seen, Tenders());
-  std::vector<const TenderInfo*> found, coded;
-  for (const TenderInfo* tender : seen.tenders) {
-    if (tender->package.ends_with("/" + typed)) found.push_back(tender);
-    if (std::ranges::count(tender->codes, typed) > 0) coded.push_back(tender);
+  std::vector<PackageCandidate> candidates;
+  candidates.reserve(seen.tenders.size());
+  for (const TenderInfo* one : seen.tenders)
+    candidates.push_back({one->Label(), one->codes, one->former_codes, one->gone, one->regrouped});
+  Result<ChosenPackage> chosen = ChoosePackage(candidates, typed);
+  if (chosen.status().code() == Code::kNotFound) {
+    ASSIGN_OR_RETURN(const auto with_row,
+                     TendersWithKey(context, seen.tenders, typed, WhileReaderWaits()));
+    candidates.clear();
+    for (const TenderInfo* one : with_row) candidates.push_back({one->Label(), {typed}});
+    chosen = ChoosePackage(candidates, typed);
   }
-  if (found.empty()) found = coded;
-  if (found.empty()) {
-    ASSIGN_OR_RETURN(found, TendersWithKey(context, seen.tenders, typed, WhileReaderWaits()));
-  }
-  if (found.empty()) return NoSuchPackage(typed);
-  if (found.size() == 1) return Tender(found.front()->package);
-  return Status(Code::kInvalid,
-                Msg("there are {} and {}; which one?", {found[0]->package, found[1]->package}),
-                Msg("give the whole name"));
+  RETURN_IF_ERROR(chosen.status());
+  return Tender(chosen->package);
 }
 
 Result<std::vector<ShownDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
@@ -182,7 +183,7 @@ void SortByValue(std::vector<const TenderInfo*>* tenders) {
 
 void LinkToPackage(const LogAccess& access, const TenderInfo& tender, HtmlPage* page) {
   page->Link("package", {{"log", access.log()}, {"package", tender.package}},
-             TitleOfPackage(tender));
+             TextIn(page->language, TenderMsg(tender.Label())));
 }
 
 void LateDetails(HtmlPage* page) {

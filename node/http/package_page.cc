@@ -38,14 +38,16 @@ class PackagePage : HtmlPage {
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
     takeover_ = TakeoverNews::Of(access_, tender_.package);
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
-    Begin(SeverityOfPackage(tender_, access_.stale_us), TitleOfPackage(tender_),
+    const PackageVerdict verdict =
+        Judge(tender_, access_.stale_us, SitesOfPackage(access_.context, tender_));
+    Begin(TextIn(language, verdict.word), TitleOfPackage(tender_),
           Say(MsgPattern("As of {}, as {} sees it"),
               {DatedTimestamp(now_us), SiteName(access_.context.node)}),
           kSearchPackages, access_.log());
     Html("<nav>");
     Link("./", {{"log", access_.log()}}, "‹ " + access_.Office());
     Html("</nav>\n");
-    PackageVerdict();
+    VerdictSection(verdict);
     Facts();
     DocumentsSection();
     FormerSection();
@@ -54,10 +56,8 @@ class PackagePage : HtmlPage {
   }
 
  private:
-  void PackageVerdict() {
-    VerdictOfPackage(
-        tender_, access_.stale_us,
-        PackageSentence(tender_, access_.stale_us, SitesOfPackage(access_.context, tender_)));
+  void VerdictSection(const PackageVerdict& verdict) {
+    Verdict(verdict);
     if (tender_.regrouped) return EndSection();
     const UploadBacklog backlog = BacklogOf(Captures());
     const bool only_waits = IsBacklog(backlog.cause);
@@ -90,9 +90,10 @@ class PackagePage : HtmlPage {
                             : MsgPattern("What SPSE accepted later may be missing here.")));
     }
     Paragraph(access_.SilentSitesText(*this));
-    const Severity severity =
-        SeverityOfPackage(tender_, only_waits ? std::nullopt : access_.stale_us);
-    if (severity != Severity::kOk && !tender_.whole_here) Calls(access_.settings.calls);
+    const bool fine =
+        tender_.state == PackageState::kComplete || tender_.state == PackageState::kArriving;
+    if ((!fine || (access_.stale_us && !only_waits)) && !tender_.whole_here)
+      Calls(access_.settings.calls);
     EndSection();
   }
 

@@ -84,7 +84,8 @@ class PackageList {
   }
   // The code that was typed, then the worst, then the open ones, then the newest.
   std::tuple<bool, bool, bool, bool, uint64_t> Rank(const TenderInfo& tender) const {
-    const bool typed = words_.size() == 1 && tender.Code() == words_.front();
+    const bool typed = words_.size() == 1 && (tender.Code() == words_.front() ||
+                                              std::ranges::count(tender.codes, words_.front()) > 0);
     return {!typed, !IsIn(tender, "incomplete"), !IsIn(tender, "at-risk"), !IsIn(tender, "open"),
             UINT64_MAX - tender.last_index};
   }
@@ -213,14 +214,16 @@ class PackageList {
     page_->BeginTable(headings);
     for (const TenderInfo* tender : tenders) {
       page_->Html("<tr><td>");
-      LinkToPackage(access_, *tender, page_);
-      page_->Html("<small>{}</small>", {page_->Say(MsgPattern("Code {}"), {tender->Code()}) +
-                                        (tender->unit.empty() ? "" : " · " + tender->unit)});
+      page_->Link("package", {{"log", access_.log()}, {"package", tender->package}},
+                  TitleOfPackage(*tender));
+      page_->Html("<small>{}</small>",
+                  {page_->Say(MsgPattern("Code {}"), {CodeOrKey(tender->Label())}) +
+                   (tender->unit.empty() ? "" : " · " + tender->unit)});
       if (stages) page_->Html("<td class=wide>{}", {page_->StageText(*tender, page_->now_us)});
       if (documents) page_->Html("<td class=\"n wide\">{}", {DocumentCount(*tender)});
       if (values) page_->Html("<td class=n>{}", {page_->Rupiah(tender->value)});
       page_->Html("<td class=w>");
-      page_->StateOfPackage(*tender, access_.stale_us);
+      page_->State(page_->Judge(*tender, access_.stale_us));
     }
     page_->Html("</table>\n");
   }

@@ -85,16 +85,17 @@ class StatementWriter : PageWording {
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
     std::string codes;
     for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
+    const PackageVerdict state =
+        Judge(tender, access_.stale_us, SitesOfPackage(access_.context, tender));
     StatementPart about{.facts = {{Say(MsgPattern("Package")), tender.title},
                                   {Say(MsgPattern("Tender code")), codes},
                                   {Say(MsgPattern("Package code")), tender.package},
                                   {Say(MsgPattern("Work unit")), tender.unit},
                                   {Say(MsgPattern("Value")), Rupiah(tender.value)},
                                   {Say(MsgPattern("Stage")), StageText(tender, now_us)},
-                                  {Say(MsgPattern("State")), StateWord(tender, access_.stale_us)}}};
+                                  {Say(MsgPattern("State")), TextIn(language, state.word)}}};
     std::erase_if(about.facts, [](const auto& fact) { return fact.second.empty(); });
-    about.paragraphs = {
-        PackageSentence(tender, access_.stale_us, SitesOfPackage(access_.context, tender))};
+    about.paragraphs = {TextIn(language, state.sentence)};
     for (const ShownDocument& document : documents) {
       if (IsLack(document.flaw)) about.paragraphs.push_back(FlawSentence(document));
     }

@@ -310,9 +310,13 @@ class StatusPage : HtmlPage {
     std::erase_if(notes, [this](const Alarm& note) { return note.log != log_; });
     if (notes.empty() || !SeesDetails()) return;
     Section(MsgPattern("Notes"), Say(MsgPattern("These ask nobody to act.")));
+    PackageLabels labels;
+    if (seen_.ok()) {
+      for (const TenderInfo* tender : seen_->tenders) labels[tender->package] = tender->Label();
+    }
     for (Alarm& note : notes) {
       if (!access_.ok()) note.subjects.clear();  // this reader is shown no packages
-      Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note)))) + ".");
+      Paragraph(SiteName(WithPlainNames(TextIn(language, NoteMsg(note, labels)))) + ".");
     }
     EndSection();
   }
@@ -362,12 +366,26 @@ class StatusPage : HtmlPage {
       if (!documents.ok()) return Say(FailurePattern(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
       return one ? FlawSentence(documents->front())
-                 : PackageSentence(tender, access_->stale_us, {});
+                 : TextIn(language, Judge(tender, access_->stale_us).sentence);
     });
+  }
+
+  // A backlog of uploads concerns only the packages whose files are in it.
+  void AwaitingPackages() {
+    CountAndValue stake;
+    const auto tenders =
+        Chosen([](const auto& one) { return one.state == PackageState::kArriving; }, &stake);
+    if (tenders.empty()) return;
+    Paragraph(
+        Say(MsgPattern("{} {package awaits|packages await} files:"), {Number(stake.packages)}));
+    NamePackages(tenders, "arriving", [](const TenderInfo&) { return std::string(); });
   }
 
   // What is at stake: the open tenders, or all packages where no schedule is known.
   void OpenTenders() {
+    if (!verdict_.reasons.empty() &&
+        std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause))
+      return AwaitingPackages();
     CountAndValue open, all;
     const auto tenders =
         Chosen([this](const auto& one) { return one.IsOpen(now_us, now_us); }, &open);

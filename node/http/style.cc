@@ -15,6 +15,7 @@ constexpr std::string_view kStyle = R"(
 --link:#8fbcf2;--ok:#72c596;--warn:#e8b25e;--bad:#ff938a;--pale-ok:#14251c;--pale-warn:#2b2212;
 --full:#8c1a16}}
 .ok{--c:var(--ok)}.warn{--c:var(--warn)}.bad{--c:var(--bad)}.arriving{--c:var(--link)}
+.neutral{--c:var(--dim)}
 *{box-sizing:border-box}
 body{margin:auto;max-width:72rem;padding:1rem;background:var(--bg);color:var(--ink);
 font:1rem/1.5 system-ui,sans-serif;font-variant-numeric:tabular-nums;overflow-wrap:anywhere}
@@ -36,7 +37,7 @@ details+details{margin-top:1rem;padding-top:1rem}
 
 .verdict{margin:1rem 0;padding:1rem 1.5rem;border-left:.5rem solid var(--c);
 background:var(--pale-ok)}
-.verdict.warn{background:var(--pale-warn)}.verdict.arriving{background:none}
+.verdict.warn{background:var(--pale-warn)}.verdict.arriving,.verdict.neutral{background:none}
 .verdict.bad{background:var(--full);border-color:var(--full);color:#fff;--c:#fff;--link:#fff}
 .verdict h2{font-size:clamp(1.375rem,1.1rem + 1.2vw,1.875rem);line-height:1.25;
 margin:.2rem 0 .5rem}
@@ -50,7 +51,7 @@ align-items:center}
 .steps{margin:.25rem 0;padding-left:1.5rem}
 .steps pre{margin:.2rem 0;padding:.25rem .75rem;border-left:3px solid var(--link);font-weight:600}
 .alarms{list-style:none;padding:0}[href^=tel]{font-weight:600;white-space:nowrap}
-.state{color:var(--c);font-weight:600}.state.ok{font-weight:400}
+.state{color:var(--c);font-weight:600}.state.ok,.state.neutral{font-weight:400}
 svg{width:1em;height:1em;margin-right:.4em;vertical-align:-.1em;fill:var(--c)}
 td .state,li .state{display:flex}td svg,li svg{flex:none;margin-top:.25em}
 

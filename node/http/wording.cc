@@ -141,59 +141,17 @@ std::string PageWording::StaffSentence(Alarm alarm, bool* cut) const {
   return WithoutLeftOut(AlarmText(alarm, language));
 }
 
-std::string PageWording::StateWord(const PackageInfo& package,
-                                   std::optional<int64_t> stale_us) const {
-  if (package.regrouped) return Say(MsgPattern("Regrouped"));
-  if (package.whole_here) return Say(MsgPattern("Complete at one site"));
-  switch (package.state) {
-    case PackageState::kComplete:
-      if (!stale_us) return Say(MsgPattern("Complete"));
-      if (*stale_us == 0) return Say(MsgPattern("Complete as far as recorded"));
-      return Say(MsgPattern("Complete up to {}"), {Timestamp(*stale_us)});
-    case PackageState::kIncomplete: return Say(MsgPattern("Incomplete"));
-    case PackageState::kUnproven: return Say(MsgPattern("Unproven"));
-    case PackageState::kArriving: return Say(MsgPattern("Arriving"));
-    case PackageState::kDeleted: return Say(MsgPattern("Deleted"));
-    case PackageState::kAtRisk: break;
-  }
-  return Say(MsgPattern("Perhaps at one site only"));
-}
-
-std::string PageWording::PackageSentence(const PackageInfo& package,
-                                         std::optional<int64_t> stale_us,
-                                         const std::vector<std::string>& sites) const {
-  if (package.regrouped) {
-    return Say(MsgPattern(
-        "This is no package any more, because Kembar now groups its rows in another way. "
-        "That is no deletion in SPSE."));
-  }
-  if (package.whole_here) {
-    return Say(MsgPattern("This package is complete in {}. No second site has a copy now."),
-               {Sites(sites)});
-  }
-  switch (package.state) {
-    case PackageState::kDeleted:
-      return Say(MsgPattern("This package was deleted in SPSE at {}."),
-                 {DatedTimestamp(package.last_time_us)});
-    case PackageState::kComplete:
-      return Say(stale_us ? MsgPattern("What Kembar has recorded of this package is stored in {}.")
-                          : MsgPattern("This package is complete in {}."),
-                 {TextIn(language, InSites(sites))});
-    case PackageState::kIncomplete:
-      if (package.missing_documents == 0) {
-        return Say(MsgPattern("A part of this package is damaged."));
-      }
-      return Say(MsgPattern("This package lacks {}."), {Documents(package.missing_documents)});
-    case PackageState::kUnproven:
-      return Say(MsgPattern("Nothing proves that the files of this package are all there."));
-    case PackageState::kArriving:
-      return Say(
-          MsgPattern(
-              "{} {file is|files are} on {its|their} way. Nobody needs to upload anything again."),
-          {Number(package.arriving_documents)});
-    case PackageState::kAtRisk: break;
-  }
-  return Say(MsgPattern("This package is perhaps at one site only."));
+PackageVerdict PageWording::Judge(const PackageInfo& package, std::optional<int64_t> stale_us,
+                                  const std::vector<std::string>& sites) const {
+  return VerdictOfPackage({.state = package.state,
+                           .regrouped = package.regrouped,
+                           .whole_here = package.whole_here,
+                           .missing_documents = package.missing_documents,
+                           .arriving_documents = package.arriving_documents,
+                           .deleted_us = package.last_time_us,
+                           .sites = sites,
+                           .stale_us = stale_us},
+                          now_us);
 }
 
 std::string PageWording::StageText(const TenderInfo& tender, int64_t time_us) const {
@@ -246,12 +204,6 @@ std::string WithPlainNames(std::string text) {
     if (who.ok()) text.replace(at, uri.size(), who->name + " (" + who->institution + ")");
   }
   return text;
-}
-
-Severity SeverityOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us) {
-  const bool fine =
-      package.state == PackageState::kComplete || package.state == PackageState::kArriving;
-  return fine && !stale_us ? Severity::kOk : Severity::kWarning;
 }
 
 const std::string& TitleOfPackage(const PackageInfo& package) {

@@ -11,6 +11,7 @@
 
 #include "node/view/tenders.h"
 #include "replicator/health/verdict.h"
+#include "replicator/text/package_verdict.h"
 
 namespace kembar {
 
@@ -69,11 +70,9 @@ class PageWording {
   // `cut` says so.
   std::string StaffSentence(Alarm alarm, bool* cut) const;
 
-  // "Complete", "Incomplete", "Deleted". `stale_us` is the answer of StaleRecoveryPoint.
-  std::string StateWord(const PackageInfo& package, std::optional<int64_t> stale_us) const;
-  // Whether the package is complete, and where. `sites` hold it whole.
-  std::string PackageSentence(const PackageInfo& package, std::optional<int64_t> stale_us,
-                              const std::vector<std::string>& sites) const;
+  // `stale_us` is the answer of StaleRecoveryPoint, and `sites` hold the package whole.
+  PackageVerdict Judge(const PackageInfo& package, std::optional<int64_t> stale_us,
+                       const std::vector<std::string>& sites = {}) const;
   // The name of the stage at this time; empty: the schedule is not known.
   std::string StageText(const TenderInfo& tender, int64_t time_us) const;
   // The own name of a document, or else its path, or else the number by which a row refers to it.
@@ -90,7 +89,6 @@ class PageWording {
 
 // Writes each "spiffe://tebo.go.id/person/siti" in the text as "siti (tebo.go.id)".
 std::string WithPlainNames(std::string text);
-Severity SeverityOfPackage(const PackageInfo& package, std::optional<int64_t> stale_us);
 // The title, or else the package's name.
 const std::string& TitleOfPackage(const PackageInfo& package);
 

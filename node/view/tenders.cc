@@ -129,8 +129,8 @@ Result<PageSettings> SettingsOfSummaries(const LogReadContext& context) {
 
 PackageLabel TenderInfo::Label(int64_t time_us) const {
   const TenderStage* const stage = deleted ? nullptr : StageAt(time_us);
-  return {package, codes.empty() ? "" : codes.back(), title, unit,
-          stage == nullptr ? 0 : stage->ends_us};
+  return {package, codes.empty() ? "" : codes.back(),     title,
+          unit,    stage == nullptr ? 0 : stage->ends_us, value};
 }
 
 std::string TenderInfo::Code() const {

@@ -35,15 +35,6 @@
 
 namespace kembar {
 
-enum class PackageState : uint8_t {
-  kComplete,    // all that it needs is whole here and at enough other sites
-  kIncomplete,  // a document that it needs is missing, is not whole here, or differs from its row
-  kAtRisk,      // not known to be whole at other sites, or not yet checked here
-  kUnproven,    // it would be complete, but nothing shows that its files are all there
-  kArriving,    // it lacks nothing but files that are on their way; see InventoryScope
-  kDeleted,     // see PackageInfo::deleted
-};
-
 // The documents that a package needs, its own and those of other packages that its rows refer to.
 struct NeededDocuments {
   std::vector<uint64_t> records;  // 0: the log does not have it, or no row names it

@@ -16,6 +16,7 @@ namespace {
 
 constexpr char kMarkBegins = '\t';
 constexpr size_t kNamesInNote = 5;
+constexpr size_t kTitlesInNote = 2;  // each takes a line
 constexpr size_t kReasonBytesMax = 1'000;
 
 bool CountsPackages(const Alarm& alarm) {
@@ -68,12 +69,16 @@ std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects) 
   return names;
 }
 
-Msg SubjectsMsg(const std::vector<std::string>& subjects, size_t names_max) {
+Msg SubjectsMsg(const std::vector<std::string>& subjects, size_t names_max,
+                const PackageLabels& labels) {
   std::vector<std::string> names = SubjectNames(subjects);
-  if (names.size() <= names_max) return Msg::Plain(Join(names, ", "));
-  const size_t more = names.size() - names_max;
-  names.resize(names_max);
-  return Msg::Plain(Join(names, ", ")) + " " + Msg("and {} more", {CountMsg(more)});
+  const size_t more = names.size() - std::min(names.size(), names_max);
+  names.resize(names.size() - more);
+  for (std::string& name : names) {
+    if (labels.contains(name)) name = TenderWithKeyMsg(labels.at(name)).English();
+  }
+  const Msg named = Msg::Plain(Join(names, labels.empty() ? ", " : "; "));
+  return more == 0 ? named : named + " " + Msg("and {} more", {CountMsg(more)});
 }
 
 std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, size_t bytes_max) {
@@ -92,10 +97,18 @@ std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, s
   return few;
 }
 
-Msg NoteMsg(const Alarm& note) {
+std::vector<std::string> PackagesInNote(const Alarm& note) {
+  if (!CountsPackages(note)) return {};
+  std::vector<std::string> names = SubjectNames(note.subjects);
+  names.resize(std::min(names.size(), kTitlesInNote));
+  return names;
+}
+
+Msg NoteMsg(const Alarm& note, const PackageLabels& labels) {
   Msg text = AlarmMsg(note);
   if (CountsPackages(note) && !note.subjects.empty()) {
-    text += ": " + SubjectsMsg(note.subjects, kNamesInNote);
+    text +=
+        ": " + SubjectsMsg(note.subjects, labels.empty() ? kNamesInNote : kTitlesInNote, labels);
   }
   if (note.accepted_by.empty()) return text;
   return Msg("{}; accepted by {}: {}", {text, note.accepted_by, note.reason});

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
+#include "replicator/text/package_label.h"
 
 namespace kembar {
 
@@ -29,14 +30,17 @@ std::string MarkedSubject(std::string_view name, std::string_view mark);
 bool IsLackedHere(const std::string& subject);
 // The names without their marks, each once, in the given order.
 std::vector<std::string> SubjectNames(const std::vector<std::string>& subjects);
-// "a, b and 7 more"
-Msg SubjectsMsg(const std::vector<std::string>& subjects, size_t names_max);
+// "a, b and 7 more". A package among `labels` is named with its tender code and title.
+Msg SubjectsMsg(const std::vector<std::string>& subjects, size_t names_max,
+                const PackageLabels& labels = {});
 // The first subjects that fit into `bytes_max`. One more, without a name, stands for the rest. It
 // changes whenever the rest does, so that a new subject is news also then.
 std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, size_t bytes_max);
 
 // The alarm's sentence, its subjects, and who has accepted it for which reason.
-Msg NoteMsg(const Alarm& note);
+Msg NoteMsg(const Alarm& note, const PackageLabels& labels = {});
+// The keys of the packages that NoteMsg names.
+std::vector<std::string> PackagesInNote(const Alarm& note);
 
 // The payload of the item AcknowledgedItem(node, AcceptanceKey(id)). All its versions count.
 struct GapConsent {

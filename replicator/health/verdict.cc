@@ -216,6 +216,10 @@ std::optional<int64_t> StaleRecoveryPoint(const LogFacts& log, const LogVerdict&
   const bool cut_off = mirror ? log.state == LogState::kNoPrimary
                               : std::cmp_less(answering, log.control.config.MirrorsOfQuorum());
   const bool alone = !mirror && std::ranges::none_of(log.peers, &PeerStatus::member);
+  return StaleRecoveryPoint(verdict, cut_off, alone);
+}
+
+std::optional<int64_t> StaleRecoveryPoint(const LogVerdict& verdict, bool cut_off, bool alone) {
   const auto is_old = [alone](const Evidence& one) {
     return !one.ok && (one.name.starts_with("capture/") || (one.name == "sites" && !alone));
   };

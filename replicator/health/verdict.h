@@ -70,6 +70,8 @@ LogVerdict VerdictOf(const NodeFacts& node, const std::string& log,
 // the recovery point is old, or too few sites answer. 0: no recovery point is known. Nothing: the
 // evidence is fresh.
 std::optional<int64_t> StaleRecoveryPoint(const LogFacts& log, const LogVerdict& verdict);
+// The same for a tool. `cut_off`: too few sites answer. `alone`: the log has no other member.
+std::optional<int64_t> StaleRecoveryPoint(const LogVerdict& verdict, bool cut_off, bool alone);
 
 // Whether this reason is evidence that is missing, and so no alarm of a node.
 bool IsGap(Condition condition);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// needed.h — what is known about a document that a package needs (docs/reference/mapping.md). The
-// enums have the order of those in tender.proto.
+// needed.h — the state of a package, and of a document that it needs (docs/reference/mapping.md).
+// The enums have the order of those in tender.proto.
 //
 // Thread-safety: values.
 #pragma once
@@ -11,6 +11,15 @@
 #include "replicator/base/digest.h"
 
 namespace kembar {
+
+enum class PackageState : uint8_t {
+  kComplete,    // all that it needs is whole here and at enough other sites
+  kIncomplete,  // a document that it needs is missing, is not whole here, or differs from its row
+  kAtRisk,      // not known to be whole at other sites, or not yet checked here
+  kUnproven,    // it would be complete, but nothing shows that its files are all there
+  kArriving,    // it lacks nothing but files that are on their way; see InventoryScope
+  kDeleted,     // see PackageInfo::deleted
+};
 
 // How the mapping tells which documents a package needs.
 enum class Assignment : uint8_t {

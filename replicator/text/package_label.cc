@@ -44,10 +44,18 @@ Msg TenderListItem(const PackageLabel& label, const Msg& below) {
   } else if (!label.code.empty()) {
     lines.push_back(Msg::Plain(PlainLine(label.package)));
   }
+  if (about.empty() && label.code.empty() && !below.empty()) return below + "\n";
   if (lines.empty()) return Msg::Plain(CodeOrKey(label)) + "\n";
   // A code is a value, and no part of the layout.
   const std::string marker = CodeOrKey(label) + "  ";
   return Msg::Plain(marker) + IndentedAfterFirstLine(Msg::Join(lines, "\n"), marker.size()) + "\n";
+}
+
+Msg TenderWithFactsItem(const PackageLabel& label, const std::vector<Msg>& facts) {
+  if (facts.empty()) return TenderListItem(label);
+  const bool key_leads = label.code.empty() && !(label.title + label.unit).empty();
+  const Msg key = key_leads ? Msg() : Msg::Plain(PlainLine(label.package)) + ": ";
+  return TenderListItem(label, key + Msg::Join(facts, ", "));
 }
 
 }  // namespace kembar

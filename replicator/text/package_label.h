@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "replicator/base/msg.h"
 
@@ -24,6 +25,7 @@ struct PackageLabel {
   std::string title = {};
   std::string unit = {};    // the work unit
   int64_t deadline_us = 0;  // the next end of a stage of its schedule
+  std::string value = {};   // in rupiah, an exact decimal
 };
 
 // The labels of some packages, by their keys.
@@ -43,5 +45,7 @@ Msg TenderWithKeyMsg(const PackageLabel& label);
 //   10024711000  Rehabilitasi Jalan (Dinas PU)
 //                paket/10024388000
 Msg TenderListItem(const PackageLabel& label, const Msg& below = {});
+// The same with one line of `facts` after the key, which is named only once.
+Msg TenderWithFactsItem(const PackageLabel& label, const std::vector<Msg>& facts);
 
 }  // namespace kembar

@@ -13,6 +13,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/join.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/access.h"
@@ -216,15 +217,17 @@ int Show(const CommandTraits& traits, const Context& context, const Result<Answe
   return Fail(traits, trouble, trouble.cause() == Cause::kWrongUsage ? kExitUsage : kExitFailed);
 }
 
-Result<Answer> RunCommand(const CommandLine::Run& run, const CommandTraits& traits,
-                          Context* context) {
+int RunAndShow(const CommandLine::Run& run, const CommandTraits& traits, Context* context) {
+  const LabelSource labels([context](const std::vector<std::string>& packages) {
+    return client::LabelsOrKeys(context->handle, packages);
+  });
   const auto losses = std::make_shared<client::DamageLosses>();
   const auto ignored = std::make_shared<client::IgnoredRecords>();
   if (traits.past_damage) context->handle = context->handle.PastDamage(losses);
   if (traits.restores) context->handle = context->handle.NotingIgnored(ignored);
   Result<Answer> answer = run(context);
   if (traits.restores && answer.ok()) NameIgnored(context->handle, ignored.get(), &*answer);
-  return WithLosses(std::move(answer), losses->list());
+  return Show(traits, *context, WithLosses(std::move(answer), losses->list()));
 }
 
 // A check that hangs may still use the command's context, so nothing is destroyed then.
@@ -588,7 +591,7 @@ int Main(int argc, char** argv) {
   if (!settled.ok() && !traits.despite_settings) return Fail(traits, settled, kExitUsage);
   Context context(std::move(globals), std::move(selected));
   if (OnlyReadsData(command)) context.handle = context.handle.NotAwaitingAbsentSites();
-  return EndCommand(Show(traits, context, RunCommand(line.RunOf(command), traits, &context)));
+  return EndCommand(RunAndShow(line.RunOf(command), traits, &context));
 }
 
 }  // namespace kembar::ctl

@@ -241,6 +241,23 @@ Result<restore::DocumentSnapshot> DocumentsToCompare(Context* context, const std
   return found;
 }
 
+std::string FilesByPackageText(const common::Json& json) {
+  std::vector<std::string> keys;
+  std::vector<const common::Json*> packages;
+  for (const char* group : {"missing", "differing", "extra"}) {
+    for (const common::Json& package : json[group]) {
+      keys.push_back(package["package"].get<std::string>());
+      packages.push_back(&package);
+    }
+  }
+  const PackageLabels labels = LabelSource::Ask(keys);
+  const Layout files = Rows("documents", "  DOCUMENT {path} | STATE {state} | WHAT {what}");
+  std::string text;
+  for (size_t i = 0; i < keys.size(); ++i)
+    text += Say(TenderWithKeyMsg(LabelIn(labels, keys[i]))) + "\n" + files(*packages[i]);
+  return text;
+}
+
 Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& options) {
   ASSIGN_OR_RETURN(const restore::DocumentSnapshot found, DocumentsToCompare(context, options.dir));
   ASSIGN_OR_RETURN(
@@ -251,10 +268,8 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
   Judge(found, &findings);
   common::Json json = FindingsJson(findings, found.referenced);
   const bool same = json["documents"]["identical"] == findings.size();
-  const Layout package = Stack(
-      {Line("{package}"), Rows("documents", "  DOCUMENT {path} | STATE {state} | WHAT {what}")});
   return Answer{std::move(json),
-                Stack({Each("missing", package), Each("differing", package), Each("extra", package),
+                Stack({FilesByPackageText,
                        Line("documents: {documents.identical} identical, {documents.differing} "
                             "differing, {documents.missing} missing, {documents.extra} extra")}),
                 same ? kExitOk : kExitFailed};
@@ -309,9 +324,8 @@ std::string CompareText(const common::Json& json) {
       packages.emplace_back(package).update({{"state", state}, {"what", WhatOf(package)}});
     }
   }
-  const Layout table = Rows(
-      "PACKAGE {package} | STATE {state} | TITLE {title} | VALUE {value:rupiah} | "
-      "WHAT {what}");
+  const Layout table =
+      Rows("PACKAGE {package} | STATE {state} | VALUE {value:rupiah} | WHAT {what}");
   const Layout rest = Stack({
       Each("tables",
            Stack(

@@ -20,6 +20,7 @@
 #include "tools/copies/import/text.h"
 #include "tools/copies/import_plan.h"
 #include "tools/kembarctl/commands.h"
+#include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {
 namespace {
@@ -48,8 +49,12 @@ class Importer {
     if (options_.manual()) {
       RETURN_IF_ERROR(ReadPackages(""));
       std::set<std::string> names;
-      for (const auto& [name, package] : packages_) names.insert(name);
-      import::ChoosePackages(names, files_);
+      import::TenderCodes codes;
+      for (const auto& [name, package] : packages_) {
+        names.insert(name);
+        for (const std::string& code : package.codes()) codes[code].push_back(name);
+      }
+      import::ChoosePackages(names, files_, codes);
       RETURN_IF_ERROR(ReadKnown());
       for (import::ImportFile& file : files_) {
         KeepItemsOfContracts(&file);
@@ -104,7 +109,8 @@ class Importer {
 
  private:
   Status ReadPackages(const std::string& prefix) {
-    const auto request = client::RequestFor<v1::ListPackagesRequest>(context_->handle.log());
+    auto request = client::RequestFor<v1::ListPackagesRequest>(context_->handle.log());
+    request.set_with_codes(options_.manual());
     const auto take = [&](const v1::ListPackagesResponse& answer) {
       for (const v1::Package& one : answer.packages()) {
         if (one.package().starts_with(prefix)) packages_[one.package()] = one;
@@ -398,16 +404,17 @@ Result<Answer> RunManualList(Context* context, const ManualOptions& options) {
 
 Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Primary());
+  ASSIGN_OR_RETURN(const std::string package,
+                   restore::PackageOrTyped(context->handle, options.package));
   ASSIGN_OR_RETURN(const Contracts contracts,
-                   ReadContracts({node, context->handle.log()}, options.package));
+                   ReadContracts({node, context->handle.log()}, package));
   const std::string key =
       ManualItem(options.contract).substr(std::string_view(kManualPrefix).size());
-  const auto found = contracts.find({options.package, key});
+  const auto found = contracts.find({package, key});
   if (found == contracts.end()) {
-    return Status(
-        Code::kNotFound,
-        Msg("no contract {} is recorded in package {}", {options.contract, options.package}),
-        Msg("see kembarctl manual list --all"));
+    return Status(Code::kNotFound,
+                  Msg("no contract {} is recorded in package {}", {options.contract, package}),
+                  Msg("see kembarctl manual list --all"));
   }
   common::Json json = ParseJson<common::Json>(found->second.entered.payload);
   if (!json.is_object()) json = {{"spse_code", ""}};  // it was never entered
@@ -418,9 +425,9 @@ Result<Answer> RunManualEntered(Context* context, const ManualOptions& options) 
     json = {
         {"entered_by", client::Actor()}, {"entered_at", JsonTime(WallUs())}, {"spse_code", code}};
     RETURN_IF_ERROR(
-        context->handle.Put(options.package, kEnteredPrefix + key, common::Dump(json)).status());
+        context->handle.Put(package, kEnteredPrefix + key, common::Dump(json)).status());
   }
-  json.update({{"package", options.package},
+  json.update({{"package", package},
                {"contract_number", options.contract},
                {"entered", true},
                {"changed", changed}});

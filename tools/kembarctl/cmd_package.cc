@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "node/service/reader_clock.h"
 #include "proto/wire/convert.h"
 #include "replicator/base/any_case.h"
 #include "replicator/base/bytes.h"
@@ -19,6 +20,7 @@
 #include "replicator/schema/row.h"
 #include "replicator/text/package_texts.h"
 #include "tools/common/client/needs.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/status/log_view.h"
@@ -36,21 +38,39 @@
 namespace kembar::ctl {
 namespace {
 
+PackageState StateOfPackage(const v1::Package& package) {
+  const v1::PackageState state = package.state();
+  if (state == v1::PACKAGE_STATE_UNSPECIFIED || !v1::PackageState_IsValid(state))
+    return PackageState::kAtRisk;
+  // An older node calls a package complete of which nothing is left.
+  const bool emptied = package.items() + package.documents() == 0 && package.last_index() != 0;
+  if (state == v1::PACKAGE_STATE_COMPLETE && emptied) return PackageState::kDeleted;
+  return FromProtoEnum<PackageState>(state);
+}
+
 std::string PackageStateText(const v1::Package& package) {
   if (package.regrouped()) return Msg("regrouped").English();
-  // An older node calls a package complete of which nothing is left.
-  const bool empty = package.items() + package.documents() == 0;
-  const bool emptied =
-      package.state() == v1::PACKAGE_STATE_COMPLETE && empty && package.last_index() != 0;
-  switch (emptied ? v1::PACKAGE_STATE_DELETED : package.state()) {
-    case v1::PACKAGE_STATE_DELETED: return Msg("deleted").English();
-    case v1::PACKAGE_STATE_COMPLETE: return Msg("complete").English();
-    case v1::PACKAGE_STATE_INCOMPLETE: return Msg("incomplete").English();
-    case v1::PACKAGE_STATE_AT_RISK: return "at-risk";
-    case v1::PACKAGE_STATE_UNPROVEN: return Msg("unproven").English();
-    case v1::PACKAGE_STATE_ARRIVING: return Msg("arriving").English();
-    default: return "unknown";
+  switch (StateOfPackage(package)) {
+    case PackageState::kDeleted: return Msg("deleted").English();
+    case PackageState::kComplete: return Msg("complete").English();
+    case PackageState::kIncomplete: return Msg("incomplete").English();
+    case PackageState::kUnproven: return Msg("unproven").English();
+    case PackageState::kArriving: return Msg("arriving").English();
+    case PackageState::kAtRisk: break;
   }
+  return package.state() == v1::PACKAGE_STATE_AT_RISK ? "at-risk" : "unknown";
+}
+
+common::LogView ViewOfLog(const Context& context) {
+  return common::MakeLogView(context.handle.cluster()->nodes(), context.handle.log());
+}
+
+// See StaleRecoveryPoint. An answer about an earlier time says nothing about today's SPSE.
+std::optional<int64_t> StaleSince(const Context& context) {
+  if (context.restore_target.IsGiven()) return std::nullopt;
+  const common::LogView view = ViewOfLog(context);
+  const auto members = std::ranges::count(view.nodes, true, &common::NodeRow::counts);
+  return StaleRecoveryPoint(view.verdict, view.state == v1::LOG_STATE_NO_PRIMARY, members < 2);
 }
 
 common::Json PackageJson(const v1::Package& package) {
@@ -88,7 +108,8 @@ common::Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
 Result<v1::ShowPackageRequest> Prepare(Context* context, const std::string& typed) {
   RETURN_IF_ERROR(context->handle.Open());
   auto request = client::RequestFor<v1::ShowPackageRequest>(context->handle.log());
-  ASSIGN_OR_RETURN(*request.mutable_package(), restore::FindPackageToShow(context->handle, typed));
+  ASSIGN_OR_RETURN(*request.mutable_package(),
+                   restore::CompletePackage(context->handle, typed, {.by_any_row = true}));
   ASSIGN_OR_RETURN(*request.mutable_as_of(), context->AsOf());
   return request;
 }
@@ -100,19 +121,47 @@ std::string PackageWord(const std::string& package) {
   return (package.size() > 1 && package.starts_with('-') ? "-- " : "") + ShellWord(package);
 }
 
-Answer ListAnswer(const std::vector<v1::Package>& packages) {
+// A pipe gets one line for each package. A terminal is too narrow for that.
+std::string PackageListText(common::Json list, const PackageLabels& labels) {
+  const bool piped = TerminalWidth() == 0;
+  std::string entries;
+  for (common::Json& one : list) {
+    const PackageLabel label = LabelIn(labels, one["package"].get<std::string>());
+    one["code"] = label.code.empty() ? "-" : label.code;
+    if (one["state"] == "at-risk") one["state"] = Msg("perhaps at one site only").English();
+    if (piped) continue;
+    std::vector<Msg> facts = {Msg::Finished(one["state"].get<std::string>())};
+    if (const auto missing = one["missing_documents"].get<uint64_t>(); missing > 0)
+      facts.push_back(Msg("lacks {} {document|documents}", {CountMsg(missing)}));
+    if (!label.value.empty()) facts.push_back(RupiahMsg(label.value));
+    entries += Say(TenderWithFactsItem(label, facts));
+  }
+  if (!piped) return entries;
+  return Rows(
+      "PACKAGE {package} | TENDER CODE {code} | TITLE {title} | UNIT {unit} | VALUE {value:rupiah} "
+      "| "
+      "MISSING {missing_documents} | STATE {state:word}")(list);
+}
+
+Answer ListAnswer(const Context& context, const std::vector<v1::Package>& packages) {
   const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
   const Layout next = Fixed(NextText("kembarctl package show " + code));
-  const Layout table = [](common::Json list) {
-    for (common::Json& one : list) {
-      if (one["state"] == "at-risk") one["state"] = Msg("perhaps at one site only").English();
-    }
-    return Rows(
-        "CODE {package} | PACKAGE {title} | UNIT {unit} | VALUE {value:rupiah} | "
-        "MISSING {missing_documents} | STATE {state:word}")(list);
+  PackageLabels labels;
+  for (const v1::Package& one : packages) labels[one.package()] = client::LabelOf(one);
+  const Layout table = [labels = std::move(labels)](const common::Json& list) {
+    return PackageListText(list, labels);
   };
+  const std::optional<int64_t> stale_us = StaleSince(context);
+  const auto is_complete = [](const v1::Package& one) {
+    return PackageStateText(one) == "complete";
+  };
+  Msg limit;
+  if (stale_us && std::ranges::any_of(packages, is_complete)) {
+    const PackageStanding complete{.state = PackageState::kComplete, .stale_us = stale_us};
+    limit = Msg("\"complete\" means: {}.", {VerdictOfPackage(complete, ReaderNowUs()).word}) + "\n";
+  }
   return Answer{common::ListOf(packages, PackageJson),
-                Stack({table, Line("{:size} {package|packages}"), If("", next)})};
+                Stack({table, Line("{:size} {package|packages}"), Fixed(limit), If("", next)})};
 }
 
 // `find`: the node searches for the filter's text as the page does.
@@ -122,6 +171,7 @@ Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFil
   v1::ListPackagesRequest search;
   search.set_with_arriving(true);
   search.set_find(find);
+  search.set_with_codes(context->globals.output != "json");
   search.set_with_deleted(find || !filter.packages.empty() ||
                           std::ranges::count(filter.states, "deleted") > 0 ||
                           std::ranges::count(filter.states, "regrouped") > 0);
@@ -136,7 +186,7 @@ Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFil
 
 Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(const auto packages, ListMatching(context, filter, /*find=*/false));
-  return ListAnswer(packages);
+  return ListAnswer(*context, packages);
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the names of vendors, and
@@ -221,7 +271,7 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
   if (std::ranges::any_of(found, deleted)) {
     Note(Msg("This list has packages that were deleted in SPSE."));
   }
-  if (!found.empty()) return ListAnswer(found);
+  if (!found.empty()) return ListAnswer(*context, found);
   return Status(Code::kNotFound,
                 Msg("no package has \"{}\" in its code, title, unit or vendor", {filter.text}),
                 Msg("try one word of the title. Done on paper? kembarctl import manual FILE.csv"));
@@ -312,9 +362,8 @@ void AddOwnNames(const v1::ShowPackageResponse& shown, common::Json* json) {
   }
 }
 
-UploadsState UploadsStateOf(const client::LogHandle& handle) {
+UploadsState UploadsStateOf(const common::LogView& view) {
   using enum Condition;
-  const common::LogView view = common::MakeLogView(handle.cluster()->nodes(), handle.log());
   const auto is_unrecorded = [](const common::AlarmRow& row) {
     constexpr Condition kSigns[] = {kSourceInDoubt, kCaptureBlocked, kCaptureFails, kWriterRefused,
                                     kDirectoryHidden};
@@ -353,10 +402,17 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
       lacks ? EarlierJson(*context, request.package(), request.as_of()) : common::Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
   AddFormerDocuments(*context, request.package(), request.as_of(), &json);
-  const UploadsState uploads = UploadsStateOf(context->handle);
+  const UploadsState uploads = UploadsStateOf(ViewOfLog(*context));
   json["backlog"] = common::BacklogJson(uploads.backlog);
-  return Answer{std::move(json),
-                PackageLayout(CaveatOf(shown.package()), FlawLines(shown), uploads)};
+  const PackageStanding standing{.state = StateOfPackage(shown.package()),
+                                 .regrouped = shown.package().regrouped(),
+                                 .missing_documents = shown.package().missing_documents(),
+                                 .arriving_documents = shown.package().arriving_documents(),
+                                 .stale_us = StaleSince(*context)};
+  return Answer{std::move(json), PackageLayout({.standing = standing,
+                                                .caveat = CaveatOf(shown.package()),
+                                                .flaws = FlawLines(shown),
+                                                .uploads = uploads})};
 }
 
 // ---- package history ---------------------------------------------------------------------------
@@ -426,7 +482,7 @@ Result<Answer> ShowPackage(Context* context, const std::string& package) {
 void AddPackageCommands(CommandLine* line) {
   const auto filter = std::make_shared<PackageFilter>();
   const auto o = std::make_shared<ShowOptions>();
-  constexpr MsgPattern kCodeHelp("Its code, such as 10074391000 or paket/10074391000");
+  constexpr MsgPattern kCodeHelp("Its tender code or its key, such as 10074391000 or paket/4711");
   line->Add("package", Msg("Show tender packages, now or at an earlier time"))
       .Is({.brief = MsgPattern("Is a package complete?")});
   line->Add("package list", Msg("All packages with title, value and state"), RunPackageList, filter)

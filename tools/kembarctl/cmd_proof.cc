@@ -121,7 +121,8 @@ Result<Answer> RunProve(Context* context, const ProveOptions& options) {
        {"withheld", file.withheld.size()},
        {"unsigned", file.unsigned_records},
        {"unreadable", file.unreadable_records}},
-      Stack({Line("{file} proves {records} {record|records} of {package}. Its rows can be read in "
+      Stack({Line("{file} proves {records} {record|records} of {package:tender}. Its rows can be "
+                  "read in "
                   "it."),
              If("withheld", Line("It lacks {withheld} records that also concern another package; "
                                  "--with-shared includes them.")),
@@ -179,7 +180,8 @@ void AddProofCommands(CommandLine* line) {
   line->Add("prove", Msg("Write the proof of a package's documents and rows, for an auditor"),
             RunProve, p)
       .Is({.brief = MsgPattern("Write the proof of a package")})
-      .Option("--package", &p->package, Msg("The package, or its code"), kRequired)
+      .Option("--package", &p->package,
+              Msg("Its tender code or its key, such as 10074391000 or paket/4711"), kRequired)
       .Option("--to", &p->to, Msg("The file to write"), kRequired)
       .Option("--with-shared", &p->with_shared,
               Msg("Also prove files that are recorded in another package; this reveals its name"))

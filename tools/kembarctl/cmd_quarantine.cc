@@ -17,6 +17,7 @@
 #include "tools/kembarctl/losses.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/office/switching/late_data.h"
+#include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {
 namespace {
@@ -81,7 +82,8 @@ Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptio
           {Rows(
                "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Fixed(office::LateText(history, options.package)), Line("{:size} in quarantine"),
+           Fixed(office::LateText(context->handle, history, options.package)),
+           Line("{:size} in quarantine"),
            Fixed(options.package.empty() ? office::LateAboveText(history) : Msg()),
            unfinished.empty() ? AfterQuarantineList(*context) : Fixed(unfinished)})};
 }
@@ -140,7 +142,12 @@ void AddQuarantineCommands(CommandLine* line) {
   line->Add("quarantine", Msg("Records that a failover removed from a log and kept"));
   const auto o = std::make_shared<office::QuarantineOptions>();
   const auto add = [line, o](const std::string& name, MsgPattern about, auto run) {
-    line->Add("quarantine " + name, about, run, o)
+    const auto with_key = [run, o](Context* context) -> Result<Answer> {
+      office::QuarantineOptions options = *o;
+      ASSIGN_OR_RETURN(options.package, restore::PackageOrTyped(context->handle, o->package));
+      return run(context, options);
+    };
+    line->Add("quarantine " + name, about, with_key)
         .Option("--of", &o->node, Msg("The site that keeps them (default: all)"))
         .Option("--id", &o->id, Msg("The quarantine's number there (default: all)"))
         .Option("--package", &o->package, Msg("Only records of this package"));

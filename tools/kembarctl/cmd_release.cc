@@ -90,6 +90,22 @@ common::Json ErasureDetailsJson(const v1::ReleaseInfo& erasure) {
   return json;
 }
 
+// A signer may lack the right to read tender codes, but the order has the titles.
+std::string ErasedPackagesText(const common::Json& json) {
+  std::vector<std::string> keys;
+  for (const common::Json& one : json["packages"])
+    keys.push_back(one["package"].get<std::string>());
+  const PackageLabels labels = LabelSource::Ask(keys);
+  std::string text;
+  for (common::Json one : json["packages"]) {
+    PackageLabel label = LabelIn(labels, one["package"].get<std::string>());
+    label.title = one["title"].get<std::string>();
+    one["tender"] = TenderWithKeyMsg(label);
+    text += Line("- {tender}, last changed at {last_change:time}")(one);
+  }
+  return text;
+}
+
 // The person who orders and each signer read this before they confirm. No package is left out, and
 // no file either if the order concerns a package.
 void ShowWhatIsErased(common::Json json) {
@@ -112,8 +128,7 @@ void ShowWhatIsErased(common::Json json) {
           Stack(
               {Line("They have belonged to these packages. A lost bid is also a file that SPSE no "
                     "longer has, so ask the committee first:"),
-               Each("packages",
-                    Line("  {package}, last changed at {last_change:time}: {title}"))})),
+               ErasedPackagesText})),
        If("other_paths", Stack({Line("{shared_bytes:bytes} of the same content stay, because these "
                                      "paths have it too:"),
                                 Each("other_paths", Line("  {path}")),

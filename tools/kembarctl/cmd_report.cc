@@ -8,6 +8,7 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
 #include "tools/kembarctl/page_commands.h"
+#include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {
 namespace {
@@ -70,7 +71,6 @@ Result<Answer> ReportOfOldNode(Context* context, const ReportOptions& options) {
 
 Result<v1::StatementRequest> StatementRequestOf(const ReportOptions& options) {
   v1::StatementRequest request;
-  request.set_package(ReadableText(options.package));
   request.set_html(options.format == "html");
   request.set_indonesian(ReaderLanguage() == Language::kIndonesian);
   if (!options.from.empty()) {
@@ -88,6 +88,10 @@ Result<Answer> RunReport(Context* context, const ReportOptions& options) {
   ASSIGN_OR_RETURN(v1::StatementRequest request, StatementRequestOf(options));
   RETURN_IF_ERROR(context->handle.Open());
   request.set_log(context->handle.log());
+  // The node also takes the key of any row.
+  ASSIGN_OR_RETURN(const std::string package,
+                   restore::PackageOrTyped(context->handle, options.package));
+  request.set_package(ReadableText(package));
   const std::string& at = context->selected.at;
   ASSIGN_OR_RETURN(const client::NodeView* const view,
                    at.empty() ? context->handle.BestNode() : context->handle.Site(at));

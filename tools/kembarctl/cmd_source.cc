@@ -85,7 +85,7 @@ Result<Answer> RunSourceLeave(Context* context, const SourceMoveOptions& options
   };
   return Answer{{{"sources", common::ListOf(left.sources, json)},
                  {"slot", common::OrNull(!left.slot.empty(), left.slot)}},
-                Stack({Fixed(office::LateText(left.late)),
+                Stack({Fixed(office::LateText(context->handle, left.late)),
                        Line("This server has no agent any more. If kembard runs "
                             "here, it goes on as a mirror.")})};
 }

@@ -245,7 +245,8 @@ Result<Answer> RunAcknowledge(Context* context, const AcknowledgeOptions& option
     if (gaps.empty() && alarm.key().empty()) continue;
     if (!gaps.empty()) {
       acceptance.gaps.insert(acceptance.gaps.end(), gaps.begin(), gaps.end());
-      shown.push_back(NoteMsg(*FromProto(alarm)));
+      const Alarm gap = *FromProto(alarm);
+      shown.push_back(NoteMsg(gap, LabelSource::Ask(PackagesInNote(gap))));
     } else if (alarm.key().starts_with(kSignedAlarmKeys)) {
       RETURN_IF_ERROR(AcknowledgeAtNode(context, view.address, alarm.key()));
     } else {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/service/reader_clock.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/file_names.h"
 #include "tools/kembarctl/deletions.h"
@@ -34,23 +35,43 @@ std::string MissingFileAdvice(const std::string& file, const UploadsState& uploa
                       : Say("ask the committee to upload {} again in SPSE.", {file}));
 }
 
-std::string ShowText(const common::Json& json, const std::string& caveat, const std::string& flaws,
-                     const UploadsState& uploads) {
-  const common::Json& deleted = json["deleted"];
-  const bool has_both = json["unit"] != common::Json("") && json["value"] != common::Json("");
-  const Layout unit_and_value =
-      has_both ? Line("{unit}, {value:rupiah}")
-               : Stack({If("unit", Line("{unit}")), If("value", Line("{value:rupiah}"))});
-  const Layout title =
-      If("title", Stack({Line("\n{title}"), unit_and_value, Fixed(std::string("\n"))}));
-  const std::string unasked = Each("sites", If("error", Line("{name}: {error}")))(json);
-  if (json["state"] == "regrouped") {
-    return Say("This is no package any more, because Kembar now groups its rows in another way. "
-               "That is no deletion in SPSE.") +
-           "\n" + unasked + title(json);
+// The title and the work unit are those of the time that was asked for.
+std::string TenderBlock(const common::Json& json) {
+  const std::string package = json["package"], value = json["value"];
+  PackageLabel label = LabelIn(LabelSource::Ask({package}), package);
+  label.title = json["title"].get<std::string>();
+  label.unit = json["unit"].get<std::string>();
+  std::vector<Msg> facts;
+  if (!value.empty()) facts.push_back(RupiahMsg(value));
+  return "\n" + Say(TenderWithFactsItem(label, facts)) + "\n";
+}
+
+// A terminal has room to count the documents that all `asked` sites store `whole`.
+std::string VerdictLines(const ShownPackage& package, uint64_t whole, size_t documents,
+                         const std::vector<std::string>& asked) {
+  const PackageState state = package.standing.state;
+  const PackageVerdict verdict = VerdictOfPackage(package.standing, ReaderNowUs());
+  if (state == PackageState::kUnproven) return Say("Unproven: {}", {package.caveat});
+  if (state == PackageState::kDeleted || package.standing.regrouped) return Say(verdict.sentence);
+  Msg detail = verdict.sentence;
+  if (state != PackageState::kArriving && documents > 0) {
+    detail = Msg("{} of {} documents are stored in {}.",
+                 {CountMsg(whole), CountMsg(documents), ListSites(asked)});
+  } else if (state == PackageState::kComplete || state == PackageState::kAtRisk) {
+    detail = Msg("This package has no documents.");
   }
+  const Msg line = verdict.word + ": " + detail;
+  return Say(line) + (package.caveat.empty() ? "" : "\n" + package.caveat);
+}
+
+std::string ShowText(const common::Json& json, const ShownPackage& package) {
+  const UploadsState& uploads = package.uploads;
+  const common::Json& deleted = json["deleted"];
+  const std::string title = TenderBlock(json);
+  const std::string unasked = Each("sites", If("error", Line("{name}: {error}")))(json);
+  if (package.standing.regrouped) return VerdictLines(package, 0, 0, {}) + "\n" + unasked + title;
   if (!deleted.is_null() && deleted["whole"] == true) {
-    return DeletionText(deleted) + unasked + title(json) + UnseenDeletionsText(deleted) +
+    return DeletionText(deleted) + unasked + title + UnseenDeletionsText(deleted) +
            DeletionAdvice(deleted);
   }
   std::vector<std::string> asked;  // without those that do not answer, or refuse
@@ -74,30 +95,12 @@ std::string ShowText(const common::Json& json, const std::string& caveat, const 
     if (sites.size() == asked.size() && !flaw.ends_with("differs") && flaw != "emptied") ++whole;
     if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
   }
-  const std::initializer_list<Msg::Value> counts = {CountMsg(whole), CountMsg(files.size()),
-                                                    ListSites(asked)};
-  std::string text =
-      files.empty()                 ? Say("This package has no documents.")
-      : json["state"] == "complete" ? Say("Complete: {} of {} documents are stored in {}.", counts)
-      : json["state"] == "at-risk" && whole == files.size()
-          ? Say("Perhaps at one site only: {} of {} documents are stored in {}.", counts)
-          : Say("Incomplete: {} of {} documents are stored in {}.", counts);
-  if (json["state"] == "deleted") {
-    text = Say("This package was deleted in SPSE, but some of its rows or files are left.");
-  } else if (json["state"] == "arriving") {
-    text = Say("Arriving") + ": " +
-           Say("{} {file is|files are} on {its|their} way. Nobody needs to upload anything again.",
-               {CountMsg(json["arriving_documents"].get<uint64_t>())});
-  } else if (json["state"] == "unproven" || (files.empty() && json["assignment"] == "none")) {
-    text = Say("Unproven: {}", {caveat});
-  } else if (!caveat.empty()) {
-    text += "\n" + caveat;
-  }
-  const bool waits = json["arriving_documents"] != 0 && uploads.backlog.bytes != 0;
+  std::string text = VerdictLines(package, whole, files.size(), asked);
+  const bool waits = package.standing.arriving_documents != 0 && uploads.backlog.bytes != 0;
   if (waits) text += "\n" + Say(BacklogMsg(uploads.backlog));
   text +=
-      "\n" + flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) + unasked +
-      title(json) +
+      "\n" + package.flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) +
+      unasked + title +
       Rows(
           "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest:extra} | "
           "STORED IN {sites}")(files);
@@ -115,10 +118,9 @@ std::string ShowText(const common::Json& json, const std::string& caveat, const 
 
 }  // namespace
 
-Layout PackageLayout(std::string caveat, std::string flaws, UploadsState uploads) {
-  const Layout text = [caveat = std::move(caveat), flaws = std::move(flaws),
-                       uploads](const common::Json& json) {
-    return ShowText(json, caveat, flaws, uploads);
+Layout PackageLayout(ShownPackage package) {
+  const Layout text = [package = std::move(package)](const common::Json& json) {
+    return ShowText(json, package);
   };
   return Stack({text, Each("items", If("payload", Line("\n{item}:\n{payload}")))});
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "replicator/health/upload_backlog.h"
+#include "replicator/text/package_verdict.h"
 #include "tools/kembarctl/terminal/layout.h"
 
 namespace kembar::ctl {
@@ -18,7 +19,13 @@ struct UploadsState {
   bool unrecorded = false, stopped = false;
 };
 
-// `caveat` and `flaws` are in the reader's language (package_needs.h).
-Layout PackageLayout(std::string caveat, std::string flaws, UploadsState uploads);
+// What the JSON of the answer does not say.
+struct ShownPackage {
+  PackageStanding standing;
+  std::string caveat = {}, flaws = {};  // in the reader's language (package_needs.h)
+  UploadsState uploads = {};
+};
+
+Layout PackageLayout(ShownPackage package);
 
 }  // namespace kembar::ctl

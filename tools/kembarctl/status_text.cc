@@ -109,7 +109,7 @@ std::string AlarmOf(const common::AlarmRow& row, const common::LogView& view) {
       if (FindRow(view, value) != nullptr) value = SiteName(value);
       if (i < fields.size() && fields.begin()[i] == Field::kExamples) value = ShownPath(value);
     }
-    text = Say(NoteMsg(alarm));
+    text = Say(NoteMsg(alarm, LabelSource::Ask(PackagesInNote(alarm))));
   }
   // An alarm that all sites raise needs no site names, and neither does one that begins with its
   // site.

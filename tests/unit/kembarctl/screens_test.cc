@@ -417,12 +417,10 @@ common::Json StoredDocument(const std::string& path, int64_t time_us, uint64_t b
 }
 
 common::Json PackageStoredIn(const std::vector<std::string>& sites) {
-  common::Json json = {{"title", "Jembatan Sumay"},
-                       {"unit", "Dinas PUPR"},
+  common::Json json = {{"package", "paket/10024518000"},
+                       {"title", "Pembangunan Jembatan Gantung Desa Sumber Sari Kec. Muara Tabir"},
+                       {"unit", "DINAS PEKERJAAN UMUM DAN PENATAAN RUANG"},
                        {"value", "625000000"},
-                       {"state", "complete"},
-                       {"assignment", "by-rows"},
-                       {"arriving_documents", 0},
                        {"rows", 9U},
                        {"deleted", nullptr},
                        {"earlier", nullptr}};
@@ -437,20 +435,24 @@ common::Json PackageStoredIn(const std::vector<std::string>& sites) {
 }
 
 TEST_F(GoldenScreens, PackageShow) {
+  const LabelSource labels([](const std::vector<std::string>& packages) {
+    return PackageLabels{{packages.at(0), {packages.at(0), "10024875000"}}};
+  });
   Expect("package-complete", [] {
-    return PackageLayout("", "", {})(PackageStoredIn({"jambi", "tebo"}));
+    return PackageLayout({{.state = PackageState::kComplete}})(PackageStoredIn({"jambi", "tebo"}));
   });
   common::Json json = PackageStoredIn({"jambi"});
   const std::string item = std::string("document/") + kLostBid;
-  json["state"] = "incomplete";
   json["sites"].push_back({{"name", "tebo"}, {"error", Msg("nothing listens there")}});
   json["items"].push_back(
       {{"item", item}, {"missing", true}, {"stored_in", common::Json::array()}});
   NeededDocument lost;
   lost.item = item;
   lost.flaw = Flaw::kNoFile;
-  Expect("package-incomplete",
-         [&] { return PackageLayout("", Say(FlawMsg(lost)) + "\n", {})(json); });
+  Expect("package-incomplete", [&] {
+    return PackageLayout({.standing = {.state = PackageState::kIncomplete},
+                          .flaws = Say(FlawMsg(lost)) + "\n"})(json);
+  });
 }
 
 }  // namespace

@@ -12,7 +12,8 @@ PackageLabel LabelOf(const v1::Package& package) {
           .code = package.codes().empty() ? "" : package.codes(package.codes_size() - 1),
           .title = package.title(),
           .unit = package.unit(),
-          .deadline_us = package.deadline_us()};
+          .deadline_us = package.deadline_us(),
+          .value = package.value()};
 }
 
 Result<PackageLabels> ReadLabels(const NodeStubs& node, const std::string& log,

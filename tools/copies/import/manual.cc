@@ -216,6 +216,10 @@ class ContractReader {
 // Finds packages by what people type for them.
 class PackageNames {
  public:
+  explicit PackageNames(const TenderCodes& tender_codes) {
+    for (const auto& [code, packages] : tender_codes) tender_codes_[Folded(code)] = packages;
+  }
+
   void Add(const std::string& package) {
     if (!exact_.insert(package).second) return;
     const std::string folded = Folded(package);
@@ -232,11 +236,13 @@ class PackageNames {
     std::string folded = Folded(typed);
     if (const auto found = whole_.find(folded); found != whole_.end()) return found->second;
     // A spreadsheet may have written the code as "10.000.001.000" or "10000001000.0".
-    if (!codes_.contains(folded) && folded.find_first_not_of("0123456789.,") == folded.npos) {
+    if (!codes_.contains(folded) && !tender_codes_.contains(folded) &&
+        folded.find_first_not_of("0123456789.,") == folded.npos) {
       if (const auto number = ReadAmount(folded); number.ok()) folded = ShortDecimal(*number);
     }
-    const auto found = codes_.find(folded);
-    if (found == codes_.end()) return {};
+    const auto& codes = codes_.contains(folded) ? codes_ : tender_codes_;
+    const auto found = codes.find(folded);
+    if (found == codes.end()) return {};
     return {found->second.begin(), found->second.begin() + (found->second.size() > 1 ? 2 : 1)};
   }
 
@@ -244,6 +250,7 @@ class PackageNames {
   std::set<std::string> exact_;
   std::map<std::string, std::vector<std::string>> whole_;
   std::map<std::string, std::vector<std::string>> codes_;
+  TenderCodes tender_codes_;
 };
 
 void ChoosePackagesOfFile(PackageNames* names, ImportFile* file) {
@@ -307,8 +314,9 @@ Status ReadManual(const Table& table, ImportFile* file) {
   return {};
 }
 
-void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile> files) {
-  PackageNames names;
+void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile> files,
+                    const TenderCodes& tender_codes) {
+  PackageNames names(tender_codes);
   for (const std::string& package : existing) names.Add(package);
   // A bare code may stand before the row that has the whole name.
   for (const ImportFile& file : files) {

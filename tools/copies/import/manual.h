@@ -8,6 +8,7 @@
 // Pure. Errors name the row and the column.
 #pragma once
 
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -30,9 +31,12 @@ Msg ManualHeaderHint();
 Status ReadManual(const Table& table, ImportFile* file);
 
 // Gives each draft the package that its cell means: one of `existing` or of the files that differs
-// only in letter case or blanks, or whose name ends with this code. Rejects a row that may mean
-// several packages, and one that gives an earlier contract of its file other contents.
-void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile> files);
+// only in letter case or blanks, or whose name ends with this code, or else the one with this
+// tender code. Rejects a row that may mean several packages, and one that gives an earlier contract
+// of its file other contents.
+using TenderCodes = std::map<std::string, std::vector<std::string>>;  // the packages of each code
+void ChoosePackages(const std::set<std::string>& existing, std::span<ImportFile> files,
+                    const TenderCodes& tender_codes = {});
 
 // What a contract's payload says, without who recorded it and how its cells were spelt. Payloads
 // with the same essence are the same version.

@@ -28,8 +28,9 @@ namespace kembar::ctl {
 namespace {
 
 constexpr size_t kColumnWidthMin = 8;
+constexpr size_t kWrappedWidthMin = 12;  // a narrower column would break most words
 constexpr size_t kColumnsMin = 40;
-constexpr size_t kNameWidthMax = 24;  // the first column names the row, and is cut last
+constexpr size_t kNameWidthMax = 24;  // the first column names the row, and is not wrapped
 constexpr std::string_view kGap = "  ";
 constexpr int64_t kRedrawMs = 100;
 
@@ -40,18 +41,24 @@ size_t GlyphWidth(char32_t code) {
   return width < 0 ? 1 : static_cast<size_t>(width);
 }
 
-// Cuts `text` to at most `width` columns. If it is cut, it ends with an ellipsis.
-std::string CutToWidth(const std::string& text, size_t width) {
-  if (DisplayWidth(text) <= width) return text;
-  size_t used = 0;
-  size_t at = 0;
-  while (at < text.size()) {
-    const Utf8Character glyph = FirstCharacter(std::string_view(text).substr(at));
-    used += GlyphWidth(glyph.code);
-    if (used >= width) break;
-    at += glyph.bytes;
+// Breaks `text` into lines of at most `width` columns, at blanks where it has some.
+std::vector<std::string> LinesOfCell(std::string_view text, size_t width) {
+  std::vector<std::string> lines;
+  while (DisplayWidth(text) > width) {
+    size_t fits = 0;
+    for (size_t used = 0;;) {
+      const Utf8Character glyph = FirstCharacter(text.substr(fits));
+      used += GlyphWidth(glyph.code);
+      if (used > width) break;
+      fits += glyph.bytes;
+    }
+    const size_t blank = text.rfind(' ', fits);
+    const size_t end = blank == text.npos || blank == 0 ? fits : blank;
+    lines.emplace_back(text.substr(0, end));
+    text.remove_prefix(std::min(text.find_first_not_of(' ', end), text.size()));
   }
-  return text.substr(0, at) + "…";
+  lines.emplace_back(text);
+  return lines;
 }
 
 // Empty: the table cannot fit.
@@ -68,11 +75,11 @@ std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
     size_t* widest = nullptr;
     for (size_t c = 0; c < widths.size(); ++c) {
       const bool is_name = c == 0 && widths.size() > 1 && widths[c] <= kNameWidthMax;
-      if (!numbers.contains(c) && !is_name && widths[c] > (widest ? *widest : kColumnWidthMin)) {
+      if (!numbers.contains(c) && !is_name && widths[c] > (widest ? *widest : kWrappedWidthMin)) {
         widest = &widths[c];
       }
     }
-    if (widest == nullptr) return {};  // names and numbers are never cut
+    if (widest == nullptr) return {};  // names and numbers are never wrapped
     --*widest;
   }
   return widths;
@@ -241,14 +248,20 @@ std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size
   if (widths.empty()) return RowsAsParagraphs(rows);
   std::string out;
   for (const Cells& row : rows) {
-    std::string line;
-    for (size_t c = 0; c < widths.size(); ++c) {
-      const std::string cell = CutToWidth(row[c], widths[c]);
-      const std::string padding(widths[c] - DisplayWidth(cell), ' ');
-      line.append(numbers.contains(c) ? padding + cell : cell + padding).append(kGap);
+    std::vector<std::vector<std::string>> cells;
+    size_t height = 0;
+    for (size_t c = 0; c < widths.size(); ++c)
+      height = std::max(height, cells.emplace_back(LinesOfCell(row[c], widths[c])).size());
+    for (size_t part = 0; part < height; ++part) {
+      std::string line;
+      for (size_t c = 0; c < widths.size(); ++c) {
+        const std::string cell = part < cells[c].size() ? cells[c][part] : "";
+        const std::string padding(widths[c] - DisplayWidth(cell), ' ');
+        line.append(numbers.contains(c) ? padding + cell : cell + padding).append(kGap);
+      }
+      line.erase(line.find_last_not_of(' ') + 1);
+      if (!line.empty()) out += line + "\n";
     }
-    line.erase(line.find_last_not_of(' ') + 1);
-    if (!line.empty()) out += line + "\n";
   }
   return out;
 }
@@ -305,7 +318,8 @@ client::ProgressFn DrawProgress(const std::string& label, std::FILE* out, int64_
     line->next_ms = MonoMs() + kRedrawMs;
     std::string text = ProgressText(label, done, total, MonoMs() - start_ms);
     // Leave one column free: some terminals wrap a full line.
-    if (const size_t width = TerminalWidth(); width > 1) text = CutToWidth(text, width - 1);
+    if (const size_t width = TerminalWidth(); width > 1)
+      text = LinesOfCell(text, std::max<size_t>(width - 1, 2)).front();
     RedrawLine(text, out);
   };
 }

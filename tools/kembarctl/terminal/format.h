@@ -51,7 +51,7 @@ size_t DisplayWidth(std::string_view text);
 // characters and invalid bytes become U+FFFD.
 std::string Printable(std::string_view text);
 
-// The width of the terminal on standard output. 0: it is not a terminal, and nothing is cut.
+// The width of the terminal on standard output. 0: it is not a terminal, and nothing is wrapped.
 size_t TerminalWidth();
 // True if this stream is a terminal with colours and NO_COLOR is not set.
 bool UseColor(int fd);
@@ -59,13 +59,13 @@ bool UseColor(int fd);
 // Each line of `text` must end with a line break.
 std::string Coloured(const std::string& text);
 
-// Returns one line for each row that is not empty. All rows have the same number of cells, and the
-// cells go through Printable. The columns in `numbers` are aligned right. The others are cut until
-// the table fits into `width`; 0: no limit.
+// Returns the rows that are not empty. All rows have the same number of cells, and the
+// cells go through Printable. The columns in `numbers` are aligned right. The others are wrapped
+// until the table fits into `width`; 0: no limit.
 using Cells = std::vector<std::string>;
 std::string TableText(std::vector<Cells> rows, size_t width, const std::set<size_t>& numbers = {});
-// The same, but nothing is cut. The columns are aligned as far as that breaks no row. A row that is
-// too wide by itself goes on in the next line.
+// The same, but no cell is wrapped. The columns are aligned as far as that breaks no row. A row
+// that is too wide by itself goes on in the next line.
 std::string FoldedTableText(std::vector<Cells> rows, size_t width);
 
 // Describes the progress of a task and the time left in one line. `total` is 0 if it is unknown.

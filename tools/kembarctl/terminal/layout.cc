@@ -13,6 +13,8 @@
 namespace kembar::ctl {
 namespace {
 
+const LabelSource* current_label_source = nullptr;
+
 // The part of `json` at `path`; null if there is none. A format after the path is ignored.
 const common::Json& At(const common::Json& json, std::string_view path) {
   path = path.substr(0, path.find(':'));
@@ -65,6 +67,8 @@ std::string Text(const common::Json& json, std::string_view part) {
   if (!value.is_string()) return PlainText(value);
   const std::string text = value.get<std::string>();
   if (part.ends_with(":rupiah")) return FormatRupiah(text);
+  if (part.ends_with(":tender"))
+    return Say(TenderWithKeyMsg(LabelIn(LabelSource::Ask({text}), text)));
   if (part.ends_with(":file")) return Printable(ShownPath(text));
   if (part.ends_with(":word")) return Say(Msg::Finished(text));
   if (!part.ends_with(":time")) return Printable(text);
@@ -107,7 +111,34 @@ size_t WidestLine(const std::string& text) {
   return widest;
 }
 
+std::string TendersOfRows(const common::Json& list) {
+  std::vector<std::string> packages;
+  std::set<std::string> listed;
+  for (const common::Json& row : list) {
+    const common::Json& key = At(row, "package");
+    if (key.is_string() && listed.insert(key.get<std::string>()).second)
+      packages.push_back(key.get<std::string>());
+  }
+  const PackageLabels labels = LabelSource::Ask(packages);
+  std::string text;
+  for (const std::string& package : packages) {
+    const PackageLabel label = LabelIn(labels, package);
+    if (!label.code.empty() || !label.title.empty()) text += Say(TenderListItem(label));
+  }
+  return text.empty() ? text : "\n" + text + "\n";
+}
+
 }  // namespace
+
+LabelSource::LabelSource(Source source) : source_(std::move(source)) {
+  current_label_source = this;
+}
+LabelSource::~LabelSource() { current_label_source = nullptr; }
+
+PackageLabels LabelSource::Ask(const std::vector<std::string>& packages) {
+  if (current_label_source == nullptr || packages.empty()) return {};
+  return current_label_source->source_(packages);
+}
 
 Layout Line(const char* pattern) {
   return [pattern](const common::Json& json) {
@@ -125,7 +156,10 @@ Layout Rows(std::string path, const char* english) {
     const size_t width = TerminalWidth();
     const bool fits =
         width == 0 || WidestLine(RowsAsTable(list, columns, /*with_extra=*/true, 0)) <= width;
-    return RowsAsTable(list, columns, /*with_extra=*/fits, width);
+    const bool has_bare_keys =
+        columns.find("{package}") != columns.npos && columns.find("{title}") == columns.npos;
+    return RowsAsTable(list, columns, /*with_extra=*/fits, width) +
+           (has_bare_keys ? TendersOfRows(list) : "");
   };
 }
 

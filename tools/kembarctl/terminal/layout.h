@@ -16,12 +16,13 @@
 //   index:plain   a number without separators, to be copied
 //   list:size     how many elements a list has
 //   path:file     an encoded path as people know it
+//   key:tender    a package with its tender code and title
 //   sha:extra     a column that is left out if the table would not fit the terminal
 //   state:word    English words that Kembar has stored or sent, in the reader's language
 //
 // Patterns and columns are literals in English, and replicator/text/id.po translates them. So does
 // a message within the value. "{one|many}" follows a number, as in replicator/base/msg.h. All
-// values go through Printable. Tables are cut to the width of the terminal. On a terminal with
+// values go through Printable. Tables are wrapped to the width of the terminal. On a terminal with
 // colours, the verdict at the beginning of a line ("Critical: …") and the commands after "Next:"
 // are marked (format.h, Coloured).
 #pragma once
@@ -31,17 +32,35 @@
 #include <vector>
 
 #include "replicator/base/status.h"
+#include "replicator/text/package_label.h"
 #include "tools/common/json/json.h"
 
 namespace kembar::ctl {
 
 using Layout = std::function<std::string(const common::Json&)>;
 
+// While it exists, layouts ask `source` for the tender codes and titles of packages. So only a text
+// that names packages costs a call. There is at most one, on the command's thread.
+class LabelSource {
+ public:
+  using Source = std::function<PackageLabels(const std::vector<std::string>& packages)>;
+  explicit LabelSource(Source source);
+  LabelSource(const LabelSource&) = delete;
+  ~LabelSource();
+
+  // Without a source there are no labels.
+  static PackageLabels Ask(const std::vector<std::string>& packages);
+
+ private:
+  const Source source_;
+};
+
 // Prints a line of text, in which "{PATH}" is replaced by that part of the value.
 Layout Line(const char* pattern);
 
 // Prints a table with a row for each element of the list at `path`, or nothing if it is empty.
 // `columns` gives the header and the path of each column: "SITE {name} | SIZE {bytes:bytes}".
+// If it has the column {package} and no {title}, the tenders of those keys are listed below it.
 Layout Rows(std::string path, const char* columns);
 inline Layout Rows(const char* columns) { return Rows("", columns); }
 // Applies `layout` to each element of the list at `path`.

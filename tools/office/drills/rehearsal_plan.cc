@@ -9,6 +9,7 @@
 #include "replicator/schema/percent.h"
 #include "replicator/text/file_names.h"
 #include "replicator/text/paragraphs.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/office/leftovers/rehearsal_database.h"
 #include "tools/office/leftovers/rehearsal_folder.h"
 #include "tools/office/rebuild/database_builder.h"
@@ -125,7 +126,6 @@ Msg OpeningTask(const client::LogHandle& handle, const restore::RestorePlan& cop
   const auto shown = client::ReadWhole(found.node->tender, &v1::Tender::Stub::ShowPackage, request);
   std::string name = ShownPath(common::JsonPath(files::FileName(oldest->path)));
   if (shown.ok()) {
-    if (!shown->package().title().empty()) package += " (" + shown->package().title() + ")";
     for (const v1::NeededDocument& one : shown->documents()) {
       if (one.item() == item_of(*oldest) && !one.name().empty()) name = one.name();
     }
@@ -133,7 +133,7 @@ Msg OpeningTask(const client::LogHandle& handle, const restore::RestorePlan& cop
     handle.audience()->Warn(shown.status());
   }
   return Msg("Open the tender {}, and its document {} ({}).",
-             {package, name, BytesMsg(oldest->size)});
+             {TenderWithKeyMsg(client::LabelOrKey(handle, package)), name, BytesMsg(oldest->size)});
 }
 
 Msg PointingTask(const std::string& from, const std::string& to) {

@@ -28,7 +28,7 @@ Msg TakeBackText(const MovePlan& plan) {
         "\n" +
         (displaced.Late().empty() ? Msg("SPSE has accepted nothing there.") + "\n"
                                   : Msg("SPSE on this server lacks what it has accepted there:") +
-                                        "\n" + LateText(displaced)) +
+                                        "\n" + LateText(plan.handle, displaced)) +
         Msg("Warning: do not continue if somebody may have broken into this server.") + "\n";
   }
   if (plan.diverged.empty())

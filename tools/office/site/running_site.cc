@@ -23,6 +23,7 @@
 #include "replicator/schema/limits.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_identity.h"
@@ -307,9 +308,11 @@ void NameHandedPackages(const client::LogHandle& own, const v1::StatusResponse& 
       packages.insert(packages.end(), part.packages().begin(), part.packages().end());
       return true;
     };
-    const Status listed = client::ReadStream(
-        channels.Get(own.options().nodes)->tender, &v1::Tender::Stub::ListPackages,
-        client::RequestFor<v1::ListPackagesRequest>(log), add, own.deadline());
+    auto request = client::RequestFor<v1::ListPackagesRequest>(log);
+    request.set_with_codes(true);
+    const Status listed =
+        client::ReadStream(channels.Get(own.options().nodes)->tender,
+                           &v1::Tender::Stub::ListPackages, request, add, own.deadline());
     if (!listed.ok()) {  // a person who invites may lack the right to read
       audience->Note(Msg("It gets all packages of the log {}. They cannot be listed: {}",
                          {log, listed.what()}));
@@ -321,10 +324,8 @@ void NameHandedPackages(const client::LogHandle& own, const v1::StatusResponse& 
                        {CountMsg(packages.size()), log}));
     std::ranges::sort(packages, std::greater(), &v1::Package::last_index);
     packages.resize(std::min(packages.size(), kHandedNamedMax));
-    for (const v1::Package& one : packages) {
-      const std::string title = one.title().empty() ? "" : "  " + one.title();
-      audience->Note(Msg::Plain("  " + PlainLine(one.package() + title)));
-    }
+    for (const v1::Package& one : packages)
+      audience->Note("  " + TenderWithKeyMsg(client::LabelOf(one)));
   }
 }
 

@@ -13,6 +13,7 @@
 #include "proto/wire/signed_order.h"
 #include "replicator/base/msg.h"
 #include "replicator/failover/proposer.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/status/verdict_facts.h"
 #include "tools/office/switching/failover_summary.h"
 #include "tools/office/switching/split_brain.h"
@@ -55,22 +56,19 @@ void FillWitness(const v1::FenceResponse& answer, NodeFact* fact) {
     held.alarm = Msg("what it says cannot be read: {}", {readable.what()}).English();
 }
 
-// Describes a package by its name, title and value.
-Msg Described(client::NodeStubs* node, const std::string& log, const std::string& name) {
-  auto request = client::RequestFor<v1::ShowPackageRequest>(log);
-  request.set_package(name);
-  v1::Package package;
-  const auto take_first = [&package](const v1::ShowPackageResponse& part) {
-    package = part.package();
-    return false;
-  };
-  client::ReadStream(node->tender, &v1::Tender::Stub::ShowPackage, request, take_first,
-                     client::Deadline::After(client::Millis(1'000)))
-      .IgnoreError();
-  Msg line = Msg::Plain(name);
-  if (!package.title().empty()) line += "  " + Msg::Plain(package.title());
-  if (!package.value().empty()) line += "  " + RupiahMsg(package.value());
-  return line;
+// One line for each package. A node that is slow must not delay a failover, so it leaves bare keys.
+std::vector<Msg> Described(client::NodeStubs* node, const std::string& log,
+                           const std::vector<std::string>& packages) {
+  const Result<PackageLabels> read =
+      client::ReadLabels(*node, log, packages, client::Deadline::After(client::Millis(3'000)));
+  const PackageLabels labels = read.ok() ? *read : PackageLabels();
+  std::vector<Msg> lines;
+  for (const std::string& package : packages) {
+    const PackageLabel label = LabelIn(labels, package);
+    lines.push_back(TenderWithKeyMsg(label));
+    if (!label.value.empty()) lines.back() += "  " + RupiahMsg(label.value);
+  }
+  return lines;
 }
 
 class FailoverRun {
@@ -188,11 +186,9 @@ class FailoverRun {
   void AddPackagesInDoubt(Known* known) {
     const failover::Plan& plan = proposer_.plan();
     const NodeFact& candidate = *failover::FindNode(facts_, request_.to);
-    std::vector<Msg> lacking;
-    lacking.reserve(candidate.documents.packages.size());
-    for (const std::string& package : candidate.documents.packages)
-      lacking.push_back(Described(cluster_->Stubs(candidate.address).get(), log_, package));
-    known->AddPackages(Msg("packages that lack documents:"), lacking);
+    known->AddPackages(
+        Msg("packages that lack documents:"),
+        Described(cluster_->Stubs(candidate.address).get(), log_, candidate.documents.packages));
     if (plan.outlook.records_proven || plan.drains) return;
     const auto list = [&](const std::string& node, uint64_t from, uint64_t to, Msg title) {
       const client::NodeView* view = cluster_->Find(node);
@@ -350,9 +346,7 @@ std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uin
     return true;
   });
   if (names.size() > kPackagesNamedMax) names.resize(kPackagesNamedMax);
-  std::vector<Msg> lines;
-  lines.reserve(names.size() + 1);
-  for (const std::string& name : names) lines.push_back(Described(node, log, name));
+  std::vector<Msg> lines = Described(node, log, names);
   if (!read.ok()) lines.push_back(Msg("not all are known: {}", {read.ToMsg()}));
   return lines;
 }

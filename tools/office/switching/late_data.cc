@@ -8,23 +8,25 @@
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/file_names.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/history/log_reader.h"
 
 namespace kembar::office {
 namespace {
 
-std::vector<Msg> LateLines(const TakeoverHistory& history, const std::string& only,
-                           const Msg& heading) {
+std::vector<Msg> LateLines(const TakeoverHistory& history, const PackageLabels& labels,
+                           const std::string& only, const Msg& heading) {
   std::vector<Msg> lines;
   for (const auto& [package, late] : history.Late()) {
     if (!only.empty() && package != only) continue;
-    lines.push_back((package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) +
-                    ": " + RowsAndFilesMsg(late.rows, late.files));
-    for (const std::string& name : late.names) lines.push_back("  " + Msg::Plain(ShownPath(name)));
-    if (late.names.size() < late.rows + late.files) lines.push_back("  " + Msg::Plain("…"));
-    for (const std::string& where : late.where) lines.push_back("  " + Msg("kept in: {}", {where}));
+    Msg text = (package == kNoPackage ? Msg("Outside the packages") : Msg::Plain(package)) + ": " +
+               RowsAndFilesMsg(late.rows, late.files);
+    for (const std::string& name : late.names) text += "\n  " + Msg::Plain(ShownPath(name));
+    if (late.names.size() < late.rows + late.files) text += "\n  " + Msg::Plain("…");
+    for (const std::string& where : late.where) text += "\n  " + Msg("kept in: {}", {where});
+    lines.push_back(TenderListItem(LabelIn(labels, package), text));
   }
-  if (!lines.empty()) lines.insert(lines.begin(), heading);
+  if (!lines.empty()) lines.insert(lines.begin(), heading + "\n");
   return lines;
 }
 
@@ -83,15 +85,22 @@ void RecordQuarantines(const client::LogHandle& handle, const std::string& site)
     handle.audience()->Warn(recorded.Prepend(Msg("the list of late data is not in the log")));
 }
 
-Msg LateText(const TakeoverHistory& history, const std::string& only) {
+Msg LateText(const client::LogHandle& handle, const TakeoverHistory& history,
+             const std::string& only) {
+  std::vector<std::string> packages;
+  for (const auto& [package, late] : history.Late()) packages.push_back(package);
+  return LateText(history, client::LabelsOrKeys(handle, packages), only);
+}
+
+Msg LateText(const TakeoverHistory& history, const PackageLabels& labels, const std::string& only) {
   std::vector<Msg> lines =
-      LateLines(history.Part(/*of_clones=*/false), only,
+      LateLines(history.Part(/*of_clones=*/false), labels, only,
                 Msg("This data came too late for a takeover. Kembar has not entered it into SPSE. "
                     "The committee decides about it."));
-  for (const Msg& line : LateLines(history.Part(/*of_clones=*/true), only, CloneDataMsg()))
+  for (const Msg& line : LateLines(history.Part(/*of_clones=*/true), labels, only, CloneDataMsg()))
     lines.push_back(line);
-  for (const Msg& sentence : history.Unexamined()) lines.push_back(sentence);
-  return lines.empty() ? Msg() : Msg::Join(lines, "\n") + "\n";
+  for (const Msg& sentence : history.Unexamined()) lines.push_back(sentence + "\n");
+  return lines.empty() ? Msg() : Msg::Join(lines, "");
 }
 
 Msg LateAboveText(const TakeoverHistory& history) {

@@ -9,6 +9,7 @@
 
 #include "replicator/health/takeovers.h"
 #include "replicator/plan/log_history.h"
+#include "replicator/text/package_label.h"
 #include "tools/office/switching/quarantine.h"
 
 namespace kembar::office {
@@ -26,7 +27,11 @@ std::vector<LateFind> FindsOfQuarantines(const std::vector<QuarantinedRecords>& 
 void RecordQuarantines(const client::LogHandle& handle, const std::string& site);
 
 // Lines for people; empty: nothing came too late. If `only` names a package, it lists no other.
-Msg LateText(const TakeoverHistory& history, const std::string& only = {});
+Msg LateText(const TakeoverHistory& history, const PackageLabels& labels = {},
+             const std::string& only = {});
+// The same, with the labels that a node has.
+Msg LateText(const client::LogHandle& handle, const TakeoverHistory& history,
+             const std::string& only = {});
 // Sums that list up, because it may be longer than a screen.
 Msg LateAboveText(const TakeoverHistory& history);
 // Says that the list is unfinished while SPSE may take bids on an old server, and what finishes it.

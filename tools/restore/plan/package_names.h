@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// package_names.h — finds a package by the name that a person has typed.
+// package_names.h — finds a package by what a person has typed, for every command that takes one.
 //
 // Thread-safety: none.
 #pragma once
@@ -11,15 +11,18 @@
 
 namespace kembar::restore {
 
-bool IsNameOrCodeOf(const std::string& package, const std::string& typed);
+struct PackageLookup {
+  // Also take the key of any row. That is too loose for a command that changes something.
+  bool by_any_row = false;
+  std::set<std::string> unlisted = {};  // these keys count if no package of the log fits
+};
 
-// Completes "10074391000" to "paket/10074391000". kNotFound: no match. kInvalid: several.
-// `unlisted` are the matches that count if the node lists none.
-Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& name,
-                                    const std::set<std::string>& unlisted = {});
-
-// The same, but it also takes all that `report` takes: the code of a tender, or the key of any row.
-// That is too loose for a command that changes something.
-Result<std::string> FindPackageToShow(const client::LogHandle& handle, const std::string& typed);
+// Returns the key of the package that has this key, end of a key, or tender code, by the rules of
+// replicator/text/package_choice.h. Text with a slash that fits nothing is returned as it is,
+// because the log need not have that package. kNotFound: no match. kInvalid: several.
+Result<std::string> CompletePackage(const client::LogHandle& handle, const std::string& typed,
+                                    const PackageLookup& lookup = {});
+// The same, for a command that has its own answer if the log has no such package.
+Result<std::string> PackageOrTyped(const client::LogHandle& handle, const std::string& typed);
 
 }  // namespace kembar::restore

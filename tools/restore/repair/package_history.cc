@@ -9,6 +9,7 @@
 
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"
+#include "replicator/text/package_choice.h"
 #include "tools/common/client/ignored.h"
 #include "tools/common/client/reader.h"
 #include "tools/restore/plan/package_names.h"
@@ -43,12 +44,13 @@ Result<std::vector<RecordOfHistory>> ReadPackageHistory(const client::LogHandle&
   std::map<std::string, std::vector<uint64_t>> ignored;  // by package
   std::set<std::string> unlisted;
   const auto note = [&](const v1::Record& record) {
-    if (!IsNameOrCodeOf(record.package(), typed)) return;
+    if (!IsKeyOrItsEnd(record.package(), typed)) return;
     ignored[record.package()].push_back(record.index());
     unlisted.insert(record.package());
   };
   RETURN_IF_ERROR(client::ForEachIgnored(node.get(), handle.log(), as_of, note));
-  ASSIGN_OR_RETURN(const std::string package, CompletePackage(handle, typed, unlisted));
+  ASSIGN_OR_RETURN(const std::string package,
+                   CompletePackage(handle, typed, {.unlisted = unlisted}));
 
   auto request = client::RequestFor<v1::PackageHistoryRequest>(handle.log());
   request.set_package(package);

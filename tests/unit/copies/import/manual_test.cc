@@ -25,11 +25,23 @@ constexpr char kHeader[] =
 constexpr char kRow[] =
     "tender/1,Jalan,Dinas PUPR,150000000,Pengadaan Langsung,CV Maju,027/SPK/2019,2019-08-05,,\n";
 
-ImportFile Contracts(const std::string& bytes, const std::set<std::string>& packages = {}) {
+ImportFile Contracts(const std::string& bytes, const std::set<std::string>& packages = {},
+                     const TenderCodes& codes = {}) {
   ImportFile file = Parsed(ImportFormat::kManual, bytes, "m.csv");
-  ChoosePackages(packages, {&file, 1});
+  ChoosePackages(packages, {&file, 1}, codes);
   ExpectTranslated(file);
   return file;
+}
+
+TEST(ManualImport, TakesATenderCodeUnlessItIsAKeyOrFitsTwo) {
+  const auto rows = [](const std::string& cell) {
+    return Contracts(kHeader + cell + std::string(kRow).substr(sizeof "tender/1" - 1),
+                     {"paket/7", "paket/8"},
+                     {{"70", {"paket/7"}}, {"8", {"paket/7"}}, {"9", {"paket/7", "paket/8"}}});
+  };
+  EXPECT_EQ(rows("70").drafts.at(0).package, "paket/7");
+  EXPECT_EQ(rows("8").drafts.at(0).package, "paket/8");
+  EXPECT_EQ(rows("9").rejected.size(), 1U);
 }
 
 std::string ReasonOf(const std::string& row) {

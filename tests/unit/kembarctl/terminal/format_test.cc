@@ -93,11 +93,13 @@ TEST(TableTest, WithoutHeadersHasNoLineForThem) {
   EXPECT_EQ(ctl::TableText({ctl::Cells{"", ""}, ctl::Cells{"tebo", "x"}}, 0), "tebo  x\n");
 }
 
-TEST(TableTest, CutsTheWidestTextToTheTerminal) {
+TEST(TableTest, WrapsTheWidestTextToTheTerminal) {
   const std::string text = Packages(45);
   EXPECT_EQ(text,
             "PACKAGE     TITLE                       VALUE\n"
-            "rup/1       Pengadaan Bus Seko…          Rp 1\n"
+            "rup/1       Pengadaan Bus                Rp 1\n"
+            "            Sekolah Koridor\n"
+            "            Empat\n"
             "rup/352749  Gedung é             Rp 4,500,000\n");
   for (size_t width : {40U, 60U, 64U, 200U}) {
     const std::string fitted = Packages(width);
@@ -115,10 +117,10 @@ TEST(TableTest, NeverCutsNamesOrNumbers) {
   EXPECT_NE(text.find("PACKAGE  rup/352749\nTITLE    Gedung é\n"), std::string::npos) << text;
 }
 
-TEST(TableTest, CutsWideCharactersWhole) {
-  const std::vector<ctl::Cells> table = {{"T"}, {"漢字漢字漢字"}};
-  EXPECT_EQ(ctl::TableText(table, 10), "T\n漢字漢字…\n");
-  EXPECT_EQ(ctl::TableText(table, 12), "T\n漢字漢字漢字\n");
+TEST(TableTest, WrapsWideCharactersWhole) {
+  const std::vector<ctl::Cells> table = {{"T"}, {"漢字漢字漢字漢"}};
+  EXPECT_EQ(ctl::TableText(table, 13), "T\n漢字漢字漢字\n漢\n");
+  EXPECT_EQ(ctl::TableText(table, 14), "T\n漢字漢字漢字漢\n");
 }
 
 TEST(TableTest, FoldedCellsLoseNothing) {

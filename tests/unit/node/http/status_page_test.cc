@@ -225,8 +225,8 @@ TEST(StatusPage, GivesAnArrivingPackageItsOwnColourAndShape) {
     PackageInfo package;
     package.state = state;
     HtmlPage page({}, 0);
-    page.StateOfPackage(package, std::nullopt);
-    page.VerdictOfPackage(package, std::nullopt, "");
+    page.State(page.Judge(package, std::nullopt));
+    page.Verdict(page.Judge(package, std::nullopt));
     return page.End().body;
   };
   const std::string arriving = marks(PackageState::kArriving);

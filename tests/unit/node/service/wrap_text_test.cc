@@ -7,6 +7,10 @@
 namespace kembar {
 namespace {
 
+TEST(FoldText, KeepsATitleBesideItsTenderCode) {
+  EXPECT_EQ(WrapText("1002  Jalan Desa Sumay\n", 17), "1002  Jalan Desa\n      Sumay\n");
+}
+
 TEST(FoldText, BreaksAtBlanksAndKeepsTheIndent) {
   EXPECT_EQ(WrapText("  - satu dua tiga émpat lima\nenam\n", 17),
             "  - satu dua tiga\n    émpat lima\nenam\n");
