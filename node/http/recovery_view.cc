@@ -8,7 +8,7 @@
 
 #include "node/service/log.h"
 #include "replicator/content/local_log_history.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/log/record.h"
 #include "replicator/plan/find_account.h"
 
 namespace kembar {
@@ -110,15 +110,59 @@ Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccoun
   return account;
 }
 
-std::vector<std::string> AccountParagraphs(const LogAccess& access, const PageWording& wording,
-                                           const RecoveryAccount& account) {
-  std::vector<std::string> paragraphs;
-  for (const Msg& sentence : RecoverySentences(account, {}))
-    paragraphs.push_back(TextIn(wording.language, sentence));
-  if (!paragraphs.empty() && !access.reader.SeesAll())
-    paragraphs.push_back(
-        wording.Say(MsgPattern("Only the work units of this account are counted.")));
-  return paragraphs;
+PackageLabels LabelsOfSeen(const Result<LogAccess::Seen>& seen, int64_t now_us) {
+  PackageLabels labels;
+  if (!seen.ok()) return labels;
+  for (const TenderInfo* tender : seen->tenders) labels[tender->package] = tender->Label(now_us);
+  return labels;
+}
+
+RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& account,
+                               const PackageLabels& labels, const RecoveryStyle& style) {
+  RecoveryText text = DescribeRecovery(account, labels, style);
+  if (!access.reader.SeesAll())
+    text.count += " " + Msg("Only the work units of this account are counted.");
+  return text;
+}
+
+void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* page) {
+  if (!text.list.empty()) page->BeginTable({MsgPattern("Package"), MsgPattern("Missing files")});
+  for (const auto& [label, files] : text.list) {
+    page->Html("<tr><td>");
+    if (label.package == kNoPackage) {
+      page->Html("{}", {page->Say(MsgPattern("Outside the packages"))});
+    } else {
+      page->Link("package", {{"log", access.log()}, {"package", label.package}},
+                 TextIn(page->language, TenderMsg(label)));
+    }
+    page->Html("<td class=paths>{}", {TextIn(page->language, files)});
+  }
+  if (!text.list.empty()) page->Html("</table>\n");
+  if (text.unlisted > 0) {
+    page->Html("<p>");
+    page->Link("report", {{"log", access.log()}},
+               page->Say(MsgPattern("and {} more"), {page->Number(text.unlisted)}));
+    page->Html("</p>\n");
+  }
+  page->Paragraph(TextIn(page->language, text.doubts));
+}
+
+void AddLackingParts(const LogAccess& access, const PageWording& wording,
+                     const RecoveryAccount& account, RecoveryStage stage,
+                     std::vector<StatementPart>* parts) {
+  const RecoveryText text =
+      DescribeForReader(access, account, LabelsOfSeen(access.Tenders(), wording.now_us),
+                        {.stage = stage, .tenders_max = SIZE_MAX});
+  StatementPart& part = parts->back();
+  part.paragraphs.push_back(TextIn(wording.language, text.count));
+  part.columns = {wording.Say(MsgPattern("Package")), wording.Say(MsgPattern("Missing files"))};
+  for (const auto& [label, files] : text.list) {
+    const Msg name = label.package == kNoPackage ? Msg("Outside the packages") : TenderMsg(label);
+    part.rows.push_back({TextIn(wording.language, name), TextIn(wording.language, files)});
+  }
+  StatementPart& proof = parts->emplace_back();
+  for (const Msg& sentence : ProofSentences(account))
+    proof.paragraphs.push_back(TextIn(wording.language, sentence));
 }
 
 }  // namespace kembar

@@ -12,7 +12,7 @@
 
 #include "node/http/log_pages.h"
 #include "node/view/outage.h"
-#include "replicator/health/recovery_account.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/plan/find_account.h"
 #include "replicator/plan/shortfall.h"
 
@@ -27,8 +27,17 @@ AccountInTime AccountOfOutage(const LogAccess& access, const Outage& outage);
 // If `only` names a package, which the reader must be allowed, it leaves out the others.
 Result<RecoveryAccount> AccountForReader(const LogAccess& access, RecoveryAccount account,
                                          const std::string& only = {});
-// Takes the result of one of these two.
-std::vector<std::string> AccountParagraphs(const LogAccess& access, const PageWording& wording,
-                                           const RecoveryAccount& account);
+// Of the packages that the reader may see. None if their list is late.
+PackageLabels LabelsOfSeen(const Result<LogAccess::Seen>& seen, int64_t now_us);
+
+// `account` must come from AccountOfOutage or AccountForReader, here and below.
+RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& account,
+                               const PackageLabels& labels, const RecoveryStyle& style);
+// The list, and the doubts.
+void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* page);
+// Adds the count and the whole list to the last of the parts, and a part about the proof.
+void AddLackingParts(const LogAccess& access, const PageWording& wording,
+                     const RecoveryAccount& account, RecoveryStage stage,
+                     std::vector<StatementPart>* parts);
 
 }  // namespace kembar

@@ -252,26 +252,28 @@ class StatementWriter : PageWording {
             : SafeSentence(outage.safe_until_us, outage.successor.empty()
                                                      ? verdict_.mirrors
                                                      : std::vector{outage.successor})};
-    facts_["recovery"] = nullptr;
-    if (taken_over) {  // the part about that takeover has the sentences of its account
+    std::optional<RecoveryAccount> account;
+    if (taken_over) {  // the part about that takeover has the list of its account
       what.paragraphs.push_back(takeover.Headline(*this) + " " + takeover.SendAgain(*this));
-      facts_["recovery"] = RecoveryJson(takeover.account);
+      account = takeover.account;
     } else if (outage.cause == OutageCause::kPrimarySilent ||
                (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
-      const RecoveryAccount account = AccountOfOutage(access_, outage).account;
-      for (const std::string& text : AccountParagraphs(access_, *this, account))
-        what.paragraphs.push_back(text);
-      facts_["recovery"] = RecoveryJson(account);
+      account = AccountOfOutage(access_, outage).account;
     }
+    facts_["recovery"] = account ? RecoveryJson(*account) : StatedFacts();
     what.paragraphs.push_back(EndSentence(outage, by_person));
     out_.parts = {std::move(what)};
+    if (account && !taken_over) {
+      out_.parts.push_back({.heading = Say(MsgPattern("Missing files"))});
+      AddLackingParts(access_, *this, *account, RecoveryStage::kOutage, &out_.parts);
+    }
     facts_["shortfall"] = nullptr;
     std::optional<Outage> recorded = found;
     if (outage.cause == OutageCause::kStated) {
       ASSIGN_OR_RETURN(recorded, LatestOutage(outage.start_us));
     }
     if (recorded && recorded->left_at != 0 && recorded->start_us <= outage.end_us) {
-      RETURN_IF_ERROR(ShortfallPart(*recorded));
+      RETURN_IF_ERROR(ShortfallPart(*recorded, account.value_or(RecoveryAccount())));
     }
     RETURN_IF_ERROR(takeover.AddParts(access_, *this, options_, &out_, &facts_));
     RETURN_IF_ERROR(TendersParts(outage));
@@ -279,22 +281,29 @@ class StatementWriter : PageWording {
   }
 
   // It says what the plan of a takeover says. Commands and facts name files, so they are details.
-  Status ShortfallPart(const Outage& outage) {
-    ASSIGN_OR_RETURN(const Shortfall found, ShortfallOf(access_, outage));
+  // The packages that lack files are left out if the report has `listed` them already.
+  Status ShortfallPart(const Outage& outage, const RecoveryAccount& listed) {
+    ASSIGN_OR_RETURN(Shortfall found, ShortfallOf(access_, outage));
     const auto command_of = [this](const Spoiled& one) {
       return "sudo kembarctl " + one.Command() + (one.IsOfRows() ? "" : " --to DIR") + " --log " +
              ShellWord(access_.log());
     };
     const bool details = access_.SeesDetails();
     if (details) facts_["shortfall"] = ShortfallJson<StatedFacts>(found, command_of);
+    std::erase_if(found.incomplete, [&listed](const LackedFiles& one) {
+      return listed.missing.contains(one.package);
+    });
+    const PackageLabels labels = LabelsOfSeen(access_.Tenders(), now_us);
     StatementPart part{.heading = Say(MsgPattern("What a takeover does not bring")),
-                       .columns = {Say(MsgPattern("What is spoiled")),
+                       .columns = {Say(MsgPattern("Package")), Say(MsgPattern("What is spoiled")),
                                    Say(MsgPattern("Command that brings it back"))}};
-    for (const Msg& sentence : ShortfallSentences(found)) {
+    for (const Msg& sentence : ShortfallSentences(found, labels)) {
       part.paragraphs.push_back(TextIn(language, sentence));
     }
     for (const Spoiled& one : found.spoiled) {
-      part.rows.push_back({TextIn(language, one.What()), details ? command_of(one) : ""});
+      const Msg tender = labels.contains(one.package) ? TenderMsg(labels.at(one.package)) : Msg();
+      part.rows.push_back(
+          {TextIn(language, tender), TextIn(language, one.What()), details ? command_of(one) : ""});
     }
     if (part.rows.size() > kSpoiledListed) {
       part.rows.resize(kSpoiledListed);
@@ -423,7 +432,7 @@ class StatementWriter : PageWording {
     StatedFacts list = StatedFacts::array();
     for (const TenderInfo* tender : tenders) {
       stake.Add(*tender);
-      auto& row = part.rows.emplace_back(std::vector{tender->Code(), TitleOfPackage(*tender),
+      auto& row = part.rows.emplace_back(std::vector{CodeOrKey(tender->Label()), tender->title,
                                                      tender->unit, Rupiah(tender->value)});
       list.push_back({{"package", tender->package},
                       {"code", tender->Code()},

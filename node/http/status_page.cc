@@ -83,15 +83,12 @@ class StatusPage : HtmlPage {
       PackagesSection(*access_, seen_, this);
       return End(NodeLine(node_, *this), reader_.account);
     }
-    if (ForStaff()) {
-      WholeVerdict();
-      NextStepsSection(SituationAtNode(node_, log_, verdict_.reasons), this);
-      if (takeover_.found) TakeoverSection(/*leads=*/false);
-      MonthAndChecks();
-    } else {
-      if (!LeadsWithTakeover()) WholeVerdict();
-      if (takeover_.found) TakeoverSection(LeadsWithTakeover());
-    }
+    DescribeDisaster();
+    WholeVerdict();
+    if (ForStaff()) NextStepsSection(SituationAtNode(node_, log_, verdict_.reasons), this);
+    OutageSection();
+    if (takeover_.found) TakeoverSection();
+    if (ForStaff()) MonthAndChecks();
     SitesSection();
     if (ForStaff()) NotesSection();
     if (access_.ok()) {
@@ -184,7 +181,8 @@ class StatusPage : HtmlPage {
 
   void WholeVerdict() {
     Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
-    if (!LeadsWithTakeover()) Paragraph(TextIn(language, BacklogMsg(backlog_)));
+    if (LeadsWithTakeover()) return VerdictAfterTakeover();
+    if (!outage_) Paragraph(TextIn(language, BacklogMsg(backlog_)));
     if (verdict_.safe) {
       // Nodes do not send each other the alarms about their own servers.
       Paragraph(Undisturbed() +
@@ -193,17 +191,16 @@ class StatusPage : HtmlPage {
                     {SiteName(node_.node)}));
       return EndSection();
     }
-    if (LeadsWithTakeover()) {  // its own section follows the steps
-      Paragraph(Say(MsgPattern("New data has no copy at a second site now.")));
-      return EndSection();
-    }
     if (LeadsWithPackages()) IncompletePackages();
-    const std::string unheard = UnheardSite(node_, facts_);
-    Paragraph(verdict_.safe_until_us == 0 && !unheard.empty() && IsPrimarySite(node_, facts_)
-                  ? TextIn(language, UnknownRecoveryPointMsg(unheard))
-                  : SafeUntilSentence(verdict_, now_us, language));
-    AccountBeforeTakeover();
-    if (!LeadsWithPackages()) OpenTenders();
+    if (outage_) {
+      AccountInShort(*outage_);
+    } else {
+      const std::string unheard = UnheardSite(node_, facts_);
+      Paragraph(verdict_.safe_until_us == 0 && !unheard.empty() && IsPrimarySite(node_, facts_)
+                    ? TextIn(language, UnknownRecoveryPointMsg(unheard))
+                    : SafeUntilSentence(verdict_, now_us, language));
+      if (!LeadsWithPackages()) OpenTenders();
+    }
     const auto calls = access_.ok() ? access_->settings.calls : std::vector<std::string>();
     const bool only_waits = std::ranges::all_of(verdict_.reasons, IsBacklog, &Alarm::cause) &&
                             verdict_.severity == Severity::kWarning;
@@ -232,43 +229,46 @@ class StatusPage : HtmlPage {
     }
   }
 
-  void AccountBeforeTakeover() {
-    const LogFacts& log = node_.logs.at(log_);
-    if (!access_.ok() || log.role != Role::kMirror || log.state != LogState::kNoPrimary ||
-        log.proof.captures.empty())
-      return;
+  void DescribeDisaster() {
+    const bool in_outage = access_.ok() && facts_.role == Role::kMirror &&
+                           facts_.state == LogState::kNoPrimary && !facts_.proof.captures.empty();
+    if (!in_outage && !takeover_.found) return;
+    const PackageLabels labels = LabelsOfSeen(seen_, now_us);
+    if (takeover_.found) {
+      taken_over_ = DescribeForReader(
+          *access_, takeover_.account, labels,
+          {RecoveryStage::kAfterTakeover, takeover_.found->site, now_us, takeover_.found->time_us});
+      if (!ForStaff()) taken_over_.later = Msg::Plain(takeover_.SendAgain(*this));
+    }
+    if (!in_outage) return;
     const AccountInTime found = AccountOfOutage(*access_, {.cause = OutageCause::kPrimarySilent,
                                                            .safe_until_us = verdict_.safe_until_us,
-                                                           .left_at = log.commit_index});
-    const RecoveryAccount& account = found.account;
-    for (const std::string& text : AccountParagraphs(*access_, *this, account)) Paragraph(text);
-    if (found.late) {
-      Html("<p>{} ", {TextIn(language, LateAccountMsg(""))});
-      LinkToStatement();
-      Html("</p>\n");
-    }
-    if (account.safe_until_us == 0) return;
-    Paragraph(Say(MsgPattern("What SPSE accepted after {} may be missing in {}."),
-                  {DatedTimestamp(account.CompleteUntilUs()), SiteName(node_.node)}));
+                                                           .left_at = facts_.commit_index});
+    outage_ = DescribeForReader(*access_, found.account, labels,
+                                {RecoveryStage::kOutage, node_.node, now_us});
+    if (found.late) outage_->count = LateAccountMsg(Say(MsgPattern("Outage report")));
   }
 
-  // `leads`: it takes the place of the verdict.
-  void TakeoverSection(bool leads) {
-    if (leads) {
-      Verdict(verdict_.severity, SeverityWord(verdict_.severity, language), FirstSentence());
-    } else {
-      Section(MsgPattern("Takeover"), takeover_.Headline(*this));
-    }
-    Paragraph(
-        Say(MsgPattern("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
-                       "it there. Ask them if it does not respond."),
-            {DatedTimestamp(takeover_.found->time_us), SiteName(takeover_.found->site)}));
-    Html("<p><b>{}</b></p>\n", {takeover_.SendAgain(*this)});
-    for (const std::string& text : AccountParagraphs(*access_, *this, takeover_.account))
-      Paragraph(text);
-    LackingAfterTakeover();
-    if (!leads) return EndSection();
+  // The list and the doubts have their own section, to which the count leads.
+  void AccountInShort(const RecoveryText& text) {
+    Paragraph(TextIn(language, text.point));
+    const std::string count = TextIn(language, text.count);
+    Html("<p>{} ", {TextIn(language, text.later)});
+    if (text.list.empty()) return Html("{}</p>\n", {count});
+    Html("<a href=#{}>{}</a></p>\n", {text.past ? "takeover" : "lacking", count});
+  }
+
+  void OutageSection() {
+    if (!outage_ || (outage_->list.empty() && outage_->doubts.empty())) return;
+    Html("<section class=part id=lacking><h2>{}</h2>\n", {Say(MsgPattern("Missing files"))});
+    LackingList(*access_, *outage_, this);
+    EndSection();
+  }
+
+  void VerdictAfterTakeover() {
+    AccountInShort(taken_over_);
     Paragraph(Say(MsgPattern("New data has no copy at a second site now.")));
+    if (ForStaff()) return EndSection();
     Calls(access_->settings.calls);
     Html("<nav>");
     LinkToStatement();
@@ -282,11 +282,31 @@ class StatusPage : HtmlPage {
     AlarmList(others, SeesDetails(), this);
   }
 
+  void TakeoverSection() {
+    Html("<section class=part id=takeover><h2>{}</h2>\n", {Say(MsgPattern("Takeover"))});
+    if (!LeadsWithTakeover()) {
+      Paragraph(takeover_.Headline(*this));
+      AccountInShort(taken_over_);
+    }
+    LackingList(*access_, taken_over_, this);
+    LackingAfterTakeover();
+    Paragraph(
+        Say(MsgPattern("The takeover ended at {}. SPSE now runs in {} if the IT staff has started "
+                       "it there. Ask them if it does not respond."),
+            {DatedTimestamp(takeover_.found->time_us), SiteName(takeover_.found->site)}));
+    EndSection();
+  }
+
+  // What is lacking now, as far as the list of the takeover does not show it.
   void LackingAfterTakeover() {
     CountAndValue stake;
-    if (!Incomplete(&stake).empty() && !LeadsWithPackages()) {
+    const std::vector<const TenderInfo*> incomplete = Incomplete(&stake);
+    if (!incomplete.empty() && !LeadsWithPackages()) {
       Paragraph(IncompleteSentence(stake));
-      IncompletePackages();
+      const auto is_listed = [this](const TenderInfo* one) {
+        return takeover_.account.missing.contains(one->package);
+      };
+      if (!std::ranges::all_of(incomplete, is_listed)) IncompletePackages();
     }
     for (const TenderInfo& tender : doubted_) {
       if (tender.deleted || tender.state == PackageState::kIncomplete) continue;
@@ -299,7 +319,8 @@ class StatusPage : HtmlPage {
     if (takeover_.unsure || !seen_.ok()) {
       Paragraph(
           Say(MsgPattern("It is not known yet of every package whether it lacks something.")));
-    } else if (stake.packages == 0 && takeover_.account.missing.empty()) {
+    } else if (stake.packages == 0 && takeover_.account.missing.empty() &&
+               takeover_.account.proof != FileProof::kFull) {
       Paragraph(Say(MsgPattern("No package on this page is known to lack a document.")));
     }
   }
@@ -526,6 +547,8 @@ class StatusPage : HtmlPage {
   const Result<LogAccess> access_;
   Result<LogAccess::Seen> seen_;
   const TakeoverNews takeover_;
+  RecoveryText taken_over_;             // if takeover_ is found
+  std::optional<RecoveryText> outage_;  // while this mirror has no primary
   std::deque<TenderInfo>
       doubted_;  // the packages of seen_ that may have lost a file in the takeover
 };

@@ -81,7 +81,7 @@ border-bottom:1px solid var(--rule)}
 table{width:100%;border-collapse:collapse;margin:.5rem 0}
 th,td{text-align:left;vertical-align:top;padding:.5rem 1rem .5rem 0;
 border-bottom:1px solid var(--rule)}th:last-child,td:last-child{padding-right:0}
-td:not(:first-child),th{overflow-wrap:normal}
+td:not(:first-child),th{overflow-wrap:normal}tr td.paths{overflow-wrap:anywhere}
 .n{text-align:right;white-space:nowrap}.w{white-space:nowrap}
 code,pre{font-size:.85em}pre{white-space:pre-wrap}pre code{font-size:1em}
 small code{user-select:all}

@@ -55,10 +55,10 @@ using NewsFacts = nlohmann::ordered_json;
 struct TakeoverParts {
   const LogAccess& access;
   const PageWording& wording;
-  std::set<std::string> allowed = {};
+  PackageLabels labels;  // of the packages that the reader may see
 
   bool Sees(const std::string& package) const {
-    return access.reader.SeesAll() || allowed.contains(package);
+    return access.reader.SeesAll() || labels.contains(package);
   }
   std::string Text(const Msg& message) const { return TextIn(wording.language, message); }
 
@@ -82,11 +82,12 @@ struct TakeoverParts {
         text += " " + Msg("{} has accepted this loss.", {WithPlainNames(loss.accepted_by)});
     }
     if (!packages.empty())
-      text += " " + Msg("The packages are: {}.", {SubjectsMsg(packages, kPackagesNamed)});
+      text += " " + Msg("The packages are: {}.", {TendersMsg(packages, labels, kPackagesNamed)});
     return Text(text);
   }
 
-  Result<StatementPart> OfTakeover(const TakeoverRecord& takeover, NewsFacts* list) const {
+  Status OfTakeover(const TakeoverRecord& takeover, std::vector<StatementPart>* parts,
+                    NewsFacts* list) const {
     StatementPart part{.heading = wording.Say(
                            MsgPattern("Takeover by {} at {}"),
                            {SiteName(takeover.site), wording.DatedTimestamp(takeover.time_us)})};
@@ -99,16 +100,18 @@ struct TakeoverParts {
     if (access.SeesDetails())
       part.facts.emplace_back(wording.Say(MsgPattern("Decided by")), WithPlainNames(takeover.by));
     ASSIGN_OR_RETURN(const RecoveryAccount account, AccountForReader(access, takeover.Account()));
-    part.paragraphs = AccountParagraphs(access, wording, account);
+    parts->push_back(std::move(part));
+    if (takeover.until_us)
+      AddLackingParts(access, wording, account, RecoveryStage::kAfterTakeover, parts);
     NewsFacts losses = NewsFacts::array();
     for (const RecordedLoss& loss : takeover.losses)
-      part.paragraphs.push_back(Sentences(loss, &losses));
+      parts->back().paragraphs.push_back(Sentences(loss, &losses));
     list->push_back({{"site", takeover.site},
                      {"time", JsonTime(takeover.time_us)},
                      {"safe_until", until_us == 0 ? NewsFacts() : NewsFacts(JsonTime(until_us))},
                      {"recovery", takeover.until_us ? RecoveryJson(account) : NewsFacts()},
                      {"losses", std::move(losses)}});
-    return part;
+    return {};
   }
 
   StatementPart OfLate(const TakeoverHistory& whole, bool of_clones, NewsFacts* list) const {
@@ -122,9 +125,9 @@ struct TakeoverParts {
     if (access.SeesDetails()) part.columns.push_back(wording.Say(MsgPattern("Stored in")));
     for (const auto& [package, late] : history.Late()) {
       if (!Sees(package)) continue;
-      part.rows.push_back(
-          {package == kNoPackage ? wording.Say(MsgPattern("Outside the packages")) : package,
-           Text(RowsAndFilesMsg(late.rows, late.files))});
+      part.rows.push_back({package == kNoPackage ? wording.Say(MsgPattern("Outside the packages"))
+                                                 : Text(TenderMsg(LabelIn(labels, package))),
+                           Text(RowsAndFilesMsg(late.rows, late.files))});
       list->push_back({{"package", package}, {"rows", late.rows}, {"files", late.files}});
       if (!access.SeesDetails()) continue;
       part.rows.back().push_back(Join(std::vector(late.where.begin(), late.where.end()), ", "));
@@ -182,7 +185,12 @@ std::string TakeoverNews::AboutPackage(const PageWording& wording,
                                        const PackageInfo& package) const {
   std::vector<std::string> sentences;
   if (found) sentences = {Headline(wording), SendAgain(wording)};
-  for (const Msg& sentence : RecoverySentences(account, {.one_package = true}))
+  const RecoveryText text = DescribeRecovery(account, {}, {});
+  for (const LackingTender& one : text.list) {
+    sentences.push_back(
+        TextIn(wording.language, Msg("At the takeover, this package lacked {}.", {one.files})));
+  }
+  for (const Msg& sentence : ProofSentences(account, /*one_package=*/true))
     sentences.push_back(TextIn(wording.language, sentence));
   if (MayLack(package))
     sentences.push_back(
@@ -215,11 +223,9 @@ Status TakeoverNews::AddParts(const LogAccess& access, const PageWording& wordin
                               const StatementOptions& options, PrintedStatement* statement,
                               nlohmann::ordered_json* facts) const {
   RETURN_IF_ERROR(read);
-  TakeoverParts parts{access, wording};
-  if (!access.reader.SeesAll()) {
-    ASSIGN_OR_RETURN(const LogAccess::Seen seen, access.Tenders());
-    for (const TenderInfo* tender : seen.tenders) parts.allowed.insert(tender->package);
-  }
+  const Result<LogAccess::Seen> seen = access.Tenders();
+  if (!access.reader.SeesAll()) RETURN_IF_ERROR(seen.status());
+  const TakeoverParts parts{access, wording, LabelsOfSeen(seen, wording.now_us)};
   (*facts)["takeovers"] = NewsFacts::array();
   (*facts)["late"] = NewsFacts::array();
   for (const auto& [stopped_at, takeover] : history.takeovers) {
@@ -227,8 +233,7 @@ Status TakeoverNews::AddParts(const LogAccess& access, const PageWording& wordin
     if (takeover.time_us < options.from_us || (options.to_us != 0 && began_us > options.to_us))
       continue;
     if (!takeover.until_us && takeover.losses.empty()) continue;
-    ASSIGN_OR_RETURN(statement->parts.emplace_back(),
-                     parts.OfTakeover(takeover, &(*facts)["takeovers"]));
+    RETURN_IF_ERROR(parts.OfTakeover(takeover, &statement->parts, &(*facts)["takeovers"]));
   }
   for (const bool of_clones : {false, true}) {
     StatementPart late = parts.OfLate(history, of_clones, &(*facts)["late"]);

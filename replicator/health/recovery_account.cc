@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "replicator/base/time.h"
+#include "replicator/base/utf8.h"
+#include "replicator/log/record.h"
 
 namespace kembar {
 namespace {
@@ -22,6 +24,14 @@ const char* OverwrittenName(Overwritten overwritten) {
 
 }  // namespace
 
+std::vector<std::string> RecoveryAccount::Packages() const {
+  std::vector<std::string> packages;
+  for (const auto& [package, files] : missing) {
+    if (package != kNoPackage) packages.push_back(package);
+  }
+  return packages;
+}
+
 std::vector<std::string> RecoveryAccount::PackagesToAsk() const {
   std::vector<std::string> packages;
   for (const auto& [package, files] : missing) {
@@ -31,23 +41,34 @@ std::vector<std::string> RecoveryAccount::PackagesToAsk() const {
 }
 
 void RecoveryAccount::AddMissing(const std::string& package, const std::string& path,
-                                 bool overwritten) {
+                                 bool overwritten, const std::string& own_name) {
+  constexpr size_t kOwnNameBytesMax = 255;  // the record of a takeover must stay small
   MissingFiles& files = missing[package];
   if (!files.paths.insert(path).second) return;
+  if (!own_name.empty()) files.own_names[path] = ReadableText(own_name.substr(0, kOwnNameBytesMax));
   const Overwritten of_this = overwritten ? Overwritten::kAll : Overwritten::kNone;
   const bool is_like_others = ++files.count == 1 || files.overwritten == of_this;
   files.overwritten = is_like_others ? of_this : Overwritten::kSome;
 }
 
 void RecoveryAccount::RemoveMissing(const std::string& path) {
-  for (auto& [package, files] : missing) files.count -= files.paths.erase(path);
+  for (auto& [package, files] : missing) {
+    files.count -= files.paths.erase(path);
+    files.own_names.erase(path);
+  }
   std::erase_if(missing, [](const auto& one) { return one.second.count == 0; });
 }
 
 void RecoveryAccount::LimitNames(size_t names_max) {
+  constexpr size_t kPathsPerOwnName = 8;
   for (auto& [package, files] : missing) {
-    while (files.paths.size() > names_max / missing.size())
+    const size_t share = names_max / missing.size();
+    while (files.paths.size() > share) {
+      files.own_names.erase(*files.paths.rbegin());
       files.paths.erase(std::prev(files.paths.end()));
+    }
+    while (files.own_names.size() > share / kPathsPerOwnName)
+      files.own_names.erase(std::prev(files.own_names.end()));
   }
 }
 
@@ -61,6 +82,8 @@ nlohmann::ordered_json RecoveryJson(const RecoveryAccount& account) {
     missing.push_back({{"package", package}, {"count", files.count}, {"files", files.paths}});
     if (files.overwritten != Overwritten::kNone)
       missing.back()["overwritten"] = OverwrittenName(files.overwritten);
+    for (const auto& [path, name] : files.own_names)
+      missing.back()["own_names"].push_back({{"file", path}, {"name", name}});
   }
   return {{"safe_until", time_json(account.safe_until_us)},
           {"rows_until", time_json(account.rows_until_us)},
@@ -89,6 +112,8 @@ RecoveryAccount RecoveryFromJson(const nlohmann::json& json) {
     for (const Overwritten share : {Overwritten::kSome, Overwritten::kAll}) {
       if (one.value("overwritten", "") == OverwrittenName(share)) files.overwritten = share;
     }
+    for (const nlohmann::json& named : one.value("own_names", nlohmann::json::array()))
+      files.own_names[named.at("file").get<std::string>()] = named.at("name").get<std::string>();
   }
   return account;
 }

@@ -32,6 +32,7 @@ struct MissingFiles {
   uint64_t count = 0;
   std::set<std::string> paths = {};  // encoded; fewer than `count` if names are left out
   Overwritten overwritten = Overwritten::kNone;
+  std::map<std::string, std::string> own_names = {};  // what the application calls some of `paths`
   bool operator==(const MissingFiles&) const = default;
 };
 
@@ -47,11 +48,14 @@ struct RecoveryAccount {
   int64_t CompleteUntilUs() const {
     return proof == FileProof::kFull ? rows_until_us : safe_until_us;
   }
+  std::vector<std::string> Packages() const;  // those of `missing`, without "-"
   // The packages with files that their owners must send again.
   std::vector<std::string> PackagesToAsk() const;
-  void AddMissing(const std::string& package, const std::string& path, bool overwritten = false);
+  void AddMissing(const std::string& package, const std::string& path, bool overwritten = false,
+                  const std::string& own_name = {});
   void RemoveMissing(const std::string& path);
-  // Keeps all packages and counts, but at most `names_max` names, shared evenly.
+  // Keeps all packages and counts, but at most `names_max` paths, shared evenly. It keeps fewer
+  // own names.
   void LimitNames(size_t names_max);
   bool operator==(const RecoveryAccount&) const = default;
 };

@@ -98,8 +98,11 @@ void TakeProofOfMapping(std::string_view stored, RecoveryAccount* account) {
 
 void TakeShortfall(const Shortfall& shortfall, RecoveryAccount* account) {
   const auto add = [&](const auto& one) {
-    for (const std::string& path : one.files)
-      account->AddMissing(one.package, path, shortfall.overwritten.contains(path));
+    for (const std::string& path : one.files) {
+      const auto named = shortfall.own_names.find(path);
+      account->AddMissing(one.package, path, shortfall.overwritten.contains(path),
+                          named == shortfall.own_names.end() ? "" : named->second);
+    }
   };
   for (const LackedFiles& one : shortfall.incomplete) add(one);
   for (const Spoiled& one : shortfall.spoiled) {

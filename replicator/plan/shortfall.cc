@@ -49,6 +49,7 @@ class SpoilFinder {
     for (const auto& [name, document] : now_) {
       if (!IsLack(document.flaw)) continue;
       named->insert(document.item);
+      if (!document.name.empty()) found->own_names[name] = document.name;
       if (document.flaw == Flaw::kErased) {
         found->erased.push_back({package(), name, document.erasure_id});
         continue;

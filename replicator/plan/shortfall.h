@@ -18,6 +18,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -25,6 +26,7 @@
 
 #include "replicator/plan/captures_as_of.h"
 #include "replicator/plan/log_history.h"
+#include "replicator/text/package_label.h"
 
 namespace kembar {
 
@@ -73,6 +75,7 @@ struct Shortfall {
   // Those files above whose newest versions are whole and do not fit their rows, as earlier ones
   // do.
   std::set<std::string> overwritten = {};
+  std::map<std::string, std::string> own_names = {};  // what the application calls some of them
 };
 
 // The record `as_of` may be inside a transaction, whose rows no restore brings. Then this returns
@@ -119,6 +122,6 @@ Json ShortfallJson(const Shortfall& found, const CommandOf& command_of) {
 }
 
 // The sentences about all but `spoiled`. They name packages, but no files.
-std::vector<Msg> ShortfallSentences(const Shortfall& found);
+std::vector<Msg> ShortfallSentences(const Shortfall& found, const PackageLabels& labels);
 
 }  // namespace kembar

@@ -1,29 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 // The sentences and commands of shortfall.h, which a takeover and the outage report share.
 #include <map>
-#include <set>
 
 #include "replicator/base/escape.h"
+#include "replicator/health/recovery_text.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/shortfall.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/texts.h"
 
 namespace kembar {
-namespace {
-
-Msg SomePackagesMsg(const std::set<std::string>& packages) {
-  constexpr size_t kNamed = 20;
-  std::vector<Msg> names;
-  for (const std::string& package : packages) {
-    if (names.size() < kNamed) names.push_back(Msg::Plain(package));
-  }
-  if (packages.size() <= kNamed) return Msg::Join(names, ", ");
-  return Msg("{} and {} {other|others}",
-             {Msg::Join(names, ", "), CountMsg(packages.size() - kNamed)});
-}
-
-}  // namespace
 
 Msg Spoiled::What() const {
   const Msg where = package == kNoPackage ? Msg("the uploads") : Msg::Plain(package);
@@ -84,7 +70,7 @@ std::string Spoiled::Command() const {
   return command + target_options;
 }
 
-std::vector<Msg> ShortfallSentences(const Shortfall& found) {
+std::vector<Msg> ShortfallSentences(const Shortfall& found, const PackageLabels& labels) {
   std::vector<Msg> sentences;
   sentences.reserve(found.unfinished.size());
   for (const std::string& source : found.unfinished) {
@@ -102,12 +88,12 @@ std::vector<Msg> ShortfallSentences(const Shortfall& found) {
     sentences.push_back(Msg("The sites have erased the contents of {} {file|files} (order {}).",
                             {CountMsg(files), order}));
   }
-  std::set<std::string> packages;
-  for (const LackedFiles& one : found.incomplete) packages.insert(one.package);
+  std::vector<std::string> packages;
+  for (const LackedFiles& one : found.incomplete) packages.push_back(one.package);
   if (!packages.empty()) {
     sentences.push_back(
         Msg("These packages need files that have not arrived, or that differ from their rows: {}.",
-            {SomePackagesMsg(packages)}));
+            {TendersMsg(packages, labels, kTendersListed)}));
   }
   if (!found.unknown.empty()) {
     sentences.push_back(Msg("It is not known which packages lack files: {}", {found.unknown}));

@@ -106,7 +106,7 @@ class HubOfficeTest(RedmineTest):
         self.invite, self.init, self.takeover = [line for _, _, line in commands("en", DISASTER, place=2)]
         status = self.type(self.jambi, "kembarctl status", None)
         safe = re.search(r"Data up to (.*) is safe in Jambi", status)[1]
-        complete = re.search(r"What SPSE accepted after (.*) may be missing in Jambi", status)[1]
+        complete = re.search(r"What SPSE accepted after (.*) may be missing", status)[1]
         self.type(self.jambi, self.join(self.tebo, self.invite, self.init, asks=True, replaces=True))
         shown = self.take_over(self.takeover)
         self.assertIn(f"gets all data up to {safe}", shown)

@@ -57,6 +57,7 @@ Result<Answer> ShowStatus(Context* context) {
     }
   }
   context->handle.OmitUncommittedNote();
+  const LabelSource labels(LabelsInTime(context->handle));
   AddLastTakeover(context->handle, &view);
   AddSharedChange(context->handle, &view);
   common::Json json = common::StatusJson(view);

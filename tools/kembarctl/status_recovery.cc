@@ -2,11 +2,13 @@
 #include "tools/kembarctl/status_recovery.h"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "node/service/clock.h"
-#include "replicator/base/escape.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/office/switching/late_data.h"
 #include "tools/restore/plan/remote_account.h"
@@ -15,7 +17,7 @@ namespace kembar::ctl {
 namespace {
 
 // With the wait for a silent site, `status` ends within 15 s.
-constexpr client::Millis kStatusDetailsWait{4'000};
+constexpr client::Millis kStatusDetailsWait{4'000}, kStatusLabelsWait{5'000};
 
 bool ViewHasAlarm(const common::LogView& view, Condition condition) {
   return std::ranges::any_of(view.alarms, [condition](const common::AlarmRow& row) {
@@ -31,12 +33,6 @@ bool CanHaveAccount(const common::LogView& view) {
 bool MayMissOldServer(const common::LogView& view) {
   const bool alone = std::ranges::count(view.nodes, true, &common::NodeRow::counts) < 2;
   return alone || ViewHasAlarm(view, Condition::kPackagesIncomplete);
-}
-
-// The outage report has no deadline.
-std::string ReportCommand(const common::LogView& view, const std::string& site) {
-  const std::string log = view.names_log ? " --log " + ShellWord(view.log) : "";
-  return "kembarctl report --at " + ShellWord(site) + log;
 }
 
 }  // namespace
@@ -81,6 +77,16 @@ std::optional<StatusRecovery> ReadStatusRecovery(const client::LogHandle& handle
   const std::optional<TakeoverRecord>& last = view.takeover;
   if (!last || !last->until_us || !MayMissOldServer(view)) return std::nullopt;
   return StatusRecovery{last->Account(), last->site, last->time_us};
+}
+
+LabelSource::Source LabelsInTime(const client::LogHandle& handle) {
+  return [handle, deadline = client::Deadline::After(kStatusLabelsWait),
+          known = std::map<std::vector<std::string>, PackageLabels>()](
+             const std::vector<std::string>& packages) mutable {
+    if (!known.contains(packages))
+      known[packages] = client::LabelsOrKeys(handle, packages, deadline.remaining());
+    return known.at(packages);
+  };
 }
 
 }  // namespace kembar::ctl

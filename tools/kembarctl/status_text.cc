@@ -12,6 +12,7 @@
 #include "node/service/reader_clock.h"
 #include "node/service/wrap_text.h"
 #include "replicator/base/escape.h"
+#include "replicator/health/gaps.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/health/site_contacts.h"
@@ -35,6 +36,14 @@ struct Summary {
   std::set<Condition> covered;
   std::set<const common::AlarmRow*> quoted;     // nor are these, which it has word for word
   std::optional<StatusRecovery> recovery = {};  // as far as the status of the nodes tells it
+  std::string recovery_point = {};  // among the lines; the account of an outage replaces it
+};
+
+// What a low screen has space for.
+struct StatusSpace {
+  bool is_cut = false;  // then the gaps that people have accepted are left out
+  size_t rows = SIZE_MAX;
+  size_t tenders = kTendersListed;
 };
 
 const common::NodeRow* FindRow(const common::LogView& view, const std::string& name) {
@@ -60,10 +69,10 @@ Summary ExplainSafe(const common::LogView& view) {
 
 // Adds the recovery point, if one is known.
 Summary WithRecoveryPoint(const common::LogView& view, Summary summary) {
-  const std::string recovery_point =
-      common::RecoveryPointSummary(view, ReaderNowUs(), ReaderLanguage());
-  if (!recovery_point.empty())
-    summary.lines.insert(summary.lines.begin(), Printable(recovery_point));
+  summary.recovery_point =
+      Printable(common::RecoveryPointSummary(view, ReaderNowUs(), ReaderLanguage()));
+  if (!summary.recovery_point.empty())
+    summary.lines.insert(summary.lines.begin(), summary.recovery_point);
   return summary;
 }
 
@@ -80,9 +89,7 @@ Summary ExplainLostPrimary(const common::NodeRow& primary, const common::NodeRow
       .verdict = Silence(primary),
       .covered = {Condition::kNoPrimary, Condition::kNeededNodeSilent, Condition::kNodeSilent,
                   Condition::kBehind, Condition::kFarBehind, Condition::kLagUnknown}};
-  const std::string site = SiteName(mirror.name);
   if (!mirror.data_to_us) return summary;
-  summary.lines = {Say("Data up to {} is safe in {}.", {TimestampMsg(*mirror.data_to_us), site})};
   summary.recovery = StatusRecovery{{.safe_until_us = *mirror.data_to_us}, mirror.name};
   return summary;
 }
@@ -171,40 +178,72 @@ std::string OtherAlarms(const common::LogView& view, const Summary& summary) {
   return text + Say("{} more: {}", {more, "kembarctl --output json status"}) + "\n";
 }
 
-// How much of an account is shown. A shorter one calls nothing complete.
-enum class AccountDetail : uint8_t { kAll, kMissingFiles, kRecoveryPoint };
-
-std::string RecoveryLines(const StatusRecovery& recovery, AccountDetail detail) {
-  constexpr size_t kPackagesWithFiles = 5;
-  RecoveryAccount account = recovery.account;
-  if (detail == AccountDetail::kRecoveryPoint) account = {.safe_until_us = account.safe_until_us};
-  const Msg until = TimestampMsg(account.CompleteUntilUs());
-  if (detail != AccountDetail::kAll) account.rows_until_us = account.safe_until_us;
-  std::vector<Msg> lines = RecoverySentences(
-      account, {.now_us = ReaderNowUs(), .packages_max = kPackagesWithFiles, .as_list = true});
-  if (!recovery.command.empty()) lines.push_back(LateAccountMsg(recovery.command));
-  const bool known = account.safe_until_us != 0;
-  if (recovery.taken_over_us != 0) {
-    const Msg time = TimestampMsg(recovery.taken_over_us);
-    lines.insert(lines.begin(),
-                 known ? Msg("The takeover at {} restored all data up to {}.",
-                             {time, TimestampMsg(account.safe_until_us)})
-                       : Msg("The recovery point of the takeover at {} is not known.", {time}));
-    if (known)
-      lines.push_back(Msg("What the old server accepted after {} may be missing.", {until}));
-  } else if (known) {
-    lines.push_back(
-        Msg("What SPSE accepted after {} may be missing in {}.", {until, SiteName(recovery.site)}));
-  }
-  std::string text;
-  for (const Msg& line : lines) text += Printable(Say(line)) + "\n";
-  return text;
+std::string AccountOfStatus(const common::LogView& view, const StatusRecovery& recovery,
+                            const StatusSpace& space) {
+  RecoveryStyle style{
+      .stage = recovery.taken_over_us == 0 ? RecoveryStage::kOutage : RecoveryStage::kAfterTakeover,
+      .site = recovery.site,
+      .now_us = ReaderNowUs(),
+      .taken_over_us = recovery.taken_over_us,
+      .tenders_max = space.tenders};
+  if (space.is_cut) style.files_max = 2;
+  const PackageLabels labels = LabelSource::Ask(recovery.account.Packages());
+  RecoveryText text = DescribeRecovery(recovery.account, labels, style);
+  if (!recovery.command.empty()) text.count = LateAccountMsg(recovery.command);
+  return Say(RecoveryLines(text, Msg("See all: {}", {ReportCommand(view, recovery.site)})));
 }
 
-std::string NoteLines(const common::LogView& view) {
+// The list of the account names the packages, so an alarm about just these does not.
+common::LogView WithoutListedSubjects(common::LogView view, const RecoveryAccount& account) {
+  for (std::vector<common::AlarmRow>* const rows : {&view.alarms, &view.notes}) {
+    for (common::AlarmRow& row : *rows) {
+      if (!row.alarm || row.alarm->condition != Condition::kPackagesIncomplete) continue;
+      std::vector<std::string> packages = SubjectNames(row.alarm->subjects);
+      std::ranges::sort(packages);
+      if (packages == account.Packages()) row.alarm->subjects.clear();
+    }
+  }
+  return view;
+}
+
+bool IsAcceptedGap(const common::AlarmRow& row) {
+  return row.alarm && !row.alarm->accepted_by.empty();
+}
+
+// Each site accepts a gap for itself, but it is one gap.
+std::vector<common::AlarmRow> WithEachGapOnce(const std::vector<common::AlarmRow>& notes) {
+  const auto names = [](const common::AlarmRow& row) {
+    const std::vector<std::string> all = SubjectNames(row.alarm->subjects);
+    return std::set<std::string>(all.begin(), all.end());
+  };
+  const auto add = [](const std::string& more, const char* between, std::string* text) {
+    if (*text != more) *text += between + more;
+  };
+  std::vector<common::AlarmRow> rows;
+  for (const common::AlarmRow& note : notes) {
+    const auto same = std::ranges::find_if(rows, [&](const common::AlarmRow& row) {
+      return IsAcceptedGap(note) && IsAcceptedGap(row) && row.id == note.id &&
+             row.alarm->source == note.alarm->source && row.alarm->values == note.alarm->values &&
+             names(row) == names(note);
+    });
+    if (same == rows.end()) {
+      rows.push_back(note);
+      continue;
+    }
+    for (const std::string& node : note.nodes) {
+      if (std::ranges::count(same->nodes, node) == 0) same->nodes.push_back(node);
+    }
+    add(note.alarm->accepted_by, ", ", &same->alarm->accepted_by);
+    add(note.alarm->reason, "; ", &same->alarm->reason);
+  }
+  return rows;
+}
+
+std::string NoteLines(const common::LogView& view, const StatusSpace& space) {
   std::string text;
-  for (const common::AlarmRow& row : view.notes)
-    text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
+  for (const common::AlarmRow& row : WithEachGapOnce(view.notes)) {
+    if (!space.is_cut || !IsAcceptedGap(row)) text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
+  }
   return text;
 }
 
@@ -356,25 +395,42 @@ std::vector<Cells> Facts(const common::LogView& view) {
 
 // All that follows the verdict, up to the table.
 std::string ExplanationText(const common::LogView& view, const Summary& summary,
-                            AccountDetail detail) {
+                            const StatusSpace& space) {
+  const std::optional<StatusRecovery>& recovery = summary.recovery;
+  const bool in_outage = recovery && recovery->taken_over_us == 0;
   std::string text;
-  for (const std::string& line : summary.lines) text += line + "\n";
-  const std::optional<StatusRecovery>& status_recovery = summary.recovery;
-  if (status_recovery && status_recovery->taken_over_us == 0)
-    text += RecoveryLines(*status_recovery, detail);
-  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view) + FeaturesOff(view);
-  if (status_recovery && status_recovery->taken_over_us != 0)
-    text += "\n" + RecoveryLines(*status_recovery, detail);
+  for (const std::string& line : summary.lines) {
+    if (!in_outage || line != summary.recovery_point) text += line + "\n";
+  }
+  if (in_outage) text += AccountOfStatus(view, *recovery, space);
+  text += OtherAlarms(view, summary) + LeftToCopyLines(view) + NoteLines(view, space) +
+          FeaturesOff(view);
+  if (recovery && !in_outage) text += "\n" + AccountOfStatus(view, *recovery, space);
   return text;
 }
 
-std::string FactsText(const common::LogView& view, const std::vector<Cells>& rows, bool is_cut) {
+std::string LogOption(const common::LogView& view) {
+  return view.names_log ? " --log " + ShellWord(view.log) : "";
+}
+
+std::string FactsText(const common::LogView& view, const StatusSpace& space) {
   std::string title = Say("Log {}, {}", {view.log, TimestampMsg(ReaderNowUs(), 0)});
-  if (is_cut) {
-    const std::string log = view.names_log ? " --log " + ShellWord(view.log) : "";
-    title = Say("{}. Details: {}", {title, "kembarctl status" + log + " | more"});
-  }
+  if (space.is_cut)
+    title = Say("{}. Details: {}", {title, "kembarctl status" + LogOption(view) + " | more"});
+  std::vector<Cells> rows = Facts(view);
+  rows.resize(std::min(rows.size(), space.rows));
   return "\n" + title + "\n" + FoldedTableText(rows, TerminalWidth());
+}
+
+// What gives way first: the accepted gaps, the last rows of the table, all sites at once, and then
+// the tenders with the latest deadlines.
+std::vector<StatusSpace> ShrinkingSpaces(const common::LogView& view) {
+  std::vector<StatusSpace> spaces = {{}};
+  for (size_t rows = Facts(view).size(); rows > 0 && rows >= view.nodes.size(); --rows)
+    spaces.push_back({.is_cut = true, .rows = rows});
+  for (size_t fewer = 0; fewer <= kTendersListed; ++fewer)
+    spaces.push_back({.is_cut = true, .rows = 0, .tenders = kTendersListed - fewer});
+  return spaces;
 }
 
 // One line stays free for the shell's prompt.
@@ -421,29 +477,27 @@ std::string Figures(const common::LogView& view, const common::AlarmThresholds& 
 
 }  // namespace
 
-std::string StatusText(const common::LogView& view, const std::optional<StatusRecovery>& recovery) {
-  const std::vector<Situation> situations = common::SituationsIn(view);
+std::string ReportCommand(const common::LogView& view, const std::string& site) {
+  return "kembarctl report --at " + ShellWord(site) + LogOption(view);
+}
+
+std::string StatusText(const common::LogView& given,
+                       const std::optional<StatusRecovery>& recovery) {
+  const std::vector<Situation> situations = common::SituationsIn(given);
+  const common::LogView view = recovery ? WithoutListedSubjects(given, recovery->account) : given;
   Summary summary = Summarise(view, situations);
   if (recovery) summary.recovery = recovery;
   const std::string verdict =
       SeverityWord(common::WorstOf(view), ReaderLanguage()) + ": " + summary.verdict + ".\n";
-  using enum AccountDetail;
-  const std::vector<Cells> facts = Facts(view);
-  std::string whole =
-      verdict + ExplanationText(view, summary, kAll) + FactsText(view, facts, /*is_cut=*/false);
-  if (situations.empty()) return whole;
+  const auto within = [&](const StatusSpace& space) {
+    return verdict + ExplanationText(view, summary, space) + FactsText(view, space);
+  };
+  if (situations.empty()) return within({});
   const std::string steps = "\n" + Say(common::StepsText(NextSteps(situations)));
-  if (FitsScreen(whole + steps)) return whole + steps;
-  // The verdict and the steps matter most, and the last rows of the table least.
-  for (const AccountDetail detail : {kAll, kMissingFiles, kRecoveryPoint}) {
-    const std::string head = verdict + ExplanationText(view, summary, detail);
-    for (auto rows = std::ssize(facts); rows >= 0; --rows) {
-      std::string shorter =
-          head + FactsText(view, {facts.begin(), facts.begin() + rows}, /*is_cut=*/true) + steps;
-      if (FitsScreen(shorter)) return shorter;
-    }
+  for (const StatusSpace& space : ShrinkingSpaces(view)) {
+    if (std::string text = within(space) + steps; FitsScreen(text)) return text;
   }
-  return whole + "\n" + verdict + steps;  // the first line leaves the screen
+  return within({}) + "\n" + verdict + steps;  // the first line leaves the screen
 }
 
 std::string PluginLine(Severity severity, std::string text, const std::string& figures) {

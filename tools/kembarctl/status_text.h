@@ -21,6 +21,9 @@ struct StatusRecovery {
   std::string command = {};   // not empty: the account was late, and this command works it out
 };
 
+// It prints the outage report, which has no deadline, and lists all tenders.
+std::string ReportCommand(const common::LogView& view, const std::string& site);
+
 // Returns the text for people: the verdict in one sentence, what is safe, the sites, and what to do
 // next. It says only what the nodes have answered, and it uses no terms of the protocol.
 // If the screen is too low for the verdict and the steps, details are left out.

@@ -34,6 +34,8 @@ constexpr const char* kDatabase = "postgres/epns_prod";
 constexpr const char* kUploads = "documents/file_prod";
 constexpr char kLostBid[] = "2023/11/Penawaran%20CV%20Maju.pdf";
 constexpr char kOtherLostBid[] = "2023/11/Jaminan%20%28revisi%29.pdf";
+constexpr char kSchool[] = "paket/10024402000", kCanal[] = "paket/10024388000",
+               kClinic[] = "paket/10024217000";
 
 constexpr int64_t Ago(int64_t seconds) { return common::kNow - seconds * 1'000'000; }
 
@@ -136,19 +138,41 @@ common::LogView PostgresDown() {
   return SeenAt("tebo", nodes);
 }
 
+// The school has the later key, but the nearer deadline.
+PackageLabels Tenders() {
+  return {{kSchool,
+           {kSchool, "10024760000",
+            "Rehabilitasi Ruang Kelas SD Negeri 147 Desa Sumber Sari Kecamatan Rimbo Ulu",
+            "Dinas Pendidikan dan Kebudayaan", Ago(-3'600)}},
+          {kCanal,
+           {kCanal, "10024711000", "Rehabilitasi Jaringan Irigasi Sumay", "Dinas Pekerjaan Umum",
+            Ago(-86'400)}},
+          {kClinic,
+           {kClinic, "10024559000",
+            "Rehabilitasi Ruang Rawat Inap dan Ruang Bersalin Puskesmas Sungai Bengkal Kecamatan "
+            "Tebo Ilir (DAK Fisik Kesehatan 2023)",
+            "Dinas Kesehatan dan Keluarga Berencana"}}};
+}
+
+PackageLabels AskTenders(const std::vector<std::string>& /*packages*/) { return Tenders(); }
+
 // Two large bids were on the link, and the rows had passed them.
 RecoveryAccount AccountOfDisaster() {
   RecoveryAccount account{Ago(740), Ago(543), FileProof::kFull};
-  account.AddMissing("paket/4711", kLostBid);
-  account.AddMissing("paket/4760", kOtherLostBid);
+  account.AddMissing(kSchool, kLostBid);
+  account.AddMissing(kCanal, kOtherLostBid);
   return account;
+}
+
+StatusRecovery RecoveryOfDisaster(int64_t taken_over_us = 0) {
+  return {AccountOfDisaster(), "jambi", taken_over_us};
 }
 
 void MissTwoBids(Nodes* nodes) {
   common::LogOf(&nodes->front())->mutable_packages()->set_complete(1'410);
   common::LogOf(&nodes->front())->mutable_packages()->set_incomplete(2);
   Alarm incomplete{Condition::kPackagesIncomplete, {"2"}};
-  incomplete.subjects = {MarkedSubject("paket/4711", "1"), MarkedSubject("paket/4760", "2")};
+  incomplete.subjects = {MarkedSubject(kSchool, "1"), MarkedSubject(kCanal, "2")};
   RaiseAtEachSite(incomplete, nodes);
 }
 
@@ -247,16 +271,12 @@ TEST_F(GoldenScreens, PostgresDown) {
 }
 
 TEST_F(GoldenScreens, SiteLost) {
-  Expect("status-site-lost", [] {
-    return StatusText(SiteLost(), StatusRecovery{AccountOfDisaster(), "jambi"});
-  });
+  const LabelSource labels(AskTenders);
+  Expect("status-site-lost", [] { return StatusText(SiteLost(), RecoveryOfDisaster()); });
   Expect("doctor-site-lost", [] { return Doctor(SiteLost(), {TeboIsUnreachable()}); });
   Set("LINES", "50");
   Expect(
-      "status-site-lost-tall",
-      [] {
-        return StatusText(SiteLost(), StatusRecovery{AccountOfDisaster(), "jambi"});
-      },
+      "status-site-lost-tall", [] { return StatusText(SiteLost(), RecoveryOfDisaster()); },
       2 * kLines);
 }
 
@@ -270,20 +290,19 @@ TEST_F(GoldenScreens, ALateAccountNamesTheCommandThatWorksItOut) {
 }
 
 TEST_F(GoldenScreens, AfterTakeover) {
-  Expect("status-after-takeover", [] {
-    return StatusText(AfterTakeover(), StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});
-  });
+  const LabelSource labels(AskTenders);
+  Expect("status-after-takeover",
+         [] { return StatusText(AfterTakeover(), RecoveryOfDisaster(Ago(120))); });
   Expect("doctor-after-takeover", [] { return Doctor(AfterTakeover(), {TeboIsUnreachable()}); });
 }
 
 TEST_F(GoldenScreens, FilesThatATakeoverLostGetOnlyTheirOwnSteps) {
+  const LabelSource labels(AskTenders);
   Nodes nodes = Office();
   MissTwoBids(&nodes);
   common::LogView view = SeenAt("jambi", nodes);
   view.takeover = TakeoverOfDisaster();
-  Expect("status-files-lost", [&view] {
-    return StatusText(view, StatusRecovery{AccountOfDisaster(), "jambi", Ago(120)});
-  });
+  Expect("status-files-lost", [&view] { return StatusText(view, RecoveryOfDisaster(Ago(120))); });
   view.takeover->recovery->RemoveMissing(kLostBid);
   EXPECT_THAT(common::StepsText(NextSteps(common::SituationsIn(view))).English(),
               HasSubstr("deleted by mistake"));
@@ -311,6 +330,44 @@ TEST_F(GoldenScreens, StatusLosesRowsOrRepeatsItsVerdictOnlyOnALowScreen) {
   EXPECT_THAT(on_screen_of("10"), ::testing::AllOf(HasSubstr("Restore drill"), repeats));
 }
 
+TEST_F(GoldenScreens, ALowScreenHasBothSitesOrNoneAndCountsTheTendersThatItLeavesOut) {
+  const LabelSource labels(AskTenders);
+  std::set<size_t> listed;
+  for (int lines = 20; lines < 40; ++lines) {
+    Set("LINES", std::to_string(lines));
+    const std::string text =
+        Screen("en", [] { return StatusText(SiteLost(), RecoveryOfDisaster()); });
+    const auto has = [&text](const char* part) { return text.find(part) != text.npos; };
+    EXPECT_EQ(has("mirror site  "), has("primary site  ")) << text;
+    EXPECT_TRUE(has("2 tenders lack files.") && has("Not proven after")) << text;
+    EXPECT_EQ(has("10024711000"), !has("not shown.")) << text;
+    EXPECT_TRUE(has("10024760000") || !has("10024711000")) << text;
+    listed.insert(size_t{has("10024760000")} + size_t{has("10024711000")});
+  }
+  EXPECT_EQ(listed, (std::set<size_t>{0, 1, 2}));
+}
+
+TEST_F(GoldenScreens, AGapThatBothSitesHaveAcceptedIsShownOnceAndGivesWayToTheTable) {
+  Nodes nodes = Office({1, 30});
+  for (client::NodeView& node : nodes) {
+    Alarm gap{Condition::kPackagesIncomplete, {"1"}, "lpse"};
+    gap.subjects = {MarkedSubject(kSchool, "1")};
+    gap.accepted_by = node.name == "tebo" ? "siti" : "budi";
+    gap.reason = "the committee knows";
+    ToProto(gap, node.name, node.status.add_notes());
+  }
+  common::LogView view = PostgresDown();
+  view.notes = SeenAt("tebo", nodes).notes;
+  ASSERT_EQ(view.notes.size(), 2U);
+  Set("LINES", "50");
+  const std::string whole = StatusText(view);
+  EXPECT_THAT(whole, HasSubstr("accepted by budi, siti: the committee knows."));
+  EXPECT_EQ(whole.find(kSchool), whole.rfind(kSchool));
+  Set("LINES", "24");
+  EXPECT_THAT(Screen("en", [&view] { return StatusText(view); }),
+              ::testing::AllOf(HasSubstr("Packages  "), Not(HasSubstr("accepted by"))));
+}
+
 // ---- takeover -----------------------------------------------------------------------------------
 
 office::TakeoverFacts FactsOfJambi() {
@@ -331,18 +388,20 @@ office::TakeoverPreview PreviewOfDisaster(const office::TakeoverFacts& facts) {
       {restore::LossKind::kMissingFiles,
        Msg("the log lacks these needed files: {}", {restore::AbbreviatedList(lost)}),
        lost,
-       {.files = 2, .packages = {"paket/4711", "paket/4760"}}},
+       {.files = 2, .packages = {kSchool, kCanal}}},
       {restore::LossKind::kPassedOver,
        Msg("these files come back in an earlier version, because the rows of their last change "
            "have not arrived: {}",
            {restore::AbbreviatedList(differing)}),
        differing,
-       {.files = 1, .packages = {"paket/4698"}}}};
+       {.files = 1, .packages = {kClinic}}}};
   return {.site = "jambi",
           .agenda = office::MakeAgenda(facts, losses),
           .account = AccountOfDisaster(),
           .losses = losses,
-          .more_may_come = true};
+          .more_may_come = true,
+          .log = "lpse",
+          .labels = Tenders()};
 }
 
 std::string DryRun(const office::TakeoverFacts& facts, const office::TakeoverPreview& preview) {
@@ -380,9 +439,11 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
   journal.recovery = AccountOfDisaster();
   journal.safe_until_us = journal.recovery.safe_until_us;
   journal.shown = journal.losses = preview.losses;
-  journal.shown_account = office::AccountText(journal.Account(), journal.site);
+  journal.shown_account =
+      office::AccountText(journal.Account(), Tenders(), journal.site, journal.log);
   const auto end = [&journal](bool below_plan) {
-    return office::TakeoverFinalReport(journal, {}, {.config_dir = "/srv/kembar"}, 0, below_plan)
+    return office::TakeoverFinalReport(journal, {}, {.config_dir = "/srv/kembar"}, 0, below_plan,
+                                       Tenders())
         .text;
   };
   Expect(
@@ -398,7 +459,7 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
                                ::testing::Not(HasSubstr("Note:"))));
 
   // What differs from the plan is told in full.
-  journal.recovery.AddMissing("paket/4698", "late%0A%1B.pdf");
+  journal.recovery.AddMissing(kClinic, "late%0A%1B.pdf");
   journal.losses.erase(journal.losses.begin());
   EXPECT_THAT(end(/*below_plan=*/true).English(),
               ::testing::AllOf(HasSubstr("late%0A%1B.pdf"), HasSubstr("Daftar Harga.xlsx")));

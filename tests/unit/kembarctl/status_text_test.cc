@@ -97,11 +97,10 @@ TEST_F(StatusTextTest, ThePrimarySiteIsAway) {
   common::LogOf(&nodes[0])->set_in_sync_ms_ago(541'000);
   common::SetProof(common::LogOf(&nodes[0]), common::kNow - 541'000'000);
   const std::string text = Text(nodes);
-  EXPECT_THAT(
-      text,
-      StartsWith("Critical: Tebo has not responded since 15 Nov 2023 05:04:20 WIB.\n"
-                 "Data up to 15 Nov 2023 05:04:19 WIB is safe in Jambi.\n"
-                 "What SPSE accepted after 15 Nov 2023 05:04:19 WIB may be missing in Jambi.\n\n"));
+  EXPECT_THAT(text, StartsWith("Critical: Tebo has not responded since 15 Nov 2023 05:04:20 WIB.\n"
+                               "Data up to 15 Nov 2023 05:04:19 WIB is safe in Jambi.\n"
+                               "What SPSE accepted after 15 Nov 2023 05:04:19 WIB may be missing. "
+                               "It is not known how many tenders lack files.\n\n"));
   EXPECT_THAT(
       text,
       HasSubstr("\nNext: call the server room in Tebo.\n"

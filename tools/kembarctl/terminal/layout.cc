@@ -130,10 +130,10 @@ std::string TendersOfRows(const common::Json& list) {
 
 }  // namespace
 
-LabelSource::LabelSource(Source source) : source_(std::move(source)) {
+LabelSource::LabelSource(Source source) : source_(std::move(source)), outer_(current_label_source) {
   current_label_source = this;
 }
-LabelSource::~LabelSource() { current_label_source = nullptr; }
+LabelSource::~LabelSource() { current_label_source = outer_; }
 
 PackageLabels LabelSource::Ask(const std::vector<std::string>& packages) {
   if (current_label_source == nullptr || packages.empty()) return {};

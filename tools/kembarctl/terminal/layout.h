@@ -40,7 +40,7 @@ namespace kembar::ctl {
 using Layout = std::function<std::string(const common::Json&)>;
 
 // While it exists, layouts ask `source` for the tender codes and titles of packages. So only a text
-// that names packages costs a call. There is at most one, on the command's thread.
+// that names packages costs a call. The newest one counts. Only for the command's thread.
 class LabelSource {
  public:
   using Source = std::function<PackageLabels(const std::vector<std::string>& packages)>;
@@ -53,6 +53,7 @@ class LabelSource {
 
  private:
   const Source source_;
+  const LabelSource* const outer_;
 };
 
 // Prints a line of text, in which "{PATH}" is replaced by that part of the value.

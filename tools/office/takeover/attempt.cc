@@ -7,12 +7,15 @@
 #include "node/service/clock.h"
 #include "node/service/language.h"
 #include "replicator/base/check.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/settings/writer_instance.h"
 #include "tools/office/rebuild/new_server.h"
 #include "tools/office/rebuild/own_office.h"
 #include "tools/office/site/this_server.h"
+#include "tools/office/switching/late_data.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/final_report.h"
+#include "tools/office/takeover/preview_text.h"
 #include "tools/office/takeover/readiness.h"
 #include "tools/office/takeover/warm_files.h"
 #include "tools/restore/plan/incidents.h"
@@ -302,10 +305,14 @@ Status TakeoverAttempt::Refusal() const {
 
 TakeoverResult TakeoverAttempt::End() const {
   const TakeoverHistory late = LateAtSite(handle_, journal_.site);
+  std::vector<std::string> named =
+      PackagesOfOutcome(journal_.recovery, journal_.losses, journal_.repairs);
+  for (const auto& [package, data] : late.Late()) named.push_back(package);
+  const PackageLabels labels = client::LabelsOrKeys(handle_, named);
   const auto last_lines = [&](bool reads_files) {
     // The reading of files pushes the plan off the screen.
     return TakeoverFinalReport(journal_, late, preflight_.facts.real, command_->start_ns,
-                               /*below_plan=*/options().one_screen && !reads_files);
+                               /*below_plan=*/options().one_screen && !reads_files, labels);
   };
   if (!journal_.warm_dir) return last_lines(/*reads_files=*/false);
   return ReadTrustedFiles(handle_, preflight_.plan.files, journal_.dir, last_lines);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "node/service/language.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/history/drills.h"
 #include "tools/office/switching/lost_agents.h"
 #include "tools/office/takeover/attempt.h"
@@ -318,16 +319,20 @@ Status TakeoverAttempt::Agree() {
                           .notes = preflight_.plan.notes,
                           .losses = journal_.losses,
                           .more_may_come = !resumed && journal_.newest,
-                          .repairs = journal_.repairs};
+                          .repairs = journal_.repairs,
+                          .log = handle_.log()};
   if (!resumed && preflight_.facts.database && !IsOwnServer()) {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
     const v1::AsOf restored = history::AtIndex(preflight_.plan.index);
     preview.notes.push_back(history::DescribeLastRehearsal(*log, options().to, restored).text);
   }
   if (!resumed) TakeAccount();
+  preview.labels = client::LabelsOrKeys(
+      handle_, PackagesOfOutcome(journal_.recovery, preview.losses, preview.repairs));
   if (!resumed && !preflight_.facts.waits) {
     preview.account = journal_.Account();
-    journal_.shown_account = AccountText(*preview.account, options().to);
+    journal_.shown_account =
+        AccountText(*preview.account, preview.labels, options().to, preview.log);
   }
   Msg cautions;
   if (!resumed) {

@@ -54,7 +54,8 @@ Msg HintForRefused(const TakeoverJournal& journal, common::TakeoverOptions comma
                         " -f " + ShellWord(file)});
 }
 
-Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::string& config_dir) {
+Msg RestForPeople(const TakeoverJournal& journal, const PackageLabels& labels, bool has_late,
+                  const std::string& config_dir) {
   std::vector<Msg> tasks;
   if (!journal.progress.agent_started) {
     tasks.push_back(Msg("Start the agent:") + "\n  kembar-agent --config " +
@@ -81,8 +82,8 @@ Msg RestForPeople(const TakeoverJournal& journal, bool has_late, const std::stri
     tasks.push_back(Msg("Extend all deadlines by the length of the outage."));
     const bool rolled_back =
         restore::FindLoss(journal.losses, restore::LossKind::kLaterWork) != nullptr;
-    if (const Msg ask = AskBiddersMsg(journal.Account(), ReaderNowUs(), rolled_back); !ask.empty())
-      tasks.back() += " " + ask;
+    const Msg ask = AskBiddersMsg(journal.Account(), ReaderNowUs(), rolled_back, labels);
+    if (!ask.empty()) tasks.back() += " " + ask;
   }
   if (!journal.rebuilds) {
     tasks.push_back(Msg("Send the letter of the runbook, so that SPSE's address leads to {}.",
@@ -115,7 +116,8 @@ bool AreLossesAsPlanned(const TakeoverJournal& journal) {
 
 // The lists may be long. They come first, so that the last screen has the result and the tasks.
 Msg EndText(const TakeoverJournal& journal, const restore::Losses& losses,
-            const TakeoverHistory& late, const std::string& config_dir, bool below_plan) {
+            const TakeoverHistory& late, const PackageLabels& labels, const std::string& config_dir,
+            bool below_plan) {
   // What the choice of last-good-files means is told once, unless it has grown since the plan.
   restore::Losses listed = losses;
   std::erase_if(listed, [&journal](const restore::Loss& one) {
@@ -126,7 +128,7 @@ Msg EndText(const TakeoverJournal& journal, const restore::Losses& losses,
     std::erase_if(listed, [](const restore::Loss& one) { return one.hint.empty(); });
   Msg account;
   if (journal.StatesRecoveryPoint()) {
-    account = AccountText(journal.Account(), journal.site);
+    account = AccountText(journal.Account(), labels, journal.site, journal.log);
     listed = BeyondAccount(std::move(listed), journal.Account());
   }
   if (below_plan && account == journal.shown_account) account = {};
@@ -142,9 +144,10 @@ Msg EndText(const TakeoverJournal& journal, const restore::Losses& losses,
   result += restore::LossesAboveText(losses) + LateAboveText(late);
   const bool has_office = !journal.database.empty() || !journal.dir.empty();
   return Paragraphs(
-      {restore::PlanText(remarks, listed), LateText(late), RepairsText(journal.repairs, config_dir),
-       account, result,
-       has_office ? RestForPeople(journal, !late.Late().empty(), config_dir) : Msg()});
+      {restore::PlanText(remarks, listed), RepairsText(journal.repairs, config_dir),
+       ConcernedTendersText(listed, journal.repairs, labels), LateText(late, labels), account,
+       result,
+       has_office ? RestForPeople(journal, labels, !late.Late().empty(), config_dir) : Msg()});
 }
 
 }  // namespace
@@ -185,9 +188,9 @@ common::Json TakeoverJson(const TakeoverJournal& journal,
 
 TakeoverResult TakeoverFinalReport(const TakeoverJournal& journal, const TakeoverHistory& late,
                                    const common::TakeoverOptions& command, int64_t start_ns,
-                                   bool below_plan) {
+                                   bool below_plan, const PackageLabels& labels) {
   const restore::Losses losses = Settled(journal, command);
-  const Msg text = EndText(journal, losses, late, ConfigDirOf(command), below_plan);
+  const Msg text = EndText(journal, losses, late, labels, ConfigDirOf(command), below_plan);
   TakeoverResult answer{.json = TakeoverJson(journal, StepResults(journal), start_ns),
                         .text = below_plan ? "\n" + text : text};
   for (const restore::Loss& loss : losses) {

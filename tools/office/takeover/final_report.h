@@ -8,6 +8,7 @@
 #include <map>
 #include <string>
 
+#include "replicator/text/package_label.h"
 #include "tools/office/takeover/journal.h"
 #include "tools/office/takeover/takeover.h"
 
@@ -22,7 +23,7 @@ common::Json TakeoverJson(const TakeoverJournal& journal,
 // so the text leaves out what that has told.
 TakeoverResult TakeoverFinalReport(const TakeoverJournal& journal, const TakeoverHistory& late,
                                    const common::TakeoverOptions& command, int64_t start_ns,
-                                   bool below_plan = false);
+                                   bool below_plan = false, const PackageLabels& labels = {});
 // What people must do before SPSE starts, and then that it may. It does not repeat what the plan
 // has `told`.
 Msg WhileAgentCompares(const TakeoverJournal& journal, const std::vector<Msg>& already_shown,

@@ -6,6 +6,7 @@
 
 #include "node/service/language.h"
 #include "node/service/reader_clock.h"
+#include "replicator/base/escape.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/text/paragraphs.h"
 #include "tools/office/takeover/repair_commands.h"
@@ -23,29 +24,46 @@ Msg NotesOfPlan(const TakeoverPreview& preview) {
 Msg OutcomeOfPlan(const TakeoverPreview& preview) {
   const std::optional<RecoveryAccount>& account = preview.account;
   const restore::Losses losses = account ? BeyondAccount(preview.losses, *account) : preview.losses;
-  return Paragraphs({account ? AccountText(*account, preview.site) : Msg(),
-                     restore::LossesText(losses, preview.more_may_come),
-                     RepairsText(preview.repairs, /*config_dir=*/"")});
+  return Paragraphs(
+      {account ? AccountText(*account, preview.labels, preview.site, preview.log) : Msg(),
+       restore::LossesText(losses, preview.more_may_come),
+       RepairsText(preview.repairs, /*config_dir=*/""),
+       ConcernedTendersText(losses, preview.repairs, preview.labels)});
 }
 
 }  // namespace
 
-Msg AccountText(const RecoveryAccount& account, const std::string& site) {
-  const std::string name = SiteName(site);
-  const Msg all = TimestampMsg(account.safe_until_us);
-  std::vector<Msg> lines = RecoverySentences(account, {.now_us = ReaderNowUs(), .as_list = true});
-  if (account.safe_until_us == 0) {
-    lines.insert(lines.begin(), Msg("The recovery point of {} is not known.", {name}));
-  } else if (lines.empty() || account.proof != FileProof::kFull) {
-    lines.insert(
-        lines.begin(),
-        Msg("{} gets all data up to {}. What SPSE accepted after that may be lost.", {name, all}));
-  } else {
-    lines.insert(lines.begin(), Msg("{} gets all data up to {}.", {name, all}));
-    lines.push_back(Msg("What SPSE accepted after {} may be missing in {}.",
-                        {TimestampMsg(account.CompleteUntilUs()), name}));
-  }
-  return Msg::Join(lines, "\n") + "\n";
+std::vector<std::string> PackagesOfOutcome(const RecoveryAccount& account,
+                                           const restore::Losses& losses,
+                                           const RepairCommands& repairs) {
+  std::vector<std::string> packages = account.Packages();
+  for (const restore::Loss& loss : losses)
+    packages.insert(packages.end(), loss.cost.packages.begin(), loss.cost.packages.end());
+  if (!repairs.shortfall.contains("spoiled")) return packages;
+  for (const common::Json& one : repairs.shortfall.at("spoiled"))
+    packages.push_back(one.value("package", ""));
+  return packages;
+}
+
+Msg ConcernedTendersText(const restore::Losses& losses, const RepairCommands& repairs,
+                         const PackageLabels& labels) {
+  std::vector<PackageLabel> tenders = ByDeadline(PackagesOfOutcome({}, losses, repairs), labels);
+  std::erase_if(tenders,
+                [](const PackageLabel& one) { return one.code.empty() && one.title.empty(); });
+  if (tenders.empty()) return {};
+  Msg text = Msg("That concerns these tenders:") + "\n";
+  for (size_t i = 0; i < std::min(tenders.size(), kTendersListed); ++i)
+    text += TenderListItem(tenders[i]);
+  if (tenders.size() <= kTendersListed) return text;
+  return text + Msg("and {} more", {CountMsg(tenders.size() - kTendersListed)}) + "\n";
+}
+
+Msg AccountText(const RecoveryAccount& account, const PackageLabels& labels,
+                const std::string& site, const std::string& log) {
+  const RecoveryStyle style{RecoveryStage::kTakeover, site, ReaderNowUs()};
+  const std::string report = "kembarctl report --log " + ShellWord(log);
+  return RecoveryLines(DescribeRecovery(account, labels, style),
+                       Msg("After the takeover, see all: {}", {report}));
 }
 
 restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& account) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "replicator/text/package_label.h"
 #include "tools/office/rebuild/agenda.h"
 #include "tools/office/takeover/journal.h"
 
@@ -23,10 +24,21 @@ struct TakeoverPreview {
   restore::Losses losses = {};
   bool more_may_come = false;  // as in LossesText
   RepairCommands repairs = {};
+  std::string log = {};
+  PackageLabels labels = {};  // of PackagesOfOutcome
 };
 
+// All packages that the texts about these name.
+std::vector<std::string> PackagesOfOutcome(const RecoveryAccount& account,
+                                           const restore::Losses& losses,
+                                           const RepairCommands& repairs);
+// Losses and repairs name packages by their keys. This lists the tenders that they are.
+Msg ConcernedTendersText(const restore::Losses& losses, const RepairCommands& repairs,
+                         const PackageLabels& labels);
+
 // What `site` gets, and what it may lack. The plan, the dry run and the end all say this.
-Msg AccountText(const RecoveryAccount& account, const std::string& site);
+Msg AccountText(const RecoveryAccount& account, const PackageLabels& labels,
+                const std::string& site, const std::string& log);
 // Without the loss of missing files, if the account names each of them.
 restore::Losses BeyondAccount(restore::Losses losses, const RecoveryAccount& account);
 

@@ -12,6 +12,7 @@
 #include "replicator/log/record.h"
 #include "replicator/text/paragraphs.h"
 #include "replicator/text/texts.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/office/leftovers/drill_records.h"
 #include "tools/office/leftovers/rehearsal_end.h"
 #include "tools/office/rebuild/own_office.h"
@@ -231,7 +232,10 @@ Result<Readiness> CheckReadiness(const client::LogHandle& given,
                           account,
                           noted,
                           /*more_may_come=*/!setting.restore_target.IsGiven(),
-                          repairs};
+                          repairs,
+                          handle.log()};
+  preview.labels = client::LabelsOrKeys(
+      handle, PackagesOfOutcome(account.value_or(RecoveryAccount()), noted, repairs));
   Msg text = DryRunText(preview, time.text,
                         remembers ? setting.options.config_dir + "/" + common::kTakeoverFile : "");
   if (preflight.runs_here && agenda.lacks.empty()) {

@@ -19,7 +19,7 @@ class NewServerTest(NewServerCase):
         done = self.take_over(self.new)
         self.assert_restored(done, "first.pdf")
         self.assertGreaterEqual(done.json()["safe_until"], moment)
-        self.assertIn("What SPSE accepted after that may be lost", done.err)
+        self.assertRegex(" ".join(done.err.split()), "What SPSE accepted after [^.]* may be missing")
         self.assertEqual(self.new.read("access.toml"), self.old.read("access.toml"))
 
 

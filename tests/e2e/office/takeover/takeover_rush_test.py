@@ -40,6 +40,7 @@ attachment = [{table = "public.penawaran", column = "konten"}]
 """
 LINK_BYTES_PER_S = 500_000
 LARGE_BYTES = 240 * LINK_BYTES_PER_S  # it needs longer than the waits of this test may take
+LISTED_WITHOUT_NAME = r"Jembatan \(PUPR\)(<[^>]*>)+1 file\b|this package lacked 1 file\."
 Bid = collections.namedtuple("Bid", "path sent")
 
 
@@ -90,15 +91,23 @@ class RushTest(ShortfallCase, ProxiedTest):
         self.assertEqual(self.cluster.status()["recovery"], account)
         self.assertEqual(self.cluster.ctl_json("report")["statement"]["recovery"], account)
         safe, rows = (rf"[^.]*{account[key][13:19]}[^.]*" for key in ("safe_until", "rows_until"))
-        for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala"), self.cluster.ctl("report").out):
+        listed = r"(?<!least )1 tender lack(s|ed) files\..*paket/1 +Jembatan \(PUPR\).*besar\.rhs"
+        for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala")):
             self.assertRegex(" ".join(text.split()), (
-                rf"database rows is{rows}\. (- )?In paket/1, 1 file did not arrive intact: besar\.rhs\. "
-                rf"Everything else in the packages is complete up to{rows}\..*replaced after{safe}older version"))
+                rf"up to{safe}and the database up to{rows}\..* after{rows}may be missing\..*{listed}"
+                rf".*Not proven after{safe}replaced files"))
             self.assertNotRegex(text, "kecil|is not in Jambi|send again what")
+        report = " ".join(self.cluster.ctl("report").out.split())
+        self.assertRegex(report, (
+            rf"{listed}.*database rows is{rows}\. "
+            rf"Everything else in the packages is complete up to{rows}\..*replaced after{safe}older version"))
+        self.assertNotRegex(report, "kecil|is not in Jambi|send again what")
         for path in ("/?lang=en", "/report?lang=en"):
-            self.assertIn("In paket/1, 1 file did not arrive intact.", self.visit("pupr", path))
-            self.assertNotRegex(self.visit("rsud", path), "paket/1|besar.rhs|did not arrive")
-        self.assertIn("Di paket/1, 1 file tidak tiba dengan utuh", self.visit("kepala", "/?lang=id"))
+            self.assertRegex(self.visit("pupr", path), LISTED_WITHOUT_NAME)
+            self.assertNotIn("besar.rhs", self.visit("pupr", path))
+            self.assertRegex(self.visit("rsud", path), "No tender lack(s|ed) a file. Only the work units")
+            self.assertNotRegex(self.visit("rsud", path), "paket/1|Jembatan|PUPR|besar.rhs")
+        self.assertIn("1 tender kekurangan file", self.visit("kepala", "/?lang=id"))
         self.assertNotIn("besar.rhs", self.cluster.try_ctl("check").out)
 
     def test_only_what_is_missing_is_asked_for_again(self):
@@ -141,7 +150,7 @@ class RushTest(ShortfallCase, ProxiedTest):
         self.assertIn("The takeover restored all data of this package up to", package)
         self.cluster.ctl("page", "set", "--file-names", "hidden")
         for path in ("/?lang=en", "/report?lang=en", "/package?package=paket/1&lang=en"):
-            self.assertIn("In paket/1, 1 file did not arrive intact.", self.visit("kepala", path))
+            self.assertRegex(self.visit("kepala", path), LISTED_WITHOUT_NAME)
             self.assertNotIn("besar.rhs", self.visit("kepala", path))
         stated = self.cluster.ctl_json("report")["statement"]
         stated = {"recovery": stated["recovery"], "takeovers": [{"recovery": stated["takeovers"][0]["recovery"]}]}

@@ -40,7 +40,7 @@ class ShortfallTest(ShortfallCase):
         until = self.take_over(self.jambi, "--without", "tebo").json()["safe_until"]
         minute = datetime.datetime.fromisoformat(until).strftime(":%M:%S")
         first = re.sub("(?s)<section class=next>.*?</section>", "", page("/?lang=en"))  # without the staff's steps
-        self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*got after [^<]*{minute}.*5 packages are incomplete")
+        self.assertRegex(first, f"(?s)SPSE has moved to Jambi.*accepted after [^<]*{minute}.*5 packages are incomplete")
         self.assertNotRegex(first, "runs in Jambi(?! if )", "nobody has started SPSE")
         self.assertNotIn("The line is down", first)
         whole = page("/package?package=paket/5&lang=en")

@@ -56,7 +56,7 @@ class UnevenAttackTest(GoodFilesCase):
             "compare", "postgres", "--dsn", tebo.server.dsn(DATABASE), "--as-of", "newest").code == 0)
         files |= {path: facts for path, facts in tree(tebo.dir).items() if path.endswith(".ijin")}
         shown = self.take_over_and_repair("last-good-files")
-        self.assertIn(f"Outside the packages, 1 file did not arrive intact: paket/1/{FILES}.ijin.", shown)
+        self.assertIn(f"Outside the packages: paket/1/{FILES}.ijin", shown)
         self.cluster["tebo"].start()
         before = len(self.incidents())
         self.jambi.agent.start(wait=False)

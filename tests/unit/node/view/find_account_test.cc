@@ -107,7 +107,11 @@ class FindAccountTest : public ::testing::Test, protected MemoryLog {
     shortfall.unknown = unknown_;
     return *FindRecoveryAccount(&history, scope_, shortfall);
   }
-  std::string Text() { return Msg::Join(RecoverySentences(Account(), {}), "\n").English(); }
+  std::string Text() {
+    return (RecoveryLines(DescribeRecovery(Account(), {}, {}), {}) +
+            Msg::Join(ProofSentences(Account()), "\n"))
+        .English();
+  }
 
   AccountScope scope_{.captures = {{kRows, 1'000 * kSecond}, {kFiles, kSecond}}};
   Msg unknown_;
@@ -119,7 +123,8 @@ TEST_F(FindAccountTest, OnlyTheBidWithoutItsFileIsNamed) {
   EXPECT_EQ(account.safe_until_us, scope_.safe_until_us);
   EXPECT_EQ(account.CompleteUntilUs(), rows_us);
   EXPECT_EQ(account.missing, (Missing{{"p/1", {1, {"large"}}}}));
-  EXPECT_THAT(Text(), HasSubstr("In p/1, 1 file did not arrive intact: large.\nEverything else"));
+  EXPECT_THAT(Text(), ::testing::AllOf(HasSubstr(". 1 tender lacks files.\np/1 lacks large\n"),
+                                       HasSubstr("Everything else")));
   EXPECT_THAT(AskBiddersMsg(account, 0).English(),
               HasSubstr("missing in p/1. Ask the bidders to check"));
 }
@@ -270,12 +275,12 @@ TEST_F(FindAccountTest, AnOverwrittenFileIsNotSaidToBeLost) {
   File("bid", "encrypted");
   scope_.safe_until_us = Report(kFiles);
   Report(kRows);
-  EXPECT_THAT(Text(), HasSubstr("In p/2, 1 file was overwritten: bid.\nThe log still has"));
+  EXPECT_THAT(Text(), HasSubstr("p/2 lacks bid (overwritten)\nThe log still has"));
   EXPECT_THAT(AskBiddersMsg(Account(), 0).English(), Not(HasSubstr("Ask again")));
   EXPECT_EQ(RecoveryFromJson(RecoveryJson(Account())).missing, Account().missing);
 
   Bid("p/2", "large");
-  EXPECT_THAT(Text(), HasSubstr("2 files were overwritten or did not arrive intact: bid, large."));
+  EXPECT_THAT(Text(), HasSubstr("p/2 lacks bid, large (some were overwritten)"));
   EXPECT_THAT(AskBiddersMsg(Account(), 0).English(), HasSubstr("missing in p/2."));
   EXPECT_EQ(RecoveryFromJson(RecoveryJson(Account())).missing, Account().missing);
 }
