@@ -14,6 +14,7 @@
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions.h"
 #include "replicator/health/gaps.h"
+#include "replicator/health/recovery_text.h"
 
 namespace kembar::notify {
 namespace {
@@ -32,7 +33,7 @@ constexpr MsgPattern kNoRecoveryPointKnown =
     MsgPattern("No recovery point is known: the other site is not known to have everything.");
 constexpr MsgPattern kLogsSafe =
     MsgPattern("{} of {} logs are safe now. The recovery point of each: kembarctl log list");
-constexpr size_t kNamesListedMax = 50;
+constexpr size_t kNamesListedMax = 50, kTendersInMail = 8;
 constexpr size_t kNoteLinesMax = 20;
 constexpr size_t kVerdictLinesMax = 5;
 constexpr size_t kAlarmBytesMax = 1'500;  // so that one long text does not push out the others
@@ -84,7 +85,9 @@ std::string AlarmLine(const AlarmNotice& alarm, const std::vector<std::string>& 
   int64_t later = subjects.empty() ? 0 : INT64_MAX;
   for (const std::string& one : subjects) later = std::min(later, alarm.subjects.at(one).from);
   if (!SubjectNames(subjects).empty()) {
-    const Msg names = SubjectsMsg(subjects, kNamesListedMax);
+    const PackageLabels labels = alarm.labels.valid() ? alarm.labels.get() : PackageLabels();
+    const Msg names = labels.empty() ? SubjectsMsg(subjects, kNamesListedMax)
+                                     : TendersMsg(SubjectNames(subjects), labels, kTendersInMail);
     text += ". " + ShortLine(TextIn(language, Msg("New: {}", {names})));
   }
   if (tense == Tense::kStillThere) return Fill(PatternIn(language, kLasting), {text});
@@ -160,7 +163,9 @@ void AddVerdictLines(const News& news, const std::map<std::string, LogSafety>& l
 void AddNoteLines(const std::vector<LogNote>& notes, Language language,
                   MessageLines* message_lines) {
   for (size_t i = 0; i < std::min(notes.size(), kNoteLinesMax); ++i) {
-    const std::string text = ShortLine(notes[i].log + ": " + notes[i].text.In(language));
+    const LogNote& note = notes[i];
+    const BilingualText& both = note.with_tenders.valid() ? note.with_tenders.get() : note.text;
+    const std::string text = ShortLine(note.log + ": " + both.In(language));
     message_lines->push_back(TextIn(language, Msg("Note: {}.", {text})));
   }
   if (notes.size() <= kNoteLinesMax) return;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "replicator/health/conditions.h"
+#include "replicator/text/package_label.h"
 
 namespace kembar::notify {
 
@@ -70,6 +71,9 @@ struct AlarmNotice {
   std::string former_key = {};   // its key in the state file of an older release; may be empty
   std::string former_text = {};  // its English text in that file
   std::string cause = {};        // its name (cause.h); may be empty
+  // Of the subjects that are packages; unset: the alarm is not there now. They are read on first
+  // use.
+  std::shared_future<PackageLabels> labels = {};
 };
 
 // A note of a log. Only the weekly report tells of it.
@@ -78,6 +82,7 @@ struct LogNote {
   std::string id;
   BilingualText text;
   std::set<std::string> subjects = {};
+  std::shared_future<BilingualText> with_tenders = {};  // if set, it takes the place of `text`
 };
 
 // The verdict of a log.

@@ -9,10 +9,12 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"
+#include "replicator/health/gaps.h"
 #include "replicator/health/incident_alarms.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/schema/items.h"
 #include "tools/common/client/cluster.h"
+#include "tools/common/client/package_labels.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/history/drills.h"
 #include "tools/common/status/log_view.h"
@@ -97,9 +99,27 @@ int64_t AwaySeconds(const common::LogView& view) {
   return view.config.members().empty() ? -1 : away_s;
 }
 
+// The site's own node is preferred, because it needs no link. Null: no node has the log.
+std::shared_ptr<client::NodeStubs> NodeToRead(client::Cluster* cluster, const std::string& log,
+                                              const std::string& site) {
+  const client::NodeView* node = cluster->Find(site);
+  if (node == nullptr || node->Log(log) == nullptr) node = cluster->BestReader(log);
+  return node == nullptr ? nullptr : cluster->Stubs(node->address);
+}
+
+// A message must go out even if the names are late or refused. Then it has the keys.
+PackageLabels LabelsForMessage(const std::shared_ptr<client::NodeStubs>& node,
+                               const std::string& log, const std::vector<std::string>& packages) {
+  if (node == nullptr) return {};
+  const client::Deadline deadline = client::Deadline::After(std::chrono::seconds(3));
+  Result<PackageLabels> labels = client::ReadLabels(*node, log, packages, deadline);
+  return labels.ok() ? std::move(*labels) : PackageLabels();
+}
+
 // Two sites can raise one alarm with different subjects.
 void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
-                 const BilingualText& steps, Observation* seen) {
+                 const BilingualText& steps, const std::shared_ptr<client::NodeStubs>& node,
+                 Observation* seen) {
   const std::string text = ReadableText(row.text);  // the state file is JSON
   const BilingualText shown = row.alarm ? InBoth(AlarmMsg(*row.alarm)) : BilingualText{text, text};
   const std::string key = KeyOfRow(view.log, row);
@@ -120,9 +140,14 @@ void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
   AlarmNotice& kept = seen->alarms[key];
   if (kept.subjects.size() <= notice.subjects.size()) std::swap(kept, notice);
   kept.subjects.merge(notice.subjects);
+  std::vector<std::string> subjects;
+  for (const auto& [subject, span] : kept.subjects) subjects.push_back(subject);
+  kept.labels =
+      std::async(std::launch::deferred, LabelsForMessage, node, view.log, SubjectNames(subjects));
 }
 
-void AddAlarmsOf(const common::LogView& view, const std::string& site, Observation* seen) {
+void AddAlarmsOf(const common::LogView& view, const std::string& site,
+                 const std::shared_ptr<client::NodeStubs>& node, Observation* seen) {
   seen->logs[view.log] = {view.verdict.safe,
                           {SafeUntilSentence(view.verdict, 0, Language::kEnglish),
                            SafeUntilSentence(view.verdict, 0, Language::kIndonesian)}};
@@ -142,7 +167,7 @@ void AddAlarmsOf(const common::LogView& view, const std::string& site, Observati
     if (row.id == InfoOf(Condition::kNotifySilent).id && row.nodes == std::vector{site}) continue;
     // That is this program's own note, which it tells in its own words.
     if (row.id == InfoOf(Condition::kUndelivered).id && row.nodes == std::vector{site}) continue;
-    AddAlarmRow(view, row, steps.at(&row), seen);
+    AddAlarmRow(view, row, steps.at(&row), node, seen);
   }
   for (const common::AlarmRow& row : view.notes) {
     if (row.alarm && !row.alarm->peers.empty()) continue;               // see AddPeersWithoutLog
@@ -150,22 +175,23 @@ void AddAlarmsOf(const common::LogView& view, const std::string& site, Observati
     LogNote& note =
         seen->notes.emplace_back(LogNote{view.log, row.id, InBoth(common::NoteOf(row))});
     if (row.alarm) note.subjects = {row.alarm->subjects.begin(), row.alarm->subjects.end()};
+    if (!row.alarm || PackagesInNote(*row.alarm).empty()) continue;
+    note.with_tenders = std::async(std::launch::deferred, [node, log = view.log, gap = *row.alarm] {
+      return InBoth(NoteMsg(gap, LabelsForMessage(node, log, PackagesInNote(gap))));
+    });
   }
 }
 
-// The site's own node is preferred, because it needs no link.
-void AddRehearsal(client::Cluster* cluster, const common::LogView& view, const std::string& site,
+void AddRehearsal(const common::LogView& view, const std::shared_ptr<client::NodeStubs>& node,
                   Observation* seen) {
   const auto is_database = [](const v1::SourceStatus& source) {
     return !source.retired() && source.source().starts_with(kDatabaseSources);
   };
-  const client::NodeView* node = cluster->Find(site);
-  if (node == nullptr || node->Log(view.log) == nullptr) node = cluster->BestReader(view.log);
   if (node == nullptr || std::ranges::none_of(view.sources, is_database)) return;
-  const auto read = [stubs = cluster->Stubs(node->address), log = view.log] {
+  const auto read = [node, log = view.log] {
     const client::Deadline deadline = client::Deadline::After(std::chrono::seconds(10));
     const ReadRules rules{.left_ms = [deadline] { return deadline.remaining().count(); }};
-    const history::LogReader reader(stubs, log, rules);
+    const history::LogReader reader(node, log, rules);
     return InBoth(history::DescribeLastRehearsal(reader, /*site=*/"", /*as_of=*/{}).text);
   };
   seen->logs[view.log].rehearsal = std::async(std::launch::deferred, read);
@@ -229,8 +255,9 @@ Observation PollLogs(const NotifierConfig& config, const Status& certified) {
     if (log.ok()) {
       common::LogView view = common::MakeLogView(answers.About(*log), *log, limits);
       view.names_log = held.size() > 1;
-      AddAlarmsOf(view, config.site, &seen);
-      AddRehearsal(&cluster, view, config.site, &seen);
+      const auto node = NodeToRead(&cluster, view.log, config.site);
+      AddAlarmsOf(view, config.site, node, &seen);
+      AddRehearsal(view, node, &seen);
     } else {
       AddUnknownLog(wanted, log.status(), &seen);
     }

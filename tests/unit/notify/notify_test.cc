@@ -186,6 +186,20 @@ TEST(NotifyMemoryTest, ANewSubjectIsNewsWithItsName) {
   EXPECT_THAT(LetterAt(96, more, &state), HasSubstr("New: paket/2. "));
 }
 
+TEST(NotifyMemoryTest, NewPackagesAreNamedAsTendersAndAreLookedUpOnlyForAMessage) {
+  std::string state = QuietState();
+  Observation seen = SeenIncomplete({"paket/1\ta", "paket/2\ta"});
+  int lookups = 0;
+  seen.alarms.begin()->second.labels = std::async(std::launch::deferred, [&lookups] {
+    ++lookups;
+    return PackageLabels{{"paket/1", {"paket/1", "71", "Jalan", "PU", 20}},
+                         {"paket/2", {"paket/2", "72", "Obat", "RSUD", 10}}};
+  });
+  EXPECT_EQ(LetterAt(1, seen, &state), "");
+  EXPECT_EQ(lookups, 0);
+  EXPECT_THAT(LetterAt(16, seen, &state), HasSubstr("New: 72 Obat (RSUD); 71 Jalan (PU). "));
+}
+
 TEST(NotifyMemoryTest, AnAcceptedGapIsNotOverAndStandsInTheWeeklyReport) {
   std::string state = QuietState();
   LetterAt(1, SeenIncomplete({"paket/1"}), &state);
