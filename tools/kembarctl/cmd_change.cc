@@ -9,7 +9,6 @@
 #include "replicator/base/join.h"
 #include "replicator/base/utf8.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/client/package_labels.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/commands.h"
 #include "tools/kembarctl/found_changes_text.h"
@@ -127,7 +126,7 @@ Result<Answer> RunChangeList(Context* context, const ChangeOptions& options) {
   for (const changes::ListedChange& one : list.largest) {
     if (one.packages.size() == 1) named.push_back(*one.packages.begin());
   }
-  const PackageLabels labels = client::LabelsOrKeys(context->handle, named);
+  const PackageLabels labels = LabelSource::Ask(named);
   std::string text;
   for (const changes::ListedChange& one : list.largest)
     text += ListedChangeText(one, list.tables, labels);
@@ -259,7 +258,6 @@ Layout ShowUndoPlan(const changes::UndoReport& report) {
        If("files", Line("{files:size} deleted {file comes|files come} back."))});
 }
 
-// A table would cut a reason to the width of the terminal, so reasons are in lines.
 Layout ShowWhatStays() {
   constexpr size_t kValuesShown = 10, kRowsShown = 5;
   const auto rows = [](const std::string& path) {
@@ -277,7 +275,7 @@ Layout ShowWhatStays() {
        If("reinserted", Line("These rows were only saved again under new keys, so they stay:")),
        rows("reinserted"), If("held_back", Line("These rows are held back. Check them in SPSE:")),
        FirstRows("held_back", kValuesShown,
-                 Each("held_back", Line("  {table} {key} ({package}): {why}"))),
+                 Rows("held_back", "PACKAGE {package} | TABLE {table} | KEY {key} | REASON {why}")),
        If("missing_files", Line("Warning: these files of the deleted rows are still missing:")),
        FirstRows("missing_files", kRowsShown,
                  Each("missing_files", Line("  {path:file}: {why}")))});
@@ -357,37 +355,15 @@ Layout ShowIncomplete(const changes::UndoReport& report) {
     std::vector<std::string> names;
     for (const common::Json& file : one["files"])
       names.push_back(PercentToBytes(file.get<std::string>()));
+    const std::string key = one["package"];
     const Msg line =
-        one["package"] == common::Json(kNoPackage)
+        key == kNoPackage
             ? Msg("Warning: rows outside the packages name missing files: {}", {Join(names, ", ")})
             : Msg("Warning: {} is incomplete now. It lacks: {}",
-                  {one["package"].get<std::string>(), Join(names, ", ")});
+                  {TenderWithKeyMsg(LabelIn(LabelSource::Ask({key}), key)), Join(names, ", ")});
     return Fixed(line + "\n")(one) + "  " + Printable(one["command"].get<std::string>()) + "\n";
   };
   return FirstRows("incomplete", kPackagesShown, Each("incomplete", package));
-}
-
-// Names the packages whose committees have something to check.
-Msg TendersToCheck(const Context& context, const changes::UndoReport& report) {
-  constexpr size_t kTendersShown = 10;
-  std::set<std::string> all;
-  for (const changes::NamedRow& row : report.staying) all.insert(row.package);
-  for (const changes::HeldRow& row : report.held_back) all.insert(row.package);
-  for (const files::DocumentTrouble& file : report.files.missing) all.insert(file.package);
-  if (report.incomplete.ok()) {
-    for (const auto& one : *report.incomplete) all.insert(one.first);
-  }
-  all.erase(kNoPackage);
-  if (all.empty()) return {};
-  std::vector<std::string> shown(all.begin(), all.end());
-  shown.resize(std::min(shown.size(), kTendersShown));
-  const PackageLabels labels = client::LabelsOrKeys(context.handle, shown);
-  Msg text = Msg("Check these tenders in SPSE:") + "\n";
-  for (const std::string& package : shown) text += TenderListItem(LabelIn(labels, package));
-  if (shown.size() == all.size()) return text;
-  return text +
-         Msg("… and {} more. --output json lists all.", {CountMsg(all.size() - shown.size())}) +
-         "\n";
 }
 
 // What a person can do about the things that stay.
@@ -416,7 +392,7 @@ Layout ShowUndoHints(const Context& context, const changes::UndoOptions& undo,
   if (first(changes::UndoObstacle::Kind::kFileTaken) != report.held_back.end())
     hints += Msg("If no row needs the other file, move it away and run the undo again.") + "\n";
   return Stack(
-      {Fixed(TendersToCheck(context, report)), Fixed(hints),
+      {Fixed(hints),
        If("unchecked_files", Line("The uploads folder was not available, so {unchecked_files} "
                                   "{file was|files were} only checked in the log.")),
        If("files_command",

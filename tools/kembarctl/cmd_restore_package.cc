@@ -13,7 +13,6 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/schema/percent.h"
-#include "tools/common/client/package_labels.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/postgres/local_login.h"
 #include "tools/common/settings/application.h"
@@ -417,9 +416,9 @@ class PackageRestorer {
         removed_ != common::Json::array() || !replaced_.empty() || !wanted_.rekeyed.empty())
       return Line("Nothing was restored.");
     if (!context_->restore_target.IsGiven())
-      return Line("Nothing was restored: SPSE lacks nothing that the log has of {package}.");
+      return Line("Nothing was restored: SPSE lacks nothing that the log has of {package:tender}.");
     return Line(
-        "Nothing was restored: SPSE lacks nothing that the log has of {package} at that "
+        "Nothing was restored: SPSE lacks nothing that the log has of {package:tender} at that "
         "recovery point.");
   }
 
@@ -439,13 +438,14 @@ class PackageRestorer {
                          "what has changed"))};
     }
     const bool nothing = rows_.Written() == 0 && files_.write.empty();
-    const Layout summary =
-        nothing ? ExplainNothing()
-        : options_.dry_run
-            ? Line(
-                  "Nothing was changed. Without --dry-run, {package} gets back {rows} {row|rows} "
-                  "and {files} {file|files}.")
-            : Line("Restored: {package} has got back {rows} {row|rows} and {files} {file|files}.");
+    const Layout summary = nothing            ? ExplainNothing()
+                           : options_.dry_run ? Line(
+                                                    "Nothing was changed. Without --dry-run, "
+                                                    "{package:tender} gets back {rows} {row|rows} "
+                                                    "and {files} {file|files}.")
+                                              : Line(
+                                                    "Restored: {package:tender} has got back "
+                                                    "{rows} {row|rows} and {files} {file|files}.");
     std::vector<Layout> parts = {newer,
                                  Rows("missing", "NOT IN THE LOG {path}"),
                                  Rows("released", "RELEASED {path} | ORDER {order}"),
@@ -474,10 +474,8 @@ class PackageRestorer {
     parts.push_back(If("released", Line("The sites have erased the contents of {released:size} "
                                         "{file|files} on purpose. See kembarctl release list.")));
     if (lost_.empty()) {
-      if (!nothing && !options_.dry_run && LeftTables().empty()) {
-        const Msg tender = TenderWithKeyMsg(client::LabelOrKey(context_->handle, package_));
-        parts.push_back(NextLine(Msg("ask the committee to check {} in SPSE.", {tender})));
-      }
+      if (!nothing && !options_.dry_run && LeftTables().empty())
+        parts.push_back(NextLine(Msg("ask the committee to check this tender in SPSE.")));
       return {Facts(), Stack(std::move(parts)), LeavesRows(rows_) ? kExitFailed : kExitOk};
     }
     if (never_had_ > 0) {
@@ -528,7 +526,8 @@ void AddRestorePackageCommand(CommandLine* line) {
   line->Add("restore package", Msg("Bring a package's rows and files back into the running SPSE"),
             RunRestorePackage, o)
       .Is({.past_damage = true, .restores = true})
-      .Option("package", &o->package, Msg("Its code, such as 10074391000"), kRequired)
+      .Option("package", &o->package,
+              Msg("Its tender code or its key, such as 10074391000 or paket/4711"), kRequired)
       .Option("--dsn", &o->dsn, Msg("SPSE's database (default: that of this server's agent)"))
       .Option("--dir", &o->dir, Msg("The folder with SPSE's uploads (default: that of the agent)"))
       .Option("--dry-run", &o->dry_run, Msg("Show what would be restored, and change nothing"))

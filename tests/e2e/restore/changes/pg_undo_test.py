@@ -82,7 +82,7 @@ class Undo(UndoCase):
         self.work("DELETE FROM label WHERE nama = 'b'")
         said = self.undo_text(*slips)
         self.assertIn("Nothing was changed. 6 rows are held back.", said)
-        self.assertRegex(said, r"public.label \S+ \(-\): its parent in public.paket was replaced")
+        self.assertRegex(said, r"- public.label \S+ its parent in public.paket was replaced")
         self.assert_as_twin()
         table = re.search(r"kembarctl change list --table (\S+)", said)[1]
         parent = next(one["index"] for one in self.listed("--table", table) if one["deleted"] == 2 and
