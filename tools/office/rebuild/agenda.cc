@@ -342,8 +342,8 @@ Msg ZoneWarning(const ZoneFacts& zones) {
                 {zones.here, there})
           : Msg("This server's time zone is {}, but the office's is {}.", {zones.here, there});
   const std::string name = TimezoneOfZone(there);
-  const Msg remedy = Msg("To keep them in {}, run this before you start SPSE: {}",
-                         {there, "timedatectl set-timezone " + (name.empty() ? "ZONE" : name)});
+  const Msg remedy = Msg("To keep them in {}, run this before you start SPSE:", {there}) +
+                     "\n  timedatectl set-timezone " + (name.empty() ? "ZONE" : name);
   const Msg effect =
       zones.was_office
           ? Msg("It was {} earlier, so decide in which of the two SPSE's deadlines are meant.",

@@ -46,6 +46,7 @@ class RehearsalTest(RehearsalCase, NotifyCase):
         tebo.server.sql(DATABASE, "CREATE INDEX versi_baru ON paket (nama)")
         wait_for("the new schema", lambda: b"versi_baru" in tebo.agent.tail.update().latest["schema/post-data"])
         self.wait_recorded(tebo)
+        sums = tebo.sums()
         self.assert_told("last rehearsed in Jambi .* schema has changed since")
         self.store_bid(jambi)
         self.lose(tebo)

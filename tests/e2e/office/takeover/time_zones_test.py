@@ -43,7 +43,7 @@ class TimeZonesTest(TakeoverCase):
         self.assertEqual(self.zone_warnings(jambi), [])
         jambi.env = {"TZ": "UTC"}
         warning, = self.zone_warnings(jambi)
-        self.assertRegex(warning, "is UTC, but the office's is WITA.*timedatectl set-timezone Asia/Makassar$")
+        self.assertRegex(warning, "is UTC, but the office's is WITA.*\n  timedatectl set-timezone Asia/Makassar$")
 
         self.assertIn(warning, self.take_over(jambi).json()["remarks"])
         tebo.agent.stop()
