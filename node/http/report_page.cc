@@ -170,15 +170,16 @@ class StatementWriter : PageWording {
     return part;
   }
 
-  std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites) const {
+  // `later`: it also says that later work may be missing.
+  std::string SafeSentence(int64_t until_us, const std::vector<std::string>& sites,
+                           bool later = true) const {
     if (until_us == 0 || sites.empty()) {
       return Say(MsgPattern(
           "No recovery point is known: SPSE's data is not known to be safe at a second site."));
     }
-    return Say(
-        MsgPattern("Everything that SPSE accepted before {} is stored in {}. What it accepted "
-                   "later may be missing there."),
-        {DatedTimestamp(until_us), TextIn(language, InSites(sites))});
+    return Say(MsgPattern("Everything that SPSE accepted before {} is stored in {}."),
+               {DatedTimestamp(until_us), TextIn(language, InSites(sites))}) +
+           (later ? " " + Say(MsgPattern("What it accepted later may be missing there.")) : "");
   }
 
   // ---- About an outage -------------------------------------------------------------------------
@@ -244,22 +245,25 @@ class StatementWriter : PageWording {
     what.facts.emplace_back(Say(MsgPattern("Data safe until")),
                             outage.safe_until_us == 0 ? Say(MsgPattern("not known"))
                                                       : DatedTimestamp(outage.safe_until_us));
+    std::optional<RecoveryAccount> account;
+    std::string later;  // an account may prove more than the recovery point does
+    if (taken_over) {   // the part about that takeover has the list
+      account = takeover.account;
+      later = takeover.Headline(*this) + " " + takeover.SendAgain(*this);
+    } else if (outage.cause == OutageCause::kPrimarySilent ||
+               (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
+      account = AccountOfOutage(access_, outage).account;
+      later = TextIn(language, DescribeRecovery(*account, {}, {}).later);
+    }
+    const std::vector<std::string> sites =
+        outage.successor.empty() ? verdict_.mirrors : std::vector{outage.successor};
     what.paragraphs = {
         found ? CauseSentence(outage) : Say(MsgPattern("Kembar has recorded no outage.")),
         outage.cause == OutageCause::kIncident
             ? Say(MsgPattern("SPSE can be restored as it was at {}."),
                   {DatedTimestamp(outage.safe_until_us)})
-            : SafeSentence(outage.safe_until_us, outage.successor.empty()
-                                                     ? verdict_.mirrors
-                                                     : std::vector{outage.successor})};
-    std::optional<RecoveryAccount> account;
-    if (taken_over) {  // the part about that takeover has the list of its account
-      what.paragraphs.push_back(takeover.Headline(*this) + " " + takeover.SendAgain(*this));
-      account = takeover.account;
-    } else if (outage.cause == OutageCause::kPrimarySilent ||
-               (outage.cause == OutageCause::kFailover && outage.end_us == kOutageLasts)) {
-      account = AccountOfOutage(access_, outage).account;
-    }
+            : SafeSentence(outage.safe_until_us, sites, /*later=*/later.empty()),
+        later};
     facts_["recovery"] = account ? RecoveryJson(*account) : StatedFacts();
     what.paragraphs.push_back(EndSentence(outage, by_person));
     out_.parts = {std::move(what)};

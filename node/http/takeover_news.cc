@@ -51,6 +51,17 @@ Status ReadTakeoverNews(const LogAccess& access, const std::string& only, Takeov
 
 using NewsFacts = nlohmann::ordered_json;
 
+// Whether the list of the account has all that this loss says.
+bool IsInAccount(const RecordedLoss& loss, const RecoveryAccount& account) {
+  if (loss.kind != "missing-files" || !loss.files || !loss.accepted_by.empty()) return false;
+  uint64_t listed = 0;
+  for (const std::string& package : loss.packages) {
+    if (!account.missing.contains(package)) return false;
+    listed += account.missing.at(package).count;
+  }
+  return listed >= *loss.files;
+}
+
 // The words and the counts of a loss may tell of any package and any file, so they are details.
 struct TakeoverParts {
   const LogAccess& access;
@@ -104,8 +115,10 @@ struct TakeoverParts {
     if (takeover.until_us)
       AddLackingParts(access, wording, account, RecoveryStage::kAfterTakeover, parts);
     NewsFacts losses = NewsFacts::array();
-    for (const RecordedLoss& loss : takeover.losses)
-      parts->back().paragraphs.push_back(Sentences(loss, &losses));
+    for (const RecordedLoss& loss : takeover.losses) {
+      const std::string text = Sentences(loss, &losses);
+      if (!IsInAccount(loss, takeover.Account())) parts->back().paragraphs.push_back(text);
+    }
     list->push_back({{"site", takeover.site},
                      {"time", JsonTime(takeover.time_us)},
                      {"safe_until", until_us == 0 ? NewsFacts() : NewsFacts(JsonTime(until_us))},

@@ -40,7 +40,7 @@ attachment = [{table = "public.penawaran", column = "konten"}]
 """
 LINK_BYTES_PER_S = 500_000
 LARGE_BYTES = 240 * LINK_BYTES_PER_S  # it needs longer than the waits of this test may take
-LISTED_WITHOUT_NAME = r"Jembatan \(PUPR\)(<[^>]*>)+1 file\b|this package lacked 1 file\."
+LISTED_WITHOUT_NAME = r"Jembatan \(PUPR\)\s*1 file\b|this package lacked 1 file\."
 Bid = collections.namedtuple("Bid", "path sent")
 
 
