@@ -133,7 +133,8 @@ void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* pa
       page->Html("{}", {page->Say(MsgPattern("Outside the packages"))});
     } else {
       page->Link("package", {{"log", access.log()}, {"package", label.package}},
-                 TextIn(page->language, TenderMsg(label)));
+                 TextIn(page->language, TenderMsg({label.package, label.code, label.title})));
+      page->Html(" <small>{}</small>", {label.unit});
     }
     page->Html("<td class=paths>{}", {TextIn(page->language, files)});
   }

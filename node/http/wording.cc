@@ -125,7 +125,9 @@ std::string PageWording::AlarmSentence(Alarm alarm, bool see_all) const {
   if (source.starts_with(kDatabaseSources) || source.starts_with(kDocumentsSources)) {
     text = Part(source) + ": " + text;
   }
-  if (since_us != 0) {
+  if (since_us != 0 && alarm.condition == Condition::kNoPrimary) {
+    text = Say(MsgPattern("the primary site has not responded since {}"), {Timestamp(since_us)});
+  } else if (since_us != 0) {
     text += " " + Say(MsgPattern("since {}"), {Timestamp(since_us)});
   }
   return SiteName(text) + ".";

@@ -468,6 +468,8 @@ class LossFinder {
     Shortfall& own = plan_->shortfall;
     own.spoiled = std::move(searched.spoiled);
     own.incomplete = std::move(searched.incomplete);
+    own.overwritten = std::move(searched.overwritten);
+    own.own_names = std::move(searched.own_names);
     if (unknown_.empty()) unknown_ = searched.unknown;
     own.unknown = unknown_;
     const std::set<uint64_t> taken = LaterFilesTaken();

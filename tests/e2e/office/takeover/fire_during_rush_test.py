@@ -82,6 +82,8 @@ class FireDuringRush(SpseOfficeCase):
     def test_each_view_names_the_tenders_that_lack_a_file(self):
         bids, large = self.rush()
         self.burn()
+        verdict = re.search(r'(?s)<section class="verdict.*?</section>', self.cluster["jambi"].get("/")[1])[0]
+        self.assertLessEqual(len(re.findall("<p>|<li>|<tr>", verdict)), 2, "on a phone, the steps must stay in sight")
         words = self.words(self.jambi, "--without", "tebo")
         views = {"status in the fire": self.cluster.try_ctl("status").out, "the page in the fire": self.page(),
                  "the dry run": self.cluster.ctl(*words, "--dry-run").out,

@@ -40,7 +40,7 @@ attachment = [{table = "public.penawaran", column = "konten"}]
 """
 LINK_BYTES_PER_S = 500_000
 LARGE_BYTES = 240 * LINK_BYTES_PER_S  # it needs longer than the waits of this test may take
-LISTED_WITHOUT_NAME = r"Jembatan \(PUPR\)\s*1 file\b|this package lacked 1 file\."
+LISTED_WITHOUT_NAME = r"Jembatan \(?PUPR\)?\s*1 file\b|this package lacked 1 file\."
 Bid = collections.namedtuple("Bid", "path sent")
 
 
@@ -91,7 +91,7 @@ class RushTest(ShortfallCase, ProxiedTest):
         self.assertEqual(self.cluster.status()["recovery"], account)
         self.assertEqual(self.cluster.ctl_json("report")["statement"]["recovery"], account)
         safe, rows = (rf"[^.]*{account[key][13:19]}[^.]*" for key in ("safe_until", "rows_until"))
-        listed = r"(?<!least )1 tender lack(s|ed) files\..*paket/1 +Jembatan \(PUPR\).*besar\.rhs"
+        listed = r"(?<!least )1 tender lack(s|ed) files\..*paket/1 +Jembatan \(?PUPR.*besar\.rhs"
         for text in (takeover, self.cluster.ctl("status").out, self.visit("kepala")):
             self.assertRegex(" ".join(text.split()), (
                 rf"up to{safe}and the database up to{rows}\..* after{rows}may be missing\..*{listed}"
