@@ -60,12 +60,11 @@ class NotifyTest(NotifyCase):
         self.assertEqual(mail.envelopes, [(["b@example.org"], "Kembar at tebo: This is a test. No action is needed.")])
         self.assertNotRegex(mail.received[0], "safe|Weekly report")
         mail.refused = []
-        wait_for("the log to be safe", lambda: cluster.status()["safe"])
 
         def reports(minutes):
-            mail.envelopes.clear()
+            mail.letters.clear()
             self.notify(minutes=minutes)
-            return [to for receivers, subject in mail.envelopes if "Weekly report" in subject for to in receivers]
+            return [to for many, letter in mail.letters if "Weekly report" in letter.get_content() for to in many]
 
         self.assertEqual(reports(0), ["kepala@example.org"], "only whom the test has not reached")
         self.assertEqual(reports(6 * 24 * 60), [])

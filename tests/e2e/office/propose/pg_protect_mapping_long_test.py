@@ -195,6 +195,23 @@ class ProtectMappingTest(ServerCase):
         self.add_messages()
         self.assertIn('prefix = "tiket/"', self.answer_protect("yes", "", "2026000005", "yes")[1])
 
+    def test_a_script_may_wait_for_the_packages_before_it_names_a_tender(self):
+        self.add_messages()
+        shown = self.machine.try_shell("""(echo yes; until grep -qs 'or later' /srv/shown; do sleep 0.2; done
+            printf 'later\\n2026000005\\nyes\\n') | script -qfec 'kembarctl protect' /srv/shown""").out
+        self.assertIn('prefix = "tiket/"', self.machine.shell("cat /etc/kembar/spse-mapping.toml"), shown)
+
+    def test_the_code_of_a_round_keeps_the_packages_and_their_titles(self):
+        self.path("shared/rounds.sql", """
+            CREATE TABLE putaran (id int PRIMARY KEY, kode text, pkt_id bigint REFERENCES paket);
+            INSERT INTO putaran SELECT n, 'TDR-' || 7700 + n, 1509 + n % 8 * 1000 FROM generate_series(1, 20) n""")
+        self.machine.shell("runuser -u appserv -- psql epns_prod </mnt/rounds.sql")
+        shown, mapping = self.answer_protect("yes", "TDR-7705", "yes")
+        self.assertEqual(shown.count("Please open these packages"), 1, shown)
+        self.assertEqual([(one["table"], "title" in one) for one in tomllib.loads(mapping)["package"]],
+                         [("public.paket", True)], shown)
+        self.assertIn("codes of tenders in public.putaran:kode", mapping)
+
     def test_the_chosen_work_units_reach_the_packages_and_stay_in_a_new_proposal(self):
         self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
                            " REFERENCES satuan_kerja'")
