@@ -157,8 +157,9 @@ Answer ListAnswer(const Context& context, const std::vector<v1::Package>& packag
   };
   Msg limit;
   if (stale_us && std::ranges::any_of(packages, is_complete)) {
-    const PackageStanding complete{.state = PackageState::kComplete, .stale_us = stale_us};
-    limit = Msg("\"complete\" means: {}.", {VerdictOfPackage(complete, ReaderNowUs()).word}) + "\n";
+    limit = (*stale_us == 0 ? Msg("SPSE may have more: \"complete\" covers only what was recorded.")
+                            : Msg("SPSE may have more: \"complete\" covers only the data up to {}.",
+                                  {TimestampMsg(*stale_us, ReaderNowUs())})) + "\n";
   }
   return Answer{common::ListOf(packages, PackageJson),
                 Stack({table, Line("{:size} {package|packages}"), Fixed(limit), If("", next)})};

@@ -39,8 +39,11 @@ class TenderCodes(SpseOfficeCase):
     def check_commands(self):
         one = next(one for one in self.spse.tenders if sum(table == "lelang_seleksi" for table, _ in one.rows) > 1)
         for code in (row[0] for table, row in one.rows if table == "lelang_seleksi"):
-            for words in (("package", "show"), ("report",), ("prove", "--to", self.path("proof"), "--package")):
+            for words in (("package", "show"), ("report",)):
                 self.assertEqual(self.cluster.ctl_json(*words, code)["package"], one.package, words)
+            # These sites have no certificates, so they sign nothing.
+            self.assert_one_line_error(self.cluster.try_ctl("prove", "--to", self.path("proof"), "--package", code),
+                                       f"have not signed the records of {one.package}", code=1)
             history = self.cluster.ctl_json("package", "history", code)
             self.assertIn(one.package, {record["package"] for record in history})
         self.cluster.ctl("restore", "documents", "--to", self.path("one"), "--package", one.code)
@@ -56,10 +59,11 @@ class TenderCodes(SpseOfficeCase):
         key = first.package.split("/")[1]
         self.tebo.server.sql(DATABASE, f"INSERT INTO lelang_seleksi VALUES ({key}, {second.package.split('/')[1]}, 0)")
         self.wait_recorded(self.tebo)
-        for words in (("package", "show"), ("report",), ("prove", "--to", self.path("proof"), "--package")):
+        for words in (("package", "show"), ("report",)):
             done = self.cluster.ctl("--output", "json", *words, key)
             self.assertEqual(done.json()["package"], first.package)
             self.assertIn(f"also a tender code of {second.code} {second.title} ({second.package})", flat(done.err))
+        self.assertIn("also a tender code of", self.cluster.ctl("change", "list", "--package", key).err)
         self.cluster.ctl("append", "--package", "lain/1", "--item", f"row/ekontrak.nonlelang_seleksi/{third.code}",
                          "--file", self.path("row", "{}"))
         self.assert_one_line_error(self.cluster.try_ctl("restore", "documents", "--to", self.path("two"), "--package",
