@@ -134,6 +134,20 @@ Result<TenderInfo> LogAccess::TenderOfCode(const std::string& typed) const {
   return Tender(chosen->package);
 }
 
+PackageVerdict LogAccess::Judge(const PackageInfo& package,
+                                const std::vector<std::string>& sites) const {
+  return VerdictOfPackage({.state = package.state,
+                           .regrouped = package.regrouped,
+                           .whole_here = package.whole_here,
+                           .missing_documents = package.missing_documents,
+                           .arriving_documents = package.arriving_documents,
+                           .deleted_us = package.last_time_us,
+                           .sites = sites,
+                           .stale_us = stale_us,
+                           .primary_silent = IsPrimarySilent()},
+                          node->wall_us);
+}
+
 Result<std::vector<ShownDocument>> LogAccess::DocumentsOf(const TenderInfo& tender) const {
   ASSIGN_OR_RETURN(std::vector<NeededDocument> needed,
                    DocumentsOfPackage(*context.store, context.scope, tender.package));

@@ -51,6 +51,10 @@ class LogAccess {
   std::function<bool()> WhileReaderWaits() const;
   // Like Tender, but `typed` may also be a tender's code. kInvalid: several packages have it.
   Result<TenderInfo> TenderOfCode(const std::string& typed) const;
+  bool IsPrimarySilent() const { return node->logs.at(log()).state == LogState::kNoPrimary; }
+  // `sites` hold the package whole.
+  PackageVerdict Judge(const PackageInfo& package,
+                       const std::vector<std::string>& sites = {}) const;
   // The documents of a package that Tender has returned. Those with a flaw come first.
   Result<std::vector<ShownDocument>> DocumentsOf(const TenderInfo& tender) const;
 

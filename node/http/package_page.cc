@@ -38,8 +38,7 @@ class PackagePage : HtmlPage {
     former_ = ShowFormerFiles(access_, *this, history_, documents_);
     takeover_ = TakeoverNews::Of(access_, tender_.package);
     if (takeover_.MayLack(tender_)) tender_.whole_here = false;
-    const PackageVerdict verdict =
-        Judge(tender_, access_.stale_us, SitesOfPackage(access_.context, tender_));
+    const PackageVerdict verdict = access_.Judge(tender_, SitesOfPackage(access_.context, tender_));
     Begin(TextIn(language, verdict.word), TitleOfPackage(tender_),
           Say(MsgPattern("As of {}, as {} sees it"),
               {DatedTimestamp(now_us), SiteName(access_.context.node)}),
@@ -188,7 +187,9 @@ class PackagePage : HtmlPage {
           {DocumentName(document), Say(MsgPattern("Received")),
            known ? DatedTimestamp(document.received_us) : "",
            known ? BytesText(document.size, language) : "", fine ? " wide" : ""});
-      if (document.arriving) {
+      if (document.arriving && access_.IsPrimarySilent()) {
+        State(Severity::kWarning, Say(MsgPattern("Not arrived")));
+      } else if (document.arriving) {
         Arriving(WhereText(document, sites));
       } else {
         State(fine ? Severity::kOk : Severity::kWarning, WhereText(document, sites));

@@ -83,10 +83,14 @@ class PackageList {
     return state == StateNameOf(tender);
   }
   // The code that was typed, then the worst, then the open ones, then the newest.
-  std::tuple<bool, bool, bool, bool, uint64_t> Rank(const TenderInfo& tender) const {
+  std::tuple<bool, bool, bool, bool, bool, uint64_t> Rank(const TenderInfo& tender) const {
     const bool typed = words_.size() == 1 && (tender.Code() == words_.front() ||
                                               std::ranges::count(tender.codes, words_.front()) > 0);
-    return {!typed, !IsIn(tender, "incomplete"), !IsIn(tender, "at-risk"), !IsIn(tender, "open"),
+    return {!typed,
+            !IsIn(tender, "incomplete"),
+            !IsIn(tender, "arriving"),
+            !IsIn(tender, "at-risk"),
+            !IsIn(tender, "open"),
             UINT64_MAX - tender.last_index};
   }
 
@@ -152,8 +156,11 @@ class PackageList {
       const std::string state(tab.first);
       const uint64_t count = count_of(state);
       const bool alone = state == "at-risk" && access_.context.others.empty();
-      const std::string text = page_->Say(alone ? MsgPattern("At one site only") : tab.second) +
-                               " " + page_->Number(count);
+      const bool stuck = state == "arriving" && access_.IsPrimarySilent();
+      const MsgPattern name = alone   ? MsgPattern("At one site only")
+                              : stuck ? MsgPattern("Not arrived")
+                                      : tab.second;
+      const std::string text = page_->Say(name) + " " + page_->Number(count);
       if (page_->Asked("state") == state) {
         page_->Html("<span aria-current=page>{}</span>", {text});
       } else if (count > 0 || state.empty()) {
@@ -199,6 +206,16 @@ class PackageList {
     return page_->Say(MsgPattern("lacks {}"), {page_->Number(tender.missing_documents)});
   }
 
+  // A phone shows only the stage of an open tender.
+  void StageCell(const TenderInfo& tender) {
+    const int64_t now_us = page_->now_us;
+    const std::string stage = page_->StageText(tender, now_us);
+    if (!tender.IsOpen(now_us, now_us)) return page_->Html("<td class=wide>{}", {stage});
+    page_->Html("<td class=stage>{}<small class=w>{}</small>",
+                {stage, page_->Say(MsgPattern("until {}"),
+                                   {page_->DatedTimestamp(tender.Label(now_us).deadline_us)})});
+  }
+
   // A column that no row fills is left out.
   void Rows(std::span<const TenderInfo* const> tenders) {
     const bool stages =
@@ -219,11 +236,11 @@ class PackageList {
       page_->Html("<small>{}</small>",
                   {page_->Say(MsgPattern("Code {}"), {CodeOrKey(tender->Label())}) +
                    (tender->unit.empty() ? "" : " · " + tender->unit)});
-      if (stages) page_->Html("<td class=wide>{}", {page_->StageText(*tender, page_->now_us)});
+      if (stages) StageCell(*tender);
       if (documents) page_->Html("<td class=\"n wide\">{}", {DocumentCount(*tender)});
       if (values) page_->Html("<td class=n>{}", {page_->Rupiah(tender->value)});
       page_->Html("<td class=w>");
-      page_->State(page_->Judge(*tender, access_.stale_us));
+      page_->State(access_.Judge(*tender));
     }
     page_->Html("</table>\n");
   }

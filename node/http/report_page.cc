@@ -85,8 +85,7 @@ class StatementWriter : PageWording {
                    {"safe_until", StatedTime(verdict_.safe_until_us)}});
     std::string codes;
     for (const std::string& code : tender.codes) codes = code + (codes.empty() ? "" : ", ") + codes;
-    const PackageVerdict state =
-        Judge(tender, access_.stale_us, SitesOfPackage(access_.context, tender));
+    const PackageVerdict state = access_.Judge(tender, SitesOfPackage(access_.context, tender));
     StatementPart about{.facts = {{Say(MsgPattern("Package")), tender.title},
                                   {Say(MsgPattern("Tender code")), codes},
                                   {Say(MsgPattern("Package code")), tender.package},

@@ -387,7 +387,7 @@ class StatusPage : HtmlPage {
       if (!documents.ok()) return Say(FailurePattern(documents.status()));
       const bool one = tender.missing_documents == 1 && !documents->empty();
       return one ? FlawSentence(documents->front())
-                 : TextIn(language, Judge(tender, access_->stale_us).sentence);
+                 : TextIn(language, access_->Judge(tender).sentence);
     });
   }
 

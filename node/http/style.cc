@@ -130,7 +130,8 @@ details:has(.evidence){animation:stale 0s 60s forwards}@keyframes stale{to{--ok:
 .sites{gap:.5rem}.sites div>svg{display:none}
 table,tbody{display:block}tr{display:flex;flex-wrap:wrap;justify-content:space-between;gap:0 1rem;
 border-bottom:1px solid var(--rule);padding:.5rem 0}td,th{border:0;padding:0}
-td:first-child{flex:1 0 100%}thead,.wide,td:empty{display:none}
+td:first-child,.stage{flex:1 0 100%}.stage small{display:inline;margin-left:.5em}
+thead,.wide,td:empty{display:none}
 td:not(:first-child){overflow-wrap:anywhere}td[data-name]::before{content:attr(data-name) " "}
 .runbook thead{display:block}.runbook tr>:first-child{font-weight:600}
 .runbook tr>*{flex:1 0 100%;min-width:0}

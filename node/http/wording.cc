@@ -143,19 +143,6 @@ std::string PageWording::StaffSentence(Alarm alarm, bool* cut) const {
   return WithoutLeftOut(AlarmText(alarm, language));
 }
 
-PackageVerdict PageWording::Judge(const PackageInfo& package, std::optional<int64_t> stale_us,
-                                  const std::vector<std::string>& sites) const {
-  return VerdictOfPackage({.state = package.state,
-                           .regrouped = package.regrouped,
-                           .whole_here = package.whole_here,
-                           .missing_documents = package.missing_documents,
-                           .arriving_documents = package.arriving_documents,
-                           .deleted_us = package.last_time_us,
-                           .sites = sites,
-                           .stale_us = stale_us},
-                          now_us);
-}
-
 std::string PageWording::StageText(const TenderInfo& tender, int64_t time_us) const {
   if (tender.stages.empty()) return {};
   const TenderStage* const stage = tender.StageAt(time_us);

@@ -70,9 +70,6 @@ class PageWording {
   // `cut` says so.
   std::string StaffSentence(Alarm alarm, bool* cut) const;
 
-  // `stale_us` is the answer of StaleRecoveryPoint, and `sites` hold the package whole.
-  PackageVerdict Judge(const PackageInfo& package, std::optional<int64_t> stale_us,
-                       const std::vector<std::string>& sites = {}) const;
   // The name of the stage at this time; empty: the schedule is not known.
   std::string StageText(const TenderInfo& tender, int64_t time_us) const;
   // The own name of a document, or else its path, or else the number by which a row refers to it.

@@ -41,6 +41,11 @@ PackageVerdict VerdictOfPackage(const PackageStanding& package, int64_t now_us) 
       return {kWarning, Msg("Unproven"),
               Msg("Nothing proves that the files of this package are all there.")};
     case PackageState::kArriving:
+      if (package.primary_silent) {
+        return {kWarning, Msg("Not arrived"),
+                Msg("{} {file has|files have} not arrived, and the primary site is not responding.",
+                    {CountMsg(package.arriving_documents)})};
+      }
       return {
           stale_us ? kWarning : kArriving, Msg("Arriving"),
           Msg("{} {file is|files are} on {its|their} way. Nobody needs to upload anything again.",

@@ -24,6 +24,7 @@ struct PackageStanding {
   int64_t deleted_us = 0;                // when it was deleted; 0: only a part of it is
   std::vector<std::string> sites = {};   // they hold it whole
   std::optional<int64_t> stale_us = {};  // see StaleRecoveryPoint
+  bool primary_silent = false;           // so no file arrives now
 };
 
 // A trouble of the log puts no warning on its packages. It only takes their green away.

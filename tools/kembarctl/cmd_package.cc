@@ -159,7 +159,8 @@ Answer ListAnswer(const Context& context, const std::vector<v1::Package>& packag
   if (stale_us && std::ranges::any_of(packages, is_complete)) {
     limit = (*stale_us == 0 ? Msg("SPSE may have more: \"complete\" covers only what was recorded.")
                             : Msg("SPSE may have more: \"complete\" covers only the data up to {}.",
-                                  {TimestampMsg(*stale_us, ReaderNowUs())})) + "\n";
+                                  {TimestampMsg(*stale_us, ReaderNowUs())})) +
+            "\n";
   }
   return Answer{common::ListOf(packages, PackageJson),
                 Stack({table, Line("{:size} {package|packages}"), Fixed(limit), If("", next)})};
@@ -403,13 +404,15 @@ Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
       lacks ? EarlierJson(*context, request.package(), request.as_of()) : common::Json();
   json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
   AddFormerDocuments(*context, request.package(), request.as_of(), &json);
-  const UploadsState uploads = UploadsStateOf(ViewOfLog(*context));
+  const common::LogView view = ViewOfLog(*context);
+  const UploadsState uploads = UploadsStateOf(view);
   json["backlog"] = common::BacklogJson(uploads.backlog);
   const PackageStanding standing{.state = StateOfPackage(shown.package()),
                                  .regrouped = shown.package().regrouped(),
                                  .missing_documents = shown.package().missing_documents(),
                                  .arriving_documents = shown.package().arriving_documents(),
-                                 .stale_us = StaleSince(*context)};
+                                 .stale_us = StaleSince(*context),
+                                 .primary_silent = view.state == v1::LOG_STATE_NO_PRIMARY};
   return Answer{std::move(json), PackageLayout({.standing = standing,
                                                 .caveat = CaveatOf(shown.package()),
                                                 .flaws = FlawLines(shown),

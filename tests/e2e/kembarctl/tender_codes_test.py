@@ -32,6 +32,9 @@ class TenderCodes(SpseOfficeCase):
         for one in self.spse.tenders:
             self.assertIn(f"{one.code} {one.title} ({one.unit}) {one.package}: ", flat(listed))
         self.assertEqual(len(re.findall(r"(?m)^\d", listed)), len(self.spse.tenders) + 1, "titles stay in their column")
+        page = self.cluster["tebo"].get("?lang=en&state=open")
+        self.assertEqual(page.count("<small class=w>until "), page.count("<tr><td>"), "each open tender has a deadline")
+        self.assertIn(f"Code {self.spse.open_tenders[0].code} ", page)
         one = self.spse.tenders[1]
         compared = self.narrow("compare", "documents", "--dir", self.folder, "--package", one.code)
         self.assertIn(f"{one.code} {one.title} ({one.package})", flat(compared))

@@ -222,11 +222,10 @@ TEST(StatusPage, CallsNoUnknownValueZero) {
 TEST(StatusPage, GivesAnArrivingPackageItsOwnColourAndShape) {
   // The class and the icon, in a list and in the package's verdict.
   const auto marks = [](PackageState state) {
-    PackageInfo package;
-    package.state = state;
+    const PackageVerdict verdict = VerdictOfPackage({.state = state}, 0);
     HtmlPage page({}, 0);
-    page.State(page.Judge(package, std::nullopt));
-    page.Verdict(page.Judge(package, std::nullopt));
+    page.State(verdict);
+    page.Verdict(verdict);
     return page.End().body;
   };
   const std::string arriving = marks(PackageState::kArriving);

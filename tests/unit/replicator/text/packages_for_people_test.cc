@@ -71,6 +71,8 @@ TEST(PackageVerdict, WarnsOnlyOfWhatAPackageLacksOrAwaits) {
     for (const PackageState state : {kIncomplete, kArriving, kAtRisk, kUnproven})
       EXPECT_EQ(sign(state, stale_us), PackageSign::kWarning);
   }
+  EXPECT_EQ(VerdictOfPackage({.state = kArriving, .primary_silent = true}, 0).word.English(),
+            "Not arrived");
   EXPECT_EQ(VerdictOfPackage({.whole_here = true}, 0).sign, PackageSign::kNeutral);
   EXPECT_THAT(VerdictOfPackage({.state = kComplete, .stale_us = 1'000'000}, 0).word.English(),
               ::testing::StartsWith("Complete up to "));
