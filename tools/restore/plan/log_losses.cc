@@ -288,11 +288,16 @@ class LossFinder {
     const capture::TableShape* const mark = schema.ShapeAt(table, index);
     if (mark == nullptr || mark->gap || mark->identity.missed) return false;
     const capture::TableRecord* const end = schema.NextEnd(table, index);
-    const bool is_known =
-        schema.LastCopy(table, index) != nullptr || schema.NamesOf(IdOf(*mark)).size() > 1;
+    const capture::TableRecord* const copy = schema.LastCopy(table, index);
+    const bool is_known = copy != nullptr || schema.NamesOf(IdOf(*mark)).size() > 1;
     if (end == nullptr || (!end->shape && !is_known)) return false;
     ASSIGN_OR_RETURN(const auto begun, history::BoundaryUpTo(history_, end->index));
-    if (begun.index != index) return false;
+    // The catalog may show a TRUNCATE before the stream brings it. Other transactions may come
+    // before the copy if the stream has had all changes of this table.
+    const bool is_streamed = copy != nullptr && end->shape &&
+                             capture::IsOneTable(*copy->shape, *end->shape) &&
+                             copy->shape->identity.published == end->shape->identity.published;
+    if (begun.index != index && !is_streamed) return false;
     std::vector<std::string> packages = scope_.packages;
     packages.emplace_back(kNoPackage);
     std::set<Digest> found;

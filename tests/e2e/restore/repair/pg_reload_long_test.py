@@ -58,8 +58,17 @@ class Reloads(ReloadCase):
         self.pg_restore("--data-only")
         self.assert_found("note")
         self.dump_and_bid()
-        self.sql("BEGIN; CREATE TEMP TABLE t AS SELECT * FROM tawaran WHERE id < %d; TRUNCATE tawaran;"
-                 "INSERT INTO tawaran TABLE t; COMMIT" % self.late)
+        self.sql(self.refill())
+        self.assert_found("package show")
+
+    def refill(self):
+        return (f"BEGIN; CREATE TEMP TABLE t AS SELECT * FROM tawaran WHERE id < {self.late}; TRUNCATE tawaran;"
+                "INSERT INTO tawaran TABLE t; COMMIT")
+
+    def test_the_catalog_shows_a_truncate_before_the_stream(self):
+        self.open_reloads()
+        self.dump_and_bid()
+        self.unwatched_script(self.refill())
         self.assert_found("package show")
 
     def test_truncate(self):
