@@ -154,8 +154,9 @@ def parse():
                      rows=(2_000_000, "rows of the database"), tables=(200, "its tables"),
                      files=(100_000, "uploaded files"))
     takeover.add_argument("--file-bytes", type=int, default=8_000, help="the mean size of a file (8000)")
-    takeover.add_argument("--only", nargs="+", choices=["cold", "warm"], default=["cold", "warm"], metavar="PART",
-                          help="measure only these of cold, warm")
+    parts = ["cold", "warm", "waiting"]
+    takeover.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
+                          help=f"measure only these of {', '.join(parts)}")
     large = local("large-office", "the initial sync, searches, a restart, capture and takeovers of an office with "
                                   "packages, each beside PostgreSQL's own tools; it needs root",
                   tables=(200, "tables of the database"), rate=(50, "transactions a second of the part capture"),
@@ -163,7 +164,7 @@ def parse():
                   rest=(60, "seconds between the initial sync and the look at the nodes' memory"))
     large.add_argument("--rows", type=int, nargs="+", default=[200_000, 2_000_000],
                        help="rows of each office; it has a twentieth as many files of 8 kB (200000 2000000)")
-    parts = ["initial-sync", "restart", "questions", "capture", "cold", "warm"]
+    parts = ["initial-sync", "restart", "questions", "capture", "cold", "warm", "waiting"]
     large.add_argument("--only", nargs="+", choices=parts, default=parts, metavar="PART",
                        help=f"measure only these of {', '.join(parts)}")
     comparing("catch-up", "how fast an empty mirror gets a log, beside cp and rsync, and how long live records take meanwhile",

@@ -25,6 +25,7 @@ ROWS_OF_FILE = 20
 FILE_BYTES = 8_000
 NODE_LIMIT_MIB = 300
 STANDSTILL_LIMIT_S = 10
+PATIENCE_S = 9
 SITES = {"tebo": "primary", "jambi": "mirror"}
 # A bidder joins a package, and a row two levels below another package changes.
 TRANSACTION = r"""\set package random(1, {packages})
@@ -154,6 +155,8 @@ class LargeOffice:
                 self._note_peaks()
                 rows += [row(cost["what"], "s", cost["seconds"], PEERS, self._peers["seconds"]),
                          row(f"{cost['what']}, its CPU time", "CPU s", cost["cpu_s"], PEERS, self._peers["cpu_s"])]
+        if "waiting" in self._args.only:
+            rows += [row(one["what"], "s", one["seconds"], "the patience", PATIENCE_S) for one in disaster.waiting()]
         return rows
 
     def memory(self) -> list[Row]:
@@ -177,7 +180,7 @@ def measure_office(args: Namespace, rows: int) -> list[Row]:
         for part, measure in (("restart", office.restart), ("questions", office.questions),
                               ("capture", office.capture)):
             figures += measure() if part in args.only else []
-        if {"cold", "warm"} & set(args.only):
+        if {"cold", "warm", "waiting"} & set(args.only):
             figures += office.takeovers()
         return [{"rows": rows, **figure} for figure in figures + office.memory()]
 

@@ -23,6 +23,8 @@ from years_office import LONGEST_S, POLL_S, cpu_of
 Row = dict[str, Any]
 
 MAY_START = "SPSE may start now"  # after this line, a warm takeover reads the files that it has trusted
+QUESTION, SWITCHED = "to continue:", "[2/"
+READING_S = 10  # an operator needs so long to confirm
 PEERS_OF_ROWS = 'set -e; "$0/pg_restore" -j2 -O -x -d "$1" dump; "$0/psql" -Xqc ANALYZE "$1"'
 PEERS_OF_FILES = 'set -e; rsync -a uploads/ "$0"; sync -f .'
 PEERS = "pg_restore -j2, ANALYZE and rsync"
@@ -102,13 +104,38 @@ class Target:
                        command_read_mb=round(read / 1e6, 1), syncs=syncs)
         return row
 
+    def _kembarctl(self, *words: str) -> list[str]:
+        return [program("kembarctl"), "--node", self.office.cluster.addresses, *words]
+
+    def _takeover(self, *more: str) -> list[str]:
+        return ["takeover", "--to", "jambi", "--dsn", self.server.dsn("postgres"), "--dir", self.dir, "--owner",
+                "nobody", "--config-dir", os.path.dirname(self.agent.config_path), "--no-start", *more]
+
     def ctl(self, what: str, *words: str) -> Row:
-        return self.measure(what, program("kembarctl"), "--node", self.office.cluster.addresses, "--yes", *words)
+        return self.measure(what, *self._kembarctl("--yes", *words))
 
     def take_over(self, what: str, *more: str) -> Row:
-        return self.ctl(what, "takeover", "--to", "jambi", "--dsn", self.server.dsn("postgres"), "--dir", self.dir,
-                        "--owner", "nobody", "--config-dir", os.path.dirname(self.agent.config_path), "--no-start",
-                        *more)
+        return self.ctl(what, *self._takeover(*more))
+
+    def seconds_until_switch(self, reading_s: int) -> float:
+        """The operator's reading does not count. If he needs no time, the command has --yes."""
+        command = self._kembarctl(*([] if reading_s else ["--yes"]), *self._takeover("--without", "tebo"))
+        self.office.wait_at_rest()
+        began, said = time.monotonic(), ""
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                              text=True, env={**PgServer.environment(), "KEMBAR_LANG": "en"}) as process:
+            assert process.stdin and process.stderr
+            while not said.endswith(SWITCHED):
+                letter = process.stderr.read(1)
+                assert letter, f"the takeover failed: {said[-800:]}"
+                said += letter
+                if reading_s and said.endswith(QUESTION):
+                    time.sleep(reading_s)
+                    print("jambi", file=process.stdin, flush=True)
+            seconds = time.monotonic() - began - reading_s
+            process.kill()
+        self.server.stop("immediate")
+        return seconds
 
     def restore_by_peers(self) -> tuple[Row, Row]:
         """Restores the office's dump and copies its uploads. Returns the figures of the rows alone, and of both."""
@@ -179,12 +206,13 @@ class Disaster:
             self._warm = Target(stack, office, "warm")
             self._warm.keep_warm()
         office.cluster["tebo"].kill9()
-        stack.enter_context(silent_address(office.cluster["tebo"]))
+        self._silence = stack.enter_context(contextlib.ExitStack())
+        self._silence.enter_context(silent_address(office.cluster["tebo"]))
         office.stop_node("jambi")
         self._data = office.cluster["jambi"].data
         # Nothing is deleted before the end, because ext4 makes files slowly where others have just been.
-        if "warm" in parts:
-            shutil.copytree(self._data, self._data + "-for-warm")
+        for part in {"warm", "waiting"} & set(parts):
+            shutil.copytree(self._data, f"{self._data}-for-{part}")
         start_mirror(office)
 
     def plan(self) -> list[Row]:
@@ -206,6 +234,22 @@ class Disaster:
         os.rename(self._data + "-for-warm", self._data)
         start_mirror(self._office)
         return self._take_over(self._warm, "warm takeover")
+
+    def waiting(self) -> list[Row]:
+        """What the silent address adds until the switch, beside a closed port. Call it last."""
+        def seconds(name: str, reading_s: int = 0) -> float:
+            self._office.stop_node("jambi")
+            shutil.rmtree(self._data)
+            shutil.copytree(self._data + "-for-waiting", self._data)
+            os.sync()
+            start_mirror(self._office)
+            return Target(self._stack, self._office, name).seconds_until_switch(reading_s)
+
+        silent = {"with --yes": seconds("yes"), f"if the operator needs {READING_S} s": seconds("read", READING_S)}
+        self._silence.close()
+        closed = seconds("closed")
+        return [{"what": f"what a silent address adds {how}", "seconds": round(one - closed, 2),
+                 "until_switch_s": round(one, 2)} for how, one in silent.items()]
 
     def _restart_mirror(self) -> None:
         self._office.stop_node("jambi")
@@ -233,4 +277,4 @@ def takeover(args: Namespace) -> list[Row]:
             rows += [*disaster.plan(), beside(peers, disaster.cold())]
         if "warm" in args.only:
             rows.append(beside(peers, disaster.warm()))
-        return rows
+        return rows + (disaster.waiting() if "waiting" in args.only else [])

@@ -146,6 +146,8 @@ class Bench(ClusterTest):
             row = rows[what]
             self.assertLess(0, row["ratio"], row)
             self.assertAlmostEqual(row["ratio"], row["value"] / row["base"], delta=0.01 + row["ratio"] / 50)
+        for how in ("with --yes", "if the operator needs 10 s"):
+            self.assertEqual(rows[f"what a silent address adds {how}"]["unit"], "s")
 
     def test_any_measurement_runs_the_programs_of_a_release(self):
         release, marks = self.path("release"), self.path("marks")
