@@ -168,7 +168,8 @@ Status ConnectFailure(int error) {
 // One connection, on which nothing waits beyond `end`.
 class Dialled {
  public:
-  Dialled(Instant end, std::stop_token stop) : end_(end), stop_(std::move(stop)) {}
+  Dialled(Instant end, std::stop_token stop, OnSignOfLife notice)
+      : end_(end), stop_(std::move(stop)), notice_(std::move(notice)) {}
 
   // A name may have several addresses. Each gets its share of the time.
   Status Open(const addrinfo* first) {
@@ -210,6 +211,7 @@ class Dialled {
                          "and whether both ends use TLS"));
     }
     has_received_ = true;
+    if (notice_) notice_(SignOfLife::kBytes);
     return std::string(buffer.data(), static_cast<size_t>(got));
   }
 
@@ -240,6 +242,7 @@ class Dialled {
 
   const Instant end_;
   const std::stop_token stop_;
+  const OnSignOfLife notice_;
   Fd socket_;
   int send_error_ = 0;
   bool has_received_ = false;
@@ -440,18 +443,20 @@ class Handshake {
 }  // namespace probing
 
 Status ProbeAddress(const std::string& address, std::chrono::milliseconds wait,
-                    const std::stop_token& stop) {
+                    const std::stop_token& stop, const OnSignOfLife& notice) {
   ASSIGN_OR_RETURN(const TlsTexts own, OwnTlsTexts());
-  return ProbeAddressAs(own, address, wait, stop);
+  return ProbeAddressAs(own, address, wait, stop, notice);
 }
 
 Status ProbeAddressAs(const TlsTexts& own, const std::string& address,
-                      std::chrono::milliseconds wait, const std::stop_token& stop) {
+                      std::chrono::milliseconds wait, const std::stop_token& stop,
+                      const OnSignOfLife& notice) {
   const probing::Instant end = probing::Now() + wait;
   ASSIGN_OR_RETURN(const HostPort at, ParseHostPort(address));
   ASSIGN_OR_RETURN(const probing::Addresses found, probing::Resolve(at, end, stop));
-  probing::Dialled line(end, stop);
+  probing::Dialled line(end, stop, notice);
   RETURN_IF_ERROR(line.Open(found.get()));
+  if (notice) notice(SignOfLife::kConnection);
   if (!own.key_and_certificate.empty()) return probing::Handshake(&line).Run(own);
   line.Send(probing::kPreface);
   ASSIGN_OR_RETURN(const std::string first, line.Receive());

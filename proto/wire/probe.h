@@ -19,6 +19,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
+#include <functional>
 #include <memory>
 #include <stop_token>
 #include <string>
@@ -29,13 +31,18 @@
 
 namespace kembar {
 
+// What a probe sees before it has a result: the TCP connection stands, or bytes have arrived on it.
+enum class SignOfLife : uint8_t { kConnection, kBytes };
+using OnSignOfLife = std::function<void(SignOfLife)>;
+
 // OK: a node at this HOST:PORT accepts this program's connection. Returns within `wait`, even if
 // the resolver hangs, and soon after `stop`. Then kTimeout says what it was waiting for.
 Status ProbeAddress(const std::string& address, std::chrono::milliseconds wait,
-                    const std::stop_token& stop = {});
+                    const std::stop_token& stop = {}, const OnSignOfLife& notice = {});
 // The same with another identity than that of this program.
 Status ProbeAddressAs(const TlsTexts& own, const std::string& address,
-                      std::chrono::milliseconds wait, const std::stop_token& stop = {});
+                      std::chrono::milliseconds wait, const std::stop_token& stop = {},
+                      const OnSignOfLife& notice = {});
 
 // A probe that runs beside a call, so that a silent address is waited for only once.
 class SideProbe {

@@ -32,7 +32,7 @@ Result<Answer> RunApprove(Context* context, const FailoverOptions& options) {
 }
 
 Result<Answer> RunFailover(Context* context, const FailoverOptions& options) {
-  RETURN_IF_ERROR(context->handle.Open());
+  RETURN_IF_ERROR(office::OpenWithout(context->handle, options.to, options.without));
   failover::Request request{
       .to = context->handle.cluster()->NameOf(options.to),
       .accept_loss = options.accept_loss,

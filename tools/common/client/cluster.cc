@@ -17,6 +17,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/conditions.h"
+#include "tools/common/client/lost_site_watch.h"
 
 namespace kembar::client {
 namespace {
@@ -76,6 +77,15 @@ bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
   });
 }
 
+bool IsPresumedLost(const std::string& name, const AbsenceRules& rules) {
+  return std::ranges::any_of(rules.presumed_lost,
+                             [&name](const std::string& lost) { return IsSame(lost, name); });
+}
+
+bool WatchWasAnswered(const LostSiteWatch& watch) {
+  return watch.Judge() == SilenceProof::Verdict::kAnswers;
+}
+
 // Whether a site is absent from this log. Only the primary of the newest epoch knows who is left
 // out.
 bool IsAbsentSite(const std::string& name, const std::vector<NodeView>& views,
@@ -94,7 +104,7 @@ bool IsAbsentSite(const std::string& name, const std::vector<NodeView>& views,
     if (std::ranges::any_of(status->peers(), is_linked)) return false;
     if (newest == nullptr || rank(status) > rank(newest)) newest = status;
   }
-  if (rules.presumed_lost.contains(name)) return true;
+  if (IsPresumedLost(name, rules)) return true;
   return newest != nullptr && newest->role() == v1::ROLE_PRIMARY &&
          std::ranges::count(newest->control().config().left_out(), name, &v1::Member::name) > 0;
 }
@@ -253,6 +263,15 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
   return nodes;
 }
 
+std::set<std::string> Cluster::NotAwaited(const std::vector<NodeView>& views) const {
+  std::set<std::string> absent = AbsentAddresses(views, only_.value_or(""), absence_);
+  std::erase_if(absent, [this](const std::string& address) {
+    const auto site = watched_.find(address);
+    return site == watched_.end() ? awaits_absent_ : WatchWasAnswered(*site->second.watch);
+  });
+  return absent;
+}
+
 void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
                           std::vector<NodeView>* views) {
   const std::string log = only_.value_or("");
@@ -262,7 +281,7 @@ void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
   views->insert(views->end(), round.begin(), round.end());
   std::set<std::string> pending;
   for (const NodeView& node : round) pending.insert(node.address);
-  std::mutex mutex;  // guards `views`, `pending` and `silent_`
+  std::mutex mutex;  // guards `views`, `pending`, `silent_` and `watched_`
   std::condition_variable answered;
   const auto ask = [&](const std::stop_token& stop, const NodeView& node, size_t index) {
     NodeView view = AskNode(channels_.get(), node, log, longest, stop);
@@ -271,6 +290,7 @@ void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
     if (!view.reachable && (stop.stop_requested() || prompt_failure.expired()))
       silent_[node.address] = view.error;
     (*views)[index] = std::move(view);
+    WatchLostSites(*views);
     pending.erase(node.address);
     answered.notify_one();
   };
@@ -279,9 +299,7 @@ void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
   for (const NodeView& node : round) calls.emplace_back(ask, node, slot++);
   std::unique_lock lock(mutex);
   const auto has_enough = [&] {
-    return pending.empty() ||
-           (!awaits_absent_ &&
-            std::ranges::includes(AbsentAddresses(*views, log, absence_), pending));
+    return pending.empty() || std::ranges::includes(NotAwaited(*views), pending);
   };
   do {  // an answer during the grace period may show that another site is not absent
     answered.wait(lock, has_enough);
@@ -290,6 +308,12 @@ void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
 }
 
 std::vector<NodeView> Cluster::Discover(Millis longest) {
+  for (const auto& [address, site] : watched_) {
+    // It gets the whole patience again, on a new connection.
+    if (!WatchWasAnswered(*site.watch) || silent_.erase(address) == 0) continue;
+    channels_->EndWaitFor(address);
+    channels_->Forget(address);
+  }
   std::vector<NodeView> all;
   std::vector<NodeView> unasked;
   std::set<std::string> addresses;
@@ -324,16 +348,51 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
   return all;
 }
 
-void Cluster::RenewPatience(const std::string& name) {
-  std::vector<Mention> sites = MentionsOf(nodes_);
-  for (const NodeView& view : nodes_) sites.push_back({view.name, view.address});
+void Cluster::PresumeLost(const std::string& name) {
+  absence_.presumed_lost.insert(name);
+  watches_ = true;
+  WatchLostSites(nodes_);
+}
+
+void Cluster::WatchLostSites(const std::vector<NodeView>& views) {
+  if (!watches_) return;
+  std::vector<Mention> sites = MentionsOf(views, only_.value_or(""));
+  for (const NodeView& view : views) sites.push_back({view.name, view.address});
+  const Millis patience = channels_->patience();
   for (const Mention& site : sites) {
-    if (!IsSame(site.name, name)) continue;
-    silent_.erase(site.address);
-    channels_->EndWaitFor(site.address);
-    // An earlier attempt to connect would time out during the new wait, and so shorten it.
-    channels_->Forget(site.address);
+    if (site.address.empty() || watched_.contains(site.address) ||
+        !IsPresumedLost(site.name, absence_))
+      continue;
+    const auto ask = [site, patience, log = only_.value_or("")](const std::stop_token& stop) {
+      ChannelPool fresh(patience);
+      return AskNode(&fresh, {.address = site.address}, log, Millis::max(), stop).reachable;
+    };
+    watched_[site.address] = {site.name,
+                              std::make_shared<LostSiteWatch>(site.address, patience, ask)};
   }
+}
+
+bool Cluster::AwaitLostSites(bool afresh) {
+  for (auto& [address, site] : watched_) {
+    if (!std::exchange(site.is_awaited, true) || afresh) site.watch->Demand();
+  }
+  for (Backoff backoff(Millis(10), Millis(10));; backoff.Wait(Deadline::Never())) {
+    std::set<SilenceProof::Verdict> verdicts;
+    for (const auto& [address, site] : watched_) verdicts.insert(site.watch->Judge());
+    if (verdicts.contains(SilenceProof::Verdict::kAnswers)) return true;
+    if (!verdicts.contains(SilenceProof::Verdict::kOpen)) return false;
+  }
+}
+
+bool Cluster::LostSiteHasAnswered(const std::string& name) const {
+  return std::ranges::any_of(watched_, [&name](const auto& one) {
+    return IsSame(one.second.name, name) && WatchWasAnswered(*one.second.watch);
+  });
+}
+
+void Cluster::StopAskingLostSites() {
+  watches_ = false;
+  watched_.clear();
 }
 
 Status Cluster::Refresh(Millis longest) {

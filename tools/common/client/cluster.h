@@ -8,7 +8,7 @@
 //
 // A site is absent if no node has a link to it, and the primary has left it out or the operator
 // calls it lost. Once an absent site has been silent, Refresh does not ask it while it stays
-// absent.
+// absent. A site that the operator calls lost is asked in the background (silence_proof.h).
 //
 // Thread-safety: none; used by one thread. Several clusters may share one ChannelPool.
 #pragma once
@@ -25,6 +25,8 @@
 #include "tools/common/client/deadline.h"
 
 namespace kembar::client {
+
+class LostSiteWatch;
 
 // For Refresh, where a node that is too slow for it is found by the next one.
 inline constexpr Millis kBriefRefresh{2'000};
@@ -74,7 +76,6 @@ class Cluster {
   // Gives an absent site as much time as any other, for callers that must find a second primary.
   // Otherwise Refresh returns shortly after the other sites have answered.
   void AwaitAbsentSites() { awaits_absent_ = true; }
-  void PresumeLost(const std::string& name) { absence_.presumed_lost.insert(name); }
   void Require(std::string name) { absence_.required = std::move(name); }
 
   // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
@@ -110,13 +111,30 @@ class Cluster {
   void HangUpExcept(const std::string& address) {
     if (owns_pool_) channels_->ForgetAllBut(address);
   }
-  // The next Refresh asks this site even if it is absent, and waits as long as the first one did.
-  void RenewPatience(const std::string& name);
   // Returns `first`, and then all other reachable nodes that hold the log. Any may have a chunk.
   std::vector<std::shared_ptr<NodeStubs>> Holders(const std::string& log,
                                                   const std::shared_ptr<NodeStubs>& first);
 
+  // Asks this site without pause, as soon as its address is known. Refresh does not wait for it
+  // while it is absent and has never answered. So nothing may be changed before AwaitLostSites.
+  void PresumeLost(const std::string& name);
+  // Returns when each of these sites is proven to be silent, or when one has answered: true.
+  // Without `afresh`, the last attempt of the previous call still counts.
+  bool AwaitLostSites(bool afresh = true);
+  // Whether this one has answered at any time, even if it is silent again.
+  bool LostSiteHasAnswered(const std::string& name) const;
+  void StopAskingLostSites();
+
  private:
+  struct Watched {
+    std::string name;
+    std::shared_ptr<LostSiteWatch> watch;
+    bool is_awaited = false;
+  };
+
+  void WatchLostSites(const std::vector<NodeView>& views);
+  // The absent sites for which Refresh need not wait.
+  std::set<std::string> NotAwaited(const std::vector<NodeView>& views) const;
   Status CheckVersions() const;
   // Returns a view for each address that is known, or that the answers mention.
   std::vector<NodeView> Discover(Millis longest);
@@ -133,6 +151,8 @@ class Cluster {
   AbsenceRules absence_;
   std::map<std::string, Status> silent_;  // the error of each address whose last wait was in vain
   std::vector<NodeView> nodes_;
+  bool watches_ = false;
+  std::map<std::string, Watched> watched_;  // by address
 };
 
 // Returns name and address of the nodes that `views` mention but do not contain. `only` is as in

@@ -85,7 +85,7 @@ Cluster* LogHandle::cluster() const { return connection_->cluster.get(); }
 
 const std::string& LogHandle::log() const { return connection_->log; }
 
-Result<Cluster*> LogHandle::Connect() const {
+Result<Cluster*> LogHandle::Connect(const std::vector<std::string>& lost) const {
   if (connection_->cluster) return cluster();
   std::vector<std::string> addresses =
       absl::StrSplit(options_.nodes, absl::ByAnyChar(", \t\r\n"), absl::SkipEmpty());
@@ -100,6 +100,7 @@ Result<Cluster*> LogHandle::Connect() const {
   if (options_.only_these) fresh->DisableDiscovery();
   if (options_.awaits_absent) fresh->AwaitAbsentSites();
   fresh->Require(at_);
+  for (const std::string& site : lost) fresh->PresumeLost(site);
   RETURN_IF_ERROR(fresh->Refresh());
   connection_->cluster = std::move(fresh);
   return cluster();

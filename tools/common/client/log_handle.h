@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "proto/wire/rpc_status.h"
 #include "replicator/schema/items.h"
@@ -53,7 +54,8 @@ class LogHandle {
   LogHandle OfOnlyNode(std::string address) const;
 
   // Returns the cluster, after one Refresh. kUnavailable: no node answers.
-  Result<Cluster*> Connect() const;
+  // For `lost`, see Cluster::PresumeLost.
+  Result<Cluster*> Connect(const std::vector<std::string>& lost = {}) const;
   // Connects, and finds the log that the options name, or the only one. The functions below do it,
   // too.
   Status Open() const;

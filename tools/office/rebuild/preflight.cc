@@ -344,17 +344,20 @@ void SurveyCommands(const TakeoverSetting& setting, TakeoverFacts* facts) {
   again.remember |= options.dry_run;
 }
 
+bool LeavesOutMember(const common::LogView& view, const std::vector<std::string>& without) {
+  return std::ranges::any_of(without, [&view](const std::string& site) {
+    return std::ranges::any_of(view.config.members(),
+                               [&](auto& one) { return client::IsSame(one.name(), site); });
+  });
+}
+
 void SurveySites(const TakeoverSetting& setting, const common::LogView& view,
                  TakeoverFacts* facts) {
   const common::TakeoverOptions& options = setting.options;
   facts->site = options.to;
   facts->lost = options.without;
-  const auto is_member = [&view](const std::string& site) {
-    return std::ranges::any_of(view.config.members(),
-                               [&](auto& one) { return one.name() == site; });
-  };
   const bool leads = view.primary == options.to && view.primary_reachable;
-  facts->switches = !leads || std::ranges::any_of(options.without, is_member);
+  facts->switches = !leads || LeavesOutMember(view, options.without);
   if (!leads && view.primary_reachable && options.without.empty()) facts->leaving = view.primary;
   facts->starts_agent = setting.starts_agent;
   facts->no_start = options.no_start;
@@ -396,6 +399,18 @@ Status ChooseOwnerOfFiles(TakeoverSetting* setting) {
   return {};
 }
 
+// The switch waits for the lost sites. But a site that is the primary already may need none, and a
+// lost site may have become the primary of a newer epoch since. So then the wait comes first.
+Status OpenForTakeover(const client::LogHandle& handle, const common::TakeoverOptions& options) {
+  RETURN_IF_ERROR(OpenWithout(handle, options.to, options.without));
+  client::Cluster* const cluster = handle.cluster();
+  const common::LogView view = common::MakeLogView(cluster->nodes(), handle.log());
+  if (!client::IsSame(view.primary, options.to)) return {};
+  if (cluster->AwaitLostSites()) RETURN_IF_ERROR(cluster->Refresh());
+  if (!LeavesOutMember(view, options.without)) cluster->StopAskingLostSites();
+  return {};
+}
+
 }  // namespace
 
 Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given,
@@ -429,6 +444,7 @@ Result<TakeoverSetting> CompleteOptions(const client::LogHandle& given,
     ASSIGN_OR_RETURN(setting.lacks_files,
                      AwaitSiteCatchUp(handle, o.to, CatchUpGoal::kRecords, o.accept_loss));
   }
+  if (!is_trial && !o.without.empty()) RETURN_IF_ERROR(OpenForTakeover(handle, o));
   ASSIGN_OR_RETURN(const client::NodeView* const node, handle.Site(o.to));
   o.to = node->name;
   setting.handle = handle.At(o.to);
@@ -544,6 +560,9 @@ Result<PlannedSwitch> PlanSwitch(const TakeoverSetting& setting, const TakeoverF
     request.emergency = options.emergency;
     foreseen = PreviewFailover(setting.handle, request);
   }
+  // The advice of a refusal is wrong if the lost site is only slow to answer.
+  if (!foreseen.ok() && setting.handle.cluster()->AwaitLostSites())
+    foreseen = PreviewFailover(setting.handle, request);
   RETURN_IF_ERROR(foreseen.status());
   restore::Losses losses =
       request.accept_loss ? LossesOfSwitch(*foreseen, options.to) : restore::Losses();

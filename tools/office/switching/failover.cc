@@ -93,11 +93,15 @@ class FailoverRun {
     while (action) {
       const client::Millis wait(action->after_ms);
       if (wait.count() > 0) client::Backoff(wait, wait).Wait(client::Deadline::Never());
+      if (std::holds_alternative<failover::Pause>(action->what) ||
+          std::holds_alternative<failover::Fence>(action->what))
+        is_at_switch_ = false;
       const failover::Answer answer =
           std::visit([this](const auto& what) { return CarryOut(what); }, action->what);
       action = proposer_.Step(answer, MonoMs());
     }
     const double seconds = SecondsSince(confirmed_ns_);
+    if (has_confirmed_) cluster_->StopAskingLostSites();
     const failover::ProposerResult& result = proposer_.result();
     for (const Msg& note : result.notes) handle_.audience()->Note(Msg("note: {}", {note}));
     RETURN_IF_ERROR(result.status);
@@ -106,6 +110,8 @@ class FailoverRun {
         result.assurance, safe_until_us_,    seconds,
         not_waited_for_};
   }
+
+  bool has_asked() const { return has_asked_; }
 
   // What the nodes report now. It changes nothing.
   std::vector<NodeFact> FactsOfNodes() {
@@ -133,16 +139,26 @@ class FailoverRun {
       facts_.push_back(FactOfNode(cluster_->Ask(action.node)));
       return failover::Seen{facts_};
     }
+    // The links of the other sites are read after the wait, and that reading takes time too.
+    if (is_at_switch_) cluster_->AwaitLostSites();
+    LookAtNodes();
+    if (is_at_switch_ && cluster_->AwaitLostSites(/*afresh=*/false)) LookAtNodes();
+    return failover::Seen{facts_};
+  }
+
+  void LookAtNodes() {
     // If no node answers, the facts show that.
     cluster_->Refresh().IgnoreError();
     facts_ = FactsOfNodes();
-    return failover::Seen{facts_};
   }
 
   // Asks for the same facts that the node reports with a promise. So the summary before the
   // question and the decision after it are based on the same facts.
   NodeFact FactOfNode(const client::NodeView& view) {
-    NodeFact fact{.name = view.label(), .address = view.address, .reachable = view.reachable};
+    // A site whose link comes and goes is not lost.
+    NodeFact fact{.name = view.label(),
+                  .address = view.address,
+                  .reachable = view.reachable || cluster_->LostSiteHasAnswered(view.name)};
     const v1::LogStatus* status = view.Log(log_);
     if (status == nullptr) return fact;
     fact.is_primary = status->role() == v1::ROLE_PRIMARY;
@@ -166,7 +182,10 @@ class FailoverRun {
               .is_primary = fact.is_primary};
     }
     handle_.audience()->Note(Msg("note: {}", {asked.ToMsg()}));
-    return {.name = fact.name, .address = fact.address};
+    // A node that goes on answering, but can make no promise, may be left out.
+    const bool link_failed =
+        cluster_->LostSiteHasAnswered(view.name) && !cluster_->Ask(view.name).reachable;
+    return {.name = fact.name, .address = fact.address, .reachable = link_failed};
   }
 
   // The log keeps `account` in English. The operator reads `lines`.
@@ -225,6 +244,13 @@ class FailoverRun {
   }
 
   failover::Answer CarryOut(const failover::Confirm& action) {
+    has_asked_ = true;
+    failover::Confirmed answer = AskOperator(action);
+    has_confirmed_ = is_at_switch_ = answer.yes;
+    return answer;
+  }
+
+  failover::Confirmed AskOperator(const failover::Confirm& action) {
     Known known{action.account, FailoverSummary(facts_, request_, proposer_.plan())};
     AddPackagesInDoubt(&known);
     AddSources(&known);
@@ -238,7 +264,6 @@ class FailoverRun {
       std::vector<Msg> doubts = outlook.doubts;
       if (outlook.checking) doubts.pop_back();  // it names the progress, which always changes
       answer.yes = decide({known.lines, std::move(doubts), damaged, damaged || held.missing > 0});
-      if (answer.yes) RenewPatience();
       return answer;
     }
     client::Audience* const audience = handle_.audience();
@@ -248,14 +273,8 @@ class FailoverRun {
     answer.yes = audience->Agrees(
         Msg("type the name of the site that becomes primary to continue:"), request_.to);
     if (answer.yes && request_.switchover) AwaitAgents();
-    RenewPatience();
     confirmed_ns_ = MonoNs();
     return answer;
-  }
-
-  // A site that came back during the question needs time to answer on a slow link.
-  void RenewPatience() {
-    for (const std::string& name : request_.without) cluster_->RenewPatience(name);
   }
 
   // The agents follow the new primary, so the switchover goes on even if one has not caught up.
@@ -325,6 +344,8 @@ class FailoverRun {
   const failover::Request request_;
   failover::Proposer proposer_;
   std::vector<NodeFact> facts_;  // the answers to the last AskStatus
+  bool has_asked_ = false, has_confirmed_ = false;
+  bool is_at_switch_ = false;  // the operator has confirmed, and nothing is changed yet
   int64_t confirmed_ns_ = 0;
   int64_t safe_until_us_ = 0;  // of the site that becomes primary, when the operator was asked
   std::vector<common::AwaitedSource> not_waited_for_;
@@ -400,7 +421,18 @@ Result<v1::OrderResponse> RepairSite(const client::LogHandle& handle, const std:
   return done;
 }
 
+Status OpenWithout(const client::LogHandle& handle, const std::string& to,
+                   std::vector<std::string> without) {
+  std::erase_if(without, [&to](const std::string& site) { return client::IsSame(site, to); });
+  RETURN_IF_ERROR(handle.Connect(without).status());
+  return handle.Open();
+}
+
 Result<FailoverOutcome> FailOver(const client::LogHandle& handle, failover::Request request) {
+  FailoverRun run(handle, request);
+  Result<FailoverOutcome> outcome = run.Run();
+  // The advice of an early refusal is wrong if the lost site is only slow to answer.
+  if (run.has_asked() || !handle.cluster()->AwaitLostSites()) return outcome;
   return FailoverRun(handle, std::move(request)).Run();
 }
 

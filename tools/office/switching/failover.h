@@ -23,6 +23,11 @@ struct FailoverOutcome {
   double seconds = 0;         // since he has confirmed
   std::vector<common::AwaitedSource> not_waited_for;
 };
+// Opens the handle for a command that will make `to` the primary site, and does not wait for the
+// sites `without`: they are asked meanwhile, until the switch. Only the functions below, or
+// Cluster::AwaitLostSites, prove that they are silent.
+Status OpenWithout(const client::LogHandle& handle, const std::string& to,
+                   std::vector<std::string> without);
 // Tells what is known, asks, and changes the primary. The handle is open.
 Result<FailoverOutcome> FailOver(const client::LogHandle& handle, failover::Request request);
 

@@ -2,17 +2,21 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 # Subjects: common/client office/switching notify
-"""A destroyed server is silent. A takeover asks it once before and once after the confirmation. Afterwards only the
+"""A destroyed server is silent. A takeover or failover asks it without pause until the switch. Afterwards only the
 programs that judge the sites wait for it."""
+import os
+import signal
 import subprocess
+import time
 
-from cluster import HANG_S, die_with_parent, free_port, main, program
+from cluster import HANG_S, die_with_parent, free_port, main, program, wait_for
 from notify_case import NotifyCase, Webhook, webhook_to
 from proxy import Proxy
 from silent_address import silent_address, unanswered_status_calls
 from takeover_case import TakeoverCase
 
 CALLS_OF_A_FULL_WAIT = 2  # an unanswered call is repeated once
+PATIENCE_S = 9            # of kembarctl. It makes as many attempts in that time
 A_DAY_S = 86_400          # with this --timeout, a command that waits for a silent site hangs
 
 
@@ -31,25 +35,40 @@ def read_until_confirmation(test, process):
         shown += letter
 
 
+def let_the_patience_pass():
+    time.sleep(PATIENCE_S + 1)  # an operator who reads; no test fails if this takes longer
+
+
 class TakeoverBesideASilentSite(TakeoverCase):
     CERTIFICATES = False
 
-    def test_it_is_asked_once_before_and_once_after_the_confirmation(self):
+    def test_it_is_asked_during_the_question_and_not_after_the_switch(self):
         sums = self.tebo.sums()
         self.lose(self.tebo)
         with unanswered_status_calls(self.cluster["tebo"]) as calls:
             takeover = start(self, program("kembarctl"), "--node", self.cluster.addresses,
                              *self.words(self.jambi, "--without", "tebo"))
             read_until_confirmation(self, takeover)
-            before = len(calls)
+            wait_for("attempts during the question", lambda: len(set(calls)) > 2 * PATIENCE_S)
             shown, _ = takeover.communicate("jambi\n")
             self.assertEqual(takeover.returncode, 0, shown)
-            self.assertEqual((before, len(calls) - before), (CALLS_OF_A_FULL_WAIT, CALLS_OF_A_FULL_WAIT))
             self.assert_has(self.jambi, sums)
 
             calls.clear()
             self.start_agent_of(self.jambi)
             self.assertEqual(len(calls), len(set(calls)), "the new agent has waited until it repeated a call")
+
+    def test_the_question_does_not_wait_and_a_site_that_returns_keeps_the_office(self):
+        self.cluster["tebo"].kill9()
+        with silent_address(self.cluster["tebo"]):
+            takeover = start(self, program("kembarctl"), "--node", self.cluster.addresses, "--timeout", str(A_DAY_S),
+                             *self.words(self.jambi, "--without", "tebo"))
+            read_until_confirmation(self, takeover)
+        self.cluster["tebo"].start()
+        self.assertIn("site tebo responds", takeover.communicate("jambi\n")[0])
+        self.assertEqual(takeover.returncode, 1)
+        self.assertEqual(self.cluster.append("penawaran", "isi", node="tebo").code, 0)
+        self.assertFalse(os.path.exists(f"{self.jambi.config_dir}/takeover.state"))
 
 
 class SiteThatIsLeftOut(NotifyCase):
@@ -60,15 +79,28 @@ class SiteThatIsLeftOut(NotifyCase):
         self.tebo = self.cluster["tebo"]
         self.tebo.kill9()
 
-    def return_on_a_slow_link(self):
-        """Only kembarctl reaches Tebo at its address: the nodes have no link."""
-        address, self.tebo.address = self.tebo.address, f"127.0.0.1:{free_port()}"
+    def start_unseen(self):
+        """Returns the address at which Tebo listens now. The nodes have no link."""
+        address, hidden = self.tebo.address, f"127.0.0.1:{free_port()}"
+        self.tebo.address = hidden
         self.tebo.write_config([], node=f'address = "{address}"')
         self.tebo.start()
-        link = Proxy(self.tebo.port, self.tebo.address)
-        self.addCleanup(link.stop)
-        link.forward.delay_s = link.backward.delay_s = 1
         self.tebo.address = address
+        return hidden
+
+    def open_link(self, hidden, round_trip_s=2):
+        link = Proxy(self.tebo.port, hidden)
+        self.addCleanup(link.stop)
+        link.forward.delay_s = link.backward.delay_s = round_trip_s / 2
+        return link
+
+    def fail_over(self, *options):
+        return start(self, program("kembarctl"), "--node", self.cluster.addresses, *options, "failover", "--to",
+                     "jambi", "--without", "tebo")
+
+    def assert_refused(self, failover, typed="jambi\n"):
+        self.assertIn("site tebo responds", failover.communicate(typed)[0])
+        self.assertEqual(failover.returncode, 1)
 
     def test_commands_that_read_do_not_wait(self):
         self.cluster.failover("jambi", "tebo")
@@ -94,13 +126,44 @@ class SiteThatIsLeftOut(NotifyCase):
             self.assertGreaterEqual(len(calls), CALLS_OF_A_FULL_WAIT)
 
     def test_a_site_that_returns_on_a_slow_link_during_the_question_stays(self):
+        hidden = self.start_unseen()
         with silent_address(self.tebo):
-            failover = start(self, program("kembarctl"), "--node", self.cluster.addresses, "failover", "--to", "jambi",
-                             "--without", "tebo")
+            failover = self.fail_over()
             read_until_confirmation(self, failover)
-        self.return_on_a_slow_link()
-        self.assertIn("site tebo responds", failover.communicate("jambi\n")[0])
-        self.assertEqual(failover.returncode, 1)
+            let_the_patience_pass()
+        self.open_link(hidden)
+        self.assert_refused(failover)
+
+    def test_a_site_that_returns_on_a_slow_link_in_the_last_seconds_stays(self):
+        """The patience is 18 s here. The 3 s that are left are too few for an answer."""
+        hidden = self.start_unseen()
+        with silent_address(self.tebo):
+            failover = self.fail_over("--yes", "--timeout", "60")
+            time.sleep(15)  # the outage
+        self.open_link(hidden)
+        self.assert_refused(failover, "")
+
+    def test_a_site_that_has_answered_stays_although_it_is_silent_again(self):
+        hidden = self.start_unseen()
+        with silent_address(self.tebo):
+            failover = self.fail_over()
+            read_until_confirmation(self, failover)
+        link = self.open_link(hidden, round_trip_s=0)
+        let_the_patience_pass()
+        link.stop()
+        self.assert_refused(failover)
+
+    def test_a_command_that_was_suspended_asks_for_the_whole_patience_again(self):
+        with unanswered_status_calls(self.tebo) as calls:
+            failover = self.fail_over()
+            read_until_confirmation(self, failover)
+            failover.send_signal(signal.SIGSTOP)
+            let_the_patience_pass()
+            before = len(set(calls))
+            failover.send_signal(signal.SIGCONT)
+            shown, _ = failover.communicate("jambi\n")
+            self.assertEqual(failover.returncode, 0, shown)
+            self.assertGreaterEqual(len(set(calls)) - before, PATIENCE_S)
 
 
 if __name__ == "__main__":
