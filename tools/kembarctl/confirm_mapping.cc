@@ -31,6 +31,9 @@ constexpr client::Millis kCompareWait = std::chrono::minutes(10);
 std::string ExampleLines(const propose::PreviewPackage& package) {
   std::string lines =
       Say("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}) + "\n";
+  // SPSE's screens do not know the key.
+  const std::vector<std::string> codes(package.codes.begin(), package.codes.end());
+  if (!codes.empty()) lines.insert(0, Say("Tender {}", {PlainLine(Join(codes, ", "))}) + ", ");
   std::vector<std::pair<bool, std::string>> names;  // missing files come first
   names.reserve(package.files.size());
   for (const auto& [path, name] : package.files) {

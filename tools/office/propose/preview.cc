@@ -8,6 +8,8 @@
 #include <utility>
 
 #include "replicator/base/utf8.h"
+#include "replicator/schema/accounts.h"
+#include "replicator/schema/code_columns.h"
 #include "tools/common/mapping/path_pattern.h"
 
 namespace kembar::propose {
@@ -15,13 +17,22 @@ namespace {
 
 // A list of this length is short enough to compare.
 constexpr size_t kExampleFilesMax = 15;
+constexpr size_t kPreviewCodesMax = 3;
 constexpr size_t kLacksNamedMax = 10;
 
 // Reads each table on the way to a file, and keeps only the rows of the chosen packages.
 class PackageWalk {
  public:
   PackageWalk(Survey* survey, const mapping::Mapping& mapping, bool all, std::set<std::string> also)
-      : survey_(survey), mapping_(mapping), all_(all), also_(std::move(also)) {}
+      : survey_(survey), mapping_(mapping), all_(all), also_(std::move(also)) {
+    if (all_) return;
+    codes_ = CodeColumnsOf(mapping_.text());
+    for (const std::string& name : PageSettings().tenders) {
+      const SurveyedTable* const table = Readable(*ParseTableName(name));
+      if (table != nullptr && table->key.size() == 1 && !HasCodes(table->name))
+        codes_.push_back({table->name, table->key[0]});
+    }
+  }
 
   Result<MappingTrial> Run() {
     if (!mapping_.documents().empty() ||
@@ -33,7 +44,7 @@ class PackageWalk {
       RETURN_IF_ERROR(ReadPackages(rule));
     std::set<std::pair<size_t, TableName>> members;
     for (const mapping::MemberTable& rule : mapping_.members()) {
-      if (LeadsToFiles(rule.table)) members.emplace(mapping_.Rank(rule.table), rule.table);
+      if (IsOnTheWay(rule.table)) members.emplace(mapping_.Rank(rule.table), rule.table);
     }
     for (const auto& [rank, table] : members) RETURN_IF_ERROR(ReadMembers(table));
     // Numbers may lead in a circle, but no true way has more steps than there are tables.
@@ -62,15 +73,20 @@ class PackageWalk {
     return at == survey_->tables().end() || !at->unread.empty() ? nullptr : &*at;
   }
 
-  bool LeadsToFiles(const TableName& table) const {
+  bool HasCodes(const TableName& table) const {
+    return std::ranges::count(codes_, table, &CodeColumn::table) > 0;
+  }
+
+  // Whether the table, or one below it, has files or codes.
+  bool IsOnTheWay(const TableName& table) const {
     const auto below = [&](const mapping::MemberTable& rule) {
-      return rule.parent == table && LeadsToFiles(rule.table);
+      return rule.parent == table && IsOnTheWay(rule.table);
     };
     return std::ranges::count(mapping_.attachments().columns(), table,
                               &mapping::AttachmentColumn::table) > 0 ||
            std::ranges::count(mapping_.document_columns(), table, &mapping::DocumentColumn::table) >
                0 ||
-           std::ranges::any_of(mapping_.members(), below);
+           HasCodes(table) || std::ranges::any_of(mapping_.members(), below);
   }
 
   // `rule` identifies the rule whose lines `mark` makes.
@@ -107,6 +123,9 @@ class PackageWalk {
   Status Scan(const SurveyedTable& table, std::set<std::string> more,
               const std::function<void(const capture::Row&)>& each) {
     more.insert(table.key.begin(), table.key.end());
+    for (const CodeColumn& code : codes_) {
+      if (code.table == table.name) more.insert(code.column);
+    }
     const auto add = [&more](const mapping::RowTemplate& value) {
       for (std::string& column : value.Columns()) more.insert(std::move(column));
     };
@@ -177,6 +196,14 @@ class PackageWalk {
 
   void TakeRow(const SurveyedTable& table, const capture::Row& row, const Way& way) {
     if (table.key.size() == 1) rows_[table.name].emplace(row.Text(table.key[0]).value_or(""), way);
+    for (const CodeColumn& code : codes_) {
+      if (code.table != table.name) continue;
+      PreviewPackage& package = packages_[way.package];
+      const std::string text(row.Text(code.column).value_or(""));
+      if (!text.empty() && !package.package.ends_with("/" + text) &&
+          package.codes.size() < kPreviewCodesMax)
+        package.codes.insert(ReadableText(text));
+    }
     FollowNumbers(table.name, row, way);
     for (const mapping::DocumentColumn& rule : mapping_.document_columns()) {
       const auto path = rule.table == table.name
@@ -271,6 +298,7 @@ class PackageWalk {
   const mapping::Mapping& mapping_;
   const bool all_;  // not only the packages of the sample
   const std::set<std::string> also_;
+  std::vector<CodeColumn> codes_;
   std::vector<std::string> paths_;  // sorted; read only for rules about folders
   std::map<RuleMark, RuleTrial> trials_;
   std::map<const void*, RuleTrial*> trial_of_;

@@ -21,6 +21,7 @@ struct PreviewPackage {
   std::set<RuleMark> rules = {};                  // those that lead to these files
   std::set<std::string> missing = {};  // the paths that have no file, or one of another size
   std::set<std::string> lacks = {};    // these, empty folders, and numbers that lead to no file
+  std::set<std::string> codes = {};    // some codes of its tenders, but not its own key
 };
 
 // Follows the rules for the packages of the survey's sample, and for those that `also` names. Those
@@ -41,7 +42,7 @@ struct RuleTrial {
   bool lacks_named_file = false;      // otherwise only numbers lead nowhere
 };
 struct MappingTrial {
-  std::vector<PreviewPackage> packages;  // without their rules
+  std::vector<PreviewPackage> packages;  // without their rules and codes
   std::map<RuleMark, RuleTrial> rules;
 
   RuleTrial OfAllRules() const;

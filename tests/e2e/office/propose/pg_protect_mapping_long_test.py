@@ -211,6 +211,7 @@ class ProtectMappingTest(ServerCase):
         self.assertEqual([(one["table"], "title" in one) for one in tomllib.loads(mapping)["package"]],
                          [("public.paket", True)], shown)
         self.assertIn("codes of tenders in public.putaran:kode", mapping)
+        self.assertRegex(shown, r"Tender TDR-7705, TDR-7713, paket/6509 Rehabilitasi")
 
     def test_the_chosen_work_units_reach_the_packages_and_stay_in_a_new_proposal(self):
         self.machine.shell("runuser -u appserv -- psql epns_prod -c 'ALTER TABLE paket ADD FOREIGN KEY (stk_id)"
