@@ -101,6 +101,7 @@ class WarmCopyAheadTest(TakeoverCase):
         mirror.kill9()  # it has stored the commit index with that record, and so knows only the one before
         self.lose(tebo)
         mirror.start()
+        self.assertNotIn("only after a failover", self.cluster.try_ctl("status").err)
         done = self.take_over(self.jambi, "--without", "tebo", "--as-of", moment)
         self.assertIn("can be read only after a failover", done.err)
         self.assertEqual(done.json()["shortfall"]["incomplete"], [])

@@ -40,7 +40,7 @@ class ChangeList(UndoCase):
                                 input=self.cluster.ctl("change", "list", "--table", "public.tawar").out)
         self.assertEqual(picked.stdout.split(), [str(small), str(again)])
 
-        self.slip("UPDATE paket SET nama = 'y'; UPDATE content SET id = id; INSERT INTO content VALUES (2);"
+        self.slip("UPDATE paket SET nama = 'y' || id; UPDATE content SET id = id; INSERT INTO content VALUES (2);"
                   "INSERT INTO tawar (paket, harga) VALUES (1, 1); DELETE FROM tawar WHERE id = 5")
         self.numbers("--top", 1, "--package", "paket/1", "--table", "public.paket")
         self.assertRegex(self.shown, "public.paket: .* public.tawar: 1 row deleted, 1 row inserted public.content: ")

@@ -72,6 +72,9 @@ class SharedChange(AttachmentsCase):
         self.assertEqual((self.shared(1), self.shared(4)), ([(slip, True)], []))
         self.assertRegex(self.text(1), rf"Next: kembarctl change undo {slip} .* kembarctl restore package paket/1")
         assert_keys_kept("package show with a shared change", "package show", {"deleted": self.show(1)["deleted"]})
+        planned = self.type("kembarctl restore package paket/1 --dry-run --output json").json()
+        assert_keys_kept("restore package with a shared change", "restore package",
+                         {"shared_changes": planned["shared_changes"]})
         said = self.type("kembarctl restore package paket/1").out
         self.assertNotIn("separately", said)
         self.assertNotIn("held back", self.type(re.search(rf"kembarctl change undo {slip} .*", said)[0]).out)
