@@ -56,8 +56,13 @@ std::string TextOfIncident(const Incident& incident) {
     text += "  " + Say("The tables: {}", {joined(incident.tables)}) + "\n";
   }
   if (!incident.examples.empty()) {
-    text +=
-        "  " + Say("The packages with the highest values: {}", {joined(incident.examples)}) + "\n";
+    constexpr size_t kTendersNamed = 3;
+    std::vector<std::string> named = incident.examples;
+    named.resize(std::min(named.size(), kTendersNamed));
+    // There may be many ended incidents, and each would cost a call.
+    const PackageLabels labels = incident.end ? PackageLabels() : LabelSource::Ask(named);
+    for (std::string& package : named) package = Say(TenderWithKeyMsg(LabelIn(labels, package)));
+    text += "  " + Say("The packages with the highest values: {}", {joined(named)}) + "\n";
   }
   if (!incident.end) return text + "  " + Say("It is open.") + "\n";
   const IncidentEnd& end = *incident.end;
