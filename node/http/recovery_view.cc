@@ -125,6 +125,22 @@ RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& a
   return text;
 }
 
+void AccountInShort(const RecoveryText& text, HtmlPage* page) {
+  page->Paragraph(TextIn(page->language, text.point));
+  const std::string count = TextIn(page->language, text.count);
+  page->Html("<p>{} ", {TextIn(page->language, text.later)});
+  if (text.list.empty()) return page->Html("{}</p>\n", {count});
+  page->Html("<a href=#{}>{}</a></p>\n", {text.past ? "takeover" : "lacking", count});
+}
+
+void OutageSection(const LogAccess& access, const RecoveryText& text, HtmlPage* page) {
+  if (text.list.empty() && text.doubts.empty()) return;
+  page->Html("<section class=part id=lacking><h2>{}</h2>\n",
+             {page->Say(MsgPattern("Missing files"))});
+  LackingList(access, text, page);
+  page->EndSection();
+}
+
 void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* page) {
   if (!text.list.empty()) page->BeginTable({MsgPattern("Package"), MsgPattern("Missing files")});
   for (const auto& [label, files] : text.list) {

@@ -33,6 +33,9 @@ PackageLabels LabelsOfSeen(const Result<LogAccess::Seen>& seen, int64_t now_us);
 // `account` must come from AccountOfOutage or AccountForReader, here and below.
 RecoveryText DescribeForReader(const LogAccess& access, const RecoveryAccount& account,
                                const PackageLabels& labels, const RecoveryStyle& style);
+// For a verdict. The count leads to OutageSection, or after a takeover to the anchor "takeover".
+void AccountInShort(const RecoveryText& text, HtmlPage* page);
+void OutageSection(const LogAccess& access, const RecoveryText& text, HtmlPage* page);
 // The list, and the doubts.
 void LackingList(const LogAccess& access, const RecoveryText& text, HtmlPage* page);
 // Adds the count and the whole list to the last of the parts, and a part about the proof.

@@ -18,6 +18,7 @@
 #include "replicator/base/time.h"
 #include "replicator/health/recovery_text.h"
 #include "replicator/health/site_contacts.h"
+#include "replicator/health/situation.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {
@@ -85,8 +86,8 @@ class StatusPage : HtmlPage {
     }
     DescribeDisaster();
     WholeVerdict();
-    if (ForStaff()) NextStepsSection(SituationAtNode(node_, log_, verdict_.reasons), this);
-    OutageSection();
+    if (ForStaff()) StepsSection();
+    if (outage_) OutageSection(*access_, *outage_, this);
     if (takeover_.found) TakeoverSection();
     if (ForStaff()) MonthAndChecks();
     SitesSection();
@@ -115,6 +116,14 @@ class StatusPage : HtmlPage {
 
  private:
   bool ForStaff() const { return reader_.account == nullptr; }
+
+  // As in `status`, the files that a takeover has lost get their own steps.
+  void StepsSection() {
+    SituationFacts facts = SituationAtNode(node_, log_, verdict_.reasons);
+    const auto& takeovers = takeover_.history.takeovers;
+    if (takeover_.found && !takeovers.empty()) facts.takeover = takeovers.rbegin()->second;
+    NextStepsSection(facts, this);
+  }
 
   void MonthAndChecks() {
     const LogAccess* const access = access_.ok() ? &*access_ : nullptr;
@@ -193,7 +202,7 @@ class StatusPage : HtmlPage {
     }
     if (LeadsWithPackages()) IncompletePackages();
     if (outage_) {
-      AccountInShort(*outage_);
+      AccountInShort(*outage_, this);
     } else {
       const std::string unheard = UnheardSite(node_, facts_);
       Paragraph(verdict_.safe_until_us == 0 && !unheard.empty() && IsPrimarySite(node_, facts_)
@@ -249,24 +258,8 @@ class StatusPage : HtmlPage {
     if (found.late) outage_->count = LateAccountMsg(Say(MsgPattern("Outage report")));
   }
 
-  // The list and the doubts have their own section, to which the count leads.
-  void AccountInShort(const RecoveryText& text) {
-    Paragraph(TextIn(language, text.point));
-    const std::string count = TextIn(language, text.count);
-    Html("<p>{} ", {TextIn(language, text.later)});
-    if (text.list.empty()) return Html("{}</p>\n", {count});
-    Html("<a href=#{}>{}</a></p>\n", {text.past ? "takeover" : "lacking", count});
-  }
-
-  void OutageSection() {
-    if (!outage_ || (outage_->list.empty() && outage_->doubts.empty())) return;
-    Html("<section class=part id=lacking><h2>{}</h2>\n", {Say(MsgPattern("Missing files"))});
-    LackingList(*access_, *outage_, this);
-    EndSection();
-  }
-
   void VerdictAfterTakeover() {
-    AccountInShort(taken_over_);
+    AccountInShort(taken_over_, this);
     Paragraph(Say(MsgPattern("New data has no copy at a second site now.")));
     if (ForStaff()) return EndSection();
     Calls(access_->settings.calls);
@@ -286,7 +279,7 @@ class StatusPage : HtmlPage {
     Html("<section class=part id=takeover><h2>{}</h2>\n", {Say(MsgPattern("Takeover"))});
     if (!LeadsWithTakeover()) {
       Paragraph(takeover_.Headline(*this));
-      AccountInShort(taken_over_);
+      AccountInShort(taken_over_, this);
     }
     LackingList(*access_, taken_over_, this);
     LackingAfterTakeover();

@@ -100,7 +100,7 @@ class QuietTest(AttachmentsCase, NotifyCase):
             for minutes in (1, 16, 16):
                 self.notify(minutes=minutes)
             self.assertEqual(len(chat.received), number, chat.received)
-            self.assertRegex(chat.received[-1], rf"New: paket/{number}\b[^;,.]*\. ")
+            self.assertIn(f"New: {number} Paket {number}. ", chat.received[-1])
 
     def test_an_accepted_table_does_not_hold_the_moment_back(self):
         self.open_office(1)

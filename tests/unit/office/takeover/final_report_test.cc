@@ -81,9 +81,11 @@ TEST(LastLines, TheRestIsCompleteUnlessALaterLossContradictsThat) {
   EXPECT_THAT(text(), asks_after("11"));  // an earlier release has begun this takeover
   journal.recovery = {journal.safe_until_us, 47'000'000, FileProof::kFull};
   journal.recovery.AddMissing("paket/1", "large.rhs");
-  EXPECT_THAT(text(), AllOf(HasSubstr("large.rhs"), HasSubstr("is complete"), asks_after("47")));
+  EXPECT_THAT(text(),
+              AllOf(HasSubstr("large.rhs"), HasSubstr(". 1 tender lacks"), asks_after("47")));
   journal.losses = {{restore::LossKind::kFilesDiffer, Msg::Plain("a file could not be written")}};
-  EXPECT_THAT(text(), AllOf(HasSubstr("large.rhs"), Not(HasSubstr("complete")), asks_after("11")));
+  EXPECT_THAT(text(),
+              AllOf(HasSubstr("large.rhs"), HasSubstr("At least 1 tender"), asks_after("11")));
 }
 
 TEST(LastLines, ARebuiltServerKeepsItsAddress) {
