@@ -256,10 +256,12 @@ Status DatabaseBuilder::Promote(const TargetServer::Standby& standby) {
 }
 
 Status DatabaseBuilder::PrepareComparison(const std::string& database) {
+  log_sums_ = copy_->sums;
+  if (log_sums_ && !log_sums_->HasFailed()) return {};
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({dsn}));
   ASSIGN_OR_RETURN(const uint64_t rows, restore::EstimateRows(connection.get()));
-  log_sums_ = std::make_unique<restore::LogSums>(log_, copy_->migration,
+  log_sums_ = std::make_shared<restore::LogSums>(log_, copy_->migration,
                                                  copy_->captured.boundary.index, rows);
   return {};
 }

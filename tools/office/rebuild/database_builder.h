@@ -97,7 +97,7 @@ class DatabaseBuilder {
   LocalRoles local_;
   std::string password_;
   std::map<std::string, std::string> dsns_;     // by database
-  std::unique_ptr<restore::LogSums> log_sums_;  // see PrepareComparison
+  std::shared_ptr<restore::LogSums> log_sums_;  // see PrepareComparison
 };
 
 }  // namespace kembar::office

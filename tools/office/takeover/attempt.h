@@ -74,6 +74,7 @@ class TakeoverAttempt {
   bool IsOwnServer() const;  // SPSE has run here until now
   Msg CautionsText() const;
   bool WasAgreed();
+  Status BeginLogSums();
 
   void Announce(TakeoverAction action);
   Status OpenSteps();

@@ -13,6 +13,7 @@
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/remote_account.h"
+#include "tools/restore/rows/log_sums.h"
 
 namespace kembar::office {
 
@@ -296,6 +297,16 @@ bool TakeoverAttempt::WasAgreed() {
   });
 }
 
+// The question and the wait for a lost site leave time for this reading. While the old agents still
+// record, the boundary moves, and it would be in vain.
+Status TakeoverAttempt::BeginLogSums() {
+  std::optional<restore::DatabaseCopy>& copy = preflight_.plan.database;
+  if (!copy || preflight_.facts.waits || setting_.lacks_files) return {};
+  ASSIGN_OR_RETURN(const auto log, history::OpenLog(handle_));
+  copy->sums = restore::LogSums::BeginEarly(*log, copy->migration, copy->captured.boundary.index);
+  return {};
+}
+
 Status TakeoverAttempt::Agree() {
   const bool resumed = phase() != TakeoverPhase::kUnbegun;
   if (!resumed) {
@@ -344,6 +355,7 @@ Status TakeoverAttempt::Agree() {
       preview, cautions, resumed ? std::optional(StepResults(journal_)) : std::nullopt));
   journal_.repairs.shown = true;
   journal_.shown = journal_.losses;
+  if (!resumed) RETURN_IF_ERROR(BeginLogSums());
   if (WasAgreed()) return {};
   const Msg refusal = !command_->of_rehearsal.empty()
                           ? Msg("not confirmed; only the rehearsal was ended")

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,6 +23,8 @@
 
 namespace kembar::restore {
 
+class LogSums;
+
 struct DatabaseCopy {
   history::CapturedDatabase captured;
   // The rest is only for a whole database. A repair fits its rows to the tables that it finds.
@@ -30,6 +33,9 @@ struct DatabaseCopy {
   mapping::DatabaseOffice office = {};
   int oldest_version = 0;  // of all servers that it has had, also later ones; 0: not known
   std::set<std::string> zones = {};  // of all machines on which it was recorded
+  // The log's side of the comparison, if a command has begun it early. A later plan keeps it with
+  // all the above: only in the same history, and at the same boundary.
+  std::shared_ptr<LogSums> sums = {};
 
   const std::string& source() const { return captured.boundary.source; }
 };

@@ -77,7 +77,7 @@ class Comparer {
                 [this](const auto& table, const auto& key) { return FindRow(table, key); }),
         progress_(progress) {}
 
-  Result<CompareReport> Run(const EachOtherRow& each_other, std::unique_ptr<LogSums> begun) {
+  Result<CompareReport> Run(const EachOtherRow& each_other, std::shared_ptr<LogSums> begun) {
     each_other_ = each_other;
     logged_ = std::move(begun);
     report_.boundary = captured_.boundary;
@@ -159,7 +159,7 @@ class Comparer {
   Status SumBothSides() {
     ASSIGN_OR_RETURN(const uint64_t total, EstimateRows(connection_));
     if (!logged_)
-      logged_ = std::make_unique<LogSums>(log_, migration_, captured_.boundary.index, total);
+      logged_ = std::make_shared<LogSums>(log_, migration_, captured_.boundary.index, total);
     uint64_t done = 0;
     RETURN_IF_ERROR(ReadDatabase([&](ComparedTable* table, const sql::FoundRow& row) {
       ++table->finding.rows;
@@ -452,7 +452,7 @@ class Comparer {
   std::map<std::string, PackageTally> packages_;
   std::optional<client::Needs> needs_;  // read when a row of a table of files differs
   RowSums database_;
-  std::unique_ptr<LogSums> logged_;
+  std::shared_ptr<LogSums> logged_;
   size_t listed_ = 0;
   CompareReport report_;
 };
@@ -461,7 +461,7 @@ Result<CompareReport> RunComparer(postgres::Connection* connection, history::Log
                                   history::CapturedDatabase logged, const Migration& migration,
                                   const std::vector<std::string>& packages,
                                   const history::OnProgress& progress,
-                                  const EachOtherRow& each_other, std::unique_ptr<LogSums> begun) {
+                                  const EachOtherRow& each_other, std::shared_ptr<LogSums> begun) {
   const history::CapturedDatabase captured = migration.Fitted(std::move(logged));
   ASSIGN_OR_RETURN(const mapping::Mapping mapping,
                    mapping::Mapping::Parse(captured.mapping, "the log's package mapping"));
@@ -556,7 +556,7 @@ Result<CompareReport> CompareDatabase(postgres::Connection* connection, history:
 
 Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, history::LogReader* log,
                                          history::CapturedDatabase logged,
-                                         const Migration& migration, std::unique_ptr<LogSums> begun,
+                                         const Migration& migration, std::shared_ptr<LogSums> begun,
                                          const history::OnProgress& progress) {
   return RunComparer(connection, log, std::move(logged), migration, {}, progress, {},
                      std::move(begun));

@@ -45,4 +45,23 @@ LogSums::LogSums(history::LogReader* log, const Migration& migration, uint64_t b
   });
 }
 
+std::shared_ptr<LogSums> LogSums::BeginEarly(const history::LogReader& log, Migration migration,
+                                             uint64_t boundary) {
+  struct Owner {
+    std::unique_ptr<history::LogReader> log;
+    Migration migration;
+    std::optional<LogSums> sums;  // the last member, so that its thread ends first
+  };
+  const auto owner = std::make_shared<Owner>();
+  owner->log = log.Strict();
+  owner->migration = std::move(migration);
+  // No database can estimate the rows yet, so the index is read.
+  owner->sums.emplace(owner->log.get(), owner->migration, boundary, /*rows=*/boundary);
+  return {owner, &*owner->sums};
+}
+
+bool LogSums::HasFailed() const {
+  return reading_.wait_for(std::chrono::seconds(0)) == std::future_status::ready && !Wait().ok();
+}
+
 }  // namespace kembar::restore

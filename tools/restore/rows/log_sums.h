@@ -34,8 +34,14 @@ class LogSums {
   // Stops the reading, and waits for that.
   ~LogSums() { stop_.request_stop(); }
 
-  // Call it once. The members below may be used after it has succeeded.
-  Status Wait() { return reading_.get(); }
+  // The same with a reader and a migration of its own, for a caller that may never need the result.
+  // Damage makes it fail, and is not noted as a loss.
+  static std::shared_ptr<LogSums> BeginEarly(const history::LogReader& log, Migration migration,
+                                             uint64_t boundary);
+
+  bool HasFailed() const;  // it does not wait
+  // The members below may be used after this has succeeded.
+  Status Wait() const { return reading_.get(); }
   const RowSums& sums() const { return sums_; }
   const std::map<std::string, uint64_t>& rows_of_packages() const { return rows_of_packages_; }
 
@@ -43,13 +49,13 @@ class LogSums {
   std::stop_source stop_;
   RowSums sums_;
   std::map<std::string, uint64_t> rows_of_packages_;
-  std::future<Status> reading_;  // its thread uses all above
+  std::shared_future<Status> reading_;  // its thread uses all above
 };
 
 // CompareDatabase for all packages. `begun` has the same log, migration and boundary; or is null.
 Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, history::LogReader* log,
                                          history::CapturedDatabase logged,
-                                         const Migration& migration, std::unique_ptr<LogSums> begun,
+                                         const Migration& migration, std::shared_ptr<LogSums> begun,
                                          const history::OnProgress& progress);
 
 }  // namespace kembar::restore
