@@ -7,16 +7,16 @@ namespace kembar::office {
 
 BackgroundFill::BackgroundFill(const client::LogHandle& handle, const restore::FilesCopy& copy,
                                files::OwnershipPlan arrangement, std::string dir,
-                               restore::TrustsFile trusts)
+                               restore::FileTrust* trust)
     : fetcher_(handle.log(), restore::NodesOf(handle, copy.found), client::Fetcher::kSilence,
                stop_.get_token()) {
   auto fill = [this, &copy, owners = std::move(arrangement), to = std::move(dir),
-               known = std::move(trusts)] {
+               trust] {
     const auto note = [this](uint64_t done, uint64_t total) {
       total_ = total;
       done_ = done;
     };
-    return FillDirectory(&fetcher_, copy, owners, to, /*sync=*/true, note, known);
+    return FillDirectory(&fetcher_, copy, owners, to, /*sync=*/true, note, trust);
   };
   result_ = std::async(std::launch::async, std::move(fill));
 }

@@ -20,7 +20,7 @@ class BackgroundFill {
   // Begins the work of FillDirectory, with syncs. `copy` must stay as it is until that has ended.
   BackgroundFill(const client::LogHandle& handle, const restore::FilesCopy& copy,
                  files::OwnershipPlan arrangement, std::string dir,
-                 restore::TrustsFile trusts = {});
+                 restore::FileTrust* trust);
   // Stops the work, and waits for that.
   ~BackgroundFill() { stop_.request_stop(); }
 

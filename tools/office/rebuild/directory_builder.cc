@@ -10,6 +10,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
+#include <functional>
 
 #include "node/service/files.h"
 #include "replicator/base/check.h"
@@ -353,14 +354,17 @@ Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetch
                                                           const OwnershipPlan& arrangement,
                                                           const std::string& dir, bool sync,
                                                           const restore::OnBytes& progress,
-                                                          const restore::TrustsFile& trusts) {
-  const restore::RestoreRules rules{.overwrite = true,
+                                                          restore::FileTrust* trust) {
+  restore::RestoreRules rules{.overwrite = true,
                                     .sync = sync,
                                     .owner_takes_all = true,
                                     .whole = true,
                                     .arrangement = &arrangement,
-                                    .scratch = !sync,
-                                    .trusts = trusts};
+                                    .scratch = !sync};
+  if (trust != nullptr) {
+    rules.trusts = std::bind_front(&restore::FileTrust::Trusts, trust);
+    rules.in_place = std::bind_front(&restore::FileTrust::NoteRestored, trust);
+  }
   ASSIGN_OR_RETURN(restore::RestoreReport report,
                    restore::RestoreDocuments(fetcher, copy.found.documents, dir, rules, progress));
   std::vector<files::DocumentTrouble> troubles = std::move(report.missing);
@@ -374,8 +378,8 @@ Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetch
                                                           const OwnershipPlan& arrangement,
                                                           const std::string& dir, bool sync,
                                                           client::Audience* audience,
-                                                          const restore::TrustsFile& trusts) {
-  return FillDirectory(fetcher, copy, arrangement, dir, sync, ShowFilling(audience), trusts);
+                                                          restore::FileTrust* trust) {
+  return FillDirectory(fetcher, copy, arrangement, dir, sync, ShowFilling(audience), trust);
 }
 
 restore::OnBytes ShowFilling(client::Audience* audience) {

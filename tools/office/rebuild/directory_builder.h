@@ -15,6 +15,7 @@
 #include "tools/common/client/audience.h"
 #include "tools/office/rebuild/agenda.h"
 #include "tools/restore/files/restore.h"
+#include "tools/restore/files/trusted_files.h"
 #include "tools/restore/plan/restore_plan.h"
 
 namespace kembar::office {
@@ -57,21 +58,21 @@ Result<std::vector<DiskFacts>> ProbeMounts(const DirectoryState& state,
 Result<std::vector<std::string>> SetFilesAside(const DirectoryState& state, const std::string& dir,
                                                const std::string& suffix);
 
-// Writes the files, and reads and checks those that are there already, unless `trusts` knows them.
+// Writes the files, and reads and checks those that are there already, unless `trust` knows them.
 // Returns what is missing. Without `sync`, any file may be damaged after a power cut.
 Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
                                                           const restore::FilesCopy& copy,
                                                           const files::OwnershipPlan& arrangement,
                                                           const std::string& dir, bool sync,
                                                           const restore::OnBytes& progress,
-                                                          const restore::TrustsFile& trusts);
+                                                          restore::FileTrust* trust);
 // The same, while the audience sees the progress.
 Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
                                                           const restore::FilesCopy& copy,
                                                           const files::OwnershipPlan& arrangement,
                                                           const std::string& dir, bool sync,
                                                           client::Audience* audience,
-                                                          const restore::TrustsFile& trusts = {});
+                                                          restore::FileTrust* trust = nullptr);
 restore::OnBytes ShowFilling(client::Audience* audience);
 
 // Reads a file and writes one beside it, as the application's user.

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <filesystem>
-#include <functional>
 
 #include "node/service/clock.h"
 #include "replicator/base/escape.h"
@@ -258,7 +257,7 @@ Status TakeoverSteps::BeginFiles() {
   if (!asides.empty())
     RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), Join(asides, ", "), &late_));
   fill_.emplace(handle_, files, arrangement, dir,
-                std::bind_front(&restore::FileTrust::Trusts, trust_.get()));
+                trust_.get());
   return {};
 }
 
@@ -268,7 +267,7 @@ Status TakeoverSteps::FillFiles() {
   ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> troubles,
                    fill_->Finish(handle_.audience()));
   ASSIGN_OR_RETURN(const files::Tree tree, files::Tree::Open(journal_->dir));
-  RETURN_IF_ERROR(trust_->NoteRestored(tree, files.found.documents, troubles));
+  RETURN_IF_ERROR(trust_->SaveRestored(tree));
   return Accept(restore::UnplannedFiles(troubles, files));
 }
 

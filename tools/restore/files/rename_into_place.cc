@@ -13,12 +13,15 @@
 namespace kembar::restore {
 namespace {
 
-// Like renameat, but fails with EEXIST if `to` exists. `from` may remain.
+// Like renameat, but fails with EEXIST if `to` exists.
 int RenameUnlessThere(int directory, const char* from, const char* to) {
   if (renameat2(directory, from, directory, to, RENAME_NOREPLACE) == 0) return 0;
   // Some file systems lack RENAME_NOREPLACE. A hard link does not replace a file either.
   const bool lacks_flag = errno == EINVAL || errno == ENOSYS;
-  if (lacks_flag && linkat(directory, from, directory, to, 0) == 0) return 0;
+  if (lacks_flag && linkat(directory, from, directory, to, 0) == 0) {
+    unlinkat(directory, from, 0);  // if it stays, the next restore removes it
+    return 0;
+  }
   if (errno != EPERM && errno != ENOSYS && errno != EOPNOTSUPP) return -1;
   // Some file systems have no hard links either. There, a file that appears between this check and
   // the rename is replaced.

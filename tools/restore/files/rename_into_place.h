@@ -11,8 +11,7 @@ namespace kembar::restore {
 // The names of unfinished files begin with this (see RemoveUnfinished).
 inline constexpr char kUnfinishedRestorePrefix[] = ".kembar-restore-";
 
-// Both names are in this open directory. `from` may remain. kExists: the file cannot get the name
-// `to`.
+// Both names are in this open directory. kExists: the file cannot get the name `to`.
 Status RenameIntoPlace(int directory, const char* from, const char* to, bool overwrite);
 
 }  // namespace kembar::restore

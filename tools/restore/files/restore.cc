@@ -88,6 +88,7 @@ class Restorer {
         arrangement_(rules.arrangement),
         takes_all_(rules.owner_takes_all),
         trusts_(rules.trusts),
+        in_place_(rules.in_place),
         keeps_(rules.keeps),
         scratch_(rules.scratch),
         shares_syncs_(rules.sync && !rules.scratch && documents.size() > kRunsAtOnce) {
@@ -130,7 +131,7 @@ class Restorer {
     if (any) RETURN_IF_ERROR(sync_.Sync());
     for (RestoredFile& file : files) {
       if (!file.waiting) continue;
-      const Status named = Name(std::move(file.waiting), file.placed->document.path);
+      const Status named = Name(std::move(file.waiting), file.placed->document);
       if (!named.ok()) file.written = named;
     }
     return {};
@@ -173,14 +174,23 @@ class Restorer {
     struct stat facts;
     const bool found = fstatat(folder->fd->get(), name.c_str(), &facts, AT_SYMLINK_NOFOLLOW) == 0;
     if (!found && errno == ENOENT) return true;
-    Fd file = found && S_ISREG(facts.st_mode) ? OpenTrusted(document, *folder) : Fd();
+    const Fd file = found && S_ISREG(facts.st_mode) ? OpenTrusted(document, *folder) : Fd();
     if (!file.ok()) {
       ASSIGN_OR_RETURN(const bool there, IsThere(document));
       if (!there) return true;
     }
     const std::optional<files::Owner> owner = OwnerOfFile(document.path);
-    if (owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner, std::move(file)));
+    if (owner && takes_all_) RETURN_IF_ERROR(GiveAway(document.path, *owner, file.get()));
+    TellInPlace(document, file.get());
     return false;
+  }
+
+  // `fd` is -1 if the file is not open. One that is gone again is not in place.
+  void TellInPlace(const Document& document, int fd) const {
+    if (!in_place_) return;
+    const Result<files::FileFacts> facts =
+        fd < 0 ? tree_.Stat(document.path) : files::FactsOfOpen(fd, document.path);
+    if (facts.ok()) in_place_(document, *facts);
   }
 
   // Returns the file if it need not be read. Most warm files are such, so their paths are not
@@ -217,11 +227,9 @@ class Restorer {
   }
 
   // Gives a file to the owner, and the directories between it and the root. The file may be open.
-  Status GiveAway(const std::string& path, const files::Owner& owner, Fd file = Fd()) const {
-    if (!file.ok()) {
-      ASSIGN_OR_RETURN(file, tree_.OpenFile(path));
-    }
-    RETURN_IF_ERROR(owner.Take(file.get()));
+  Status GiveAway(const std::string& path, const files::Owner& owner, int fd = -1) const {
+    ASSIGN_OR_RETURN(const Fd opened, fd < 0 ? tree_.OpenFile(path) : Result<Fd>(Fd()));
+    RETURN_IF_ERROR(owner.Take(fd < 0 ? opened.get() : fd));
     if (arrangement_ != nullptr) return {};  // ArrangeDirectories has done the rest
     for (std::string above = files::ParentOf(path); !above.empty();
          above = files::ParentOf(above)) {
@@ -249,7 +257,7 @@ class Restorer {
       return {};
     }
     if (!scratch_ && fsync(unfinished->fd()) != 0) return SystemError(Msg("sync"));
-    return Name(std::move(unfinished), document.path);
+    return Name(std::move(unfinished), document);
   }
 
   Status Fill(int fd, const Document& document, client::DocumentStream* stream,
@@ -271,8 +279,10 @@ class Restorer {
     return SetModeAndTime(fd, document);
   }
 
-  Status Name(std::unique_ptr<UnfinishedFile> file, const std::string& path) const {
+  Status Name(std::unique_ptr<UnfinishedFile> file, const Document& document) const {
+    const std::string& path = document.path;
     RETURN_IF_ERROR(file->Name(files::FileName(path), overwrite_));
+    TellInPlace(document, file->fd());
     const bool gives_folders = owner_ && takes_all_ && arrangement_ == nullptr;
     return gives_folders ? GiveAway(path, *owner_) : Status();
   }
@@ -284,6 +294,7 @@ class Restorer {
   const files::OwnershipPlan* const arrangement_;
   const bool takes_all_;
   const TrustsFile trusts_;
+  const OnFileInPlace in_place_;
   const PreservedAttributes keeps_;
   const bool scratch_, shares_syncs_;
   std::atomic<uint64_t> count_ = 0;

@@ -32,6 +32,10 @@ struct RestoreReport {
 // threads call it at once.
 using TrustsFile = std::function<bool(const Document&, const files::FileFacts&)>;
 
+// Gets a file that has the document's content, or is trusted to, when it has its name, owner, mode
+// and time. Many threads call it at once.
+using OnFileInPlace = std::function<void(const Document&, const files::FileFacts&)>;
+
 struct RestoreRules {
   // Replace an existing file that differs, even if only in mode or time.
   bool overwrite = false;
@@ -54,6 +58,7 @@ struct RestoreRules {
   bool scratch = false;
   // A file that looks restored, and that this trusts, is not read. Null: all are read.
   TrustsFile trusts = {};
+  OnFileInPlace in_place = {};
   PreservedAttributes keeps = {};
 };
 

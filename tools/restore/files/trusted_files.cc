@@ -120,25 +120,19 @@ bool FileTrust::Trusts(const Document& document, const files::FileFacts& facts) 
   return device->second;
 }
 
-Status FileTrust::NoteRestored(const files::Tree& tree,
-                               const std::vector<files::PlacedDocument>& documents,
-                               const std::vector<files::DocumentTrouble>& failed) {
-  files::TreeScan scan = tree.Scan("", {.skip = files::IsOwnFile});
-  for (const files::DocumentTrouble& trouble : failed) scan.files.erase(trouble.path);
-  files::CheckedFiles notes;
+void FileTrust::NoteRestored(const Document& document, const files::FileFacts& facts) {
+  if (files::IsOwnFile(document.path) || !LooksRestored(facts, document)) return;
+  const files::CheckMark mark = files::MarkOfFile(document.path, document.sha256, facts);
+  const files::CheckMark before = MarkWithoutCtime(document, facts);
   const std::lock_guard lock(mutex_);
-  for (const files::PlacedDocument& placed : documents) {
-    const Document& document = placed.document;
-    const auto there = scan.files.find(document.path);
-    if (there == scan.files.end() || !LooksRestored(there->second, document)) continue;
-    const auto trusted = trusted_.empty()
-                             ? trusted_.end()
-                             : trusted_.find(MarkWithoutCtime(document, there->second));
-    const bool owed = trusted != trusted_.end();
-    notes.Note(files::MarkOfFile(document.path, document.sha256, there->second),
-               {owed ? trusted->second : now_s_, owed});
-  }
-  return notes.Save(tree);
+  const auto trusted = trusted_.find(before);
+  const bool owed = trusted != trusted_.end();
+  restored_.Note(mark, {owed ? trusted->second : now_s_, owed});
+}
+
+Status FileTrust::SaveRestored(const files::Tree& tree) {
+  const std::lock_guard lock(mutex_);
+  return std::exchange(restored_, {}).Save(tree);
 }
 
 Result<bool> RepairUnchanged(client::Fetcher* fetcher, const files::PlacedDocument& placed,

@@ -2,7 +2,7 @@
 // trusted_files.h — lets a takeover skip the files that were checked lately, and reads and repairs
 // them afterwards, while the application works (docs/more/warm-copies.md, "Warm files").
 //
-// Thread-safety: many threads may call Trusts. All else belongs to one.
+// Thread-safety: many threads may call Trusts and NoteRestored. All else belongs to one.
 #pragma once
 
 #include <cstdint>
@@ -30,11 +30,11 @@ class FileTrust {
 
   // For RestoreRules::trusts. It trusts no file that could not be repaired later.
   bool Trusts(const Document& document, const files::FileFacts& facts);
-  // Call it when the restore has given the files away and synced them. It notes them with their new
-  // ctimes. So the agent reads none of them for its recovery point, and takes another content for
-  // damage.
-  Status NoteRestored(const files::Tree& tree, const std::vector<files::PlacedDocument>& documents,
-                      const std::vector<files::DocumentTrouble>& failed);
+  // For RestoreRules::in_place. It notes the file with its new ctime. So the agent does not read it
+  // for its recovery point, and takes another content for damage.
+  void NoteRestored(const Document& document, const files::FileFacts& facts);
+  // Call it when the restore has synced the files.
+  Status SaveRestored(const files::Tree& tree);
 
  private:
   const std::string dir_;
@@ -45,6 +45,7 @@ class FileTrust {
   // When each trusted file was checked, by its mark without a ctime. Guarded by mutex_.
   std::unordered_map<files::CheckMark, int64_t> trusted_;
   std::unordered_map<uint64_t, bool> repairable_;  // by device; guarded by mutex_
+  files::CheckedFiles restored_;  // guarded by mutex_
 };
 
 struct TrustedFilesReport {

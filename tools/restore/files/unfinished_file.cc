@@ -32,11 +32,14 @@ Result<std::unique_ptr<UnfinishedFile>> UnfinishedFile::Make(std::shared_ptr<con
   }
 }
 
-// Where a file gets its name by a hard link, it still has the old one, too.
-UnfinishedFile::~UnfinishedFile() { unlinkat(folder_->get(), name_.c_str(), 0); }
+UnfinishedFile::~UnfinishedFile() {
+  if (!is_named_) unlinkat(folder_->get(), name_.c_str(), 0);
+}
 
-Status UnfinishedFile::Name(const std::string& name, bool overwrite) const {
-  return RenameIntoPlace(folder_->get(), name_.c_str(), name.c_str(), overwrite);
+Status UnfinishedFile::Name(const std::string& name, bool overwrite) {
+  RETURN_IF_ERROR(RenameIntoPlace(folder_->get(), name_.c_str(), name.c_str(), overwrite));
+  is_named_ = true;
+  return {};
 }
 
 bool SyncfsReportsErrors(std::string_view release) {

@@ -33,7 +33,7 @@ class UnfinishedFile {
 
   int fd() const { return fd_.get(); }
   // Errors: as RenameIntoPlace.
-  Status Name(const std::string& name, bool overwrite) const;
+  Status Name(const std::string& name, bool overwrite);
 
  private:
   UnfinishedFile(std::shared_ptr<const Fd> folder, std::string name, Fd fd)
@@ -42,6 +42,7 @@ class UnfinishedFile {
   const std::shared_ptr<const Fd> folder_;
   const std::string name_;
   const Fd fd_;
+  bool is_named_ = false;
 };
 
 // Whether syncfs reports failed writes in this release of Linux, such as "6.1.0-18-amd64".

@@ -74,7 +74,8 @@ class CheckedFilesTest : public documents::SourceCase {
     restore::FileTrust trust(options_.dir, CheckedFiles::Load(tree_), {}, today_);
     ASSERT_TRUE(trust.Trusts(listed_[0].document, Facts()));
     Chown();
-    ASSERT_OK(trust.NoteRestored(tree_, listed_, {}));
+    trust.NoteRestored(listed_[0].document, Facts());
+    ASSERT_OK(trust.SaveRestored(tree_));
   }
   restore::TrustedFilesReport ReadOwed() {
     return *restore::VerifyTrustedFiles(&fetcher_, listed_, tree_, [](uint64_t, uint64_t) {});
