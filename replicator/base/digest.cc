@@ -50,9 +50,23 @@ Digest DigestFromBytes(std::string_view bytes) {
 std::string ToHex(const Digest& digest) { return ToHex(AsBytes(digest)); }
 
 std::optional<Digest> DigestFromHex(std::string_view hex) {
-  const std::optional<std::string> bytes = FromHex(hex);
-  if (!bytes || bytes->size() != Digest().size()) return std::nullopt;
-  return DigestFromBytes(*bytes);
+  // A table, because no branch can predict the digits of a hash.
+  static constexpr uint8_t kNoDigit = 0xff;
+  static constexpr auto kValues = [] {
+    std::array<uint8_t, 256> values{};
+    values.fill(kNoDigit);
+    for (uint8_t n = 0; n < 16; ++n) values[static_cast<uint8_t>("0123456789abcdef"[n])] = n;
+    return values;
+  }();
+  Digest out;
+  if (hex.size() != 2 * out.size()) return std::nullopt;
+  for (size_t i = 0; i < out.size(); ++i) {
+    const uint8_t high = kValues[static_cast<uint8_t>(hex[2 * i])];
+    const uint8_t low = kValues[static_cast<uint8_t>(hex[2 * i + 1])];
+    if (high == kNoDigit || low == kNoDigit) return std::nullopt;
+    out[i] = static_cast<uint8_t>(high << 4 | low);
+  }
+  return out;
 }
 
 }  // namespace kembar

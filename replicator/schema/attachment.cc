@@ -65,6 +65,61 @@ Attachment AttachmentFrom(const nlohmann::json& json) {
   return out;
 }
 
+// Reads the bytes that EncodeAttachment writes for most rows, without building a JSON value.
+// It gives up on all others: escapes, more than ASCII, folders and watched files.
+class UsualAttachment {
+ public:
+  explicit UsualAttachment(std::string_view payload) : rest_(payload) {}
+
+  std::optional<Attachment> Read() {
+    Attachment out;
+    if (!Text("{\"row\":", &out.row) || !Text(",\"package\":", &out.package)) return std::nullopt;
+    if (Skip(",\"numbers\":[")) {
+      do {
+        AttachmentNumber& one = out.numbers.emplace_back();
+        if (!Text("{\"table\":", &one.table) || !Text(",\"number\":", &one.number))
+          return std::nullopt;
+        one.optional = Skip(",\"optional\":true");
+      } while (Skip("},"));
+      if (!Skip("}]")) return std::nullopt;
+    }
+    if (std::string item; Text(",\"document\":", &item)) out.document = std::move(item);
+    if (Text(",\"name\":", &out.name)) out.name = OwnFileName(out.name);
+    if (Skip(",\"size\":")) {
+      const std::string_view digits = rest_.substr(0, rest_.find_first_of(",}"));
+      if (digits.starts_with('0') || !ReadNumber(digits, &out.stated.size.emplace()))
+        return std::nullopt;
+      rest_.remove_prefix(digits.size());
+    }
+    for (const HashKind kind : {HashKind::kMd5, HashKind::kSha1, HashKind::kSha256}) {
+      if (Text(",\"" + std::string(HashName(kind)) + "\":", &out.stated.hash))
+        out.stated.algorithm = kind;
+    }
+    return rest_ == "}" ? std::optional(std::move(out)) : std::nullopt;
+  }
+
+ private:
+  // These two read nothing if they fail.
+  bool Skip(std::string_view bytes) {
+    if (!rest_.starts_with(bytes)) return false;
+    rest_.remove_prefix(bytes.size());
+    return true;
+  }
+  bool Text(std::string_view before, std::string* out) {
+    if (!rest_.starts_with(before) || !rest_.substr(before.size()).starts_with('"')) return false;
+    const std::string_view inside = rest_.substr(before.size() + 1);
+    const std::string_view text = inside.substr(0, PlainJsonBytes(inside));
+    const auto is_ascii = [](char c) { return static_cast<unsigned char>(c) < 0x80; };
+    if (!inside.substr(text.size()).starts_with('"') || !std::ranges::all_of(text, is_ascii))
+      return false;
+    *out = text;
+    rest_ = inside.substr(text.size() + 1);
+    return true;
+  }
+
+  std::string_view rest_;
+};
+
 // Whether a line begins a section of this name, or an array of them.
 bool BeginsRule(std::string_view line, const std::string& name) {
   return line.starts_with("[[" + name + "]]") || line.starts_with(name + "=[{") ||
@@ -145,6 +200,7 @@ std::string EncodeAttachment(const Attachment& attachment) {
 }
 
 Result<Attachment> DecodeAttachment(std::string_view payload) try {
+  if (std::optional<Attachment> usual = UsualAttachment(payload).Read()) return *std::move(usual);
   return AttachmentFrom(ParseJson(payload));
 } catch (const nlohmann::json::exception& error) {
   return Status(Code::kCorrupt, Msg("attachment: not the expected JSON ({})", {error.id}));

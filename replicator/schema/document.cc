@@ -4,10 +4,11 @@
 #include "replicator/schema/document.h"
 
 #include <algorithm>
+#include <bitset>
 #include <cstdio>
+#include <cstring>
 #include <nlohmann/json.hpp>
 #include <optional>
-#include <set>
 
 #include "replicator/base/check.h"
 #include "replicator/base/decimal.h"
@@ -28,8 +29,8 @@ constexpr std::string_view kRequired[] = {"path", "size", "mode", "mtime_ns", "s
 class Reader final : public nlohmann::json_sax<nlohmann::json> {
  public:
   Document document;
-  std::set<std::string> seen;  // the known fields that were read
-  Msg error;                   // the first error; empty: none
+  std::bitset<std::size(kRequired) + 1> seen;  // the required fields that were read, and "source"
+  Msg error;                                   // the first error; empty: none
 
   bool null() override { return Other(); }
   bool boolean(bool value) override {
@@ -57,8 +58,12 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   bool key(std::string& name) override {
     if (depth_ != 1) return true;
     key_ = name;
-    field_ = name == "source" || std::ranges::count(kRequired, name) != 0 ? name : "";
-    return field_.empty() || seen.insert(name).second || Fail(Msg("{}: given twice", {name}));
+    const auto at = static_cast<size_t>(std::ranges::find(kRequired, name) - kRequired);
+    field_ = at < std::size(kRequired) || name == "source" ? std::string_view(key_) : "";
+    if (field_.empty()) return true;
+    if (seen[at]) return Fail(Msg("{}: given twice", {name}));
+    seen[at] = true;
+    return true;
   }
   bool end_object() override { return Leave(); }
   bool start_array(size_t /*size*/) override {
@@ -72,9 +77,11 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
 
  private:
   void Further(const std::string& value) {
-    const bool hex = value.find_first_not_of("0123456789abcdef") == std::string::npos;
-    if (key_ == "md5" && hex && value.size() == 32) document.md5 = value;
-    if (key_ == "sha1" && hex && value.size() == 40) document.sha1 = value;
+    const auto is_hex = [&value] {
+      return std::strspn(value.c_str(), "0123456789abcdef") == value.size();
+    };
+    if (key_ == "md5" && value.size() == 32 && is_hex()) document.md5 = value;
+    if (key_ == "sha1" && value.size() == 40 && is_hex()) document.sha1 = value;
     if (key_ == "left_by" && value.size() <= kNameBytesMax) document.left_by = value;
     if (int64_t time_us = 0; key_ == "received_us" && ReadNumber(value, &time_us)) {
       document.received_us = time_us;
@@ -126,8 +133,8 @@ class Reader final : public nlohmann::json_sax<nlohmann::json> {
   }
 
   size_t depth_ = 0;
-  std::string key_;    // the last key at depth 1
-  std::string field_;  // the same, but empty unless it is required or "source"
+  std::string key_;         // the last key at depth 1
+  std::string_view field_;  // the same, but empty unless it is required or "source"
 };
 
 }  // namespace
@@ -183,7 +190,7 @@ Result<Document> DecodeDocument(std::string_view payload) {
   }
   Reader reader;
   if (!nlohmann::json::sax_parse(payload, &reader)) return corrupt(reader.error);
-  if (reader.seen.size() - reader.seen.count("source") < std::size(kRequired)) {
+  if (!reader.seen.set(std::size(kRequired)).all()) {
     return corrupt(Msg("path, size, mode, mtime_ns, sha256 and chunks are required"));
   }
   const Document& document = reader.document;

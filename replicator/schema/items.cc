@@ -91,12 +91,14 @@ ItemName ParseItem(std::string_view item) {
 }
 
 std::string RowItem(const TableName& table, std::span<const std::string_view> key) {
-  std::string encoded;
+  std::string item = RowPrefix(table);
+  const size_t prefix = item.size();
   for (size_t i = 0; i < key.size(); ++i) {
-    if (i > 0) encoded += '/';
-    encoded += PercentEncode(key[i], {});
+    if (i > 0) item += '/';
+    item += PercentEncode(key[i], {});
   }
-  return FittingName(RowPrefix(table), encoded);
+  if (item.size() <= kNameBytesMax) return item;
+  return FittingName(item.substr(0, prefix), item.substr(prefix));
 }
 
 std::optional<std::vector<std::string>> RowKeyValues(std::string_view key) {
@@ -124,7 +126,15 @@ std::optional<KeylessKey> ParseKeylessKey(std::string_view key) {
   return KeylessKey{*digest, n};
 }
 
-std::string RowPrefix(const TableName& table) { return Joined(kRowPrefix, table.Encoded()) + "/"; }
+std::string RowPrefix(const TableName& table) {
+  constexpr size_t kUsualRowItemBytes =
+      63;  // RowItem appends the key, once for each row of an office
+  std::string prefix;
+  prefix.reserve(kUsualRowItemBytes);
+  prefix.append(kRowPrefix).append(PercentEncode(table.schema, {})).push_back('.');
+  prefix.append(PercentEncode(table.table, {})).push_back('/');
+  return prefix;
+}
 std::string TableItem(const TableName& table) { return Joined(kTablePrefix, table.Encoded()); }
 std::string SequenceItem(const TableName& sequence) {
   return Joined(kSequencePrefix, sequence.Encoded());

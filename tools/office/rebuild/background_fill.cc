@@ -10,8 +10,7 @@ BackgroundFill::BackgroundFill(const client::LogHandle& handle, const restore::F
                                restore::FileTrust* trust)
     : fetcher_(handle.log(), restore::NodesOf(handle, copy.found), client::Fetcher::kSilence,
                stop_.get_token()) {
-  auto fill = [this, &copy, owners = std::move(arrangement), to = std::move(dir),
-               trust] {
+  auto fill = [this, &copy, owners = std::move(arrangement), to = std::move(dir), trust] {
     const auto note = [this](uint64_t done, uint64_t total) {
       total_ = total;
       done_ = done;

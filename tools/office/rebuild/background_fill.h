@@ -19,8 +19,7 @@ class BackgroundFill {
  public:
   // Begins the work of FillDirectory, with syncs. `copy` must stay as it is until that has ended.
   BackgroundFill(const client::LogHandle& handle, const restore::FilesCopy& copy,
-                 files::OwnershipPlan arrangement, std::string dir,
-                 restore::FileTrust* trust);
+                 files::OwnershipPlan arrangement, std::string dir, restore::FileTrust* trust);
   // Stops the work, and waits for that.
   ~BackgroundFill() { stop_.request_stop(); }
 

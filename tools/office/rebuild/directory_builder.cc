@@ -356,11 +356,11 @@ Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetch
                                                           const restore::OnBytes& progress,
                                                           restore::FileTrust* trust) {
   restore::RestoreRules rules{.overwrite = true,
-                                    .sync = sync,
-                                    .owner_takes_all = true,
-                                    .whole = true,
-                                    .arrangement = &arrangement,
-                                    .scratch = !sync};
+                              .sync = sync,
+                              .owner_takes_all = true,
+                              .whole = true,
+                              .arrangement = &arrangement,
+                              .scratch = !sync};
   if (trust != nullptr) {
     rules.trusts = std::bind_front(&restore::FileTrust::Trusts, trust);
     rules.in_place = std::bind_front(&restore::FileTrust::NoteRestored, trust);
@@ -373,12 +373,9 @@ Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetch
   return troubles;
 }
 
-Result<std::vector<files::DocumentTrouble>> FillDirectory(client::Fetcher* fetcher,
-                                                          const restore::FilesCopy& copy,
-                                                          const OwnershipPlan& arrangement,
-                                                          const std::string& dir, bool sync,
-                                                          client::Audience* audience,
-                                                          restore::FileTrust* trust) {
+Result<std::vector<files::DocumentTrouble>> FillDirectory(
+    client::Fetcher* fetcher, const restore::FilesCopy& copy, const OwnershipPlan& arrangement,
+    const std::string& dir, bool sync, client::Audience* audience, restore::FileTrust* trust) {
   return FillDirectory(fetcher, copy, arrangement, dir, sync, ShowFilling(audience), trust);
 }
 

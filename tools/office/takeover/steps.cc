@@ -256,8 +256,7 @@ Status TakeoverSteps::BeginFiles() {
     Remark(Msg("Files that the log does not have are in {}.", {aside}));
   if (!asides.empty())
     RETURN_IF_ERROR(NoteSetAside(handle_, files.sources.front(), Join(asides, ", "), &late_));
-  fill_.emplace(handle_, files, arrangement, dir,
-                trust_.get());
+  fill_.emplace(handle_, files, arrangement, dir, trust_.get());
   return {};
 }
 

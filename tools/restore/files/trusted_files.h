@@ -45,7 +45,7 @@ class FileTrust {
   // When each trusted file was checked, by its mark without a ctime. Guarded by mutex_.
   std::unordered_map<files::CheckMark, int64_t> trusted_;
   std::unordered_map<uint64_t, bool> repairable_;  // by device; guarded by mutex_
-  files::CheckedFiles restored_;  // guarded by mutex_
+  files::CheckedFiles restored_;                   // guarded by mutex_
 };
 
 struct TrustedFilesReport {
