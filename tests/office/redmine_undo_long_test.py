@@ -136,7 +136,7 @@ class RedmineUndoTest(RedmineRunbookTest):
         wait_for("the later work in the log", lambda: "Jembatan" in self.tebo.shell(show), poll_s=1)
         shown = self.type("tebo", show)
         say(shown)
-        self.assertIn("Complete: 2 of 2", shown)
+        self.assertRegex(shown, r"(?m)^Complete\b.*: 2 of 2")
         self.assertIn(path.rpartition("/")[2], shown)
         command = re.search(r"was\s+removed\s+at\s.*?(kembarctl [^\n]*)", shown, re.S)[1]
         terminal = self.type_in("en", "tebo", command)

@@ -142,7 +142,8 @@ class Shapes(ClusterTest):
         shown = cluster.ctl_json("package", "show", "rup/1", "--payload")
         self.assertEqual([(i["versions"], i["payload"]) for i in shown["items"]],
                          [(2, '{"id":1,"nama":"B"}')])
-        self.assertIn("\nC\nRp 7\n\n", cluster.ctl("package", "show", "rup/2").out, "it has a value, but no unit")
+        self.assertIn("\nrup/2  C\n       Rp 7\n\n", cluster.ctl("package", "show", "rup/2").out,
+                      "it has a value, but no unit")
         self.assertEqual(self.found(cluster, "c"), ["rup/2"], "by its title")
         self.assertEqual(cluster.ctl_json("package", "show", "2")["package"], "rup/2", "without rup/")
         history = cluster.ctl_json("package", "history", "rup/1")

@@ -20,6 +20,9 @@ class TenderCodes(SpseOfficeCase):
         self.assertLessEqual(max(map(len, done.out.splitlines())), 80, done.out)
         return done.out
 
+    def page(self, site, state):
+        return self.cluster[site].get(f"/?lang=en&state={state}")[1]
+
     def test_codes_and_titles(self):
         self.check_lists()
         self.check_commands()
@@ -32,7 +35,7 @@ class TenderCodes(SpseOfficeCase):
         for one in self.spse.tenders:
             self.assertIn(f"{one.code} {one.title} ({one.unit}) {one.package}: ", flat(listed))
         self.assertEqual(len(re.findall(r"(?m)^\d", listed)), len(self.spse.tenders) + 1, "titles stay in their column")
-        page = self.cluster["tebo"].get("?lang=en&state=open")
+        page = self.page("tebo", "open")
         self.assertEqual(page.count("<small class=w>until "), page.count("<tr><td>"), "each open tender has a deadline")
         self.assertIn(f"Code {self.spse.open_tenders[0].code} ", page)
         one = self.spse.tenders[1]
@@ -74,10 +77,10 @@ class TenderCodes(SpseOfficeCase):
 
     def check_lost_site(self):
         one = self.spse.tenders[5]
-        self.wait_recorded(self.tebo)
+        self.cluster.wait_level()
         self.lose(self.tebo)
-        wait_for("jambi to miss tebo", lambda: "Complete up to" in self.cluster["jambi"].get("?lang=en&state=complete"))
-        rows = self.cluster["jambi"].get("?lang=en&state=complete").split("<tr")[2:]
+        wait_for("jambi to miss tebo", lambda: "Complete up to" in self.page("jambi", "complete"))
+        rows = self.page("jambi", "complete").split("<tr")[2:]
         self.assertTrue(rows)
         for row in rows:
             self.assertIn("state neutral", row)

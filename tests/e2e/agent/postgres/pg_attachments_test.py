@@ -53,7 +53,7 @@ class AttachmentsTest(AttachmentsCase):
             self.assertEqual([one["flaw"] for one in self.show(package)["flaws"]], [flaw])
             self.assertRegex(self.text(package), f"^Incomplete: .*{english}")
             self.assertIn(indonesian, self.text(package, "id"))
-        self.assertRegex(self.text(1), "^Complete: 3 of 3 documents")
+        self.assertRegex(self.text(1), r"^Complete\b.*: 3 of 3 documents")
 
     def check_documents_follow(self):
         target, _ = self.restore_documents(self.cluster, "--package", "1")

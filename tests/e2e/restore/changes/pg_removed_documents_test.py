@@ -63,7 +63,7 @@ class RemovedDocuments(AttachmentsCase):
         self.wait_states(["complete"] * 7)
         self.assertEqual([len(self.changes("--package", f"paket/{n}")) for n in (1, 2, 3)], [1, 1, 2])
         self.assertEqual(self.show(7)["removed_documents"], [])
-        self.assertRegex(self.text(2), r"^Complete: .* 2.pdf was removed at .* kembarctl change undo \d+ ")
+        self.assertRegex(self.text(2), r"^Complete\b.* 2.pdf was removed at .* kembarctl change undo \d+ ")
 
         said = self.type("kembarctl restore package paket/1 --dsn DSN --dir DIR").out
         self.assertIn("1.pdf was removed", said)
