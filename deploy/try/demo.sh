@@ -18,7 +18,7 @@ show_ctl() {  # words... [-- options...]
   local words=()
   while [[ $# -gt 0 && $1 != -- ]]; do words+=("$1"); shift; done
   prompt kembarctl "${words[@]}"
-  ctl --output table "${words[@]}" "${@:2}" 2>&1 | sed -u 's/^/  /' | tell_all ||
+  COLUMNS=86 ctl --output table "${words[@]}" "${@:2}" 2>&1 | sed -u 's/^/  /' | tell_all ||
     fail "kembarctl {} has failed" "${words[*]}"
 }
 
@@ -80,7 +80,7 @@ lose_file() {
   check_receipts 1
   wait_until "that tender $code is incomplete" is_incomplete "$package"
   show_ctl package list --state incomplete
-  repair_at_tebo restore package "$package"
+  repair_at_tebo restore package "$code"
   check_receipts 0
   wait_until "that tender $code is complete again" is_complete "$package"
 }

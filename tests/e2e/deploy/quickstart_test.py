@@ -12,8 +12,8 @@ import rows
 from cluster import BIN, SOURCE, ClusterTest, main, run, say
 
 SCRIPT = os.path.join(SOURCE, "deploy", "quickstart.sh")
-STORY = ("Safe: ", "; 1 missing or different", r"paket/10024518000 .* incomplete",
-         r"\$ kembarctl restore package paket/10024518000",
+STORY = ("Safe: ", "; 1 missing or different", "10024875000  Pembangunan Jembatan Gantung",
+         "paket/10024518000: incomplete", r"\$ kembarctl restore package 10024875000",
          "; 0 missing or different", "; 40 missing or different", r"\$ kembarctl change undo \d+",
          r" [1-9]\d* bids have come in", "; 0 missing or different", r"\$ kembarctl takeover",
          r", [1-9]\d* of them live; 0 missing or different")

@@ -7,9 +7,12 @@ import os
 import re
 import signal
 import subprocess
+import sys
 
 from cluster import BIN, SOURCE, ClusterTest, die_with_parent, main, run, wait_for
 from printed import README, printed
+
+FETCH = "import sys, urllib.request; sys.stdout.buffer.write(urllib.request.urlopen(sys.argv[1]).read())"
 
 
 def read(*path):
@@ -46,7 +49,13 @@ class Readme(ClusterTest):
         done = run(*enter, "env", "-i", "-C", self.folder, "/bin/sh", "-ec", ask)
         self.assertEqual(done.code, 0, str(done))
         self.assertRegex(done.out, r"\ASafe: ")
-        self.assertEqual(len(re.findall(r"^paket/\d+ .* complete$", done.out, re.M)), 40, str(done))
+        self.assertEqual(len(re.findall(r"^paket/\d+ +\d{11} .* complete$", done.out, re.M)), 40, str(done))
+
+        psql = re.search(r"SPSE's database: +(PGPASSFILE=.*)", read(self.path("terminal")))[1]
+        done = run(*enter, "env", "-i", "/bin/sh", "-ec", f"{psql} -Atc 'SELECT count(*) FROM paket'")
+        self.assertEqual(done.out, "40\n", str(done))
+        done = run(*enter, sys.executable, "-c", FETCH, "http://127.0.0.1:7482/?lang=en")
+        self.assertRegex(done.out, r"Code \d{11} · DINAS PEKERJAAN UMUM.*Upload Dokumen Penawaran.*until .*\d\d:00")
         quickstart.send_signal(signal.SIGTERM)
         self.assertEqual(quickstart.wait(60), 128 + signal.SIGTERM)
 
