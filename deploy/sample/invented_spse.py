@@ -115,8 +115,10 @@ def empty_office() -> str:
 
 
 class Spse:
-    def __init__(self, opened: datetime.datetime) -> None:
-        """`opened` is the time on the clock of SPSE's server. The next deadline is two to three hours later."""
+    def __init__(self, opened: datetime.datetime, folder: str = "") -> None:
+        """`opened` is the time on the clock of SPSE's server. The next deadline is two to three hours later.
+        The files are in `folder`, by default that of the month."""
+        self.folder = folder or f"{opened:%Y/%m}"
         self.opened = opened.replace(minute=0, second=0, microsecond=0, tzinfo=None)
         self.tenders = [self._tender(number) for number in range(1, TENDERS + 1)]
         self.open_tenders = self.tenders[CLOSED_TENDERS:]  # they take bids; the first three close next
@@ -134,7 +136,7 @@ class Spse:
         return Bid(rows, file, tender, VENDORS[vendor])
 
     def _file(self, number: int, name: str, content: bytes) -> tuple[File, Row]:
-        path = f"{self.opened:%Y/%m}/{number}.pdf"
+        path = f"{self.folder}/{number}.pdf"
         return File(path, name, content), (number, 1, path, name, len(content))
 
     def _deadline(self, number: int) -> datetime.datetime:

@@ -10,17 +10,42 @@ Each server in Jambi is a copy of Tebo's virtual machine.
 import contextlib
 import re
 from datetime import datetime, timezone
+from zoneinfo import ZoneInfo
 
-from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, file_sums, row_sums
+from application import DATABASE, PASSWORD, ROLE, UPLOADS, USER, Application, file_sums, row_sums
 from cluster import Awaited, main, say, wait_for
 from guide import Reader
 from office import DebianPostgres, OfficeTest
 from printed import INSTALL, PAGES, RUNBOOK, printed
 from roots import POSTGRES
 from runbook import DISASTER, LOST_MIRROR, WAY_HOME, commands
-from tenders import Tenders
+from spse_office import Spse, empty_office
 
-BIDS = [f"{UPLOADS}/2026/07/{number}.pdf" for number in (329777, 329784, 329791)]  # of paket/4711
+SPSE = Spse(datetime.now(ZoneInfo("Asia/Jakarta")), "2026/07")
+ENTRIES = [*SPSE.tenders, *(SPSE.bid(number) for number in range(1, 3 * len(SPSE.tenders) + 1))]
+EXAMPLE = SPSE.tenders[6]  # the tender that the guide shows
+KEY = EXAMPLE.package.removeprefix("paket/")
+FILES = [entry.file.path for entry in ENTRIES if getattr(entry, "tender", entry) is EXAMPLE]
+BID = f"{UPLOADS}/{FILES[1]}"
+
+
+def upload(server, entries):
+    files = "".join(f"{entry.file.path} {len(entry.file.content)}\n" for entry in entries)
+    server.shell(f"umask 077; cd {UPLOADS}; mkdir -p {SPSE.folder}; while read -r path size; do"
+                 f" head -c $size /dev/urandom >$path; done <<'END'\n{files}END", USER)
+
+
+class InventedSpse(Application):
+    """Each tender has three bids. It writes only when the test tells it to."""
+
+    def fill(self):
+        self.sql(empty_office())
+        for first in range(0, len(ENTRIES), 20):  # the length of a command is limited
+            self.sql("".join(entry.sql() for entry in ENTRIES[first:first + 20]))
+        upload(self.server, ENTRIES)
+
+    def start(self):
+        pass
 
 
 def sums_of(server):
@@ -28,7 +53,7 @@ def sums_of(server):
 
 
 class GuideTest(OfficeTest):
-    application_class = Tenders
+    application_class = InventedSpse
     jambi_is_a_copy = True
 
     def test_english(self):
@@ -42,14 +67,14 @@ class GuideTest(OfficeTest):
         self.wait_safe()
         self.prepare_the_copy()
         self.network.cut(self.jambi)
-        late = range(4711, 4716)
-        for number, package in enumerate(late, 1):
-            self.bid(self.tebo, package, number)
+        late = SPSE.tenders[6:11]
+        for number, tender in enumerate(late, 1):
+            self.bid(self.tebo, tender, number)
         self.wait_state("at-risk")
         self.step("five bids wait")
         self.take_over()
         self.network.mend(self.jambi)
-        self.bid(self.jambi, 4720, 1)  # SPSE uses the number and the path again
+        self.bid(self.jambi, SPSE.tenders[20], 1)  # SPSE uses the number and the path again
 
         self.tebo.power_on()
         self.type("tebo", printed(RUNBOOK, "kembarctl source leave"), "leave")
@@ -65,21 +90,18 @@ class GuideTest(OfficeTest):
         self.assert_late(late)
         self.step("at home")
 
-    def bid(self, server, package, number):
-        path = f"2026/07/{number}.pdf"
-        server.shell(f"echo bid {package} >{UPLOADS}/{path}", USER)
-        server.shell(f"""psql -d {DATABASE} -c "SET ROLE {ROLE};
-            INSERT INTO peserta SELECT {number}, lls_id FROM lelang_seleksi WHERE pkt_id = {package};
-            INSERT INTO content VALUES ({number}, '{path}', 'Penawaran CV Baru.pdf', 9);
-            INSERT INTO dok_penawaran VALUES ({number}, {number}, {number})" """, "postgres")
+    def bid(self, server, tender, number):
+        bid = SPSE.bid(len(ENTRIES) + number, tender)
+        upload(server, [bid])
+        server.shell(f"psql -v ON_ERROR_STOP=1 -d {DATABASE} <<'END'\nSET ROLE {ROLE}; {bid.sql()}END", "postgres")
 
-    def assert_late(self, packages):
+    def assert_late(self, tenders):
         listed = self.type("tebo", printed(RUNBOOK, "kembarctl quarantine list"))
-        self.assertEqual(re.findall(r"(?m)^paket/(\d+): 3 rows and 1 file", listed), [str(one) for one in packages])
+        self.assertEqual(re.findall(r"(?m)^(paket/\d+): 3 rows and 1 file", listed), [one.package for one in tenders])
         self.assertNotIn("Outside the packages", listed)
         stated = self.type("tebo", printed(RUNBOOK, "kembarctl report > *") + " && cat berita-acara.md")
-        for package in packages:
-            self.assertIn(f"paket/{package}", stated.partition("too late")[2])
+        for tender in tenders:
+            self.assertIn(tender.package, stated.partition("too late")[2])
 
     def install(self, language):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
@@ -120,7 +142,7 @@ class GuideTest(OfficeTest):
         wait_for("the office to be safe", lambda: self.status(self.tebo)["safe"], 120, poll_s=1)
 
     def wait_state(self, state):
-        show = "kembarctl --output json package show paket/4711"
+        show = f"kembarctl --output json package show {EXAMPLE.package}"
         wait_for(f"the package to be {state}", lambda: self.tebo.try_shell(show).json()["state"] == state, 60, poll_s=1)
 
     def install_spse(self, server):
@@ -140,7 +162,7 @@ class GuideTest(OfficeTest):
         """It keeps its old database and uploads. Tebo then takes a bid that only the log can bring there."""
         who = "uname -n; cat /etc/machine-id; psql -Atc 'SELECT system_identifier FROM pg_control_system()'"
         self.assertEqual(*(one.shell(who, "postgres") for one in self.servers.values()))
-        self.bid(self.tebo, 4730, 90)
+        self.bid(self.tebo, SPSE.tenders[30], 90)
         accepted = datetime.now(timezone.utc)
         self.wait_safe()
         wait_for("the bid to be safe", lambda: datetime.fromisoformat(self.status(self.jambi)["safe_until"]) > accepted,
@@ -171,34 +193,35 @@ class GuideTest(OfficeTest):
         self.tebo.shell("kembarctl incident expect --for 0")
         for pattern in ("systemctl stop kembar-agent", "runuser * psql *ALTER PUBLICATION *"):
             self.type("tebo", printed(INSTALL, pattern))
-        self.application.sql("ALTER TABLE paket_satker DROP CONSTRAINT paket_satker_pkey;"
-                             "UPDATE paket_satker SET pks_id = pks_id + 1000;"
-                             "ALTER TABLE paket_satker ADD PRIMARY KEY (pks_id)")
+        self.application.sql("ALTER TABLE dok_lelang DROP CONSTRAINT dok_lelang_pkey;"
+                             "UPDATE dok_lelang SET dll_id = dll_id + 1;"
+                             "ALTER TABLE dok_lelang ADD PRIMARY KEY (dll_id)")
         self.type("tebo", printed(INSTALL, "systemctl start kembar-agent"))
         compare = printed(RUNBOOK, "kembarctl compare postgres *")
         wait_for("the log to have the upgrade", lambda: self.tebo.try_shell(compare).code == 0, 90, poll_s=1)
         self.wait_safe()
 
     def get_a_package_back(self):
-        self.application.sql("DELETE FROM paket WHERE pkt_id = 4711; DELETE FROM content WHERE ctn_id / 70 = 4711")
-        self.tebo.shell(f"rm {' '.join(BIDS)}")
+        self.application.sql(f"DELETE FROM paket WHERE pkt_id = {KEY};"
+                             f"DELETE FROM content WHERE blb_path IN {tuple(FILES)}")
+        self.tebo.shell(f"cd {UPLOADS}; rm {' '.join(FILES)}")
         self.repeat(10, "tebo", printed(RUNBOOK, "kembarctl package show *"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore package *"))
         self.wait_state("complete")
-        self.assertIn("paket/4711", self.type("tebo", printed(INSTALL, "kembarctl package list")))
-        self.tebo.shell(f"rm {BIDS[0]}")
+        self.assertIn(EXAMPLE.package, self.type("tebo", printed(INSTALL, "kembarctl package list")))
+        self.tebo.shell(f"rm {BID}")
         self.repeat(4, "tebo", printed(INSTALL, "kembarctl package list *"))
         self.type("tebo", printed(RUNBOOK, "kembarctl restore documents * --path *"))
         self.wait_state("complete")
 
     def get_values_back(self):
-        others = "SELECT * FROM paket WHERE pkt_id <> 4711 ORDER BY 1"
+        others = f"SELECT * FROM paket WHERE pkt_id <> {KEY} ORDER BY 1"
         right = self.application.as_postgres(others, DATABASE)
         self.application.sql("UPDATE paket SET pkt_pagu = 0")
-        self.application.sql("UPDATE paket SET pkt_pagu = 625000001 WHERE pkt_id = 4711")
+        self.application.sql(f"UPDATE paket SET pkt_pagu = {EXAMPLE.budget + 1} WHERE pkt_id = {KEY}")
         listing = printed(RUNBOOK, "kembarctl change list")
         self.repeat(10, "tebo", listing)
-        number = re.search(r"(\d+) (at|pada) .*\s+public.paket: 60 ", self.type("tebo", listing))[1]
+        number = re.search(r"(\d+) (at|pada) .*\s+public.paket: 40 ", self.type("tebo", listing))[1]
         shown = self.type("tebo", printed(RUNBOOK, "kembarctl change undo N", N=number), "undo")
         self.screen.note(printed(RUNBOOK, "kembarctl change undo N"), shown)
         self.assertEqual(self.application.as_postgres(others, DATABASE), right)
@@ -259,7 +282,7 @@ class GuideTest(OfficeTest):
         self.follow(WAY_HOME, 6, "leave")
 
     def accept_a_gap(self):
-        self.tebo.shell(f"rm {BIDS[0]}")
+        self.tebo.shell(f"rm {BID}")
         accept = printed(INSTALL, "kembarctl acknowledge *")
         for site, server in self.servers.items():
             wait_for(f"{site} to miss the file", lambda server=server: any(

@@ -63,7 +63,7 @@ class RedmineTakeoverTest(RedmineRunbookTest):
     def check_packages(self, issues):
         """As on page 4 of the guide, with the mapping that `init` has found."""
         for issue in issues:
-            show = printed(INSTALL, "kembarctl package show *").replace("paket/4711", f"issues/{issue}")
+            show = printed(INSTALL, "kembarctl package show *", {"paket/10024518000": f"issues/{issue}"})
             wait_for(f"issue {issue} to be complete", lambda: "Complete:" in self.tebo.shell(show), 60, poll_s=1)
             self.type("tebo", show)
             shown = self.tebo.shell(show)  # a terminal may be too narrow for the hashes

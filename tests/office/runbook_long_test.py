@@ -18,7 +18,8 @@ from office import DebianPostgres, OfficeTest
 from printed import INSTALL, QUARANTINE, RESTORE, RUNBOOK, printed
 from servers import Terminal
 
-TENDER_CODE, BID = 10074391000, "2026/07/329777.pdf"
+TENDER_CODE, BID = 10024875000, "2026/07/20310007001.pdf"
+OWN_KEY = {"paket/10024518000": "paket/4711"}  # the guide's package, and this application's
 PACKAGE = f"""
 ALTER TABLE lelang_seleksi ALTER lls_id TYPE bigint; ALTER TABLE peserta ALTER lls_id TYPE bigint;
 ALTER SEQUENCE lelang_seleksi_lls_id_seq AS bigint;
@@ -120,11 +121,11 @@ class RunbookTest(OfficeTest):
         rows, files = row_sums(self.tebo, "psql", DATABASE), file_sums(self.tebo, UPLOADS)
         self.application.sql("DELETE FROM lelang_seleksi WHERE pkt_id = 4711; DELETE FROM paket WHERE pkt_id = 4711")
         self.tebo.shell(f"rm {UPLOADS}/{BID}")
-        self.until(self.tebo, printed(RUNBOOK, "kembarctl package show *"), "was deleted at")
+        self.until(self.tebo, printed(RUNBOOK, "kembarctl package show *", OWN_KEY), "was deleted at")
         for word in (TENDER_CODE, "desa"):
             self.assertIn("paket/4711", self.type(self.tebo, printed(RUNBOOK, "kembarctl package find *", WORD=word)))
-        self.assertIn("delete", self.type(self.tebo, printed(RUNBOOK, "kembarctl package history *")))
-        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore package *"))
+        self.assertIn("delete", self.type(self.tebo, printed(RUNBOOK, "kembarctl package history *", OWN_KEY)))
+        self.type(self.tebo, printed(RUNBOOK, "kembarctl restore package *", OWN_KEY))
         self.type(self.tebo, printed(RUNBOOK, "kembarctl restore documents * --path *"))
         self.assertEqual((row_sums(self.tebo, "psql", DATABASE), file_sums(self.tebo, UPLOADS)), (rows, files))
         with open(os.path.join(SOURCE, "deploy", "sample", "manual-procurement.csv"), encoding="utf-8") as sample:

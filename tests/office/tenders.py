@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The invented office whose tenders the guide shows: 60 packages, each with three bids and their files."""
+"""The office of the recovery scenarios: 60 packages, each with three bids and their files."""
 from application import UPLOADS, USER, Application
 
 SCHEMA = """
