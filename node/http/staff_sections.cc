@@ -6,6 +6,7 @@
 
 #include "node/http/manual.h"
 #include "node/view/outage.h"
+#include "replicator/health/gaps.h"
 #include "replicator/health/place_alarms.h"
 #include "replicator/health/situation_sites.h"
 #include "replicator/schema/items.h"
@@ -13,10 +14,12 @@
 namespace kembar {
 namespace {
 
-void AlarmForStaff(const Alarm& alarm, HtmlPage* page) {
+void AlarmForStaff(const Alarm& alarm, const PackageLabels& labels, HtmlPage* page) {
   bool cut = false;
   page->Html("<li>");
-  page->State(SeverityOf(alarm), page->StaffSentence(alarm, &cut));
+  const Msg sentence = Msg::Plain(page->StaffSentence(alarm, &cut));
+  page->State(SeverityOf(alarm),
+              TextIn(page->language, WithTendersOfExamples(sentence, alarm, labels)));
   page->Html("<small>");
   LinkToAlarm(alarm, page);
   if (cut) {
@@ -107,7 +110,7 @@ void DiskWithForecast(const NodeSnapshot& node, HtmlPage* page) {
 
 }  // namespace
 
-void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
+void NextStepsSection(const SituationFacts& facts, HtmlPage* page, const PackageLabels& labels) {
   const std::vector<Situation> situations = SituationsOf(facts);
   if (situations.empty()) return;
   const std::vector<NextStep> next = NextSteps(situations);
@@ -116,7 +119,8 @@ void NextStepsSection(const SituationFacts& facts, HtmlPage* page) {
   page->Html("<h3>{}</h3>\n", {page->Say(MsgPattern("Open alarms"))});
   for (const Situation& situation : situations) {
     page->Html("<ul class=alarms>");
-    for (const size_t place : situation.alarms) AlarmForStaff(facts.alarms[place].alarm, page);
+    for (const size_t place : situation.alarms)
+      AlarmForStaff(facts.alarms[place].alarm, labels, page);
     page->Html("</ul>\n");
     const std::vector<NextStep>& steps = situation.steps;
     const bool shown =

@@ -8,13 +8,15 @@
 
 #include "node/http/log_pages.h"
 #include "replicator/health/situation.h"
+#include "replicator/text/package_label.h"
 
 namespace kembar {
 
 // The next steps, chosen as `kembarctl status` chooses them, and then each alarm with its inner
 // names. The steps come first, so that no list of alarms pushes them off the screen. Without
 // alarms, this adds nothing. It is not for the committee.
-void NextStepsSection(const SituationFacts& facts, HtmlPage* page);
+void NextStepsSection(const SituationFacts& facts, HtmlPage* page,
+                      const PackageLabels& labels = {});
 
 // The last drill and audit, SPSE's last writes, and the disk of this site. `access` may be null.
 void ChecksSection(const NodeSnapshot& node, const std::string& log, const LogAccess* access,

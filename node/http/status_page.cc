@@ -122,7 +122,7 @@ class StatusPage : HtmlPage {
     SituationFacts facts = SituationAtNode(node_, log_, verdict_.reasons);
     const auto& takeovers = takeover_.history.takeovers;
     if (takeover_.found && !takeovers.empty()) facts.takeover = takeovers.rbegin()->second;
-    NextStepsSection(facts, this);
+    NextStepsSection(facts, this, verdict_.safe ? PackageLabels() : LabelsOfSeen(seen_, now_us));
   }
 
   void MonthAndChecks() {

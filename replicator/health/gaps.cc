@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "replicator/base/join.h"
@@ -98,14 +99,30 @@ std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, s
 }
 
 std::vector<std::string> PackagesInNote(const Alarm& note) {
-  if (!CountsPackages(note)) return {};
-  std::vector<std::string> names = SubjectNames(note.subjects);
+  std::vector<std::string> names;
+  if (CountsPackages(note)) names = SubjectNames(note.subjects);
+  if (note.condition == Condition::kRowsVanished) {  // "paket/1, paket/2, …", or "-"
+    std::istringstream examples(note.Get(Field::kExamples));
+    for (std::string word; examples >> word;) {
+      if (word.ends_with(',')) word.pop_back();
+      if (word != "-" && word != "…") names.push_back(word);
+    }
+  }
   names.resize(std::min(names.size(), kTitlesInNote));
   return names;
 }
 
+Msg WithTendersOfExamples(const Msg& sentence, const Alarm& alarm, const PackageLabels& labels) {
+  if (CountsPackages(alarm)) return sentence;
+  std::vector<std::string> known = PackagesInNote(alarm);
+  std::erase_if(known, [&labels](const std::string& one) { return !labels.contains(one); });
+  if (known.empty()) return sentence;
+  return sentence + ". " +
+         Msg("The tenders include {}", {SubjectsMsg(known, kTitlesInNote, labels)});
+}
+
 Msg NoteMsg(const Alarm& note, const PackageLabels& labels) {
-  Msg text = AlarmMsg(note);
+  Msg text = WithTendersOfExamples(AlarmMsg(note), note, labels);
   if (CountsPackages(note) && !note.subjects.empty()) {
     text +=
         ": " + SubjectsMsg(note.subjects, labels.empty() ? kNamesInNote : kTitlesInNote, labels);

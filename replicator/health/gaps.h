@@ -41,6 +41,8 @@ std::vector<std::string> FewSubjects(const std::vector<std::string>& subjects, s
 Msg NoteMsg(const Alarm& note, const PackageLabels& labels = {});
 // The keys of the packages that NoteMsg names.
 std::vector<std::string> PackagesInNote(const Alarm& note);
+// A released sentence may have the keys of some packages. This names their tenders after it.
+Msg WithTendersOfExamples(const Msg& sentence, const Alarm& alarm, const PackageLabels& labels);
 
 // The payload of the item AcknowledgedItem(node, AcceptanceKey(id)). All its versions count.
 struct GapConsent {

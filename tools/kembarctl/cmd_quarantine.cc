@@ -56,6 +56,7 @@ Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptio
     history.finds[find.Item()] = find;
   const Msg unfinished = office::UnfinishedListText(context->handle, history);
   common::Json list = common::Json::array();
+  std::set<std::string> not_late;  // the list of late data names the other tenders
   for (const office::QuarantinedRecords& quarantine : quarantines) {
     std::map<office::QuarantineStanding, uint64_t> records;
     std::set<std::string> packages;
@@ -63,6 +64,7 @@ Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptio
       ++records[office::StandingOfRecord(record, items)];
       packages.insert(record.package());
     }
+    not_late.insert(packages.begin(), packages.end());
     list.push_back({{"node", quarantine.node},
                     {"id", quarantine.entry.id()},
                     {"origin", quarantine.entry.origin()},
@@ -76,13 +78,17 @@ Result<Answer> RunQuarantineList(Context* context, const office::QuarantineOptio
                     {"missing", records[office::QuarantineStanding::kMissing]},
                     {"packages", packages}});
   }
+  for (const auto& [package, late] : history.Late()) not_late.erase(package);
+  Msg tenders;
+  for (const auto& [package, label] : LabelSource::Ask({not_late.begin(), not_late.end()}))
+    tenders += TenderListItem(label);
   return Answer{
       std::move(list),
       Stack(
           {Rows(
                "SITE {node} | ID {id} | SINCE {time:time} | RECORDS {records} | RESUBMITTED "
                "{resubmitted} | SUPERSEDED {superseded} | MISSING {missing} | PACKAGES {packages}"),
-           Fixed(office::LateText(context->handle, history, options.package)),
+           Fixed(tenders), Fixed(office::LateText(context->handle, history, options.package)),
            Line("{:size} in quarantine"),
            Fixed(options.package.empty() ? office::LateAboveText(history) : Msg()),
            unfinished.empty() ? AfterQuarantineList(*context) : Fixed(unfinished)})};

@@ -82,6 +82,10 @@ MessageLines AdviceLines(const AlarmNotice& alarm, Language language) {
 std::string AlarmLine(const AlarmNotice& alarm, const std::vector<std::string>& subjects,
                       Tense tense, bool is_repeated, Language language) {
   std::string text = ShortLine(alarm.text.In(language));
+  if (alarm.examples && alarm.labels.valid()) {
+    const Msg sentence = Msg::Plain(text);
+    text = TextIn(language, WithTendersOfExamples(sentence, *alarm.examples, alarm.labels.get()));
+  }
   int64_t later = subjects.empty() ? 0 : INT64_MAX;
   for (const std::string& one : subjects) later = std::min(later, alarm.subjects.at(one).from);
   if (!SubjectNames(subjects).empty()) {

@@ -74,6 +74,7 @@ struct AlarmNotice {
   // Of the subjects that are packages; unset: the alarm is not there now. They are read on first
   // use.
   std::shared_future<PackageLabels> labels = {};
+  std::optional<Alarm> examples = {};  // the alarm, if its sentence has the keys of packages
 };
 
 // A note of a log. Only the weekly report tells of it.

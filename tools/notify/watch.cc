@@ -142,6 +142,10 @@ void AddAlarmRow(const common::LogView& view, const common::AlarmRow& row,
   kept.subjects.merge(notice.subjects);
   std::vector<std::string> subjects;
   for (const auto& [subject, span] : kept.subjects) subjects.push_back(subject);
+  if (row.alarm && row.alarm->condition == Condition::kRowsVanished) {
+    kept.examples = *row.alarm;
+    for (const std::string& package : PackagesInNote(*row.alarm)) subjects.push_back(package);
+  }
   kept.labels =
       std::async(std::launch::deferred, LabelsForMessage, node, view.log, SubjectNames(subjects));
 }

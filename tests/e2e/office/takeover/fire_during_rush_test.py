@@ -91,7 +91,7 @@ class FireDuringRush(SpseOfficeCase):
                  "status afterwards": self.cluster.try_ctl("status").out, "the page afterwards": self.page(),
                  "the outage report": self.cluster.try_ctl("report").out}
         self.assertEqual(self.unreadable(bids), large)
-        self.assertNotIn("deleted from the disk by mistake", views["the page afterwards"])
+        wait_for("the page's step for the lost files", lambda: "files that were lost in the takeover" in self.page())
 
         by_deadline = [bid.tender.code for bid in sorted(large, key=lambda bid: bid.tender.deadline)]
         self.assertEqual(len({bid.tender.deadline for bid in large}), len(large), "the order must not be ambiguous")

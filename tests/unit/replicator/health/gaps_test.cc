@@ -56,6 +56,15 @@ TEST_F(GapsTest, ANewSubjectIsAnAlarmBesideTheNote) {
   EXPECT_EQ(Shown(), "");
 }
 
+TEST(NoteMsgTest, PeopleLearnTheTendersOfVanishedRowsAndProgramsKeepTheSentence) {
+  const Alarm alarm{Condition::kRowsVanished,
+                    {"7", "3", "9", "Rp 5", "paket/1, paket/2, …", "public.t", "dbname=epns"}};
+  EXPECT_EQ(PackagesInNote(alarm), (std::vector<std::string>{"paket/1", "paket/2"}));
+  EXPECT_EQ(NoteMsg(alarm).English(), AlarmText(alarm));
+  EXPECT_EQ(NoteMsg(alarm, {{"paket/2", {"paket/2", "72", "Obat"}}}).English(),
+            AlarmText(alarm) + ". The tenders include 72 Obat (paket/2)");
+}
+
 TEST_F(GapsTest, NobodyAcceptsThatDataIsAtOneSiteOnly) {
   Lack({MarkedSubject("paket/1", kLackedHere)});
   log_.state = LogState::kCatchingUp;
