@@ -351,6 +351,17 @@ class FailoverRun {
   std::vector<common::AwaitedSource> not_waited_for_;
 };
 
+// A refusal before the question may have wrong advice, if a lost site is just returning or is only
+// slow to answer. So it holds only if that site stays silent.
+Result<FailoverOutcome> RunAndReconsider(const client::LogHandle& handle, failover::Request request,
+                                         const decltype(FailoverRun::decide)& decide) {
+  FailoverRun first(handle, request), second(handle, std::move(request));
+  first.decide = second.decide = decide;
+  Result<FailoverOutcome> outcome = first.Run();
+  if (first.has_asked() || !handle.cluster()->AwaitLostSites()) return outcome;
+  return second.Run();
+}
+
 }  // namespace
 
 std::vector<Msg> PackagesOf(client::NodeStubs* node, const std::string& log, uint64_t from,
@@ -429,11 +440,7 @@ Status OpenWithout(const client::LogHandle& handle, const std::string& to,
 }
 
 Result<FailoverOutcome> FailOver(const client::LogHandle& handle, failover::Request request) {
-  FailoverRun run(handle, request);
-  Result<FailoverOutcome> outcome = run.Run();
-  // The advice of an early refusal is wrong if the lost site is only slow to answer.
-  if (run.has_asked() || !handle.cluster()->AwaitLostSites()) return outcome;
-  return FailoverRun(handle, std::move(request)).Run();
+  return RunAndReconsider(handle, std::move(request), {});
 }
 
 SituationFacts::Failover AskFailoverPlanner(const client::LogHandle& handle) {
@@ -458,8 +465,7 @@ Result<FailoverPreview> PreviewFailover(const client::LogHandle& handle,
 
 Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request& request,
                         const FailoverPreview& shown) {
-  FailoverRun run(handle, request);
-  run.decide = [&](const FailoverPreview& now) {
+  const auto decide = [&](const FailoverPreview& now) {
     const auto was_shown = [&shown](const Msg& doubt) {
       return std::ranges::count(shown.doubts, doubt) != 0;
     };
@@ -468,7 +474,7 @@ Status FailOverAsAgreed(const client::LogHandle& handle, const failover::Request
     for (const Msg& line : now.lines) handle.audience()->Note("  " + line);
     return handle.audience()->Agrees(Msg("Type {} to continue:", {request.to}), request.to);
   };
-  return run.Run().status();
+  return RunAndReconsider(handle, request, decide).status();
 }
 
 }  // namespace kembar::office
