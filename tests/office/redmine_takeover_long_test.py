@@ -64,7 +64,8 @@ class RedmineTakeoverTest(RedmineRunbookTest):
         """As on page 4 of the guide, with the mapping that `init` has found."""
         for issue in issues:
             show = printed(INSTALL, "kembarctl package show *", {"paket/10024518000": f"issues/{issue}"})
-            wait_for(f"issue {issue} to be complete", lambda: "Complete:" in self.tebo.shell(show), 60, poll_s=1)
+            wait_for(f"issue {issue} to be complete", lambda: re.search(r"(?m)^Complete\b", self.tebo.shell(show)),
+                     60, poll_s=1)
             self.type("tebo", show)
             shown = self.tebo.shell(show)  # a terminal may be too narrow for the hashes
             self.assertCountEqual(re.findall(r"\b[0-9a-f]{12}\b", shown),
