@@ -9,6 +9,7 @@
 #include "tools/common/files/tree.h"
 #include "tools/kembarctl/next_step.h"
 #include "tools/office/takeover/old_places.h"
+#include "tools/office/takeover/preview_text.h"
 #include "tools/restore/plan/incidents.h"
 #include "tools/restore/plan/restore_target.h"
 #include "tools/restore/plan/result_losses.h"
@@ -67,7 +68,8 @@ restore::TargetFacts FolderTarget(const Context& context, const std::string& dir
 Answer WithPlan(const restore::RestorePlan& plan, const restore::TargetFacts& target,
                 Answer answer) {
   const restore::Losses losses = restore::LossesOnTarget(plan, target);
-  Note(restore::PlanText(plan.notes, losses));
+  const PackageLabels labels = LabelSource::Ask(office::PackagesOfOutcome({}, losses, {}));
+  Note(restore::PlanText(plan.notes, losses) + office::ConcernedTendersText(losses, {}, labels));
   answer.json["losses"] = restore::LossesJson(losses);
   if (!losses.empty()) {
     answer.layout = [layout = answer.layout,
