@@ -257,7 +257,7 @@ Status DatabaseBuilder::Promote(const TargetServer::Standby& standby) {
 
 Status DatabaseBuilder::PrepareComparison(const std::string& database) {
   log_sums_ = copy_->sums;
-  if (log_sums_ && !log_sums_->HasFailed()) return {};
+  if (log_sums_) return {};
   ASSIGN_OR_RETURN(const std::string dsn, WorkerDsn(database));
   ASSIGN_OR_RETURN(const auto connection, postgres::Connection::Open({dsn}));
   ASSIGN_OR_RETURN(const uint64_t rows, restore::EstimateRows(connection.get()));

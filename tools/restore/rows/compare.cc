@@ -158,8 +158,11 @@ class Comparer {
 
   Status SumBothSides() {
     ASSIGN_OR_RETURN(const uint64_t total, EstimateRows(connection_));
-    if (!logged_)
+    const auto read_log = [&] {
       logged_ = std::make_shared<LogSums>(log_, migration_, captured_.boundary.index, total);
+    };
+    const bool is_begun = logged_ != nullptr;
+    if (!is_begun) read_log();
     uint64_t done = 0;
     RETURN_IF_ERROR(ReadDatabase([&](ComparedTable* table, const sql::FoundRow& row) {
       ++table->finding.rows;
@@ -168,6 +171,7 @@ class Comparer {
       database_.Add(row.item, row.Sha256());
       return Status::Ok();
     }));
+    if (is_begun && !logged_->Wait().ok()) read_log();
     RETURN_IF_ERROR(logged_->Wait());
     for (const auto& [package, count] : logged_->rows_of_packages())
       packages_[package].logged = count;

@@ -60,8 +60,4 @@ std::shared_ptr<LogSums> LogSums::BeginEarly(const history::LogReader& log, Migr
   return {owner, &*owner->sums};
 }
 
-bool LogSums::HasFailed() const {
-  return reading_.wait_for(std::chrono::seconds(0)) == std::future_status::ready && !Wait().ok();
-}
-
 }  // namespace kembar::restore

@@ -39,7 +39,6 @@ class LogSums {
   static std::shared_ptr<LogSums> BeginEarly(const history::LogReader& log, Migration migration,
                                              uint64_t boundary);
 
-  bool HasFailed() const;  // it does not wait
   // The members below may be used after this has succeeded.
   Status Wait() const { return reading_.get(); }
   const RowSums& sums() const { return sums_; }
@@ -53,6 +52,7 @@ class LogSums {
 };
 
 // CompareDatabase for all packages. `begun` has the same log, migration and boundary; or is null.
+// If it fails, the log is read again.
 Result<CompareReport> CompareWithLogSums(postgres::Connection* connection, history::LogReader* log,
                                          history::CapturedDatabase logged,
                                          const Migration& migration, std::shared_ptr<LogSums> begun,
