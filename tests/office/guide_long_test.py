@@ -97,11 +97,11 @@ class GuideTest(OfficeTest):
 
     def assert_late(self, tenders):
         listed = self.type("tebo", printed(RUNBOOK, "kembarctl quarantine list"))
-        self.assertEqual(re.findall(r"(?m)^(paket/\d+): 3 rows and 1 file", listed), [one.package for one in tenders])
+        self.assertEqual(re.findall(r"(?m)^ +(paket/\d+): 3 rows and 1 file", listed), [one.package for one in tenders])
         self.assertNotIn("Outside the packages", listed)
         stated = self.type("tebo", printed(RUNBOOK, "kembarctl report > *") + " && cat berita-acara.md")
         for tender in tenders:
-            self.assertIn(tender.package, stated.partition("too late")[2])
+            self.assertIn(f"{tender.code} {tender.title}", stated.partition("too late")[2])
 
     def install(self, language):
         self.open_office(DebianPostgres(), {"tebo": "Debian 12", "jambi": "Debian 12"})
