@@ -42,6 +42,7 @@ Status NodeParts::Start() {
   RETURN_IF_ERROR(CheckExposure(config));
   RETURN_IF_ERROR(OpenPorts());
   RETURN_IF_ERROR(OpenStore());
+  RETURN_IF_ERROR(revocations.Open(config.data, rebuilt_from));
   RETURN_IF_ERROR(StartEngine());
   RETURN_IF_ERROR(StartServer());
   watch.After(kWatchInterval, [this] { Watch(); });
@@ -114,6 +115,7 @@ Status NodeParts::MakeLinks() {
     signs
         ? notary->PeerConnected(peer, links->Peers().at(peer).institution, release->newest_protocol)
         : notary->PeerDisconnected(peer);
+    revocations.OnLink(peer, release && release->newest_protocol >= kRevocationsProtocol);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
                                 LinkPayload payload) {
@@ -127,6 +129,10 @@ Status NodeParts::MakeLinks() {
       notary->Receive(peer, log, std::move(*checkpoint));
     } else if (auto* repair = std::get_if<RepairMessage>(&payload)) {
       repairs->Receive(peer, log, std::move(*repair));
+    } else if (auto* list = std::get_if<RevocationList>(&payload)) {
+      revocations.Receive(peer, std::move(*list));
+    } else if (auto* answer = std::get_if<RevocationAnswer>(&payload)) {
+      revocations.Receive(peer, std::move(*answer));
     }
   };
   links = std::make_unique<Links>(&server, std::move(options), engine.get());
@@ -273,6 +279,7 @@ Status NodeParts::StartServer() {
       .repairs = repairs.get(),
       .notary = notary.get(),
       .erasure_runner = erasure_runner.get(),
+      .revocations = &revocations,
       .node = config.name,
       .address = address,
       .peers = std::bind_front(&Links::Peers, links.get()),
@@ -390,6 +397,7 @@ void NodeParts::CheckCertificates() {
 // Runs once a second, until the store is closed.
 void NodeParts::Watch() {
   directory.ExitIfCovered();
+  revocations.Poll();
   CheckDisk();
   SettleEnds();
   if (watches % kCertificatesEveryWatches == 0) CheckCertificates();

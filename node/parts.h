@@ -15,6 +15,7 @@
 #include "node/config/config.h"
 #include "node/erasure/erasure_runner.h"
 #include "node/repair/scrub.h"
+#include "node/rpc/revocation_exchange.h"
 #include "node/rpc/services.h"
 #include "node/service/clock.h"
 #include "node/service/http_server.h"
@@ -125,6 +126,9 @@ struct NodeParts {
   std::unique_ptr<CommitFollower> follower;
   std::unique_ptr<Repairs> repairs;
   std::unique_ptr<Scrub> scrub;
+  RevocationExchange revocations{[this](const std::string& peer, LinkPayload payload) {
+    links->Send(peer, {}, std::move(payload));
+  }};
   std::unique_ptr<Links> links;
   StatusCache status_cache{
       [this](Engine::Statuses logs) { return Collect(std::move(logs), Asker::kCaller); }};

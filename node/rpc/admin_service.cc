@@ -12,6 +12,7 @@
 #include "node/rpc/dial_back.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
+#include "node/rpc/revocation_exchange.h"
 #include "node/rpc/services.h"
 #include "node/rpc/space_calls.h"
 #include "node/rpc/verify_calls.h"
@@ -128,6 +129,20 @@ void DescribeHub(const NodeFacts& facts, v1::HubStatus* out) {
   }
 }
 
+void DescribeRevocations(RevocationExchange::Answers answers, const PeerViews& peers,
+                         v1::RevocationStatus* out) {
+  for (const Revocation& one : answers.list) ToProto(one, out->add_revocations());
+  for (const auto& [name, peer] : peers) {
+    v1::RevocationsAtPeer* to = out->add_peers();
+    to->set_name(name);
+    to->set_linked(peer.linked);
+    to->set_link_refused(!peer.refused.empty());
+    if (peer.release) ToProto(*peer.release, to->mutable_release());
+    for (const RevocationVerdict one : answers.verdicts[name])
+      to->mutable_verdicts()->push_back(static_cast<char>(one));
+  }
+}
+
 // What only people of this node's institution may do to it; see CheckOwnPerson.
 constexpr MsgPattern kRemovesData("remove a log or records from");
 
@@ -199,6 +214,8 @@ class AdminService final : public v1::Admin::Service {
       }
     }
     DescribeSpace(facts, response);
+    if (request->revocations() && institution.empty() && parts_.revocations != nullptr)
+      DescribeRevocations(parts_.revocations->answers(), peers, response->mutable_revocations());
     return grpc::Status::OK;
   }
 

@@ -414,6 +414,27 @@ Result<LinkPayload> ReadAs(Wire* in) {
   return LinkPayload(std::move(out));
 }
 
+// A list stays in memory, so only what may be accepted is kept. AcceptRevocations refuses the empty
+// revocation that stands for a long one, and a list with one too many.
+Result<LinkPayload> ReadRevocations(const v1::RevocationList& in) {
+  constexpr size_t kRevocationBytesMax = 1'024, kCertificateBytesMax = 16'384;
+  RevocationList list{in.id()};
+  if (in.certificate().size() <= kCertificateBytesMax) list.certificate = in.certificate();
+  for (const v1::Revocation& one : in.revocations()) {
+    if (list.revocations.size() > kPeerRevocationsMax) break;
+    list.revocations.push_back(one.ByteSizeLong() <= kRevocationBytesMax ? FromProto(one)
+                                                                         : Revocation());
+  }
+  return LinkPayload(std::move(list));
+}
+
+Result<LinkPayload> ReadVerdicts(const v1::RevocationAnswer& in) {
+  RevocationAnswer answer{in.id()};
+  for (const char one : std::string_view(in.verdicts()).substr(0, kPeerRevocationsMax + 1))
+    answer.verdicts.push_back(static_cast<RevocationVerdict>(one));
+  return LinkPayload(std::move(answer));
+}
+
 }  // namespace
 
 void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
@@ -474,6 +495,18 @@ void ToProto(const std::string& log, LinkPayload payload, size_t compress_from,
         to->set_proof(m.proof);
       },
       [&](const CheckpointMessage& m) { Write(m, out->mutable_checkpoint()); },
+      [&](const RevocationList& m) {
+        v1::RevocationList* to = out->mutable_revocation_list();
+        to->set_id(m.id);
+        for (const Revocation& one : m.revocations) ToProto(one, to->add_revocations());
+        to->set_certificate(m.certificate);
+      },
+      [&](const RevocationAnswer& m) {
+        v1::RevocationAnswer* to = out->mutable_revocation_answer();
+        to->set_id(m.id);
+        for (const RevocationVerdict one : m.verdicts)
+          to->mutable_verdicts()->push_back(static_cast<char>(one));
+      },
       [&](const Ping& m) {
         out->mutable_ping()->set_wall_us(m.wall_us);
         out->mutable_ping()->set_ahead_us(m.ahead_us);
@@ -510,7 +543,9 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
   // Some of the messages about chunks concern all logs, such as the Piece that ends an answer.
   const bool about_chunks =
       in->body_case() >= Body::kBlobOffer && in->body_case() <= Body::kBlobDiskFull;
-  if (log.empty() && !about_chunks && !in->has_ping()) {
+  const bool about_link =
+      in->has_ping() || in->has_revocation_list() || in->has_revocation_answer();
+  if (log.empty() && !about_chunks && !about_link) {
     return Status(Code::kInvalid, Msg("log: empty"));
   }
   switch (in->body_case()) {
@@ -537,6 +572,8 @@ Result<LinkPayload> FromProto(v1::LinkMessage* in) {
     case Body::kDamageReport: return ReadAs<DamageReport>(in->mutable_damage_report());
     case Body::kMendRequest: return ReadAs<RecordRepairRequest>(in->mutable_mend_request());
     case Body::kMendAnswer: return ReadAs<RecordRepairAnswer>(in->mutable_mend_answer());
+    case Body::kRevocationList: return ReadRevocations(in->revocation_list());
+    case Body::kRevocationAnswer: return ReadVerdicts(in->revocation_answer());
     default: return Status(Code::kUnimplemented, Msg("body: this node does not know its kind"));
   }
 }

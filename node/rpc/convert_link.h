@@ -15,6 +15,7 @@
 
 #include "node/repair/repairs.h"
 #include "node/repair/spot_checks.h"
+#include "proto/wire/peer_revocations.h"
 #include "replicator/checkpoints/message.h"
 #include "replicator/content/ledger.h"
 #include "replicator/content/message.h"
@@ -33,10 +34,10 @@ struct Ping {
 };
 
 // Everything that two linked nodes send to each other: messages about a log's records, messages
-// about chunks, the documents that are whole at the sender, spot checks, pings, repairs and
-// checkpoints.
+// about chunks, the documents that are whole at the sender, spot checks, pings, repairs,
+// checkpoints and revocations.
 using LinkPayload = std::variant<Message, blob::Message, Holding, SpotCheck, Ping, RepairMessage,
-                                 CheckpointMessage>;
+                                 CheckpointMessage, RevocationList, RevocationAnswer>;
 
 // Entries of at least `compress_from` bytes are compressed if that helps; 0: never. A message that
 // names chunks carries its own log, which replaces `log`.

@@ -50,6 +50,12 @@ typename SendQueue<T>::Item ItemFor(const std::string& log, const LinkPayload& p
     // Only a few may wait, because one frame may be very large. The peer asks again.
     item.kind = SendKind::kLargeAnswer;
     item.bytes = SendLimits().answer_bytes / 8;
+  } else if (const auto* list = std::get_if<RevocationList>(&payload)) {
+    item.kind = SendKind::kChunkAnswer;
+    item.bytes = list->certificate.size() + list->revocations.size() * 2 * sizeof(Revocation);
+  } else if (const auto* answer = std::get_if<RevocationAnswer>(&payload)) {
+    item.kind = SendKind::kChunkAnswer;
+    item.bytes = sizeof *answer + answer->verdicts.size();
   }
   return item;
 }
@@ -368,6 +374,10 @@ void LinkStream::Take(const v1::LinkMessage& message, Result<LinkPayload> read) 
     if (auto* entries = std::get_if<Entries>(std::get_if<Message>(&*read))) Count(entries);
     if (auto* position = std::get_if<Position>(std::get_if<Message>(&*read))) {
       position->overtook = endpoint_ && endpoint_->sender().Overtook(log);
+    }
+    if (auto* list = std::get_if<RevocationList>(&*read)) {
+      const auto connection = dialled() ? dial_context_.auth_context() : context.auth_context();
+      if (OwnIdentity() != nullptr) list->link_certificate = CertificateOfPeer(*connection);
     }
     links_->OnMessage(peer_, log, *std::move(read), lateness_.ms());
   }

@@ -131,8 +131,11 @@ Status Links::OnHello(const Stream& stream, const v1::LinkHello& hello) {
 void Links::OnMessage(const std::string& from, const std::string& log, LinkPayload payload,
                       int64_t late_ms) {
   // A Holding is about the sender alone. It is accepted from a stranger too, because the sender
-  // does not repeat it after it has become a member.
-  const bool stranger = !std::holds_alternative<Holding>(payload) && engine_->IsStranger(from, log);
+  // does not repeat it after it has become a member. Revocations concern no log.
+  const bool about_sender = std::holds_alternative<Holding>(payload) ||
+                            std::holds_alternative<RevocationList>(payload) ||
+                            std::holds_alternative<RevocationAnswer>(payload);
+  const bool stranger = !about_sender && engine_->IsStranger(from, log);
   if (stranger) ReportRefusal(RefusalKind::kMessage, from, "it is not a node of log " + log);
   // The replica tells a stranger why it does not listen.
   if (auto* message = std::get_if<Message>(&payload)) {

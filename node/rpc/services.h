@@ -34,6 +34,7 @@ class StatementResponse;
 
 class CheckpointNotary;
 class ErasureRunner;
+class RevocationExchange;
 
 // The parts of the node that the services use. These must outlive the services.
 struct ServiceParts {
@@ -42,10 +43,11 @@ struct ServiceParts {
   AccessGate* gate = nullptr;
   BlobStore* blobs = nullptr;  // null: Verify does not check documents
   ExchangeRunner* runner = nullptr;
-  const DocumentLedgers* ledgers = nullptr;  // null: nothing is known about documents
-  const Repairs* repairs = nullptr;          // null: nothing is known about damage
-  CheckpointNotary* notary = nullptr;        // null: nothing is signed
-  ErasureRunner* erasure_runner = nullptr;   // null: nothing is erased
+  const DocumentLedgers* ledgers = nullptr;         // null: nothing is known about documents
+  const Repairs* repairs = nullptr;                 // null: nothing is known about damage
+  CheckpointNotary* notary = nullptr;               // null: nothing is signed
+  ErasureRunner* erasure_runner = nullptr;          // null: nothing is erased
+  const RevocationExchange* revocations = nullptr;  // null: none are exchanged
 
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node

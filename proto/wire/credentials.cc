@@ -28,6 +28,7 @@
 
 #include "node/service/fd.h"
 #include "node/service/files.h"
+#include "proto/wire/peer_revocations.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
@@ -73,6 +74,12 @@ class Trust {
     known_.clear();
   }
 
+  void SetReceived(const ReceivedRevocations& received) {
+    const std::lock_guard lock(mutex_);
+    received_ = received;
+    known_.clear();
+  }
+
   std::string Cas() {
     const std::lock_guard lock(mutex_);
     return cas_;
@@ -85,6 +92,11 @@ class Trust {
     if (found != known_.end() && now_s < found->second.until_s) return found->second.who;
     const Result<int64_t> valid_s = SecondsValid(certificate);
     Result<Identity> who = valid_s.ok() ? Identify(certificate, cas_) : valid_s.status();
+    if (who.ok() && !received_.by_issuer().empty()) {
+      const Result<IssuedCertificate> issued = DescribeIssued(certificate, cas_);
+      if (!issued.ok() || received_.Refuses(*issued))
+        who = Status(Code::kInvalid, Msg("it is revoked by a site of {}", {who->institution}));
+    }
     if (!who.ok()) who = who.status().Prepend(Msg("the certificate is refused"));
     if (known_.size() >= kKnownMax) known_.clear();
     const Result<int64_t> ca_expiry_us = who.ok() ? CaExpiryUs(certificate, cas_) : who.status();
@@ -117,6 +129,7 @@ class Trust {
 
   std::mutex mutex_;
   std::string cas_;
+  ReceivedRevocations received_;
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
@@ -342,6 +355,21 @@ Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {
       connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
   if (shown.size() == 1 && Current()) return Current()->trust->Recognise(TextOf(shown.front()));
   return Status(Code::kInvalid, Msg("the other end has shown no certificate"));
+}
+
+std::string CertificateOfPeer(const grpc::AuthContext& connection) {
+  const std::vector<grpc::string_ref> shown =
+      connection.FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME);
+  return shown.size() == 1 ? std::string(TextOf(shown.front())) : "";
+}
+
+Result<Identity> Recognise(std::string_view certificate) {
+  if (!Current()) return Status(Code::kInvalid, Msg("without TLS, no certificate is trusted"));
+  return Current()->trust->Recognise(certificate);
+}
+
+void ApplyReceivedRevocations(const ReceivedRevocations& received) {
+  if (Current()) Current()->trust->SetReceived(received);
 }
 
 Result<TlsTexts> OwnTlsTexts() {

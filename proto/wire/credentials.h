@@ -30,6 +30,8 @@ class ServerCredentials;
 
 namespace kembar {
 
+class ReceivedRevocations;
+
 struct TlsFiles {
   std::string certificate;  // the path of a PEM file; empty: no TLS
   std::string key;          // the path of a PEM file; empty: the key is in the `certificate` file
@@ -52,6 +54,12 @@ std::map<std::string, int64_t> CaExpiriesInUse();
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);
+// The certificate at the other end, as PEM. Empty: there is none.
+std::string CertificateOfPeer(const grpc::AuthContext& connection);
+// Like CertifiedPeer, for a certificate as PEM.
+Result<Identity> Recognise(std::string_view certificate);
+// From now on these count like the revocations in the CA file, also on open connections.
+void ApplyReceivedRevocations(const ReceivedRevocations& received);
 
 // What this program shows and trusts, as PEM texts. Both are empty without TLS.
 struct TlsTexts {

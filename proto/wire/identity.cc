@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "proto/wire/identity.h"
 
+#include <absl/strings/ascii.h>
 #include <openssl/bio.h>
 #include <openssl/bn.h>
 #include <openssl/evp.h>
@@ -135,18 +136,6 @@ std::optional<int64_t> EndOfSigner(X509* leaf, const std::string& institution,
   return last_us;
 }
 
-// A fingerprint would not do in the place of the serial number: the owner of a certificate can
-// change the bytes of its signature, and it stays valid.
-bool IsRevoked(X509* leaf, const Identity& who, const Revocations& revocations) {
-  const std::unique_ptr<BIGNUM, Free<BN_free>> serial(
-      ASN1_INTEGER_to_BN(X509_get0_serialNumber(leaf), nullptr));
-  char* const digits = serial ? BN_bn2hex(serial.get()) : nullptr;
-  if (digits == nullptr) return true;
-  const bool revoked = revocations.Has(who, digits);
-  OPENSSL_free(digits);
-  return revoked || revocations.HasName(who, CertificateTimeUs(X509_get0_notBefore(leaf)));
-}
-
 Result<Identity> IdentityIn(X509* leaf) {
   const std::vector<std::string> uris = UrisOf(leaf);
   if (uris.size() == 1) return ParseIdentity(uris.front());
@@ -172,19 +161,61 @@ std::string DistinguishedName(const X509_NAME* name) {
   return {text, size};
 }
 
+// A fingerprint would not do in the place of the serial number: the owner of a certificate can
+// change the bytes of its signature, and it stays valid.
+Result<IssuedCertificate> DescribeLeaf(std::string_view certificate, const ParsedCas& trusted_cas) {
+  ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
+  IssuedCertificate issued;
+  ASSIGN_OR_RETURN(issued.who, IdentityIn(leaf.get()));
+  issued.issued_us = CertificateTimeUs(X509_get0_notBefore(leaf.get()));
+  const std::unique_ptr<BIGNUM, Free<BN_free>> serial(
+      ASN1_INTEGER_to_BN(X509_get0_serialNumber(leaf.get()), nullptr));
+  char* const digits = serial ? BN_bn2hex(serial.get()) : nullptr;
+  if (digits == nullptr) return Status(Code::kInvalid, Msg("it holds no certificate"));
+  issued.serial = absl::AsciiStrToLower(digits);
+  OPENSSL_free(digits);
+  const auto [first, end] =
+      trusted_cas.by_uris.equal_range({std::string(kIdentityScheme) + issued.who.institution});
+  for (auto one = first; one != end && issued.issuer.empty(); ++one) {
+    X509* const ca_certificate = one->second.get();
+    if (X509_verify(leaf.get(), X509_get0_pubkey(ca_certificate)) == 1)
+      issued.issuer = KeyIdOfCa(ca_certificate);
+  }
+  return issued;
+}
+
+Status NoKnownSigner(const Identity& who) {
+  return {Code::kInvalid, Msg("no CA of {} that is known here has signed it", {who.institution}),
+          Msg("add that institution's CA to the file of authorities")};
+}
+
 }  // namespace
 
 Result<Identity> Identify(std::string_view certificate, std::string_view trusted_cas) {
-  ASSIGN_OR_RETURN(const Certificate leaf, ReadCertificate(certificate));
-  ASSIGN_OR_RETURN(Identity identity, IdentityIn(leaf.get()));
   const auto parsed = ParseCas(trusted_cas);
-  if (IsRevoked(leaf.get(), identity, parsed->revocations)) {
+  ASSIGN_OR_RETURN(const IssuedCertificate leaf, DescribeLeaf(certificate, *parsed));
+  if (parsed->revocations.Has(leaf.who, leaf.serial, leaf.issuer) ||
+      parsed->revocations.HasName(leaf.who, leaf.issued_us, leaf.issuer)) {
     return Status(Code::kInvalid, Msg("it is revoked"), Msg("make a new one: kembar-certificates"));
   }
-  if (EndOfSigner(leaf.get(), identity.institution, *parsed)) return identity;
-  return Status(Code::kInvalid,
-                Msg("no CA of {} that is known here has signed it", {identity.institution}),
-                Msg("add that institution's CA to the file of authorities"));
+  if (leaf.issuer.empty()) return NoKnownSigner(leaf.who);
+  return leaf.who;
+}
+
+Result<IssuedCertificate> DescribeIssued(std::string_view certificate,
+                                         std::string_view trusted_cas) {
+  ASSIGN_OR_RETURN(IssuedCertificate leaf, DescribeLeaf(certificate, *ParseCas(trusted_cas)));
+  if (leaf.issuer.empty()) return NoKnownSigner(leaf.who);
+  return leaf;
+}
+
+std::string WithoutKey(std::string_view pem) {
+  const Result<Certificate> leaf = ReadCertificate(pem);
+  const Input out(BIO_new(BIO_s_mem()));
+  if (!leaf.ok() || !out || PEM_write_bio_X509(out.get(), leaf->get()) != 1) return {};
+  char* text = nullptr;
+  const auto size = static_cast<size_t>(BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &text));
+  return {text, size};
 }
 
 Status CheckRevocations(std::string_view trusted_cas) {
@@ -226,18 +257,8 @@ std::vector<TrustedCa> ListCas(std::string_view trusted_cas) {
 }
 
 std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas) {
-  const Result<Certificate> leaf = ReadCertificate(certificate);
-  const Result<Identity> who = leaf.ok() ? IdentityIn(leaf->get()) : leaf.status();
-  if (!who.ok()) return {};
-  const auto parsed = ParseCas(trusted_cas);
-  const auto [first, end] =
-      parsed->by_uris.equal_range({std::string(kIdentityScheme) + who->institution});
-  for (auto one = first; one != end; ++one) {
-    X509* const ca_certificate = one->second.get();
-    if (X509_verify(leaf->get(), X509_get0_pubkey(ca_certificate)) == 1)
-      return KeyIdOfCa(ca_certificate);
-  }
-  return {};
+  const Result<IssuedCertificate> leaf = DescribeIssued(certificate, trusted_cas);
+  return leaf.ok() ? leaf->issuer : "";
 }
 
 Result<std::string> InstitutionOf(std::string_view ca_certificate) {

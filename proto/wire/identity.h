@@ -47,6 +47,19 @@ std::vector<TrustedCa> ListCas(std::string_view trusted_cas);
 // The key ID of the CA that has issued a certificate, even a revoked one. Empty: none of these has.
 std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas);
 
+// What a revocation can name of a certificate.
+struct IssuedCertificate {
+  Identity who;
+  std::string issuer;  // as IssuerKeyId
+  std::string serial;  // hexadecimal, in small letters
+  int64_t issued_us = 0;
+};
+// It may be revoked or expired. kInvalid: no CA of its institution has signed it.
+Result<IssuedCertificate> DescribeIssued(std::string_view certificate,
+                                         std::string_view trusted_cas);
+// The first certificate of a PEM text, and nothing else. Empty: it has none.
+std::string WithoutKey(std::string_view pem);
+
 // The institution of a CA (PEM), such as "tebo.go.id". kInvalid: it is not a CA.
 Result<std::string> InstitutionOf(std::string_view ca_certificate);
 

@@ -9,9 +9,6 @@
 namespace kembar {
 namespace {
 
-// A serial number of this length is random, so it names one certificate of its institution.
-constexpr size_t kRandomSerialDigits = 16;
-
 struct TypedWord {
   std::string text;  // in small letters
   size_t line = 0;
@@ -66,10 +63,6 @@ std::string SerialDigits(std::string word) {
   return word.find_first_not_of("0123456789abcdef") == word.npos ? word : "";
 }
 
-std::string WithoutLeadingZeros(const std::string& digits) {
-  return digits.substr(std::min(digits.find_first_not_of('0'), digits.size()));
-}
-
 // Returns the numbers that the words from `at` on can mean, the longest last. Blanks or a line
 // break may divide a number, but what follows a number may also be a remark.
 std::vector<std::string> SerialsAt(const std::vector<TypedWord>& words, size_t at) {
@@ -96,15 +89,53 @@ std::optional<Revocation> RevokedNameAt(const std::vector<TypedWord>& words, siz
   return Revocation{words[at].text, "", *until_us};
 }
 
+// Returns the word at `at`, if it continues the line of the word before it.
+std::string WordInLine(const std::vector<TypedWord>& words, size_t at) {
+  return at < words.size() && words[at].line == words[at - 1].line ? words[at].text : "";
+}
+
 }  // namespace
+
+std::string WithoutLeadingZeros(const std::string& digits) {
+  return digits.substr(std::min(digits.find_first_not_of('0'), digits.size()));
+}
+
+bool IsKeyId(std::string_view text) {
+  return text.size() == 24 && text.find_first_not_of("0123456789abcdef") == text.npos;
+}
+
+bool Revocation::IsOf(std::string_view institution) const {
+  return who.starts_with(std::string(kIdentityScheme) + InSmallLetters(institution) + "/");
+}
+
+std::string Revocation::Time() const {
+  const std::string time = JsonTime(issued_until_us);
+  return time.substr(0, time.find('.')) + "Z";
+}
+
+std::string Revocation::Line() const {
+  std::string line = serial.empty() ? "# revoked-name " + who + " issued-until " + Time()
+                                    : "revoked " + who + " " + serial;
+  if (!issuer.empty()) return line + " issuer " + issuer;
+  return also_by_name ? line + " # also-by-name" : line;
+}
 
 Revocations::Revocations(std::string_view text, const std::set<std::string>& institutions) {
   const std::vector<TypedWord> words = TypedWords(text);
+  // A line whose key ID cannot be read covers every CA, as it does in 0.8.0.
+  const auto issuer_at = [&words](size_t at) {
+    const std::string key_id = WordInLine(words, at + 1);
+    return WordInLine(words, at) == "issuer" && IsKeyId(key_id) ? key_id : "";
+  };
   for (size_t i = 0; i < words.size(); ++i) {
     const TypedWord& word = words[i];
+    if (word.text == "distrusted") distrusted_.insert(WordInLine(words, i + 1));
+    if (word.text == "ignore-received")
+      ignored_.insert(WordInLine(words, i + 1) + " " + WordInLine(words, i + 2));
     if (word.text == "revoked-name") {
       if (const std::optional<Revocation> name = RevokedNameAt(words, i + 1)) {
         list_.push_back(*name);
+        list_.back().issuer = issuer_at(i + 4);
         ++i;
       } else {
         NoteMistake(word.line, Msg("it is not \"revoked-name NAME issued-until TIME\""));
@@ -121,9 +152,11 @@ Revocations::Revocations(std::string_view text, const std::set<std::string>& ins
       continue;
     }
     ++i;
-    list_.push_back({who->ToString(), serials.back()});
+    const std::string issuer = issuer_at(i + 2);
+    list_.push_back(
+        {who->ToString(), serials.back(), 0, issuer, WordInLine(words, i + 2) == "also-by-name"});
     for (const std::string& serial : serials)
-      entries_.push_back({who->institution, who->ToString(), WithoutLeadingZeros(serial)});
+      entries_.push_back({who->institution, who->ToString(), WithoutLeadingZeros(serial), issuer});
     const auto is_its = [&who](const std::string& one) {
       return InSmallLetters(one) == who->institution;
     };
@@ -142,21 +175,37 @@ void Revocations::NoteMistake(size_t line, const Msg& what) {
               Msg("write it as kembar-certificates revoke has printed it")};
 }
 
-bool Revocations::Has(const Identity& who, std::string_view serial) const {
+bool Revocations::Has(const Identity& who, std::string_view serial, std::string_view issuer) const {
   const std::string number = WithoutLeadingZeros(InSmallLetters(serial));
   return std::ranges::any_of(entries_, [&](const Entry& entry) {
     if (entry.serial != number) return false;
-    return number.size() >= kRandomSerialDigits
+    if (!entry.issuer.empty() && entry.issuer != issuer) return false;
+    // A line with an issuer may come from a peer, which must not hit a node under another name.
+    return number.size() >= kRandomSerialDigits && entry.issuer.empty()
                ? entry.institution == InSmallLetters(who.institution)
                : entry.uri == InSmallLetters(who.ToString());
   });
 }
 
-bool Revocations::HasName(const Identity& who, int64_t issued_us) const {
+bool Revocations::HasName(const Identity& who, int64_t issued_us, std::string_view issuer) const {
   const std::string uri = InSmallLetters(who.ToString());
   return std::ranges::any_of(list_, [&](const Revocation& one) {
-    return one.serial.empty() && one.who == uri && issued_us <= one.issued_until_us;
+    return one.serial.empty() && one.who == uri && issued_us <= one.issued_until_us &&
+           (one.issuer.empty() || one.issuer == issuer);
   });
+}
+
+bool Revocations::Includes(const Revocation& one) const {
+  const Result<Identity> who = ParseIdentity(one.who);
+  if (!who.ok()) return false;
+  return one.serial.empty() ? HasName(*who, one.issued_until_us, one.issuer)
+                            : Has(*who, one.serial, one.issuer);
+}
+
+bool Revocations::Ignores(const Revocation& one) const {
+  return !ignored_.empty() &&
+         ignored_.contains(one.who + " " +
+                           (one.serial.empty() ? InSmallLetters(one.Time()) : one.serial));
 }
 
 }  // namespace kembar

@@ -30,7 +30,7 @@ struct Release {
 };
 
 inline constexpr uint32_t kOldestProtocol = 1;
-inline constexpr uint32_t kNewestProtocol = 5;
+inline constexpr uint32_t kNewestProtocol = 6;
 inline constexpr uint32_t kPacketsProtocol = 3;  // the first one whose links carry packets
 Release ThisRelease();
 // The programs that write log format 1 state no range. They work with no other release.

@@ -24,7 +24,33 @@ common::Json CaUseJson(const office::CaUse& use) {
 common::Json RevocationJson(const Revocation& one) {
   return {{"who", one.who},
           {"serial", common::OrNull(!one.serial.empty(), one.serial)},
-          {"issued_until", common::TimeOrNull(one.issued_until_us)}};
+          {"issued_until", common::TimeOrNull(one.serial.empty() ? one.issued_until_us : 0)},
+          {"issuer", common::OrNull(!one.issuer.empty(), one.issuer)}};
+}
+
+common::Json ReceivedJson(const ReceivedRevocations& received) {
+  common::Json list = common::Json::array();
+  for (const auto& [issuer, of_ca] : received.by_issuer()) {
+    for (const auto& [one, from] : of_ca) {
+      list.push_back(RevocationJson(one));
+      list.back()["from"] = from;
+    }
+  }
+  return list;
+}
+
+common::Json UnconfirmedJson(const office::Unconfirmed& one) {
+  return {{"members", one.members},
+          {"reason", one.reason},
+          {"revoked", common::ListOf(one.revocations, RevocationJson)},
+          {"commands", one.commands}};
+}
+
+common::Json HolderJson(const office::CertificateHolder& one) {
+  return {{"who", one.who},
+          {"expires", JsonTime(one.expires_us)},
+          {"revoked", one.revoked},
+          {"renewed", !one.revoked && one.expires_us - one.issued_us >= 365 * kDayUs - 1'000'000}};
 }
 
 common::Json EffectiveRightsJson(const office::SiteAccess& site,
@@ -55,7 +81,13 @@ Result<common::Json> AccountsOfAllLogs(const Context& context, const office::Mem
 }
 
 // A table would be cut to the terminal's width, and hide a right or a part of a key ID.
-std::string AccessText(common::Json json) {
+std::string AccessText(common::Json json, const Msg& confirmations) {
+  for (common::Json& person : json["people"])
+    person["is_short"] = person["revoked"] == false && person["renewed"] == false;
+  for (common::Json& one : json["received"]) {  // as a line of the CA file needs it
+    if (one["serial"].is_null())
+      one["time"] = one["issued_until"].get<std::string>().substr(0, 19) + "Z";
+  }
   for (common::Json& right : json["rights"]) {
     if (right["may"].empty()) right["may"] = Say("no rights");
   }
@@ -77,9 +109,22 @@ std::string AccessText(common::Json json) {
                          Line("    used by no member; to end its access:\n      {command}"))})),
        section(Line("\nRights of certificates that are not revoked (* is any other name):"),
                "rights", Line("  {who}, log {log}:\n    {may}")),
+       section(
+           Line("\nPeople whose certificates are recorded here:"), "people",
+           Stack({Line("  {who}, valid until {expires:time}"), If("revoked", Line("    revoked")),
+                  If("is_short", Line("    issued for less than a year, so it is not renewed"))})),
        section(Line("\nRevoked:"), "revoked",
                Stack({If("serial", Line("  {who}, serial number {serial}")),
-                      If("issued_until", Line("  {who}, all issued until {issued_until:time}"))})),
+                      If("issued_until", Line("  {who}, all issued until {issued_until:time}")),
+                      If("issuer", Line("    only of the CA {issuer}"))})),
+       Fixed(confirmations),
+       section(Line("\nRevoked by other sites, each for its own CA:"), "received",
+               Stack({If("serial", Line("  {who}, serial number {serial}, from {from}")),
+                      If("time", Line("  {who}, all issued until {time}, from {from}"))})),
+       If("received",
+          Stack({Line("To delete a mistaken one, add its name, and its time or serial number, to "
+                      "authorities.pem:"),
+                 Fixed(std::string("  # ignore-received NAME TIME\n"))})),
        section(Line("\nAccounts of the committee's page:"), "accounts",
                Line("  {name}, log {log}: {units}")),
        Each("warnings", Line("\nWarning: {warning}."))})(json);
@@ -104,6 +149,16 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
               {site.node.tls.authorities})});
   }
   warn(revoked.mistake());
+  Status damage;
+  const auto received = office::ReadReceivedRevocations(site.node, site.ca_bundle, &damage);
+  warn(received.ok() ? damage : received.status());
+  const auto holders = office::ListCertificateHolders(site);
+  warn(holders.status());
+  Msg confirmations = office::UnconfirmedText(members.unconfirmed);
+  if (members.unconfirmed.empty() && members.sites.size() > 1 &&
+      !RevocationsToSend(revoked, site.institution).empty())
+    confirmations =
+        Msg("All members have confirmed the revocations of {}.", {site.institution}) + "\n";
   if (site.rules.ok()) warn(site.rules->mistake());
   warn(members.doubt.ok() ? accounts.status()
                           : members.doubt.Prepend(Msg(
@@ -114,9 +169,12 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
        {"authorities", common::ListOf(office::UsesOfCas(site.cas, members.sites), CaUseJson)},
        {"rights", site.rules.ok() ? EffectiveRightsJson(site, institutions) : common::Json()},
        {"revoked", common::ListOf(revoked.list(), RevocationJson)},
+       {"unconfirmed", common::ListOf(members.unconfirmed, UnconfirmedJson)},
+       {"received", received.ok() ? ReceivedJson(*received) : common::Json()},
+       {"people", holders.ok() ? common::ListOf(*holders, HolderJson) : common::Json()},
        {"accounts", accounts.ok() ? *accounts : common::Json()},
        {"warnings", warnings}},
-      AccessText,
+      [confirmations](const common::Json& json) { return AccessText(json, confirmations); },
       kExitOk,
       site.rules.status().Prepend(Msg("a running node still applies the earlier rights"))};
 }

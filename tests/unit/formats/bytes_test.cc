@@ -261,6 +261,18 @@ TEST(FrozenBytes, TheMessagesOfProtocol5) {
   ExpectFrozen("link-messages-5", LinesOfMessages(payloads));
 }
 
+TEST(FrozenBytes, TheRevocationsOfPeers) {
+  const std::string ca = "0123456789abcdef01234567", of_tebo = "spiffe://tebo.go.id/";
+  constexpr int64_t kUntilUs = 1'798'944'600'000'000;
+  ReceivedRevocations received;
+  received.Add({of_tebo + "person/siti", "", kUntilUs, ca}, "tebo");
+  received.Add({of_tebo + "agent/spse", "1a2b3c4d5e6f708192a3", 0, ca}, "tebo");
+  received.Add({of_tebo + "node/tebo", "2a2b3c4d5e6f708192a3", kUntilUs + 1'000'000, ca}, "tebo");
+  ExpectFrozen("revocations-1", received.Encode());
+  Status damage;
+  EXPECT_TRUE(*ReceivedRevocations::Parse(received.Encode(), &damage) == received);
+}
+
 TEST(FrozenBytes, TheNotesAndKeysThatWereHandedOver) {
   const TempDir dir;
   const NoteSigner signer("tebo", NoteKeyType::kSigning, AsBytes(Sha256({"seed"})));

@@ -74,13 +74,15 @@ std::vector<Status> FindMisplacedKeys(const SiteAccess& site) {
 Status CheckOperatorAccepted(const std::string& address, bool answers_node, const Status& answer) {
   const bool hangs_up = answer.cause() == Cause::kRefusedThere || answer.cause() == Cause::kMisfit;
   if (answer.code() != Code::kDenied && !(answers_node && hangs_up)) return {};
+  // A new certificate of the server's own name is enough, and a revocation could lock others out.
+  const std::string option = OwnIdentity()->name == "operator" ? "" : "--revoke-old ";
   return {Code::kDenied,
           Msg("the node at {} refuses {}, the certificate of kembarctl: {}",
               {address, OwnIdentity()->ToString(), answer.what()}),
           Msg("kembarctl access at that site shows why. Give the name its rights back in "
               "access.toml there. "
               "If it is revoked, or is a person who has left, run here: {}",
-              {"sudo kembar-certificates renew --revoke-old /DISK/authority.key"})};
+              {"sudo kembar-certificates renew " + option + "/DISK/authority.key"})};
 }
 
 // Whether the node's own checks have reached each address. Nobody waits twice for a silent one.
@@ -155,7 +157,16 @@ std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string&
   }
   std::vector<Status> notes = FindMisplacedKeys(*site);
   const Awaiting awaiting(Awaited::kNode, nodes);
-  const std::vector<MemberSite> members = FindMemberSites(*site).sites;
+  const MemberSites found = FindMemberSites(*site);
+  const std::vector<MemberSite>& members = found.sites;
+  for (const Unconfirmed& one : found.unconfirmed) {
+    const std::string commands = absl::StrJoin(one.commands, "; ");
+    notes.emplace_back(Code::kPrecondition, one.What(),
+                       commands.empty() ? one.Advice() : one.Advice() + " " + Msg::Plain(commands));
+  }
+  Status damage;
+  notes.push_back(ReadReceivedRevocations(site->node, site->ca_bundle, &damage).status());
+  notes.push_back(damage);
   for (const CaUse& use : UsesOfCas(site->cas, members)) {
     // A node without logs may have lost its disk, and then needs its peers more than ever.
     const bool of_peer =

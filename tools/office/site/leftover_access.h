@@ -14,8 +14,9 @@
 
 namespace kembar::office {
 
-// For `doctor`: unused CAs, keys that belong elsewhere, and sites that refuse kembarctl's own
-// certificate. `nodes` are the addresses that kembarctl asks. `done` has the checks of the daemons.
+// For `doctor`: unused CAs, keys that belong elsewhere, revocations that a member has not
+// confirmed, and sites that refuse kembarctl's own certificate. `nodes` are the addresses that
+// kembarctl asks. `done` has the checks of the daemons.
 std::vector<CheckResult> AccessChecks(const std::string& dir, const std::string& nodes,
                                       const std::vector<CheckResult>& done,
                                       const AnswersByAddress& answers);

@@ -26,6 +26,7 @@
 #include "tools/common/client/package_labels.h"
 #include "tools/common/settings/site_edits.h"
 #include "tools/office/site/shared_trust.h"
+#include "tools/office/site/site_access.h"
 #include "tools/office/site/site_identity.h"
 #include "tools/office/site/this_server.h"
 
@@ -121,6 +122,15 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir) {
   ASSIGN_OR_RETURN(const std::string certificate, ReadConfigFile(node.tls.certificate));
   ASSIGN_OR_RETURN(const Identity self, kembar::Identify(certificate, site.ca_bundle));
   site.institution = self.institution;
+  Status damage;  // doctor reports it
+  ASSIGN_OR_RETURN(const ReceivedRevocations received,
+                   ReadReceivedRevocations(node, site.ca_bundle, &damage));
+  for (const auto& [issuer, of_ca] : received.by_issuer()) {
+    for (const auto& [one, from] : of_ca) {
+      // No line can limit a serial number to a time.
+      if (one.serial.empty() || one.issued_until_us == 0) site.ca_bundle += "\n" + one.Line();
+    }
+  }
   for (const PeerConfig& peer : node.peers)
     site.peers[peer.name] = {peer.address, peer.institution};
   return site;

@@ -25,7 +25,7 @@ struct SiteFiles {
   std::string name, institution;
   std::string listen, address;
   std::string ca_file, access_file;
-  std::string ca_bundle;  // as PEM
+  std::string ca_bundle;  // as PEM, and with the revocations that the node has received
   std::map<std::string, Peer> peers;
   bool hub = false;  // it is nothing but a hub
 

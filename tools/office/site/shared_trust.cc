@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/shared_trust.h"
 
-#include <absl/strings/ascii.h>
 #include <absl/strings/str_join.h>
 
 #include <algorithm>
@@ -11,26 +10,17 @@
 #include "node/service/files.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/revocations.h"
-#include "replicator/base/time.h"
 #include "tools/common/settings/site_edits.h"
 
 namespace kembar::office {
 namespace {
 
-std::string LineOfRevocation(const Revocation& one) {
-  if (!one.serial.empty()) return "revoked " + one.who + " " + one.serial + "\n";
-  const std::string time = JsonTime(one.issued_until_us);
-  return "# revoked-name " + one.who + " issued-until " + time.substr(0, time.find('.')) + "Z\n";
-}
-
 std::vector<std::string> LinesOfRevocations(const std::string& pem,
                                             const std::string& institution) {
-  const std::string prefix =
-      std::string(kIdentityScheme) + absl::AsciiStrToLower(institution) + "/";
   const Revocations revocations(pem, {institution});
   std::vector<std::string> lines;
   for (const Revocation& one : revocations.list()) {
-    if (one.who.starts_with(prefix)) lines.push_back(LineOfRevocation(one));
+    if (one.IsOf(institution)) lines.push_back(one.Line() + "\n");
   }
   return lines;
 }
@@ -77,8 +67,9 @@ Result<std::string> WithRevocations(std::string pem, const std::string& more,
 std::string WithoutDistrustedCas(const std::string& brought, const std::string& institution,
                                  const std::string& pem) {
   const std::vector<TrustedCa> trusted = ListCas(pem);
+  const Revocations lines(pem, {});
   const auto is_distrusted = [&](const TrustedCa& ca) {
-    return pem.find("# distrusted " + ca.key_id) != pem.npos &&
+    return lines.distrusted().contains(ca.key_id) &&
            std::ranges::count(trusted, ca.key_id, &TrustedCa::key_id) == 0;
   };
   std::string kept;

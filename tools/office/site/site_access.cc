@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <filesystem>
 #include <future>
 #include <map>
 
@@ -28,7 +29,9 @@ Result<v1::StatusResponse> ProbeMember(const std::string& address,
   grpc::ClientContext call;
   client::Deadline::After(kMemberProbeWait).ApplyTo(&call);
   v1::StatusResponse response;
-  const grpc::Status status = channels.Get(address)->admin->Status(&call, {}, &response);
+  v1::StatusRequest request;
+  request.set_revocations(certificate == nullptr);
+  const grpc::Status status = channels.Get(address)->admin->Status(&call, request, &response);
   const auto connection = call.auth_context();
   if (certificate != nullptr && connection != nullptr) {
     for (const grpc::string_ref& pem :
@@ -104,7 +107,44 @@ Result<SiteAccess> ReadSiteAccess(const std::string& dir) {
   return site;
 }
 
-MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest) {
+Result<ReceivedRevocations> ReadReceivedRevocations(const NodeConfig& node,
+                                                    const std::string& ca_bundle, Status* damage) {
+  const std::string file = node.data + "/" + kReceivedRevocationsFile;
+  ASSIGN_OR_RETURN(const std::string text, ReadFileIfAny(file));
+  ASSIGN_OR_RETURN(ReceivedRevocations received,
+                   ReceivedRevocations::Parse(text, damage).Prepend(Msg::Plain(file)));
+  *damage = damage->Prepend(Msg::Plain(file));
+  received.Prune(Revocations(ca_bundle, {}), ListCas(ca_bundle));
+  return received;
+}
+
+Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& site) {
+  std::map<std::string, CertificateHolder> newest;
+  std::error_code error, ignored;
+  for (std::filesystem::directory_iterator at(site.dir, error), end; !error && at != end;
+       at.increment(error)) {
+    const std::string name = at->path().filename();
+    if (!name.starts_with("person-") || !(name.ends_with(".crt") || name.ends_with(".pem")) ||
+        !at->is_regular_file(ignored))
+      continue;
+    const std::string pem = ContentOrNothing(at->path());  // a key may be closed to this user
+    const Result<IssuedCertificate> issued = DescribeIssued(pem, site.ca_bundle);
+    if (!issued.ok() || issued->who.institution != site.institution) continue;
+    ASSIGN_OR_RETURN(const int64_t expires_us, CertificateExpiryUs(pem));
+    CertificateHolder& holder = newest[issued->who.ToString()];
+    if (issued->issued_us >= holder.issued_us) {
+      holder = {issued->who.ToString(), issued->issued_us, expires_us,
+                !kembar::Identify(pem, site.ca_bundle).ok()};
+    }
+  }
+  if (error) return FileError(Msg("cannot use {}", {site.dir}), error);
+  std::vector<CertificateHolder> holders;
+  holders.reserve(newest.size());
+  for (const auto& [who, holder] : newest) holders.push_back(holder);
+  return holders;
+}
+
+MemberSites ListMemberSites(const SiteAccess& site) {
   const Result<v1::StatusResponse> status = StatusOfAllLogs(site);
   MemberSites members{{ThisMemberSite(site)}, status.status()};
   std::map<std::string, std::set<std::string>> logs_by_site;
@@ -115,10 +155,20 @@ MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_intere
       logs_by_site[log.primary()].insert(log.log());  // an empty log has no members yet
     }
   }
+  std::vector<std::string> names;
   for (const PeerConfig& peer : site.node.peers) {
     if (status.ok() && !logs_by_site.contains(peer.name)) continue;
     members.sites.push_back({peer.name, peer.address, peer.institution, logs_by_site[peer.name]});
+    names.push_back(peer.name);
   }
+  members.unconfirmed =
+      FindUnconfirmed(Revocations(site.ca_bundle, {}), site.institution, names,
+                      status.ok() && status->has_revocations() ? &status->revocations() : nullptr);
+  return members;
+}
+
+MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest) {
+  MemberSites members = ListMemberSites(site);
   std::deque<std::future<void>> probes;
   for (MemberSite& member : members.sites) {
     if (OwnIdentity() == nullptr || member.name == site.node.name || member.address.empty())

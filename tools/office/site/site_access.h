@@ -12,7 +12,9 @@
 #include "node/config/access_rules.h"
 #include "node/config/config.h"
 #include "proto/wire/identity.h"
+#include "proto/wire/peer_revocations.h"
 #include "tools/common/settings/saved_sites.h"
+#include "tools/office/site/confirmations.h"
 
 namespace kembar::office {
 
@@ -29,6 +31,18 @@ struct SiteAccess {
 // kNotFound: `dir` has no node. kPrecondition: the node has no TLS.
 Result<SiteAccess> ReadSiteAccess(const std::string& dir);
 
+// What the node has received from its peers and applies. `damage` names a line that is left out.
+Result<ReceivedRevocations> ReadReceivedRevocations(const NodeConfig& node,
+                                                    const std::string& ca_bundle, Status* damage);
+
+// The newest certificate of a person of this institution, as the site's folder has recorded it.
+struct CertificateHolder {
+  std::string who;
+  int64_t issued_us = 0, expires_us = 0;
+  bool revoked = false;
+};
+Result<std::vector<CertificateHolder>> ListCertificateHolders(const SiteAccess& site);
+
 // A site that belongs to a log of this node, or this node itself.
 struct MemberSite {
   std::string name, address;
@@ -40,9 +54,12 @@ struct MemberSite {
 struct MemberSites {
   std::vector<MemberSite> sites;  // this node comes first
   Status doubt;                   // why the node could not tell; then every peer is listed
+  std::vector<Unconfirmed> unconfirmed = {};
 };
-// Asks the node for its members. A member is asked for its certificate if it is of the institution
-// `of_interest`, or if the files do not tell which CA it uses.
+// Asks the node for its members.
+MemberSites ListMemberSites(const SiteAccess& site);
+// The same. A member is also asked for its certificate if it is of the institution `of_interest`,
+// or if the files do not tell which CA it uses.
 MemberSites FindMemberSites(const SiteAccess& site, const std::string& of_interest = "");
 
 struct CaUse {

@@ -38,6 +38,18 @@ TEST(Revocations, ANameCoversWhatWasIssuedUpToItsSecond) {
     EXPECT_FALSE(RevocationsTyped(typed).mistake().ok()) << typed;
 }
 
+TEST(Revocations, AnIssuerLimitsANameToOneCa) {
+  const std::string line = "# revoked-name NAME issued-until 1970-01-01T00:00:07Z";
+  const std::string ca(24, 'a'), other(24, 'b');
+  const Revocations read = RevocationsTyped(line + " issuer " + ca);
+  ASSERT_OK(read.mistake());
+  EXPECT_TRUE(read.HasName(StolenIdentity(), 0, ca));
+  EXPECT_FALSE(read.HasName(StolenIdentity(), 0, other));
+  EXPECT_TRUE(Revocations(read.list().at(0).Line(), {}).list() == read.list());
+  for (const std::string& rest : {std::string(), " issuer " + ca.substr(1), "\nissuer " + ca})
+    EXPECT_TRUE(RevocationsTyped(line + rest).HasName(StolenIdentity(), 0, other)) << rest;
+}
+
 TEST(Revocations, CountAsPeopleTypeThem) {
   for (const char* typed :
        {"revoked NAME SERIAL", "revoked NAME SERIAL\r\n", "Revoked NAME SERIAL\n",

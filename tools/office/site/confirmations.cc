@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/office/site/confirmations.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "proto/wire/peer_revocations.h"
+#include "replicator/base/join.h"
+#include "replicator/text/texts.h"
+
+namespace kembar::office {
+namespace {
+
+struct Obstacle {
+  const char* reason;  // empty: it is confirmed
+  Msg why = {};
+  bool needs_command = true;
+};
+
+Obstacle ObstacleOfVerdict(RevocationVerdict verdict) {
+  using enum RevocationVerdict;
+  switch (verdict) {
+    case kConfirmed: return {""};
+    case kOtherCa:
+      return {"other-ca", Msg("another CA of this institution is trusted there, and this site can "
+                              "revoke only for its own")};
+    case kOwnCa: return {"same-ca", Msg("no site accepts revocations for its own CA")};
+    case kOtherNode: return {"other-node", Msg("no node can revoke another node")};
+    case kNotEarlier:
+      return {"own-certificate",
+              Msg("this node has no newer certificate than the revoked one, so renew it here"),
+              false};
+    case kFuture: return {"future-time", Msg("the time is in the future by the clock there")};
+    case kTooMany:
+      return {"too-many",
+              Msg("a site accepts at most {} revocations for one CA", {kPeerRevocationsMax})};
+    case kIgnored: return {"ignored", Msg("the staff there have deleted the entry")};
+    case kNotStored: return {"not-stored", Msg("the node there cannot write to its disk")};
+    case kMalformed: break;
+  }
+  return {"refused", Msg("the node there has refused the entry")};
+}
+
+bool KnowsOnlySerials(const v1::RevocationsAtPeer& peer) {
+  const std::string& version = peer.release().version();
+  return version.starts_with("0.") && version.size() > 3 && version[3] == '.' && version[2] < '8';
+}
+
+// `at` is the place of the revocation in the node's list, or else the size of that list.
+Obstacle ObstacleAt(const v1::RevocationStatus* node, const v1::RevocationsAtPeer& peer,
+                    size_t at) {
+  if (node == nullptr) {
+    return {"not-asked",
+            Msg("the node here could not be asked, or has not been restarted since its upgrade"),
+            false};
+  }
+  if (peer.has_release() && peer.release().newest_protocol() < kRevocationsProtocol) {
+    return {"old-version",
+            KnowsOnlySerials(peer)
+                ? Msg("Kembar there refuses only revoked serial numbers, so upgrade it")
+                : Msg("Kembar there is too old to receive or confirm revocations")};
+  }
+  if (at < peer.verdicts().size())
+    return ObstacleOfVerdict(static_cast<RevocationVerdict>(peer.verdicts()[at]));
+  const auto sent = static_cast<size_t>(node->revocations_size());
+  if (at == sent && sent >= kPeerRevocationsMax)
+    return ObstacleOfVerdict(RevocationVerdict::kTooMany);
+  if (peer.linked()) return {"no-answer", Msg("there is no answer yet"), false};
+  // A thief with this node's old key may hold the link.
+  if (peer.link_refused()) return {"link-refused", Msg("the link is refused")};
+  return {"not-connected",
+          Msg("there is no link now, and the revocations are sent as soon as there is one"), false};
+}
+
+std::string NameInCommand(const Revocation& one, const std::string& institution) {
+  return institution + one.who.substr(kIdentityScheme.size() + institution.size());
+}
+
+// These commands work in 0.8.0 too.
+std::vector<std::string> CommandsToRevoke(const std::vector<Revocation>& revocations,
+                                          const std::string& institution) {
+  std::vector<std::string> commands;
+  std::map<std::string, Revocation> latest;
+  for (const Revocation& one : revocations) {
+    if (!one.serial.empty()) {
+      commands.push_back("echo 'revoked " + one.who + " " + one.serial +
+                         "' | sudo tee -a /etc/kembar/authorities.pem");
+    } else if (Revocation& last = latest[one.who]; last.issued_until_us <= one.issued_until_us) {
+      last = one;
+    }
+  }
+  std::map<std::string, std::string> names_by_time;
+  for (const auto& [who, one] : latest)
+    names_by_time[one.Time()] += NameInCommand(one, institution) + " ";
+  for (const auto& [time, names] : names_by_time)
+    commands.push_back(Fill("sudo kembar-certificates revoke {}--issued-until {}", {names, time}));
+  return commands;
+}
+
+std::vector<Revocation> RevokedSerialsOf(const Revocations& file, const std::string& institution) {
+  std::vector<Revocation> serials = file.list();
+  std::erase_if(
+      serials, [&](const Revocation& one) { return one.serial.empty() || !one.IsOf(institution); });
+  return serials;
+}
+
+}  // namespace
+
+Msg Unconfirmed::What() const {
+  std::vector<std::string> sites;
+  sites.reserve(members.size());
+  for (const std::string& member : members) sites.push_back(SiteName(member));
+  std::set<std::string> names;
+  for (const Revocation& one : revocations)
+    names.insert(one.who.substr(one.who.find('/', kIdentityScheme.size()) + 1));
+  return Msg("{} may still accept revoked certificates of {}",
+             {Join(sites, ", "), Join({names.begin(), names.end()}, ", ")});
+}
+
+Msg Unconfirmed::Advice() const {
+  return commands.empty()
+             ? Msg("The revocation is not confirmed: {}.", {why})
+             : Msg("The revocation is not confirmed: {}. Unless that was done, run there:", {why});
+}
+
+std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::string& institution,
+                                         const std::vector<std::string>& members,
+                                         const v1::RevocationStatus* node) {
+  std::map<Revocation, size_t> places;
+  std::map<std::string, v1::RevocationsAtPeer> peers;
+  size_t sent = 0;
+  if (node != nullptr) {
+    for (const v1::Revocation& one : node->revocations()) places[FromProto(one)] = sent++;
+    for (const v1::RevocationsAtPeer& peer : node->peers()) peers[peer.name()] = peer;
+  }
+  const std::vector<Revocation> own = RevocationsToSend(file, institution);
+  std::vector<Unconfirmed> all;
+  for (const std::string& member : members) {
+    const v1::RevocationsAtPeer& peer = peers[member];
+    std::map<std::string, std::pair<Obstacle, std::vector<Revocation>>> by_reason;
+    for (const Revocation& one : own) {
+      const Obstacle obstacle = ObstacleAt(node, peer, places.contains(one) ? places[one] : sent);
+      if (*obstacle.reason == '\0') continue;
+      by_reason.try_emplace(obstacle.reason, obstacle, std::vector<Revocation>())
+          .first->second.second.push_back(one);
+    }
+    for (const auto& [reason, found] : by_reason) {
+      const auto& [obstacle, revocations] = found;
+      Unconfirmed one{{member}, revocations, reason, obstacle.why};
+      if (obstacle.needs_command) {
+        one.commands = CommandsToRevoke(
+            KnowsOnlySerials(peer) ? RevokedSerialsOf(file, institution) : revocations,
+            institution);
+      }
+      const auto same = std::ranges::find_if(all, [&one](const Unconfirmed& other) {
+        return other.why == one.why && other.revocations == one.revocations;
+      });
+      same == all.end() ? all.push_back(std::move(one)) : same->members.push_back(member);
+    }
+  }
+  return all;
+}
+
+Msg UnconfirmedText(const std::vector<Unconfirmed>& all) {
+  Msg text;
+  for (const Unconfirmed& one : all) {
+    text += Msg("Warning: {}.", {one.What()}) + "\n" + one.Advice() + "\n";
+    for (const std::string& command : one.commands) text += Msg::Plain("  " + command) + "\n";
+  }
+  return text;
+}
+
+}  // namespace kembar::office
