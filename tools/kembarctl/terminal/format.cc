@@ -61,6 +61,19 @@ std::vector<std::string> LinesOfCell(std::string_view text, size_t width) {
   return lines;
 }
 
+// A key or a code must stay in one piece. A longer word, such as a path, may be broken.
+size_t NarrowestWidth(const std::vector<Cells>& rows, size_t column) {
+  size_t width = kWrappedWidthMin;
+  for (const Cells& row : rows) {
+    std::istringstream words(row[column]);
+    for (std::string word; words >> word;) {
+      if (word.size() <= kNameWidthMax && word.find_first_of("0123456789") != word.npos)
+        width = std::max(width, DisplayWidth(word));
+    }
+  }
+  return width;
+}
+
 // Empty: the table cannot fit.
 std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
                               const std::set<size_t>& numbers) {
@@ -71,11 +84,14 @@ std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
     for (const Cells& row : rows) widths[c] = std::max(widths[c], DisplayWidth(row[c]));
     total += widths[c];
   }
-  for (; width_max > 0 && total > width_max; --total) {
+  if (width_max == 0 || total <= width_max) return widths;
+  std::vector<size_t> narrowest(widths.size());
+  for (size_t c = 0; c < widths.size(); ++c) narrowest[c] = NarrowestWidth(rows, c);
+  for (; total > width_max; --total) {
     size_t* widest = nullptr;
     for (size_t c = 0; c < widths.size(); ++c) {
       const bool is_name = c == 0 && widths.size() > 1 && widths[c] <= kNameWidthMax;
-      if (!numbers.contains(c) && !is_name && widths[c] > (widest ? *widest : kWrappedWidthMin)) {
+      if (!numbers.contains(c) && !is_name && widths[c] > std::max(narrowest[c], widest ? *widest : 0)) {
         widest = &widths[c];
       }
     }

@@ -123,6 +123,13 @@ TEST(TableTest, WrapsWideCharactersWhole) {
   EXPECT_EQ(ctl::TableText(table, 14), "T\n漢字漢字漢字漢\n");
 }
 
+TEST(WrappedTable, KeepsAKeyInOnePiece) {
+  const std::vector<ctl::Cells> table = {{"SITE", "PACKAGES"},
+                                         {"tebo", "paket/10024518000, paket/10024592000"}};
+  for (size_t width = 19; width < 50; ++width)
+    EXPECT_NE(ctl::TableText(table, width).find("paket/10024518000"), std::string::npos) << width;
+}
+
 TEST(TableTest, FoldedCellsLoseNothing) {
   const std::vector<ctl::Cells> table = {{"Tebo", "data up to 15 Nov 2023 05:13:17 WIB", "silent"},
                                          {"Jambi", "a\nb", ""}};
