@@ -52,7 +52,8 @@ PackageVerdict VerdictOfPackage(const PackageStanding& package, int64_t now_us) 
               {CountMsg(package.arriving_documents)})};
     case PackageState::kAtRisk: break;
   }
-  return {kWarning, Msg("Perhaps at one site only"),
+  // While the primary site is silent, only its copy is in doubt, and no package awaits that one.
+  return {package.primary_silent ? kNeutral : kWarning, Msg("Perhaps at one site only"),
           Msg("This package is perhaps at one site only.")};
 }
 

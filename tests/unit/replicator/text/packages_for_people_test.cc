@@ -73,6 +73,8 @@ TEST(PackageVerdict, WarnsOnlyOfWhatAPackageLacksOrAwaits) {
   }
   EXPECT_EQ(VerdictOfPackage({.state = kArriving, .primary_silent = true}, 0).word.English(),
             "Not arrived");
+  EXPECT_EQ(VerdictOfPackage({.state = kAtRisk, .primary_silent = true}, 0).sign,
+            PackageSign::kNeutral);
   EXPECT_EQ(VerdictOfPackage({.whole_here = true}, 0).sign, PackageSign::kNeutral);
   EXPECT_THAT(VerdictOfPackage({.state = kComplete, .stale_us = 1'000'000}, 0).word.English(),
               ::testing::StartsWith("Complete up to "));
