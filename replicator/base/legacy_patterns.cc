@@ -293,7 +293,7 @@ constexpr RewordedPattern kRewordedPatterns[] = {
     {"the initial sync is not finished", "the first copy is not finished"},
     {"the newest data of {} may not have been copied",
      "nothing proves that the newest data of {} is recorded"},
-    {"the old agent on {} still runs, but no longer records {} on that server",
+    {"the old agent on {} still runs, but has stopped recording {} there",
      "the old agent on {} still runs, and {} is not recorded any more"},
     {"documents were deleted in SPSE, or you do not know the cause", "you do not know the cause"},
     {"The initial sync is not finished, or a takeover has ended it. So this package may have more "

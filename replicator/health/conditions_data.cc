@@ -261,7 +261,7 @@ constexpr Row kDataRows[] = {
                  At::kSpse, "kembarctl takeover --to {spse}{log}", kDataLost, Only::kNoIncident}}),
     // The old server may still take bids. `source leave` lists them, so it comes first.
     Row(kWriterReplaced, "writer-replaced", kWarning, Layer::kData)
-        .Says(MsgPattern("the old agent on {} still runs, but no longer records {} on that server"),
+        .Says(MsgPattern("the old agent on {} still runs, but has stopped recording {} there"),
               {Field::kHost, Field::kName})
         .Means(kMeaningOfWriterRefused)
         .Explains({0, {kPrimaryChanged, kQuarantine}})

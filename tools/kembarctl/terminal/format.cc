@@ -91,7 +91,8 @@ std::vector<size_t> FitWidths(const std::vector<Cells>& rows, size_t width_max,
     size_t* widest = nullptr;
     for (size_t c = 0; c < widths.size(); ++c) {
       const bool is_name = c == 0 && widths.size() > 1 && widths[c] <= kNameWidthMax;
-      if (!numbers.contains(c) && !is_name && widths[c] > std::max(narrowest[c], widest ? *widest : 0)) {
+      if (!numbers.contains(c) && !is_name &&
+          widths[c] > std::max(narrowest[c], widest ? *widest : 0)) {
         widest = &widths[c];
       }
     }
