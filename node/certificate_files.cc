@@ -8,20 +8,25 @@
 
 namespace kembar {
 
-std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config, Status* unread) {
+CertificateExpiries ExpiryOfPage(const PageConfig& page) {
+  constexpr size_t kIssuerBytesMax = 200;
+  if (page.listen.empty()) return {};
+  const Result<CertificateFacts> facts = FactsOfCertificate(ContentOrNothing(page.certificate));
+  if (!facts.ok()) return {};
+  const std::string file = std::filesystem::path(page.certificate).filename();
+  if (facts->issuer.ends_with(",O=Kembar")) return {.files = {{file, facts->valid_until_us}}};
+  return {.of_page = PublicCertificate{file, facts->issuer.substr(0, kIssuerBytesMax),
+                                       facts->valid_until_us}};
+}
+
+CertificateExpiries CertificateFileExpiries(const NodeConfig& config, Status* unread) {
   namespace fs = std::filesystem;
-  std::map<std::string, int64_t> ends;
-  const auto add = [&ends](const fs::path& file, const std::string& pem) {
-    const Result<int64_t> end_us = CertificateExpiryUs(pem);
-    if (end_us.ok()) ends[file.filename()] = *end_us;
-  };
+  CertificateExpiries ends = ExpiryOfPage(config.page);
   const auto read = [unread](const std::string& file) {
     const Result<std::string> text = ReadFileIfAny(file);
     if (!text.ok() && unread != nullptr) *unread = text.status();
     return text.ok() ? *text : std::string();
   };
-  if (!config.page.listen.empty())  // the page's own check reports this file
-    add(config.page.certificate, ContentOrNothing(config.page.certificate));
   const Identity* const self = OwnIdentity();
   if (self == nullptr) return ends;
   const std::string authorities = read(config.tls.authorities);
@@ -33,10 +38,17 @@ std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config,
                          (name.starts_with("person-") && name.ends_with(".crt"));
     if (!watched || !at->is_regular_file(ignored)) continue;
     const fs::path pair = fs::path(at->path()).replace_extension(".pem");
-    std::string pem = ContentOrNothing(pair);  // a person's key may be closed to the node
-    if (pem.empty()) pem = read(at->path());
-    const Result<Identity> who = Identify(pem, authorities);
-    if (who.ok() && who->institution == self->institution) add(pair, pem);
+    std::string pem = ContentOrNothing(pair);  // a person's key may be closed to the node, or old
+    Result<Identity> who = Identify(pem, authorities);
+    if (!who.ok()) {
+      pem = read(at->path());
+      who = Identify(pem, authorities);
+    }
+    const Result<CertificateFacts> facts = FactsOfCertificate(pem);
+    if (!who.ok() || who->institution != self->institution || !facts.ok()) continue;
+    if (who->kind != Identity::Kind::kPerson ||
+        !IsTemporaryCertificate(who->name, facts->valid_from_us, facts->valid_until_us))
+      ends.files[pair.filename()] = facts->valid_until_us;
   }
   if (error && unread != nullptr) *unread = FileError(Msg::Plain(folder.native()), error);
   return ends;

@@ -6,19 +6,18 @@
 // Thread-safety: any thread, after UseTls.
 #pragma once
 
-#include <cstdint>
-#include <map>
-#include <string>
-
 #include "node/config/config.h"
+#include "replicator/health/renewal.h"
 
 namespace kembar {
 
-// As CertificateExpiries::files. It has the page's certificate, each agent-NAME.pem, and each
-// person-NAME.pem for which there is a person-NAME.crt. That is the part without the key, which
-// `init` leaves on the server. A certificate that is revoked, or of another CA, is left out.
+// Only the page's certificate. The page's own check reports a file that cannot be read.
+CertificateExpiries ExpiryOfPage(const PageConfig& page);
+
+// All but the CAs: the page's certificate, each agent-NAME.pem, and each person-NAME.pem for which
+// there is a person-NAME.crt. That is the part without the key, which kembar-certificates leaves on
+// the server. A certificate that is revoked, temporary, or of another CA, is left out.
 // So is one that cannot be read, and `unread` gets that error.
-std::map<std::string, int64_t> CertificateFileExpiries(const NodeConfig& config,
-                                                       Status* unread = nullptr);
+CertificateExpiries CertificateFileExpiries(const NodeConfig& config, Status* unread = nullptr);
 
 }  // namespace kembar

@@ -52,12 +52,23 @@ Status CheckCertificate(const NodeConfig& config) {
 
 // The CAs of the peers are known only after these have been asked.
 Status CheckRenewals(const NodeConfig& config, Status* unread) {
-  const std::vector<Alarm> alarms = WorstFirst(
-      RenewalAlarms({CertificateFileExpiries(config, unread), CaExpiriesInUse()}, WallUs()));
+  CertificateExpiries ends = CertificateFileExpiries(config, unread);
+  ends.ca_certificates = CaExpiriesInUse();
+  const std::vector<Alarm> alarms = WorstFirst(RenewalAlarms(ends, WallUs()));
   if (alarms.empty()) return {};
   const Status due(Code::kPrecondition, AlarmMsg(alarms.front()), AdviceOf(alarms.front()));
-  const bool is_own = alarms.front().Get(Field::kName).empty();  // otherwise it names a CA
+  const Condition is = alarms.front().condition;
+  const bool is_own = is == Condition::kRenewNow || is == Condition::kRenewSoon;
   return is_own ? due.Because(Cause::kCertificateExpired) : due;
+}
+
+Status CheckCertificateOfPage(const NodeConfig& config) {
+  Status checked = CheckPageCertificate(config.page);
+  if (checked.code() != Code::kPrecondition) return checked;
+  const std::optional<PublicCertificate> expired = ExpiryOfPage(config.page).of_page;
+  if (!expired) return checked;
+  return {Code::kPrecondition, checked.what(),
+          Msg("get a new certificate from its issuer: {}", {expired->issuer})};
 }
 
 // While a log is empty here, its members are not known. So on a node with several peers, only the
@@ -301,7 +312,7 @@ void AddNodeChecks(const NodeConfig& config, CheckRun* run) {
   add_one("port", {Awaited::kNode, config.listen}, [&config] { return CheckPort(config); });
   if (!config.page.listen.empty()) {
     add_one(Msg("certificate of the page").English(), {Awaited::kPath, config.page.certificate},
-            [&config] { return CheckPageCertificate(config.page); });
+            [&config] { return CheckCertificateOfPage(config); });
   }
   const Awaited data{Awaited::kPath, config.data};
   add_one(Msg("data directory").English(), data, [&config] { return CheckData(config); });

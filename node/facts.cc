@@ -172,7 +172,8 @@ NodeFacts NodeParts::Facts(Engine::Statuses logs, Asker asker) const {
   const MutexLock lock(&mutex);
   if (facts.store_error.empty()) facts.store_error = broken;
   facts.stopping = stopping;
-  facts.ends.files = certificate_files;
+  facts.ends.files = certificate_files.files;
+  facts.ends.of_page = certificate_files.of_page;
   return facts;
 }
 

@@ -389,7 +389,7 @@ void NodeParts::SettleEnds() {
 void NodeParts::CheckCertificates() {
   const std::shared_ptr<const NodeConfig> at = Current();
   web->TakeRenewedCertificate();
-  std::map<std::string, int64_t> ends = CertificateFileExpiries(*at);
+  CertificateExpiries ends = CertificateFileExpiries(*at);
   const MutexLock lock(&mutex);
   certificate_files = std::move(ends);
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "node/certificate_files.h"
 #include "node/chunk_bucket.h"
 #include "node/config/config.h"
 #include "node/erasure/erasure_runner.h"
@@ -95,7 +96,7 @@ struct NodeParts {
       std::make_shared<NodeConfig>(config);
   bool stopping GUARDED_BY(mutex) = false;
   std::string broken GUARDED_BY(mutex);                                // why the node must stop
-  std::map<std::string, int64_t> certificate_files GUARDED_BY(mutex);  // when each one ends
+  CertificateExpiries certificate_files GUARDED_BY(mutex);
 
   // In the order of their creation. They are destroyed in reverse order.
   std::optional<ListeningSocket> http_socket;

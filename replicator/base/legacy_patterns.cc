@@ -54,6 +54,8 @@ constexpr RewordedPattern kRewordedPatterns[] = {
      "clean-up {}: the oldest {} {row was|rows were} deleted in {}, to which nothing refers. The "
      "last good moment is {}, record {}"},
     {"confirm them, in the warm standby's directory", "confirm them, in the warm copy's directory"},
+    {"correct [page] in kembard.toml, or its certificate, and reload the node",
+     "correct [page] in kembard.toml, or its certificate; then"},
     {"disk space at the sites", "room at the sites"},
     {"disk space for WAL", "room for WAL"},
     {"documents are missing at every recovery point that was tried; the newest lacks {}",
@@ -496,6 +498,8 @@ constexpr RewordedPattern kRewordedPatterns[] = {
     {"{} responds, but refuses you: {}", "{} answers, but refuses you: {}"},
     {"{} still responded when it was invited, so nobody has agreed to a failover",
      "{} still answered when it was invited, so nobody has agreed to a failover"},
+    {"wait, because the site fetches what it lacks; if it lasts, check the data",
+     "wait, because the site fetches what it lacks; if it lasts"},
     {"{} {deletion is|deletions are} held back in the warm standby, because very many files were "
      "deleted at once",
      "{} {deletion is|deletions are} held back in the warm copy, because very many files were "

@@ -62,6 +62,7 @@ enum class Condition : uint8_t {
   kRevocationUnreadable,
   kConfigMistaken,
   kPageFault,
+  kPageCertificateExpires,
   kHookFailed,
   kUndelivered,
   kNotifySilent,

@@ -58,8 +58,16 @@ constexpr Row kUpkeepRows[] = {
         .Says(MsgPattern("the committee's page has a fault: {}"), {Field::kReason})
         .Means(MsgPattern(
             "The committee may not be able to open its page. The data is copied as usual."))
-        .Step(MsgPattern("correct [page] in kembard.toml, or its certificate; then"), At::kSite,
-              "systemctl reload kembard"),
+        .Step(MsgPattern("correct [page] in kembard.toml, or its certificate, and reload the node"),
+              At::kSite, "systemctl reload kembard"),
+    Row(kPageCertificateExpires, "page-certificate-ends", kWarning, Layer::kUpkeep)
+        .Says(MsgPattern("{}, the certificate of the committee's page, is valid only until {}, and "
+                         "must be renewed by its issuer: {}"),
+              {Field::kExamples, Field::kDate, Field::kDetails})
+        .Means(MsgPattern("Kembar has not made this certificate, and cannot renew it. Once it has "
+                          "expired, browsers refuse the page. The data is copied as usual."))
+        .Step(MsgPattern("get a new certificate from that issuer, and replace the files that "
+                         "[page] in kembard.toml names")),
     Row(kHookFailed, "hook-failed", kWarning, Layer::kUpkeep)
         .Says(MsgPattern("the program {} could not be notified of a change: {}"),
               {Field::kName, Field::kReason})
@@ -221,7 +229,7 @@ constexpr Row kUpkeepRows[] = {
                   "{} {file|files} of the warm standby {is|are} not as in the log, such as {}"),
               {Field::kNumber, Field::kDetails})
         .Means(kMeaningOfStandbySilent)
-        .Step(MsgPattern("wait, because the site fetches what it lacks; if it lasts"), At::kSite,
+        .Step(MsgPattern("wait, because the site fetches what it lacks; if it lasts, check the data"), At::kSite,
               "kembarctl verify{log}"),
     Row(kStandbyLeftOut, "standby-left-out", kWarning, Layer::kUpkeep)
         .Says(MsgPattern(

@@ -8,6 +8,12 @@
 
 namespace kembar {
 
+bool IsTemporaryCertificate(std::string_view person_name, int64_t valid_from_us,
+                            int64_t valid_until_us) {
+  return valid_until_us - valid_from_us < 365 * kDayUs && person_name != "operator" &&
+         person_name != "colleague";
+}
+
 // The alarms name a day, and not a number of days, so that they are still true after that day.
 std::vector<Alarm> RenewalAlarms(const CertificateExpiries& ends, int64_t now_us) {
   const auto is_due = [now_us](int64_t end_us) {
@@ -35,6 +41,10 @@ std::vector<Alarm> RenewalAlarms(const CertificateExpiries& ends, int64_t now_us
     if (!is_due(end_us)) continue;
     alarms.push_back({is_near(end_us) ? Condition::kCaExpires : Condition::kCaExpiresSoon,
                       {institution, day(end_us)}});
+  }
+  if (const auto& page = ends.of_page; page && is_near(page->expires_us)) {
+    alarms.push_back(
+        {Condition::kPageCertificateExpires, {page->file, day(page->expires_us), page->issuer}});
   }
   return alarms;
 }

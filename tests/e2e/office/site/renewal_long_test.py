@@ -85,6 +85,21 @@ class RenewalTest(InitCase):
                  lambda: ssl.get_server_certificate((host, int(port) + 42)) in jambi.read("page.pem"))
         jambi.sees("tebo", "tebo", "jambi")
 
+    def test_a_public_certificate_of_the_page_is_watched_in_its_last_week(self):
+        jambi = self.jambi
+
+        def issue(days):
+            self.shell(jambi, f"""openssl req -x509 -key page.pem -subj '/O=Public/CN=R 11' -days {days} >public
+                openssl pkey -in page.pem >>public; mv public page.pem""")
+            return run(program("kembard"), "--config", jambi.config_path, "--check")
+
+        checked = issue(6)
+        self.assertIn("its issuer: CN=R 11,O=Public", self.wait_alarms("jambi: page-certificate-ends"))
+        self.assertIn("CN=R 11,O=Public", " ".join(checked.out.split()))
+        self.assertNotIn("kembar-certificates", checked.out + self.tebo.ctl("status").out)
+        self.assertEqual(issue(8).code, 0)
+        self.wait_alarms()
+
     def test_the_authority_is_announced_at_both_sites_and_renewed_without_joining(self):
         self.let_authority_end(3)
         self.assertIn("authority of jambi.go.id", self.wait_alarms("jambi: authority-ends", "tebo: authority-ends"))

@@ -155,6 +155,10 @@ const std::map<Condition, NodeCause>& NodeCauses() {
        [](auto* node, auto*) { node->revocation_mistake = "line 31"; }},
       {Condition::kConfigMistaken, [](auto* node, auto*) { node->config_mistake = "log.id"; }},
       {Condition::kPageFault, [](auto* node, auto*) { node->page_fault = "page.pem"; }},
+      {Condition::kPageCertificateExpires,
+       [](auto* node, auto*) {
+         node->ends.of_page = PublicCertificate{"fullchain.pem", "CN=R11", kNow + 6 * kDayUs};
+       }},
       {Condition::kHookFailed, [](auto* node, auto*) { node->failed_hooks["/move"] = "late"; }},
       {Condition::kNoNotifier, [](auto* node, auto*) { node->no_notifier = true; }},
       {Condition::kUndelivered, [](auto* node, auto*) { node->undelivered = "e-mail to lpse"; }},
