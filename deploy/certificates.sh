@@ -34,7 +34,7 @@ directory has a site's files. Only site and authority always use the current dir
   authority.pem, authority.key    keep the key offline; give authority.pem to the other institution
   authorities.pem                 all CAs that are trusted here
   KIND-NAME.pem                   key and certificate in one file, for that machine or person alone
-  person-NAME.crt                 a certificate without its key; by it, the node watches when it expires
+  person-NAME.crt                 a certificate without its key: the site's record of who holds one
   page.pem                        the same for browsers; it signs itself, and needs no CA
 
 Example:
@@ -48,6 +48,7 @@ kembarctl: --tls-cert person-siti.pem --tls-ca authorities.pem, or KEMBAR_TLS_CE
 
 Once a year: sudo $self renew /DISK/authority.key
 Programs take the new files within seconds. It also renews the CA in its last two years.
+A person's certificate for less than 365 DAYS is neither watched nor renewed. The default is 90.
 
 renew --new-authority installs nothing until every other site trusts the new CA. Until then it says what is
 missing and exits with 1; type it again afterwards.
@@ -166,12 +167,40 @@ issue_time_of() {  # file
   utc_time "$(ssl x509 -in "$1" -noout -startdate | cut -d= -f2)"
 }
 
+expiry_of() {  # file
+  utc_time "$(ssl x509 -in "$1" -noout -enddate | cut -d= -f2)"
+}
+
+# The rule of replicator/health/renewal.h. Besides, what kembarctl uses on this server must not expire.
+is_temporary() {  # file, the person's name
+  [[ $2 != operator && $2 != colleague && $(expiry_of "$1") < $(utc_time "$(issue_time_of "$1") 365 days") ]] &&
+    ! grep -qsF "person-$2.pem" kembarctl.toml
+}
+
+# The files of this site's CA, and of those that it has replaced.
+own_cas() {
+  local file
+  for file in "$authority" "$former_authority" authority.pem.before-*; do [ ! -f "$file" ] || echo "$file"; done
+}
+
+# Prints nothing for a certificate of another site.
+issuer_of() {  # file
+  local ca
+  while read -r ca; do
+    (ssl verify -no_check_time -trusted "$ca" "$1") &>/dev/null || continue
+    key_id_of "$ca"
+    return
+  done < <(own_cas)
+}
+
 # proto/wire/revocations.h describes the lines.
 is_revoked() {  # file, the file of CAs (optional)
   local list=${2:-authorities.pem}
   grep -qsi revo "$list" || return 1
-  grep -qi "$(serial_of "$1")" "$list" || awk -v who="$(uri_of "$1")" -v issued="$(issue_time_of "$1")" '
-    sub(/.*revoked-name/, "") && tolower($1) == tolower(who) && $3 >= issued { found = 1 } END { exit !found }' "$list"
+  grep -qi "$(serial_of "$1")" "$list" ||
+    awk -v who="$(uri_of "$1")" -v issued="$(issue_time_of "$1")" -v issuer="$(issuer_of "$1")" '
+      { sub(/\r$/, "") } sub(/.*revoked-name/, "") && tolower($1) == tolower(who) && $3 >= issued &&
+        ($4 != "issuer" || tolower($5) == issuer) { found = 1 } END { exit !found }' "$list"
 }
 
 institution_of() {  # authority
@@ -294,7 +323,12 @@ revoke_file() {
   install_addition
   ! grep -qsF "/person-${name##*/person/}.pem" kembarctl.toml || ! is_revoked "person-${name##*/}.pem" ||
     echo "Warning: kembarctl on this server uses that certificate, and is now locked out (hint: $hint)" >&2
-  echo "Add this line to authorities.pem on every other machine, too:" >&2
+  if [[ -e kembard.toml && $name == "spiffe://$(institution_of "$authority" 2>/dev/null)"/* ]]; then
+    echo "The node sends this to the other sites, and kembarctl access names those that have not confirmed it." >&2
+    echo "Add this line to authorities.pem there, on a hub's other nodes, and on any server with only an agent:" >&2
+  else
+    echo "Add this line to authorities.pem on every other machine, too:" >&2
+  fi
   echo "$line"
 }
 
@@ -320,8 +354,23 @@ make_certificate() {  # kind, institution, name, days (optional)
   issue_certificate "$1" "$2" "$3" "$days"
   [ ! -e "$file" ] || is_signed_here "$file" || keep_copy "$file"
   put_in_place "$file"
-  [ "$1" != person ] || [ ! -e "person-$3.crt" ] || put_public_part "$file" "person-$3.crt"
+  [ "$1" != person ] || put_public_part "$file" "person-$3.crt"
   echo "made $file for spiffe://$2/$1/$3, valid for $days days"
+}
+
+# A person's certificate is usually issued beside the offline key, but the site must know of it.
+record_at_site() {  # institution, name
+  local record=$PWD/person-$2.crt
+  ! is_temporary "$record" "$2" || echo "It is for less than a year, so it is neither watched nor renewed."
+  [[ $(institution_of "$authority") == "$1" && ! . -ef $site_folder ]] || return 0
+  local authority=$site_folder/authority.pem
+  if [[ -e $site_folder/kembard.toml && -w $site_folder ]] && is_signed_here "$record"; then
+    cd "$site_folder"
+    put_public_part "$record" "person-$2.crt"
+    echo "recorded its public part as $site_folder/person-$2.crt"
+  elif [ ! -e kembard.toml ]; then
+    echo "Copy $record, which has no key, to $site_folder on the server. Until then, the site has no record of it."
+  fi
 }
 
 # No authority signs it, so its key opens nothing else. Some browsers refuse more than 825 days.
@@ -407,6 +456,7 @@ enter_issuing_folder() {
 }
 
 # Adds KIND/NAME of each certificate that can be renewed to `own`, and what people must know to `afterwards`.
+# The temporary ones are not renewed, and go to `temporary`.
 find_own_certificates() {  # institution
   local file uri kind name
   for file in {node,agent,person}-*.pem person-*.crt; do
@@ -415,11 +465,16 @@ find_own_certificates() {  # institution
     [[ $file == *.pem ]] || [ ! -e "${file%.crt}.pem" ] || continue
     kind=${file%%-*} name=${file#*-} name=${name%.*}
     [ -r "$file" ] || fail "$file cannot be read (hint: type the command with sudo)"
+    [[ ! -e ${file%.pem}.crt ]] || ! is_revoked "$file" || file=${file%.pem}.crt  # it may be of a later one
     uri=$(uri_of "$file") || uri=
     if [ "$uri" != "spiffe://$1/$kind/$name" ] || ! is_signed_here "$file"; then
       afterwards+=("$file was not renewed, because it is not $kind/$name of this CA.")
     elif [ "$kind" = person ] && is_revoked "$file"; then
-      afterwards+=("$file was not renewed, because it is revoked.")
+      afterwards+=("person-$name.pem was not renewed, because it is revoked.")
+    elif [ "$kind" = person ] && is_temporary "$file" "$name"; then
+      temporary+=("spiffe://$1/person/$name")
+      afterwards+=("person-$name.pem was not renewed, because it is for less than a year, until $(expiry_of "$file").")
+      [ -z "$revoke_old" ] || afterwards+=("It is now revoked. If that person still needs it, issue a new one.")
     else
       own+=("$kind/$name")
       [[ $file == *.pem ]] || afterwards+=("Give $PWD/person-$name.pem to that person, and delete it here.")
@@ -435,7 +490,7 @@ renew() {  # key
   [ -r "$1" ] || fail "$1 cannot be read (hint: attach the offline disk, and give the key's path; $if_key_is_lost)"
   authority_key=$1
   find_authority
-  local institution name own=() afterwards=()
+  local institution name own=() temporary=() afterwards=()
   institution=$(institution_of "$authority")
   find_own_certificates "$institution"
   [ ${#own[@]} -gt 0 ] || fail "$PWD has no certificate that $1 has signed (hint: is this the disk of another site?)"
@@ -519,7 +574,8 @@ case ${1:-} in
       fail "authority.key is not here (hint: $self authority $2)"
     fi
     find_authority
-    make_certificate "$1" "$2" "$3" "${4:-}" ;;
+    make_certificate "$1" "$2" "$3" "${4:-}"
+    [ "$1" != person ] || record_at_site "$2" "$3" ;;
   page)
     [ $# -ge 2 ] || { usage >&2; exit 2; }
     for host in "${@:2}"; do [[ $host =~ ^[A-Za-z0-9.:_-]+$ ]] || fail "$host is not the name or the address of a server"; done

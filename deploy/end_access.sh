@@ -8,18 +8,18 @@
 kembarctl=$here/kembarctl
 [ -x "$kembarctl" ] || kembarctl=${KEMBAR_BIN:+$KEMBAR_BIN/}kembarctl
 reissue="sudo $self renew --revoke-old /DISK/authority.key"
-rights_file=''
+rights_file='' is_hub=''
 
 ask_kembarctl() {  # a step of tools/kembarctl/certificate_steps.cc
   "$kembarctl" --certificates "$@" </dev/null || fail "nothing was changed, because kembarctl could not check it"
 }
 
-# Sets `rights_file`, and fails if a change here would not reach the node.
+# Sets `rights_file` and `is_hub`, and fails if a change here would not reach the node.
 find_files_of_node() {
   [ -e kembard.toml ] || return 0
   local trusted
   ask_kembarctl files "$PWD" >"$work/files"
-  { read -r trusted; read -r rights_file; } <"$work/files"
+  { read -r trusted; read -r rights_file; read -r is_hub || true; } <"$work/files"
   [ "$trusted" -ef authorities.pem ] ||
     fail "the node reads $trusted, not $PWD/authorities.pem (hint: make the latter a symbolic link to it)"
 }
@@ -88,22 +88,46 @@ full_name() {
     fi
     name=person/$name
   fi
-  [[ $name == */*/* ]] || name=$(own_institution)/$name
+  [[ $name == */*/* ]] || name=$institution/$name
   [[ $name =~ ^[A-Za-z0-9._-]{1,200}/(node|agent|person)/[A-Za-z0-9._-]{1,200}$ ]] ||
     fail "$1 is neither a file nor a name (hint: $forms)"
   [ -e "$work/${name%%/*}.ca" ] || fail "no CA of ${name%%/*} is trusted here (hint: kembarctl access lists them)"
   echo "spiffe://$name"
 }
 
+# Each site of an institution has these names, from a CA of its own.
+is_name_of_init() {  # URI
+  local name=${1#"spiffe://$institution/"}
+  [[ ${name,,} =~ ^(person/(operator|colleague)|agent/(spse|drill))$ || ($name == node/* && -e node-${name#*/}.pem) ]]
+}
+
+# The key IDs of this site's CAs that are trusted here.
+own_key_ids() {
+  local ca trusted
+  trusted=$(tr -d '\r\0' <"$work/before")
+  while read -r ca; do
+    [[ $(institution_of "$ca" 2>/dev/null) != "$institution" || $trusted != *"$(ssl x509 -in "$ca")"* ]] ||
+      key_id_of "$ca"
+  done < <(own_cas) | sort -u
+}
+
 # Adds `names` to the draft. Releases up to 0.7.0 know only serial numbers, so those of the files here are added too.
-draft_revocations() {
-  local name file
-  for name in "${names[@]}"; do draft_line "# revoked-name $name issued-until $issued_until"; done
+draft_revocations() {  # not empty if the command came from another site, whose CA it must cover
+  local name file id issuers=''
+  [ -n "$1" ] || issuers=$(own_key_ids)
+  for name in "${names[@]}"; do
+    if [ -n "$issuers" ] && is_name_of_init "$name"; then
+      for id in $issuers; do draft_line "# revoked-name $name issued-until $issued_until issuer $id"; done
+    else
+      draft_line "# revoked-name $name issued-until $issued_until"
+    fi
+  done
   for file in *.pem *.crt *.pem.before-*; do
     name=$(uri_of "$file") && [[ " ${names[*],,} " == *" ${name,,} "* ]] || continue
     [[ ! $(issue_time_of "$file") > $(utc_time now) ]] ||
       fail "$file was issued in the future (hint: correct the clock; or revoke that file, and delete it)"
-    [[ $(issue_time_of "$file") > $issued_until ]] || draft_line "revoked $name $(serial_of "$file")"
+    ! is_revoked "$file" "$work/next" || grep -qi "$(serial_of "$file")" "$work/next" ||
+      draft_line "revoked $name $(serial_of "$file") # also-by-name"
   done
 }
 
@@ -113,15 +137,62 @@ await_next_second() {
   sleep 0.1  # openssl reads a coarser clock
 }
 
-say_revoked() {  # not empty if the command came from another site
+print_revoke() {  # where, URIs...
+  [ $# -gt 1 ] || return 0
+  printf '\n%s\n  sudo %s revoke' "$1" "$self"
+  shift
+  printf ' %s \\\n   ' "${@#spiffe://}"
+  echo " --issued-until $issued_until"
+}
+
+say_stored() {
   echo "The revocation is in $PWD/authorities.pem."
   say_effect
-  if [ -n "$1" ]; then echo "Other machines are not changed. Each site must run the same command."; return; fi
-  echo
-  echo "Other machines accept these certificates until they revoke them too. Run at each other site:"
-  printf '  sudo %s revoke' "$self"
-  printf ' %s \\\n   ' "${names[@]#spiffe://}"
-  echo " --issued-until $issued_until"
+}
+
+# The node sends the revocations of its own institution, and kembarctl prints a command for each member that cannot
+# take them. This adds the machines that the node does not know. An agent accepts only nodes, so it needs no other name.
+say_who_else_must_revoke() {  # not empty if the server has new keys
+  local name unsent=() unlinked=() where="If a server runs only an agent, run there:"
+  [ -z "$is_hub" ] || where="If the hub has other nodes, run on each of them:"
+  for name in "${names[@]}"; do
+    if [[ ! -e kembard.toml || $name != spiffe://$institution/* ]]; then
+      unsent+=("$name")
+    elif [[ $name == */node/* ]] || { [ -n "$is_hub" ] && ! { [ -n "$1" ] && is_name_of_init "$name"; }; }; then
+      unlinked+=("$name")
+    fi
+  done
+  if [ ${#unsent[@]} -lt ${#names[@]} ]; then
+    echo
+    "$kembarctl" --certificates confirmations "$PWD" </dev/null ||
+      echo "Warning: it is not known whether the other sites have the revocation (hint: sudo kembarctl access)"
+  fi
+  print_revoke "Other machines accept these certificates until they revoke them too. Run at each other site:" \
+    ${unsent[@]+"${unsent[@]}"}
+  print_revoke "$where" ${unlinked[@]+"${unlinked[@]}"}
+  [[ -z $is_hub || -z $1 ]] || cat <<TEXT
+
+A hub's nodes share their CA and their names, so they now refuse each other's kembarctl. Run this on every node:
+  $reissue
+When all of them have done so, run this on each, even on the first:
+  sudo $self renew /DISK/authority.key
+TEXT
+}
+
+# What the operator must know of a name before he agrees.
+describe_name() {  # URI
+  local people
+  if [[ $1 != spiffe://$institution/* ]]; then
+    echo "    A new certificate of this name works here again, as after that institution's yearly renewal."
+    echo "    To refuse the name for good, begin ${rights_file:-the access.toml of the node} with these lines:"
+    printf '      %s\n' '[[caller]]' "who = \"$1\"" 'may = []'
+  elif ! grep -qiF "revoked $1 " "$work/next"; then
+    people=$(find . -maxdepth 1 -name 'person-*.crt' | sed 's|^./person-||; s|.crt$||' | sort | paste -sd ' ')
+    echo "    This site has no record of that name, so check the spelling. Its people are: ${people:-none}"
+  elif grep -qF "$1 issued-until $issued_until issuer" "$work/next" &&
+    [ "$(grep -c 'BEGIN CERT' "$work/$institution.ca")" -gt 1 ]; then
+    echo "    This covers only this site's CA. To cover all CAs of $institution, add --issued-until $issued_until"
+  fi
 }
 
 refuse_lockout_of_member() {  # URI of a node, whether the time was given
@@ -139,7 +210,8 @@ refuse_lockout_of_member() {  # URI of a node, whether the time was given
 }
 
 revoke_names() {  # names...
-  local names=() name file given=$issued_until hint="this replaces its keys, and revokes the old ones: $reissue"
+  local names=() name file institution given=$issued_until
+  local hint="this replaces its keys, and revokes the old ones: $reissue"
   if [ -n "$given" ]; then
     [ "$(utc_time "$given" 2>/dev/null)" = "$given" ] || fail "$given is not a time such as $(utc_time now)"
     [[ $given < $(utc_time '1 hour') ]] || fail "$given is in the future (hint: compare the clocks of the sites)"
@@ -148,13 +220,14 @@ revoke_names() {  # names...
   enter_site_folder
   begin_draft
   split_authorities
+  institution=$(own_institution)
   for name; do
     name=$(full_name "$name")
     names+=("$name")
   done
   find_files_of_node
   issued_until=${given:-$(utc_time now)}
-  draft_revocations
+  draft_revocations "$given"
   refuse_own_lockout "$hint"
   for name in "${names[@]}"; do [[ $name != */node/* ]] || refuse_lockout_of_member "$name" "$given"; done
   echo "These lose access, with every certificate that was issued until $issued_until:"
@@ -162,8 +235,7 @@ revoke_names() {  # names...
     echo "  $name"
     [ "$(readlink "person-${name##*/}.pem")" != person-operator.pem ] ||
       echo "    This installer also had the server's own keys, which keep working until: $reissue"
-    [ -n "$given" ] || grep -qiF "revoked $name " "$work/next" ||
-      echo "    No certificate of this name is in $PWD, so check the spelling."
+    [ -n "$given" ] || describe_name "$name"
   done
   for file in agent-*.pem; do
     ! loses_access "$file" || echo "Warning: this server's $file stops working until you run: sudo $self renew"
@@ -171,7 +243,8 @@ revoke_names() {  # names...
   confirm "Revoke them?"
   install_draft
   await_next_second
-  say_revoked "$given"
+  say_stored
+  [ -n "$given" ] || say_who_else_must_revoke ''
 }
 
 # ---- renew --revoke-old --------------------------------------------------------------------------------------------
@@ -235,13 +308,13 @@ reissue_and_revoke() {
   begin_draft
   find_files_of_node
   plan_operator
-  names+=("${own[@]/#/spiffe://$institution/}")
+  names+=("${own[@]/#/spiffe://$institution/}" ${temporary[@]+"${temporary[@]}"})
   issued_until=$(utc_time now)
-  draft_revocations
+  draft_revocations ''
   refuse_forgotten_copy
-  echo "This gives the server new keys. These names lose access with every certificate issued so far:"
+  echo "This gives the server new keys. These names lose access with every certificate that it has issued so far:"
   printf '  %s\n' "${names[@]}"
-  echo "Any other machine or person that uses one of these names is refused here until it has a new certificate."
+  echo "Any other machine or person that uses one of these certificates is refused until it has a new one."
   confirm "Reissue and revoke?"
   await_next_second
   staged=$(mktemp -d "$PWD/.kembar-new-XXXXXXXX")
@@ -266,7 +339,8 @@ reissue_and_revoke() {
     [[ $name == *person-operator.* || $name == *"${installer##*/}"* && -n $installer ]] || echo "$name"
   done
   echo "Keep authority.key offline. Whoever has a copy of it can still issue certificates that work."
-  say_revoked ''
+  say_stored
+  say_who_else_must_revoke 1
 }
 
 # ---- CAs -----------------------------------------------------------------------------------------------------------
@@ -288,8 +362,9 @@ draft_without_cas() {
   printf '%s\n' "$text" >"$work/next"
   [[ $institution =~ $plain && $kept != *" $institution "* ]] || return 0
   is_last=1 uri="spiffe://${institution//./\\.}/[a-z0-9/._-]+"
-  LC_ALL=C sed -i -zE -e "s~(# *)?revoked-name $uri issued-until [0-9TZ:-]+~~Ig" \
-    -e "s~revo[a-z]*[^a-z0-9]+${uri}([^a-z0-9#-]+(serial[:= ]*)?[0-9a-fx:]+)?~~Ig" "$work/next"
+  LC_ALL=C sed -i -zE -e "s~(# *)?revoked-name $uri issued-until [0-9TZ:-]+( issuer [0-9a-f]+)?~~Ig" \
+    -e "s~(# *)?ignore-received $uri +[0-9a-fTZ:-]+~~Ig" \
+    -e "s~revo[a-z]*[^a-z0-9]+${uri}([^a-z0-9#-]+(serial[:= ]*)?[0-9a-fx:]+)?( # also-by-name)?~~Ig" "$work/next"
 }
 
 # A node takes a file without its own CA for half written, and goes on trusting the earlier CAs.

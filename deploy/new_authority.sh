@@ -198,7 +198,7 @@ renew_with_new_authority() {  # receipt (optional)
   enter_site_folder
   [ -r authority.pem ] && [ -r kembard.toml ] ||
     fail "$PWD lacks authority.pem or kembard.toml (hint: type the command on the server of the node)"
-  local institution node listen peers own=() afterwards=() give_up=0
+  local institution node listen peers own=() temporary=() afterwards=() give_up=0
   institution=$(institution_of authority.pem)
   rm -rf "$pending.draft"  # of a run that was interrupted
   if [ ! -d "$pending" ] && (find_authority) 2>/dev/null; then

@@ -2,7 +2,8 @@
 // certificate_steps.cc — what kembar-certificates needs from the node's own code before it ends
 // somebody's access. The steps only print, and are no public interface.
 //
-// - files DIR: the paths of the node's CAs and of its rights, one on each line.
+// - files DIR: the paths of the node's CAs and of its rights, one on each line. At a hub, the
+//   line "hub" follows.
 // - members DIR INSTITUTION FILE: a line NAME|INSTITUTION|EFFECT for each other member. EFFECT
 //   is what the CAs in FILE would do to it: accepted, refused or unknown.
 // - without-rights DIR INSTITUTION: access.toml without that institution.
@@ -12,6 +13,7 @@
 #include <algorithm>
 
 #include "node/service/clock.h"
+#include "node/config/role.h"
 #include "node/service/files.h"
 #include "replicator/base/join.h"
 #include "replicator/text/texts.h"
@@ -112,8 +114,10 @@ Result<std::string> OutputOfCertificateStep(const std::vector<std::string>& word
     return Status(Code::kInvalid,
                   Msg("kembar-certificates and kembarctl are of different releases"));
   ASSIGN_OR_RETURN(const office::SiteAccess site, office::ReadSiteAccess(words[1]));
-  if (is("files", 1)) return site.node.tls.authorities + "\n" + site.node.access + "\n";
   if (is("confirmations", 1)) return AwaitConfirmations(site);
+  if (is("files", 1)) {
+    return site.node.tls.authorities + "\n" + site.node.access + (site.hub ? "\nhub\n" : "\n");
+  }
   return is("members", 3) ? EffectOnMembers(site, words[2], words[3])
                           : RightsWithout(site, words[2]);
 }

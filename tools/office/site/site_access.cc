@@ -9,6 +9,7 @@
 #include <future>
 #include <map>
 
+#include "node/config/role.h"
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
@@ -102,6 +103,7 @@ Result<SiteAccess> ReadSiteAccess(const std::string& dir) {
   ASSIGN_OR_RETURN(const Identity self,
                    ClaimedIdentity(certificate).Prepend(Msg::Plain(site.node.tls.certificate)));
   site.institution = self.institution;
+  site.hub = IsHubFor(site.node, kEveryLog);
   site.cas = ListCas(site.ca_bundle);
   if (!site.node.access.empty()) site.rules = AccessRules::Load(site.node.access);
   return site;

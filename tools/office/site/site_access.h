@@ -27,6 +27,7 @@ struct SiteAccess {
   std::string ca_bundle;  // as PEM
   std::vector<TrustedCa> cas;
   Result<AccessRules> rules = AccessRules();
+  bool hub = false;  // it is nothing but a hub
 };
 // kNotFound: `dir` has no node. kPrecondition: the node has no TLS.
 Result<SiteAccess> ReadSiteAccess(const std::string& dir);

@@ -144,12 +144,23 @@ class EndAccessTest(unittest.TestCase):
         self.install()
         keys = ["budi.pem", *self.keys_of("tebo")]
         self.assert_accepted(keys, tebo, jambi)
-        for line in (REVOKE_BUDI, REISSUE):
-            agree(jambi, command_in(agree(tebo, line)))
+        self.assertNotRegex(agree(tebo, REVOKE_BUDI), "spelling|kembar-certificates revoke")
+        agree(tebo, REISSUE)
         agree(tebo, printed(RUNBOOK, "kembarctl rotate-keys *"), "tebo")
         self.assert_refused(keys, tebo, jambi)
         self.assert_accepted([f"/mnt/tebo/etc/person-{name}.pem" for name in ("colleague", "agus")], tebo, jambi)
         self.assert_office_is_well(tebo)
+
+    def test_the_successor_is_recorded_and_renewed(self):
+        jambi = self.jambi
+        self.install()
+        issue = printed(RUNBOOK, "kembar-certificates person *", NAME="wulan")
+        jambi.type(f"cd offline-jambi; {issue}; kembar-certificates person jambi.go.id guest 30")
+        self.assertRegex(jambi.type("kembarctl access"), "(?s)guest.*wulan")
+        said = jambi.type("kembar-certificates renew offline-jambi")
+        self.assertIn("Give /etc/kembar/person-wulan.pem to that person", said)
+        self.assertRegex(said, r"person-guest.pem was not renewed.* until \d{4}-")
+        self.assert_accepted(["/mnt/jambi/etc/person-wulan.pem"], self.tebo, jambi)
 
     def test_the_installer_leaves_while_the_mirror_has_0_7_0(self):
         tebo, jambi = self.tebo, self.jambi

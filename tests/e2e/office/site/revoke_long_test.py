@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: long
 """`revoke NAME` and `distrust INSTITUTION`: what they end, what they keep, and what they refuse."""
+import os
 import pathlib
 import re
 import shutil
@@ -41,6 +42,33 @@ class RevokeTest(AccessCase):
             self.assertIn("nothing was changed", self.type(tebo, words, answer, code=1))
         self.assertEqual(files_of(tebo), before)
 
+    def test_what_revoke_says_of_a_name(self):
+        def asked(name):
+            return self.type(self.tebo, f"revoke {name}", "no", code=1)
+
+        os.remove(self.tebo.folder + "/" + os.path.basename(self.issue("wulan", "person-wulan.pem")))
+        self.assertNotIn("spelling", asked("person/wulan"))
+        self.assertIn("check the spelling. Its people are: colleague operator wulan", asked("person/wulam"))
+        said = self.type(self.tebo, f"revoke {self.theirs}/person/colleague --yes")
+        self.assertIn("works here again", said)
+        self.type(self.jambi, "renew")
+        renewed = f"{self.jambi.folder}/person-colleague.pem"
+        self.assertTrue(self.reads(self.tebo, renewed))
+        entry = re.search(r"(?s)\[\[caller.*?may = \[]\n", said)[0]
+        self.tebo.write("access.toml", entry + self.tebo.read("access.toml"))
+        wait_for("the refusal", lambda: not self.reads(self.tebo, renewed, 3))
+
+    def test_new_keys_revoke_the_names_of_init_only_for_their_ca(self):
+        self.type(self.tebo, f"person {self.ours} budi 365")
+        guest = self.issue("guest", "guest.pem")
+        self.assertIn("It is now revoked", self.type(self.tebo, "renew --revoke-old --yes"))
+        lines = re.findall(r"revoked-name \S+/(\w+) issued-until \S+( issuer)?", self.tebo.read("authorities.pem"))
+        self.assertEqual({name for name, issuer in lines if not issuer}, {"budi", "guest"})
+        self.assertEqual(len(lines), 7)
+        for server in (self.tebo, self.jambi):
+            wait_for("the refusal", lambda at=server: not self.reads(at, guest, 3))
+            self.assertTrue(self.reads(server, f"{self.tebo.folder}/person-budi.pem"))
+
     def test_a_name_and_then_an_institution(self):
         self.a_name(self.tebo, self.jambi)
         self.an_institution(self.tebo, self.jambi)
@@ -50,10 +78,9 @@ class RevokeTest(AccessCase):
         self.issue("budi", "second.pem")
         said = self.type(tebo, "revoke person/budi", "yes")
         shutil.copy(forgotten, f"{tebo.folder}/person-budi.pem")
-        self.assertIn("person-budi.pem was not renewed", self.type(tebo, "renew"))
+        self.assertIn("person-budi.pem was not renewed, because it is revoked", self.type(tebo, "renew"))
         reissued = self.issue("budi", "third.pem")
-        self.assertTrue(self.reads(jambi, forgotten))
-        self.type(jambi, re.search(r"(?m)^ +sudo kembar-certificates ((?:.*\\\n)*.*)", said)[1], "yes")
+        self.assertNotRegex(said, "spelling|kembar-certificates revoke")
         for server in (tebo, jambi):
             wait_for("the refusal", lambda at=server: not self.reads(at, forgotten, 3))
             self.assertTrue(self.reads(server, reissued))
