@@ -95,7 +95,7 @@ struct NodeParts {
   std::shared_ptr<const NodeConfig> current GUARDED_BY(mutex) =
       std::make_shared<NodeConfig>(config);
   bool stopping GUARDED_BY(mutex) = false;
-  std::string broken GUARDED_BY(mutex);                                // why the node must stop
+  std::string broken GUARDED_BY(mutex);  // why the node must stop
   CertificateExpiries certificate_files GUARDED_BY(mutex);
 
   // In the order of their creation. They are destroyed in reverse order.

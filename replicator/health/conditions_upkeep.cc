@@ -229,8 +229,9 @@ constexpr Row kUpkeepRows[] = {
                   "{} {file|files} of the warm standby {is|are} not as in the log, such as {}"),
               {Field::kNumber, Field::kDetails})
         .Means(kMeaningOfStandbySilent)
-        .Step(MsgPattern("wait, because the site fetches what it lacks; if it lasts, check the data"), At::kSite,
-              "kembarctl verify{log}"),
+        .Step(
+            MsgPattern("wait, because the site fetches what it lacks; if it lasts, check the data"),
+            At::kSite, "kembarctl verify{log}"),
     Row(kStandbyLeftOut, "standby-left-out", kWarning, Layer::kUpkeep)
         .Says(MsgPattern(
                   "the warm standby lacks {} {part|parts} that its server refused, such as {}"),

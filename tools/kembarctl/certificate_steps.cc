@@ -12,8 +12,8 @@
 //   for those that have a link.
 #include <algorithm>
 
-#include "node/service/clock.h"
 #include "node/config/role.h"
+#include "node/service/clock.h"
 #include "node/service/files.h"
 #include "replicator/base/join.h"
 #include "replicator/text/texts.h"
