@@ -9,6 +9,7 @@
 #include "node/engine/engine.h"
 #include "node/objects/bucket.h"
 #include "node/service/log.h"
+#include "replicator/base/escape.h"
 #include "replicator/base/msg.h"
 
 namespace kembar {
@@ -57,6 +58,22 @@ Result<std::unique_ptr<BlobStore>> OpenChunksOf(const NodeConfig& config, BlobSt
   made->Start();
   *packs = made;
   return blobs;
+}
+
+// A node that starts without a folder makes a new one, and can then take no other. One that has
+// left the bucket has its packs on the disk.
+Status CheckNoFolderWaits(const NodeConfig& config, ObjectStore* bucket) {
+  std::error_code error;
+  if (!std::filesystem::is_empty(config.data + "/blobs" + kPacksFolder, error) && !error) return {};
+  ASSIGN_OR_RETURN(const std::string folder, FindFolderOfNode(config.name, bucket));
+  if (folder.empty()) return {};
+  return Status(
+             Code::kPrecondition,
+             Msg("the bucket has the documents of an earlier server of {}. Take its folder before "
+                 "the node starts, or all documents are sent over the network again",
+                 {config.name}))
+      .Fix("sudo kembard --config " + ShellWord(config.file) + " --take-bucket " +
+           ShellWord(folder));
 }
 
 }  // namespace
@@ -133,7 +150,8 @@ Status CheckChunkBucket(const NodeConfig& config) {
   ASSIGN_OR_RETURN(const auto bucket, OpenBucket(config.blobs.bucket, kNodeRequests));
   ASSIGN_OR_RETURN(const auto claim, BucketClaim::Open(config.data, config.name, bucket.get()));
   RETURN_IF_ERROR(claim->Check());
-  return TryBucket(bucket.get());
+  RETURN_IF_ERROR(TryBucket(bucket.get()));
+  return claim->made() ? Status() : CheckNoFolderWaits(config, bucket.get());
 }
 
 }  // namespace kembar

@@ -76,6 +76,17 @@ Status CheckNoBucket(const std::string& data) {
               "--leave-bucket")};
 }
 
+Result<std::string> FindFolderOfNode(const std::string& node, ObjectStore* bucket) {
+  std::pair<int64_t, std::string> newest = {INT64_MIN, ""};
+  RETURN_IF_ERROR(bucket->List(kOwners, [&](const ObjectInfo& token) {
+    const std::string folder = token.name.key.substr(token.name.key.find('/') + 1);
+    if (token.newest && folder.substr(folder.find('-') + 1) == node && CheckObjectKey(folder).ok())
+      newest = std::max(newest, std::pair(token.modified_us, folder));
+    return Status();
+  }));
+  return newest.second;
+}
+
 Result<std::unique_ptr<BucketClaim>> BucketClaim::Open(const std::string& data,
                                                        const std::string& node,
                                                        ObjectStore* bucket) {

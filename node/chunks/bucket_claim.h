@@ -42,6 +42,9 @@ Result<PackId> PackOfKey(const std::string& key);
 // kPrecondition: packs of this data directory are in a bucket, so it cannot do without one.
 Status CheckNoBucket(const std::string& data);
 
+// The folder that a node of this name has used last. Empty: the bucket has none.
+Result<std::string> FindFolderOfNode(const std::string& node, ObjectStore* bucket);
+
 class BucketClaim {
  public:
   // Sends no request. `bucket` must outlive the result. kCorrupt: DATA/bucket is damaged.

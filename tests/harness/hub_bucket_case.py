@@ -139,6 +139,8 @@ class BucketOfHub(DocumentsCase):
         hub.kill9()
         shutil.rmtree(hub.data)
 
+        self.assertIn(f"--take-bucket {folder}", kembard(hub, "--check").out)
+        self.assertNotIn("--take-bucket", kembard(other, "--check").out)
         taken = kembard(hub, "--take-bucket", folder)
         self.assertEqual(taken.code, 0, str(taken))
         hub.start()

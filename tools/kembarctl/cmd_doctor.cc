@@ -302,6 +302,17 @@ class Doctor : public std::enable_shared_from_this<Doctor> {
         if (check.program == better.program && check.what == better.what) check = better;
       }
     }
+    // A node that starts before the command for its bucket gives its folder there up.
+    const auto has_command_for_bucket = [](const CheckResult& check) {
+      return check.program == "kembard" && check.what == "bucket" &&
+             !check.result.command().empty();
+    };
+    if (std::ranges::any_of(*checks, has_command_for_bucket)) {
+      for (CheckResult& check : *checks) {
+        if (check.program == "kembard" && check.what == "running")
+          check.result = check.result.WithHint({});
+      }
+    }
     if (!run_.HasEnded(source_) || !departure_)
       return run_.HasEnded(diagnosis_) ? in_postgres_ : std::vector<LocalFault>();
     std::erase_if(*checks, [](const CheckResult& check) {

@@ -49,9 +49,12 @@ class HubLostTest(ProvinceCase):
             wait_for("the office to miss its hub", lambda one=office: one.status(one.name)["state"] != "protected")
 
     def take_bucket_and_start(self):
-        words = printed(PAGE, "kembard * --take-bucket FOLDER", {"/etc/kembar": self.hub.folder}).split()[1:]
-        folder = re.search(r"\b[0-9a-f]+-hub\b", run(program("kembard"), *words).err)[0]
-        done = run(program("kembard"), *words[:-1], folder)
+        said = self.at_hub(*printed(PAGE, "kembarctl doctor").split()[1:], "--dir", self.hub.folder).out
+        self.assertNotIn("systemctl", said)
+        folder = re.search(r"\b[0-9a-f]+-hub\b", said)[0]
+        line = printed(PAGE, "kembard * --take-bucket FOLDER", {"/etc/kembar": self.hub.folder}, FOLDER=folder)
+        self.assertIn(line, said.partition("Next:")[2])
+        done = run(program("kembard"), *line.split()[1:])
         self.assertEqual(done.code, 0, str(done))
         self.hub.start()
 
