@@ -283,6 +283,7 @@ Status NodeParts::StartServer() {
       .node = config.name,
       .address = address,
       .peers = std::bind_front(&Links::Peers, links.get()),
+      .config = std::bind_front(&NodeParts::Current, this),
       .state = std::bind_front(&NodeParts::State, this),
       .collect = [this](Engine::Statuses logs) { return Collect(std::move(logs), Asker::kCaller); },
       .raise = std::bind_front(&SourceTracker::RaiseFor, sources.get()),

@@ -32,6 +32,15 @@ Status CheckLogPattern(const std::string& log) {
 constinit const ConfigRange kLogIds{.text = "a list of log ids, or `[\"*\"]`",
                                     .check = CheckLogPattern};
 
+Status CheckHubNode(const std::string& text) {
+  const size_t sign = text.find('=');
+  if (sign != text.npos && kValidName.check(text.substr(0, sign)).ok() &&
+      kDial.check(text.substr(sign + 1)).ok())
+    return {};
+  return {Code::kInvalid, Msg("\"{}\" is not NAME=HOST:PORT", {text}),
+          Msg("write e.g. \"hub1=10.3.0.5:7401\"")};
+}
+
 Status CheckProgram(const std::string& text) {
   if (text.starts_with('/')) return {};
   return {Code::kInvalid, Msg("{} does not begin with /", {Quoted(text)})};
@@ -171,7 +180,11 @@ std::vector<ConfigKey> MirrorKeys(NodeConfig* c) {
           {"logs_per_peer", &c->logs_per_peer, Between(1, 100'000),
            "how many logs of one peer this node mirrors; beyond, new ones are refused"},
           {"hub_for", &c->hub_for, kLogIds,
-           "logs whose SPSE cannot run here; empty: all, if the files are those of `init --hub`"}};
+           "logs whose SPSE cannot run here; empty: all, if the files are those of `init --hub`"},
+          {"hub_nodes",
+           &c->hub_nodes,
+           {.text = "a list of `\"NAME=HOST:PORT\"`", .check = CheckHubNode},
+           "all nodes of this hub, in the same order on each of them"}};
 }
 
 Status CheckBlobsStore(const std::string& store) {
@@ -262,6 +275,20 @@ Status ReadLimits(const ConfigSection& section, NodeConfig* config) {
                        Msg("raise silence_ms or lower heartbeat_ms"));
 }
 
+// Each of these mistakes would leave a node unwatched.
+Status CheckHubNodes(const ConfigSection& section, const NodeConfig& config) {
+  std::set<std::string> seen;
+  for (const auto& [name, address] : HubNodesOf(config)) {
+    for (const std::string& word : {name, address}) {
+      if (!seen.insert(word).second)
+        return section.Error("hub_nodes", Msg("node {} is named twice", {word}));
+    }
+  }
+  if (seen.empty() || seen.contains(config.name)) return {};
+  return section.Error("hub_nodes", Msg("lacks this node"),
+                       Msg("add {}", {Quoted(config.name + "=" + config.address)}));
+}
+
 Status FindMistakes(const ConfigFile& toml, const NodeConfig& config) {
   ConfigMistakes mistakes;
   const auto check_log = [&mistakes](const ConfigSection& section, const char* key,
@@ -306,6 +333,7 @@ Result<NodeConfig> ParseConfig(std::string_view text, const std::string& file) {
       ReadEach(toml.All("hook"), HookKeys, "program", &HookConfig::program, &config.hooks));
   RETURN_IF_ERROR(ReadLimits(toml.One("limits"), &config));
   RETURN_IF_ERROR(toml.One("mirror").Read(MirrorKeys(&config)));
+  RETURN_IF_ERROR(CheckHubNodes(toml.One("mirror"), config));
   RETURN_IF_ERROR(ReadBlobs(toml.One("blobs"), file, &config.blobs));
   RETURN_IF_ERROR(ReadPage(toml.One("page"), file, &config.page));
   RETURN_IF_ERROR(toml.One("tls").Read(TlsKeysOf(&config)));
@@ -347,7 +375,16 @@ std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next) 
       NodeTables(&before), NodeTables(next),
       {"node.disk_reserve", "node.log_level", "node.scrub_every_s", "node.release_wait_s",
        "limits.checkpoint_ms", "limits.source_silence_s", "limits.stop_ms", "mirror.accept_logs",
-       "mirror.hub_for", "blobs.local_room", "blobs.upload_after_s", "page"});
+       "mirror.hub_for", "mirror.hub_nodes", "blobs.local_room", "blobs.upload_after_s", "page"});
+}
+
+std::vector<std::pair<std::string, std::string>> HubNodesOf(const NodeConfig& config) {
+  std::vector<std::pair<std::string, std::string>> nodes;
+  for (const std::string& text : config.hub_nodes) {
+    const size_t sign = text.find('=');
+    nodes.emplace_back(text.substr(0, sign), text.substr(sign + 1));
+  }
+  return nodes;
 }
 
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer) {

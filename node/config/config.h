@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "node/config/hook_config.h"
@@ -78,8 +79,9 @@ struct NodeConfig {
 
   std::vector<std::string> accept_logs = {"*"};
   uint64_t logs_per_peer = 1'000;
-  std::vector<std::string> hub_for;  // see role.h
-  bool looks_like_hub = false;       // only LoadConfig sets it
+  std::vector<std::string> hub_for;    // see role.h
+  std::vector<std::string> hub_nodes;  // each is NAME=HOST:PORT
+  bool looks_like_hub = false;         // only LoadConfig sets it
 };
 
 // `text` is the content of `file`. Relative paths in it are relative to the file's directory.
@@ -92,6 +94,9 @@ std::vector<ConfigTable> NodeTables(NodeConfig* config);
 // Some keys cannot change while the node runs. Resets each of them in `next` to its value in
 // `running`, and returns the names of those that differed, such as "node.listen".
 std::vector<std::string> KeepFixed(const NodeConfig& running, NodeConfig* next);
+
+// The names and addresses in `hub_nodes`, in their order.
+std::vector<std::pair<std::string, std::string>> HubNodesOf(const NodeConfig& config);
 
 // Whether a log that a peer offers may be mirrored here.
 bool AcceptsLog(const NodeConfig& config, std::string_view log, std::string_view peer);

@@ -10,6 +10,7 @@
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "node/rpc/dial_back.h"
+#include "node/rpc/hub_description.h"
 #include "node/rpc/lost_records.h"
 #include "node/rpc/own_people.h"
 #include "node/rpc/revocation_exchange.h"
@@ -122,13 +123,6 @@ std::set<std::string> NodesOf(const std::string& institution, const PeerViews& p
   return names;
 }
 
-void DescribeHub(const NodeFacts& facts, v1::HubStatus* out) {
-  for (const auto& [name, log] : facts.logs) {
-    if (log.hub) out->add_logs(name);
-    if (log.without_receiver) out->add_without_receiver(name);
-  }
-}
-
 void DescribeRevocations(RevocationExchange::Answers answers, const PeerViews& peers,
                          v1::RevocationStatus* out) {
   for (const Revocation& one : answers.list) ToProto(one, out->add_revocations());
@@ -186,7 +180,9 @@ class AdminService final : public v1::Admin::Service {
     if (!institution.empty() || has_others) {
       HideOtherPeers(NodesOf(institution, peers), &facts);
     }
-    DescribeHub(facts, response->mutable_hub());
+    const std::shared_ptr<const NodeConfig> config = parts_.config();
+    DescribeHub(facts, *config, response->mutable_hub());
+    if (institution.empty()) DescribeHubToItsStaff(facts, *config, peers, response->mutable_hub());
     response->set_node(parts_.node);
     response->set_node_uuid(engine_->store()->node_uuid());
     response->set_version(KEMBAR_VERSION);

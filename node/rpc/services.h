@@ -16,6 +16,7 @@
 #include <optional>
 #include <string>
 
+#include "node/config/config.h"
 #include "node/content/exchange_runner.h"
 #include "node/rpc/gate.h"
 #include "node/rpc/links.h"
@@ -52,6 +53,7 @@ struct ServiceParts {
   std::string node;     // this node's name
   std::string address;  // where tools and clients reach this node
   std::function<PeerViews()> peers;
+  std::function<std::shared_ptr<const NodeConfig>()> config;  // as it is now
   // What the node knows about itself and about these logs. `state` answers in time, if need be from
   // memory. `collect` waits for the disk.
   std::function<NodeState(Engine::Statuses logs)> state, collect;

@@ -72,6 +72,13 @@ class Trust {
     if (authorities == cas_) return;
     cas_ = authorities;
     known_.clear();
+    listed_.clear();
+  }
+
+  bool HasCaOf(const std::string& institution) {
+    const std::lock_guard lock(mutex_);
+    if (listed_.empty()) listed_ = ListCas(cas_);
+    return std::ranges::count(listed_, institution, &TrustedCa::institution) > 0;
   }
 
   void SetReceived(const ReceivedRevocations& received) {
@@ -130,6 +137,7 @@ class Trust {
   std::mutex mutex_;
   std::string cas_;
   ReceivedRevocations received_;
+  std::vector<TrustedCa> listed_;                    // cas_, parsed on first use
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
@@ -348,6 +356,10 @@ Status RevocationMistake() { return Current() ? Current()->revocation_mistake() 
 
 std::map<std::string, int64_t> CaExpiriesInUse() {
   return Current() ? Current()->trust->CaExpiries() : std::map<std::string, int64_t>();
+}
+
+bool TrustsInstitution(const std::string& institution) {
+  return Current() && Current()->trust->HasCaOf(institution);
 }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {

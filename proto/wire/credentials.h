@@ -51,6 +51,8 @@ Status RevocationMistake();
 // When the CAs expire on which this program depends, by institution, in microseconds since 1970.
 // These have signed its own certificate, and those of the programs that it has met.
 std::map<std::string, int64_t> CaExpiriesInUse();
+// Whether this program's CA file has a CA of this institution. False without TLS.
+bool TrustsInstitution(const std::string& institution);
 // Returns the identity at the other end. kInvalid: there is no TLS, or the certificate has expired
 // or is no longer trusted. Only a new connection shows a renewed one.
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection);

@@ -69,11 +69,14 @@ Result<Answer> ShowStatus(Context* context) {
 }
 
 Result<Answer> RunStatus(Context* context) {
+  context->handle = context->handle.AskingWholeHub();
   const auto cluster = context->handle.Connect();
   if (!cluster.ok() && !context->globals.here.empty() && cluster.status().command().empty())
     return cluster.status().WithHint(Msg("find the fault on this server")).Fix("kembarctl doctor");
   RETURN_IF_ERROR(cluster.status());
-  if (context->globals.log.empty() && (*cluster)->Logs().size() > 1) return RunHubStatus(context);
+  const bool has_several = (*cluster)->Logs().size() > 1 ||
+                           std::ranges::any_of((*cluster)->nodes(), &client::NodeView::in_hub_list);
+  if (context->globals.log.empty() && has_several) return RunHubStatus(context);
   return ShowStatus(context);
 }
 
@@ -85,6 +88,7 @@ struct CheckOptions {
 // Prints one line for a monitoring system, whatever --output says.
 Result<Answer> RunCheck(Context* context, const CheckOptions& options) {
   if (options.all) return CheckHub(context);
+  if (!context->globals.log.empty()) context->handle = context->handle.AskingWholeHub();
   ASSIGN_OR_RETURN(const common::LogView view, ViewOfLog(context, options.limits));
   Print(CheckLine(view, options.limits) + "\n");
   return Answer{.code = static_cast<int>(common::WorstOf(view))};
@@ -115,11 +119,16 @@ common::Json VerifyNode(client::Cluster* cluster, const std::string& log,
           {"errors", std::move(errors)}};
 }
 
-Result<Answer> RunVerify(Context* context) {
+Result<Answer> RunVerify(Context* context, const std::string& at) {
   RETURN_IF_ERROR(context->handle.Open());
   client::Cluster* const cluster = context->handle.cluster();
+  std::vector<client::NodeView> sites = client::OfLog(cluster->nodes(), context->handle.log());
+  if (!at.empty()) {
+    ASSIGN_OR_RETURN(const client::NodeView* const only, context->handle.Site(at));
+    sites = {*only};
+  }
   std::vector<std::future<common::Json>> checks;
-  for (const client::NodeView& view : client::OfLog(cluster->nodes(), context->handle.log())) {
+  for (const client::NodeView& view : sites) {
     checks.push_back(
         std::async(std::launch::async, VerifyNode, cluster, context->handle.log(), view));
   }
@@ -330,7 +339,8 @@ void AddStatusCommands(CommandLine* line) {
             Msg("Monitoring plugin: one line, exit code 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN"),
             RunCheck, check)
       .Is({.verbatim = true, .plugin = true})
-      .Option("--all", &check->all, Msg("All logs of the nodes that --node names"))
+      .Option("--all", &check->all,
+              Msg("All logs of the nodes that --node names, and of their hub"))
       .Option("--warn-lag", &check->limits.warn_lag_s,
               Msg("WARNING when a mirror is so many seconds behind"))
       .Option("--crit-lag", &check->limits.crit_lag_s,
@@ -339,7 +349,9 @@ void AddStatusCommands(CommandLine* line) {
           "--warn-source", &check->limits.warn_source_s,
           Msg("WARNING when a capture was silent for so many seconds (default: as the nodes say)"))
       .Option("--crit-source", &check->limits.crit_source_s, Msg("The same for CRITICAL"));
-  line->Add("verify", Msg("Re-read and check every record and document on every site"), RunVerify)
+  line->Add("verify", Msg("Re-read and check every record and document on every site"), RunVerify,
+            word)
+      .Option("--at", word.get(), Msg("Only on this site"))
       .Footer(Msg("Exit code 1 when anything is missing or damaged, or a site cannot be checked. "
                   "Damaged\nchunks of documents are fetched again from another site; then run "
                   "verify once more."));
@@ -364,7 +376,8 @@ void AddStatusCommands(CommandLine* line) {
   line->Add("hub", Msg("A site that keeps the logs of many offices"));
   line->Add("hub status", Msg("A line for each log that needs attention, the worst first"),
             RunHubStatus);
-  line->Add("log list", Msg("All logs of the nodes that --node names"), RunLogList);
+  line->Add("log list", Msg("All logs of the nodes that --node names, and of their hub"),
+            RunLogList);
 }
 
 }  // namespace kembar::ctl

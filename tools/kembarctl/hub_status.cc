@@ -52,18 +52,19 @@ void AddHubVerdict(HubLog* log) {
   ToProto(*reason, log->node->name, &log->alarm.emplace());
 }
 
-// A node that --node names may hold logs that no other one knows. That is less likely if it is a
-// site of each log that is shown, and these then say how much it is missed.
+// A node that --node or the hub's list names may hold logs that no other one knows. That is less
+// likely if it is a site of each log that is shown, and these then say how much it is missed.
 void AddSilentNodes(const client::LogHandle& handle, std::vector<HubLog>* logs) {
   const std::set<std::string> named =
       absl::StrSplit(handle.options().nodes, absl::ByAnyChar(", \t\r\n"));
   for (const client::NodeView& node : handle.cluster()->nodes()) {
-    if (node.reachable || !named.contains(node.address)) continue;
+    if (node.reachable || (!node.in_hub_list && !named.contains(node.address))) continue;
     const auto has_it = [&node](const HubLog& log) {
       return log.status->log().empty() ||
              std::ranges::count(office::SitesOf(*log.status), node.name) > 0;
     };
-    const bool shown = !node.name.empty() && std::ranges::all_of(*logs, has_it);
+    const bool shown =
+        !node.in_hub_list && !node.name.empty() && std::ranges::all_of(*logs, has_it);
     const Alarm alarm{.condition = shown ? Condition::kNodeSilent : Condition::kNeededNodeSilent,
                       .values = {node.label()}};
     HubLog row{&node};
@@ -107,7 +108,9 @@ void AddLogsOfNode(const client::NodeView& node, std::vector<HubLog>* logs) {
 
 // Returns all logs, the worst first, and ignores --log. The result points into the cluster's nodes.
 Result<std::vector<HubLog>> AllLogs(Context* context) {
-  context->handle = context->handle.OfLog("");
+  const client::LogHandle::Options& asked = context->handle.options();
+  if (!asked.whole_hub || !asked.log.empty())
+    context->handle = context->handle.OfLog("").AskingWholeHub();
   ASSIGN_OR_RETURN(const client::Cluster* cluster, context->handle.Connect());
   std::vector<HubLog> logs;
   for (const client::NodeView& node : cluster->nodes()) AddLogsOfNode(node, &logs);
@@ -211,13 +214,22 @@ Result<Answer> RunLogList(Context* context) {
   ASSIGN_OR_RETURN(std::vector<HubLog> logs, AllLogs(context));
   std::erase_if(logs, std::mem_fn(&HubLog::repeats));
   for (const Msg& silent : TakeSilentNodes(&logs)) Note(Msg("warning: {}", {silent}));
-  return Answer{
-      HubJson(logs),
-      Stack({Rows("LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
-                  "SAFE UNTIL {safe_until:time}"),
-             Each("",
-                  If("count_outdated", Line("The count of packages of log {log} is out of date."))),
-             Line("{:size} {log|logs}")})};
+  const auto is_of_hub = [](const client::NodeView& node) {
+    return node.in_hub_list || node.IsHub();
+  };
+  const Layout rows =
+      std::ranges::count_if(context->handle.cluster()->nodes(), is_of_hub) > 1
+          ? Rows(
+                "LOG {log} | NODE {node} | PRIMARY SITE {primary} | STATE {severity} | "
+                "PACKAGES {packages} | SAFE UNTIL {safe_until:time}")
+          : Rows(
+                "LOG {log} | PRIMARY SITE {primary} | STATE {severity} | PACKAGES {packages} | "
+                "SAFE UNTIL {safe_until:time}");
+  return Answer{HubJson(logs),
+                Stack({rows,
+                       Each("", If("count_outdated",
+                                   Line("The count of packages of log {log} is out of date."))),
+                       Line("{:size} {log|logs}")})};
 }
 
 Result<Answer> RunHubStatus(Context* context) {

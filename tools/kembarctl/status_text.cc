@@ -244,6 +244,12 @@ std::string NoteLines(const common::LogView& view, const StatusSpace& space) {
   for (const common::AlarmRow& row : WithEachGapOnce(view.notes)) {
     if (!space.is_cut || !IsAcceptedGap(row)) text += Say("Note: {}.", {AlarmOf(row, view)}) + "\n";
   }
+  for (const common::NodeRow& row : view.nodes) {
+    if (row.trusted_only_at.empty()) continue;
+    text += Say("Note: this is the verdict of {}, because this server does not trust the CA of {}.",
+                {SiteName(row.trusted_only_at), SiteName(row.name)}) +
+            "\n";
+  }
   return text;
 }
 
@@ -359,7 +365,8 @@ std::vector<Cells> Facts(const common::LogView& view) {
                                           MsgPattern("removed")};  // as NodeRole
   std::vector<Cells> table;
   for (const common::NodeRow& row : view.nodes) {
-    const Msg silent = row.linked ? Msg("is not responding here") : Msg("is not responding");
+    Msg silent = row.linked ? Msg("is not responding here") : Msg("is not responding");
+    if (row.IsVouchedFor()) silent = Msg("was not asked");
     table.push_back(
         {SiteName(row.name), Say(kRoles[static_cast<size_t>(RoleOfSite(view, row))]),
          row.data_to_us ? Say("data up to {}", {TimestampMsg(*row.data_to_us)}) : "",

@@ -60,6 +60,7 @@ struct Served {
       return state;
     };
     parts.collect = parts.state;
+    parts.config = [] { return std::make_shared<const NodeConfig>(); };
     parts.check_files = [] { return Status(); };
     log_service = NewLogService(parts);
     admin_service = NewAdminService(parts);

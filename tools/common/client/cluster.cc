@@ -17,6 +17,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/health/conditions.h"
+#include "tools/common/client/hub_nodes.h"
 #include "tools/common/client/lost_site_watch.h"
 
 namespace kembar::client {
@@ -202,6 +203,12 @@ const v1::LogStatus* NodeView::Log(const std::string& log) const {
   return reachable && found != status.logs().end() ? &*found : nullptr;
 }
 
+// An older node does not say `only_hub`.
+bool NodeView::IsHub() const {
+  return status.hub().only_hub() ||
+         (status.logs_size() > 0 && status.hub().logs_size() == status.logs_size());
+}
+
 std::vector<NodeView> Unasked(const std::vector<NodeView>& views,
                               const std::optional<std::string>& only) {
   if (only && only->empty() && LogsOf(views).size() > 1) return {};
@@ -257,7 +264,7 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
   const std::vector<Mention> of_all = MentionsOf(views);
   std::vector<NodeView> nodes;
   for (const NodeView& view : views) {
-    const bool unknown = !view.reachable && !IsMentioned(view, of_all);
+    const bool unknown = !view.reachable && !view.in_hub_list && !IsMentioned(view, of_all);
     if (view.Log(log) != nullptr || IsMentioned(view, of_log) || unknown) nodes.push_back(view);
   }
   return nodes;
@@ -307,6 +314,22 @@ void Cluster::AskTogether(const std::vector<NodeView>& round, Millis longest,
   } while (!has_enough());
 }
 
+std::vector<NodeView> Cluster::NextToAsk(std::vector<NodeView>* views) const {
+  if (!asks_whole_hub_) return Unasked(*views, only_);
+  const auto is_wanted = [this](const std::string& log) { return only_ && IsSame(log, *only_); };
+  if (std::ranges::none_of(LogsOf(*views), is_wanted)) {
+    if (std::vector<NodeView> nodes = UnaskedHubNodes(*views); !nodes.empty()) return nodes;
+  }
+  std::vector<NodeView> sites;
+  for (NodeView& site : Unasked(*views, only_)) {
+    site.trusted_only_at = OnlyNodeThatTrusts(site.name, *views);
+    if (!site.trusted_only_at.empty())
+      site.error = {Code::kDenied, Msg("only {} trusts its CA", {site.trusted_only_at})};
+    (site.trusted_only_at.empty() ? &sites : views)->push_back(std::move(site));
+  }
+  return sites;
+}
+
 std::vector<NodeView> Cluster::Discover(Millis longest) {
   for (const auto& [address, site] : watched_) {
     // It gets the whole patience again, on a new connection.
@@ -322,7 +345,9 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
   };
   for (const std::string& seed : seeds_) add("", seed);
   // Ask the nodes that were known before, too: perhaps no seed answers any more.
-  for (const NodeView& view : nodes_) add(view.name, view.address);
+  for (const NodeView& view : nodes_) {
+    if (view.trusted_only_at.empty()) add(view.name, view.address);
+  }
   for (int i = 0; i < kDiscoveryRoundsMax; ++i) {
     // The previous answers only postpone a site. The new ones decide whether it is still absent.
     std::set<std::string> absent;
@@ -336,7 +361,7 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
     if (round.empty()) break;
     AskTogether(round, longest, &all);
     if (!discovers_) continue;
-    for (const NodeView& view : Unasked(all, only_)) add(view.name, view.address);
+    for (const NodeView& view : NextToAsk(&all)) add(view.name, view.address);
   }
   for (NodeView& node : unasked) {
     const auto silent = silent_.find(node.address);
@@ -345,6 +370,7 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
     node.error = silent->second;
     all.push_back(std::move(node));
   }
+  if (asks_whole_hub_) MarkHubNodes(&all);
   return all;
 }
 
@@ -445,6 +471,7 @@ Result<std::string> Cluster::ResolveLog(const std::string& wanted) const {
     if (IsSame(log, wanted)) return log;
   }
   if (logs.empty() || !wanted.empty()) RETURN_IF_ERROR(CheckVersions());  // that node may hold it
+  if (!wanted.empty()) RETURN_IF_ERROR(CheckWholeHubAnswered(nodes_, wanted));
   if (logs.empty()) {
     return Status(Code::kNotFound, Msg("there is no log yet"),
                   Msg("create one with kembarctl log create"));

@@ -42,7 +42,12 @@ struct NodeView {
   Status error;  // why it is not reachable
   v1::StatusResponse status;
   std::string institution = {};  // the institution that its certificate names; empty: none
+  bool in_hub_list = false;      // mirror.hub_nodes names it; see Cluster::AskWholeHub
+  // Not empty: it was not asked, because only this node of the hub trusts its CA.
+  std::string trusted_only_at = {};
 
+  // Whether it has answered, and keeps nothing but the copies of offices.
+  bool IsHub() const;
   // Names the node in messages: by its name, or else by its address.
   const std::string& label() const { return name.empty() ? address : name; }
   // Returns the node's status of a log. Null: it did not answer, or does not hold the log.
@@ -76,6 +81,10 @@ class Cluster {
   // Gives an absent site as much time as any other, for callers that must find a second primary.
   // Otherwise Refresh returns shortly after the other sites have answered.
   void AwaitAbsentSites() { awaits_absent_ = true; }
+  // For callers that only judge. Refresh also asks the nodes in a hub's mirror.hub_nodes, unless it
+  // has found the log of LimitToLog. And it does not ask an office whose CA only its own node of
+  // the hub trusts, because that failure would say nothing about the office.
+  void AskWholeHub() { asks_whole_hub_ = true; }
   void Require(std::string name) { absence_.required = std::move(name); }
 
   // Asks all nodes again. kUnavailable when none answers. A node that shares no protocol with this
@@ -138,6 +147,8 @@ class Cluster {
   Status CheckVersions() const;
   // Returns a view for each address that is known, or that the answers mention.
   std::vector<NodeView> Discover(Millis longest);
+  // Returns the nodes to ask after `views`. Sites that cannot be asked are appended to `views`.
+  std::vector<NodeView> NextToAsk(std::vector<NodeView>* views) const;
   // Asks these nodes at the same time, and appends their views to `views`.
   void AskTogether(const std::vector<NodeView>& round, Millis longest,
                    std::vector<NodeView>* views);
@@ -148,6 +159,7 @@ class Cluster {
   std::optional<std::string> only_;  // the only log to look for; unset: all logs
   bool discovers_ = true;
   bool awaits_absent_ = false;
+  bool asks_whole_hub_ = false;
   AbsenceRules absence_;
   std::map<std::string, Status> silent_;  // the error of each address whose last wait was in vain
   std::vector<NodeView> nodes_;

@@ -68,6 +68,12 @@ LogHandle LogHandle::NotAwaitingAbsentSites() const {
   return WithNewConnection(std::move(changed));
 }
 
+LogHandle LogHandle::AskingWholeHub() const {
+  Options changed = options_;
+  changed.whole_hub = true;
+  return WithNewConnection(std::move(changed));
+}
+
 LogHandle LogHandle::OfLog(std::string log) const {
   return WithNewConnection(
       {options_.nodes, std::move(log), timeout(), /*only_these=*/false, options_.awaits_absent});
@@ -99,6 +105,7 @@ Result<Cluster*> LogHandle::Connect(const std::vector<std::string>& lost) const 
   fresh->LimitToLog(options_.log);
   if (options_.only_these) fresh->DisableDiscovery();
   if (options_.awaits_absent) fresh->AwaitAbsentSites();
+  if (options_.whole_hub) fresh->AskWholeHub();
   fresh->Require(at_);
   for (const std::string& site : lost) fresh->PresumeLost(site);
   RETURN_IF_ERROR(fresh->Refresh());

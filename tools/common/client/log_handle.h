@@ -35,6 +35,7 @@ class LogHandle {
     Millis timeout{30'000};     // without progress
     bool only_these = false;    // the other sites of the log are not asked
     bool awaits_absent = true;  // see Cluster::AwaitAbsentSites
+    bool whole_hub = false;     // see Cluster::AskWholeHub
   };
   LogHandle() = default;  // it must be assigned before it is used
   // `audience` must outlive all copies.
@@ -49,6 +50,7 @@ class LogHandle {
   LogHandle NotingIgnored(std::shared_ptr<IgnoredRecords> ignored) const;
   // Copies with a connection of their own.
   LogHandle NotAwaitingAbsentSites() const;  // except for the site of at(); see cluster.h
+  LogHandle AskingWholeHub() const;
   LogHandle OfLog(std::string log) const;
   LogHandle OfNodes(std::string nodes) const;
   LogHandle OfOnlyNode(std::string address) const;

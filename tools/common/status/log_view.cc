@@ -155,6 +155,7 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   if (node.error.cause() != Cause::kNone || !node.error.advice().empty())
     row.error = node.error.Prepend(Msg::Plain(node.address));
   row.hub = std::ranges::count(node.status.hub().logs(), view.log) > 0;
+  row.trusted_only_at = node.trusted_only_at;
   row.version = node.status.version();
   if (node.error.cause() == Cause::kVersionsDiffer)
     row.versions_differ = VersionsNamedIn(node.error.message());
@@ -171,9 +172,9 @@ NodeRow MakeRow(const NodeView& node, const std::vector<NodeReport>& reports, co
   if (node.reachable) row.release = ReleaseOf(node.status);
   row.role = RoleOf(row, own, view);
   SetReported(own, peer, &row);
-  if (!row.reachable)
-    AddTrouble(row.versions_differ.value_or(Msg("is not responding").English()), &row);
   SetContact(reports, &row);
+  if (!row.reachable && !row.IsVouchedFor())
+    AddTrouble(row.versions_differ.value_or(Msg("is not responding").English()), &row);
   SetLag(view, own, peer, &row);
   return row;
 }
@@ -302,7 +303,7 @@ void JudgeReach(LogView* view) {
       }
       continue;
     }
-    if (!row.counts || row.reachable) continue;
+    if (!row.counts || row.reachable || row.IsVouchedFor()) continue;
     // Open links survive an expired certificate, but clients cannot connect any more.
     if (row.misfit) {
       Raise(Condition::kCertificateRefused, {row.name}, view);
@@ -333,7 +334,7 @@ void JudgeLag(const AlarmThresholds& limits, LogView* view) {
   for (const NodeRow& row : view->nodes) {
     if (!row.counts || row.name == view->primary) continue;
     if (!row.lag_seconds) {
-      Raise(Condition::kLagUnknown, {row.name}, view);
+      if (!row.IsVouchedFor()) Raise(Condition::kLagUnknown, {row.name}, view);
     } else if (*row.lag_seconds >= std::min(limits.warn_lag_s, limits.crit_lag_s)) {
       Raise(*row.lag_seconds >= limits.crit_lag_s ? Condition::kFarBehind : Condition::kBehind,
             {row.name, std::to_string(static_cast<int64_t>(*row.lag_seconds))}, view);
@@ -492,7 +493,8 @@ const NodeRow* BestMirror(const LogView& view) {
 
 const NodeRow* UnheardSite(const LogView& view) {
   const auto unheard = std::ranges::find_if(view.nodes, [](const NodeRow& row) {
-    return row.counts && !row.answers() && !row.versions_differ && !row.contact_ms_ago;
+    return row.counts && !row.answers() && !row.versions_differ && !row.contact_ms_ago &&
+           !row.IsVouchedFor();
   });
   return unheard == view.nodes.end() ? nullptr : &*unheard;
 }

@@ -55,8 +55,14 @@ struct NodeRow {
   bool hub = false;       // it says that it cannot run the SPSE of this log
   bool diverged = false;  // it has stopped, because its log contradicts that of the primary
   Status error = {};      // why it is not reachable
+  std::string trusted_only_at = {};  // as in client::NodeView
 
   bool answers() const { return reachable || linked; }  // it answers us or another node
+  // Only its node of a hub can ask it, and that node does not miss it. A mirror hears nothing
+  // from another mirror.
+  bool IsVouchedFor() const {
+    return !trusted_only_at.empty() && (linked || (role != NodeRole::kPrimary && !contact_ms_ago));
+  }
 };
 
 // An alarm, with all nodes that raise it. `nodes` is empty if kembarctl itself raised it.

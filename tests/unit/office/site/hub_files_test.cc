@@ -49,6 +49,18 @@ TEST(HubFiles, WithoutTheKeyOtherSignsTellOfAHub) {
   EXPECT_FALSE(IsHubOfPeer(config, mirror, "tebo", {"tebo"}));
 }
 
+TEST(HubFiles, TheListOfNodesMustLeaveNoneUnwatched) {
+  const auto fault = [](const std::string& list) {
+    const std::string node = "[node]\nname = 'hub1'\ndata = 'd'\n[mirror]\nhub_nodes = [";
+    return ParseConfig(node + list + "]\n", "kembard.toml").status().ToString();
+  };
+  EXPECT_EQ(fault("'hub2=b:1', 'hub1=[::1]:1'"), "ok");
+  EXPECT_THAT(fault("'hub2=b:1'"), testing::HasSubstr("lacks this node"));
+  EXPECT_THAT(fault("'hub1=a:1', 'hub2=a:1'"), testing::HasSubstr("named twice"));
+  EXPECT_THAT(fault("'hub1=a:1', 'hub1=b:1'"), testing::HasSubstr("named twice"));
+  EXPECT_THAT(fault("'hub1=a:1', 'b:1'"), testing::HasSubstr("is not NAME=HOST:PORT"));
+}
+
 TEST(HubFiles, ANewOfficeIsAddedToNoReceiver) {
   const std::string receiver = "[[mail]]\nlogs = [\"tebo\"]\n";
   EXPECT_EQ(common::WithWatchedLog(receiver, "bungo"), receiver);
