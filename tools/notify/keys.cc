@@ -16,7 +16,9 @@ std::span<const NotifierKey> NotifierKeys() {
   static constexpr auto kKeys = std::to_array<NotifierKey>({
       {kTop, "site", kSaved, kText, "this site's name, which appears in every message"},
       {kTop, "nodes", kSaved, R"(`"HOST:PORT,HOST:PORT"`, or a list)",
-       "the nodes whose status `kembar-notify` reads"},
+       "the nodes whose status `kembar-notify` reads. On a hub's node, it reports [another "
+       "node](../more/hub.md#watch-all-nodes) that is silent, and leaves that node's offices to "
+       "it"},
       {kTop, "logs", "all that the nodes hold", kList,
        "the offices to watch, by the names of their logs. An office that a `[[mail]]` or "
        "`[[webhook]]` section names is watched even if it is not listed here"},

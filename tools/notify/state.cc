@@ -212,10 +212,11 @@ class NewsFinder {
     });
   }
 
-  // An alarm that is about no single log is about all of them.
+  // An alarm that is about no single log is about all of them, unless it is about another node.
   bool Concerns(const std::string& key, const std::string& log) const {
     const auto alarm = alarms_.find(key);
-    return alarm != alarms_.end() && (alarm->second.log.empty() || alarm->second.log == log);
+    return alarm != alarms_.end() && alarm->second.id != kHubNodeSilent &&
+           (alarm->second.log.empty() || alarm->second.log == log);
   }
 
   bool IsAbout(const News& news, const std::string& log) const {
@@ -299,6 +300,7 @@ void NotifyState::NoteTest(const NotifyState& tested) {
 }
 
 void NotifyState::Remember(const Observation& seen, int64_t now) {
+  hub_nodes = seen.hub_nodes;
   for (const auto& [key, alarm] : seen.alarms) {
     if (!alarms.contains(key)) RenameAlarm(alarm, FormerKeyOf(alarm, seen, *this), key, this);
     const auto before = alarms.find(key);
@@ -401,6 +403,8 @@ std::string EncodeNotifyState(const NotifyState& state) {
     all["refused_logins"][login] = {
         {"last", refused.last}, {"pause_s", refused.pause_s}, {"reason", refused.reason}};
   }
+  for (const auto& [address, node] : state.hub_nodes)
+    all["hub_nodes"][address] = {{"name", node.name}, {"offices", node.offices}};
   return all.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
@@ -430,6 +434,10 @@ NotifyState DecodeNotifyState(std::string_view text) {
           entry.value().at("last").get<int64_t>(),
           std::clamp<int64_t>(entry.value().at("pause_s").get<int64_t>(), 0, kLoginPauseMaxS),
           entry.value().at("reason").get<std::string>()};
+    }
+    for (const auto& entry : all["hub_nodes"].items()) {
+      state.hub_nodes[entry.key()] = {entry.value().at("name").get<std::string>(),
+                                      entry.value().at("offices").get<int>()};
     }
     return state;
   } catch (const json::exception&) {

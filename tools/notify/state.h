@@ -97,12 +97,22 @@ struct LogSafety {
   std::shared_future<BilingualText> rehearsal = {};
 };
 
+// The id of the alarm that another node of this hub is not responding (hub_watch.h).
+inline constexpr char kHubNodeSilent[] = "hub-node-silent";
+
+// A node of this hub, at its last response.
+struct HubNodeSeen {
+  std::string name;
+  int offices = 0;
+};
+
 // What one run has found.
 struct Observation {
   std::map<std::string, AlarmNotice> alarms;  // by a key that stays the same while the alarm lasts
   std::set<std::string> unknown_logs;         // their state could not be asked for; "": that of all
   std::map<std::string, LogSafety> logs = {};
   std::vector<LogNote> notes = {};
+  std::map<std::string, HubNodeSeen> hub_nodes = {};  // by address
 };
 
 // The key of an alarm: its log, its id, and its English text without the numbers, which change.
@@ -147,6 +157,7 @@ struct NotifyState {
   };
   // By a name that changes with the server, the user and the password.
   std::map<std::string, RefusedLogin> refused_logins;
+  std::map<std::string, HubNodeSeen> hub_nodes;  // as in Observation
 
   // Null: this login may be tried now.
   const RefusedLogin* LoginWaits(const std::string& login, int64_t now) const;

@@ -19,6 +19,7 @@
 #include "tools/common/history/drills.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"
+#include "tools/notify/hub_watch.h"
 
 namespace kembar::notify {
 namespace {
@@ -231,21 +232,30 @@ std::set<std::string> WatchedByName(const NotifierConfig& config) {
   return logs;
 }
 
-Observation PollLogs(const NotifierConfig& config, const Status& certified) {
+Observation PollLogs(const NotifierConfig& config, const NotifyState& state,
+                     const Status& certified) {
   client::Cluster cluster(config.nodes);
   cluster.AwaitAbsentSites();
+  cluster.AskWholeHub();
   std::set<std::string> logs = WatchedByName(config);
-  if (config.logs.size() == 1 && logs.size() == 1) cluster.LimitToLog(config.logs.front());
-  const Status asked = certified.ok() ? cluster.Refresh() : certified;
+  if (config.logs.size() == 1 && logs.size() == 1 && state.hub_nodes.empty())
+    cluster.LimitToLog(config.logs.front());
+  Status asked = certified.ok() ? cluster.Refresh() : certified;
+  const HubWatch hub(config, state, cluster.nodes());
+  if (asked.ok()) asked = hub.own_error().Prepend(Msg::Plain(config.site));
   const std::set<std::string> held = cluster.Logs();
-  if (config.logs.empty()) logs.insert(held.begin(), held.end());
-  if (config.logs.empty() && held.empty()) logs = {""};
+  if (config.logs.empty()) {
+    const std::set<std::string> own = hub.OwnLogs();
+    logs.insert(own.begin(), own.end());
+    if (own.empty() && (!asked.ok() || !hub.HasOtherNodes())) logs = {""};
+  }
   common::AlarmThresholds limits;
   if (OwnIdentity() != nullptr && OwnIdentity()->kind == Identity::Kind::kPerson) {
     limits.certificate_s = OwnSecondsValid();  // nodes and agents watch their own
   }
   const Answers answers(cluster.nodes());
   Observation seen;
+  hub.AddNodes(&seen);
   if (const client::NodeView* const own = cluster.Find(config.site))
     AddPeersWithoutLog(*own, &seen);
   for (const std::string& wanted : logs) {
@@ -290,7 +300,7 @@ Observation WatchLogs(const NotifierConfig& config, const NotifyState& state) {
       UseTls({.certificate = config.certificate, .authorities = config.authorities});
   const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(kRestartS);
   while (true) {
-    Observation seen = PollLogs(config, certified);
+    Observation seen = PollLogs(config, state, certified);
     const bool again = certified.ok() && state.WantsAnotherPoll(seen);
     if (!again || std::chrono::steady_clock::now() >= give_up) return seen;
     client::WaitUnlessStopped({}, std::chrono::steady_clock::now() + std::chrono::seconds(1));
