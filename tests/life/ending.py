@@ -23,6 +23,7 @@ from world import DATABASE
 
 # The cause of a refusal, the words that show it, and the option with which the operator goes on.
 WAYS_ON = (("first copy", "initial sync|first copy", "--accept-loss"),  # as an error says it, and as JSON does
+           ("first copy", "has never held any data", "--accept-loss"),
            ("failover", "not provably complete", "--accept-loss"),
            ("incident", "incident .* is open", "--as-of newest"),
            ("loosened rule", "violates check constraint", "--accept-loss"),

@@ -66,6 +66,49 @@ void ReportKnownName(const client::LogHandle& own, const v1::StatusResponse& her
           {plan.name}));
 }
 
+// For an office that this node of a hub does not hold. Returns the node that does; empty: none.
+Result<std::string> FindOfficeAtHub(const Context& context, const client::LogHandle& own,
+                                    const v1::StatusResponse& here, const InviteOptions& options) {
+  const std::string& given = context.globals.node;
+  bool is_sure = !here.hub().nodes().empty() || given.find(',') != std::string::npos;
+  std::vector<client::NodeView> nodes;
+  if (is_sure) {
+    const auto hub = own.OfNodes(own.options().nodes + "," + given).OfLog("").AskingWholeHub();
+    ASSIGN_OR_RETURN(const client::Cluster* const cluster, hub.Connect());
+    nodes = cluster->nodes();
+  }
+  for (const client::NodeView& node : nodes) {
+    if (node.IsHub() && !office::LogsOfSite(node.status, options.name).empty() &&
+        node.name != here.node()) {
+      Note(Msg(
+          "Warning: the hub's node {} holds {}. Go on only to move that office to {}. If it has "
+          "lost its server, press Ctrl-C, and run this command on {}.",
+          {node.name, options.name, here.node(), node.name}));
+      return node.name;
+    }
+    if (node.reachable || (!node.in_hub_list && !node.name.empty())) continue;
+    Note(Msg("Warning: {} is not responding, so it is not known whether it holds {}.",
+             {node.label(), options.name}));
+    is_sure = false;
+  }
+  if (!is_sure && !options.office) {
+    Note(Msg(
+        "Note: this node does not hold {}. If that office has lost its server, press Ctrl-C, and "
+        "run this command on the node that holds it.",
+        {options.name}));
+  }
+  return std::string();
+}
+
+Result<Invitation> PlanAtSite(const Context& context, const client::LogHandle& own,
+                              const v1::StatusResponse& here, const InviteOptions& options) {
+  ASSIGN_OR_RETURN(Invitation plan, office::PlanInvitation(here, options));
+  if (options.at_hub && plan.kind == v1::Welcome::KIND_OFFICE) {
+    ASSIGN_OR_RETURN(plan.held_at, FindOfficeAtHub(context, own, here, options));
+  }
+  return plan;
+}
+
 void ShowInvitation(const Context& context, const office::SiteFiles& site, const Invitation& plan,
                     const std::string& address, const std::string& code) {
   std::string command = "sudo kembarctl init --join " + address + " --site " + plan.name;
@@ -185,7 +228,7 @@ Result<Answer> RunInvite(Context* context, const InviteOptions& given) {
   RETURN_IF_ERROR(
       office::SiteChanges().AddReceivers(options.dir, options.mail, options.name));  // a trial
   options.at_hub = site.hub;
-  ASSIGN_OR_RETURN(const Invitation plan, office::PlanInvitation(here, options));
+  ASSIGN_OR_RETURN(const Invitation plan, PlanAtSite(*context, own, here, options));
   ASSIGN_OR_RETURN(const HostPort listen, ParseHostPort(site.listen));
   ASSIGN_OR_RETURN(const HostPort reached, ParseHostPort(site.address));
   ASSIGN_OR_RETURN(const uint16_t port, InvitePort(listen, options.port));
@@ -256,6 +299,13 @@ Result<common::Occupant> InspectJoinHost(const office::SiteFiles& site,
   return office::InspectNewcomer(site, here, offer.site, host, {replace, allowed});
 }
 
+// The site that holds an office refuses a server with another log of that name, even an empty one.
+void AdviseEmptyServer(const std::string& dir, const v1::StatusResponse& here) {
+  const Msg advice = office::AdviceToJoinAgain(dir, here);
+  if (!advice.empty() && here.logs(0).sources().empty() && office::HasNoData(here.logs(0)))
+    Note(Msg("Note: {}", {advice}));
+}
+
 // Rights that access.toml has already stay as they are.
 Result<bool> AreRightsUndecided(const office::SiteFiles& site, const office::JoinResult& joined) {
   ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(joined.site.authority()));
@@ -287,7 +337,9 @@ Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
     return office::SiteChanges().Trust(dir, offer.site,
                                        {.log = offer.log});  // whether the files allow it
   };
-  ASSIGN_OR_RETURN(const office::JoinResult joined, office::JoinSite(address, &guest));
+  Result<office::JoinResult> met = office::JoinSite(address, &guest);
+  if (met.status().code() == Code::kPrecondition) AdviseEmptyServer(dir, here);
+  ASSIGN_OR_RETURN(const office::JoinResult joined, std::move(met));
   if (replaced == common::Occupant::kEarlier)
     office::NameHandedPackages(own, here, joined.site.name());
   ASSIGN_OR_RETURN(const bool hub, office::IsHubOf(dir, here, joined.site.name()));

@@ -313,6 +313,9 @@ TakeoverAgenda MakeAgenda(const TakeoverFacts& facts, const restore::Losses& los
     for (const Status& lack : facts.agent_lacks)
       agenda.lacks.push_back({.what = kAgentStep, .result = lack, .blocks = !facts.no_start});
     if (!facts.foreign_agent.ok()) agenda.lacks.push_back({kAgentStep, facts.foreign_agent});
+  } else if (!facts.empty_log.ok()) {
+    // Before `protect`, that is no fault of the mirror, so its nightly dry run raises no alarm.
+    agenda.lacks.push_back({restore::kTransientProblem, facts.empty_log});
   } else {
     agenda.warnings.push_back(Msg("The log holds no database and no directory."));
   }

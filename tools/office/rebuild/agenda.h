@@ -114,6 +114,7 @@ struct TakeoverFacts {
   std::optional<DirectoryFacts> directory = {};
   std::vector<Status> agent_lacks = {};  // why no agent could record here
   Status foreign_agent = {};             // agent.toml belongs to another office
+  Status empty_log = {};                 // the log has never held any data
 };
 
 struct PlannedStep {

@@ -171,6 +171,31 @@ Status ServerReplacement::FailOverForNewServer(const v1::Site& newcomer,
   return {};
 }
 
+// Without a primary, a mirror may hold records that only the failover makes readable.
+Status CheckLogHasHeldData(const client::LogHandle& handle, const std::string& site,
+                           const std::string& config_dir) {
+  const client::Cluster& cluster = *handle.cluster();
+  const std::string& log = handle.log();
+  bool is_known = false;
+  for (const client::NodeView& node : cluster.nodes()) {
+    const v1::LogStatus* const held = node.Log(log);
+    if (held == nullptr || held->durable_index() == 0) continue;
+    const bool has_more =
+        cluster.Primary(log) == nullptr && held->durable_index() > held->commit_index();
+    if (has_more || !HasNoData(*held)) return {};
+    is_known = true;
+  }
+  if (!is_known) return {};
+  const client::NodeView* const own = cluster.Find(site);
+  const Msg advice = own == nullptr ? Msg() : AdviceToJoinAgain(config_dir, own->status);
+  return {Code::kPrecondition,
+          Msg("the log {} has never held any data here, so there is nothing to restore", {log}),
+          advice.empty() ? Msg("restore from another mirror or from a backup. To change only the "
+                               "primary site, see {}",
+                               {"kembarctl failover --help"})
+                         : advice};
+}
+
 Result<bool> AwaitSiteCatchUp(const client::LogHandle& handle, const std::string& site,
                               CatchUpGoal enough, bool accept_loss) {
   RETURN_IF_ERROR(AwaitHolderOfLog(handle));

@@ -51,6 +51,11 @@ class ServerReplacement {
   bool failed_over_ = false;
 };
 
+// For a takeover by `site` whose plan has neither a database nor a directory. kPrecondition: the
+// log has no other data either, as on a new server that has joined the wrong node of a hub.
+Status CheckLogHasHeldData(const client::LogHandle& handle, const std::string& site,
+                           const std::string& config_dir);
+
 enum class CatchUpGoal : uint8_t { kRecords, kAll };
 // For a takeover by `site` after the loss of the office: waits while the primary fills that site.
 // In any other takeover it returns at once. True: files are still to come. kTimeout: nothing

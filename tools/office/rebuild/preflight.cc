@@ -526,6 +526,8 @@ Result<Preflight> RunPreflight(const TakeoverSetting& setting, restore::RestoreP
   facts.may_replace =
       resumed || (facts.database && aside == facts.database->name) ||
       (facts.directory && common::NameOnePlace(aside, facts.directory->dir, /*is_database=*/false));
+  if (!resumed && !facts.database && !facts.directory)
+    facts.empty_log = CheckLogHasHeldData(handle, setting.options.to, setting.options.config_dir);
   RETURN_IF_ERROR(DetectOwnOffice(setting, resumed, &preflight));
   return preflight;
 }

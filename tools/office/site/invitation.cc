@@ -64,6 +64,15 @@ Result<Invitation> SettleInvitation(const v1::StatusResponse& here, Invitation p
     return plan;
   }
   if (plan.kind == v1::Welcome::KIND_FURTHER_SITE && candidacy.new_log().empty()) return plan;
+  // A new server would begin an empty log here. An office that moves brings its own.
+  if (!plan.held_at.empty() && !candidacy.set_up()) {
+    return Status(
+        Code::kPrecondition,
+        Msg("the data of {} is at the hub's node {}, not at {}", {name, plan.held_at, here.node()}),
+        Msg("if this server replaces a lost one, the hub's staff must invite it on {}. "
+            "Another office needs another name",
+            {plan.held_at}));
+  }
   std::string log = candidacy.new_log().empty() ? name : candidacy.new_log();
   if (candidacy.set_up() && candidacy.logs_size() != 1) {
     return Status(Code::kPrecondition,
@@ -99,6 +108,13 @@ std::vector<std::string> LogsOfSite(const v1::StatusResponse& here, const std::s
     if (std::ranges::any_of(SitesOf(log), is_it)) logs.push_back(log.log());
   }
   return logs;
+}
+
+bool HasNoData(const v1::LogStatus& log) {
+  const v1::PackageTotals& count = log.packages();
+  const uint64_t packages =
+      count.complete() + count.incomplete() + count.at_risk() + count.unproven() + count.arriving();
+  return !log.proof().sites().empty() && log.proof().last_record_us() == 0 && packages == 0;
 }
 
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,

@@ -27,7 +27,8 @@ struct Invitation {
   std::string name;
   // The first is told to the other site. An office that has not chosen one gets its own name.
   std::vector<std::string> logs = {};
-  bool replaces = false;  // a new server may take the place of a lost one of this name
+  bool replaces = false;     // a new server may take the place of a lost one of this name
+  std::string held_at = {};  // another node of this hub that holds an office of this name
 };
 
 // What the invitation grants, as it is shown before anybody comes. A site that the logs here know
@@ -45,6 +46,8 @@ std::vector<std::string> LogsOfSilentPrimary(const v1::StatusResponse& here,
 
 // The logs here that have a site of this name, in upper or lower case.
 std::vector<std::string> LogsOfSite(const v1::StatusResponse& here, const std::string& name);
+// Whether the node knows that the log has no package, and no data that a person has added.
+bool HasNoData(const v1::LogStatus& log);
 // The sites of the log, apart from this one and the newcomer.
 std::vector<std::string> OtherSitesOf(const v1::StatusResponse& here, const std::string& log,
                                       const std::string& newcomer);

@@ -149,6 +149,23 @@ Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
   return false;
 }
 
+Msg AdviceToJoinAgain(const std::string& dir, const v1::StatusResponse& here) {
+  const Result<NodeConfig> node = LoadConfig(dir + "/" + kNodeFile);
+  if (!node.ok() || node->name != here.node() || here.logs_size() != 1 ||
+      here.logs(0).role() != v1::ROLE_PRIMARY)
+    return {};
+  const auto set_aside = [](const std::string& path) {
+    const std::string folder = (std::filesystem::path(path) / "").parent_path().string();
+    return " && sudo mv -T " + ShellWord(folder) + " " + ShellWord(folder + ".unused");
+  };
+  return Msg(
+      "if this server replaces a lost one, it may have joined the wrong node. Ask the mirror's "
+      "staff which node holds the data, and let them run {} there. Before you run the command "
+      "that it prints, set this server's empty log and settings aside: {}",
+      {"kembarctl invite " + node->name,
+       "sudo systemctl stop kembard" + set_aside(node->data) + set_aside(dir)});
+}
+
 Status SiteChanges::Edit(const std::string& file,
                          const std::function<Result<std::string>(std::string)>& edit) {
   std::error_code error;

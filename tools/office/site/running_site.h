@@ -38,6 +38,10 @@ Result<SiteFiles> ReadSiteFiles(const std::string& dir);
 Result<bool> IsHubOf(const std::string& dir, const v1::StatusResponse& here,
                      const std::string& other);
 
+// For a server that has joined as a new office, but was meant to replace a lost one: how to set its
+// empty log aside, and to join again. Empty: the node `here` has anything but a log that it leads.
+Msg AdviceToJoinAgain(const std::string& dir, const v1::StatusResponse& here);
+
 struct LogSharing {
   std::string log;
   bool administer = true;   // the other site's people may change the log's primary and sites here

@@ -45,6 +45,13 @@ TEST(Agenda, AReadySiteDoesEveryStep) {
   EXPECT_EQ(std::ranges::count(plan.steps, Msg(), &PlannedStep::text), 0);
 }
 
+TEST(Agenda, RefusesALogThatHasNeverHeldData) {
+  TakeoverFacts facts{.site = "kerinci"};
+  EXPECT_THAT(MakeAgenda(facts).lacks, IsEmpty());  // it has imported packages
+  facts.empty_log = Status(Code::kPrecondition, Msg::Plain("empty"));
+  EXPECT_TRUE(MakeAgenda(facts).lacks.at(0).blocks);
+}
+
 TEST(Agenda, NamesEachLackAndWhetherItStopsTheTakeover) {
   struct Case {
     void (*change)(TakeoverFacts*);
