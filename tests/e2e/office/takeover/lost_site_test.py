@@ -71,6 +71,29 @@ class TakeoverBesideASilentSite(TakeoverCase):
         self.assertFalse(os.path.exists(f"{self.jambi.config_dir}/takeover.state"))
 
 
+class ComparisonDuringTheQuestion(TakeoverCase):
+    CERTIFICATES = False
+    MORE_SCHEMA = "CREATE TABLE peserta (id int PRIMARY KEY); INSERT INTO peserta SELECT generate_series(1, 20000);"
+
+    def test_the_log_is_read_again_if_its_early_reading_breaks_off(self):
+        sums = self.tebo.sums()
+        self.lose(self.tebo)
+        port = free_port()
+        link = Proxy(port, self.cluster["jambi"].address)
+        self.addCleanup(link.stop)
+        link.backward.bytes_per_s = 100_000
+        takeover = start(self, program("kembarctl"), "--node", f"127.0.0.1:{port}",
+                         *self.words(self.jambi, "--without", "tebo"))
+        read_until_confirmation(self, takeover)
+        wait_for("a part of the rows' 640 kB of hashes", lambda: link.backward.bytes > 300_000)
+        link.cut()
+        link.backward.bytes_per_s = 0
+        link.heal()
+        shown, _ = takeover.communicate("jambi\n")
+        self.assertEqual(takeover.returncode, 0, shown)
+        self.assert_has(self.jambi, sums)
+
+
 class SiteThatIsLeftOut(NotifyCase):
     def setUp(self):
         super().setUp()
