@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_access.cc — `access`: shows who can get in at this server.
 #include "proto/wire/revocations.h"
+#include "replicator/health/renewal.h"
 #include "tools/kembarctl/access.h"
 #include "tools/office/site/site_access.h"
 
@@ -47,10 +48,12 @@ common::Json UnconfirmedJson(const office::Unconfirmed& one) {
 }
 
 common::Json HolderJson(const office::CertificateHolder& one) {
-  return {{"who", one.who},
-          {"expires", JsonTime(one.expires_us)},
-          {"revoked", one.revoked},
-          {"renewed", !one.revoked && one.expires_us - one.issued_us >= 365 * kDayUs - 1'000'000}};
+  return {
+      {"who", one.who},
+      {"expires", JsonTime(one.expires_us)},
+      {"revoked", one.revoked},
+      {"renewed", !one.revoked && !IsTemporaryCertificate(one.who.substr(one.who.rfind('/') + 1),
+                                                          one.issued_us, one.expires_us)}};
 }
 
 common::Json EffectiveRightsJson(const office::SiteAccess& site,

@@ -71,10 +71,15 @@ class EndAccessTest(unittest.TestCase):
         self.tebo.type("kembarctl prove --package paket/1 --to old.proof; kembarctl checkpoint --keys >keys.txt")
 
     def use_0_7_0(self, *servers):
-        old = pathlib.Path(programs_of("6ac8d3f8"))
+        self.use_release("6ac8d3f8", *servers)
+
+    def use_release(self, commit, *servers):
+        old = pathlib.Path(programs_of(commit))
         (self.bed.mnt / "old").mkdir()
-        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates", "../share/kembar/new_authority.sh"):
+        for name in ("kembard", "kembarctl", "kembar-agent", "kembar-certificates"):
             shutil.copy(old / name, self.bed.mnt / "old")
+        for part in old.glob("../share/kembar/*.sh"):
+            shutil.copy(part, self.bed.mnt / "old")
         for server in servers:
             server.type("ln -sf /mnt/old/* /usr/bin")
 
@@ -161,6 +166,38 @@ class EndAccessTest(unittest.TestCase):
         self.assertIn("Give /etc/kembar/person-wulan.pem to that person", said)
         self.assertRegex(said, r"person-guest.pem was not renewed.* until \d{4}-")
         self.assert_accepted(["/mnt/jambi/etc/person-wulan.pem"], self.tebo, jambi)
+
+    def test_a_person_with_root_leaves_while_the_hub_is_off(self):
+        tebo, hub = self.tebo, self.jambi
+        hub.type(f"unset KEMBAR_LOG; kembarctl --yes init --hub --site jambi --address {ADDRESS['jambi']}"
+                 " --institution jambi.go.id")
+        self.join(hub, "invite tebo --office", tebo)
+        self.protect()
+        self.assert_accepted(self.keys_of("tebo"), hub)
+        hub.type("systemctl stop kembard")
+        self.assertIn("Jambi may still accept", agree(tebo, REISSUE))
+        hub.type("systemctl start kembard")
+        self.assert_refused(self.keys_of("tebo"), hub)
+        self.wait_safe(tebo)
+        wait_for("the confirmation", lambda: not tebo.ask("access")["unconfirmed"])
+        self.assertIn("from tebo", agree(hub, "kembarctl access"))
+        self.assertIn("confirmed by Tebo", agree(hub, REISSUE.replace("offline-tebo", "offline-jambi")))
+        self.assert_refused(self.keys_of("jambi"), tebo)
+        self.assert_office_is_well(tebo)
+
+    def test_a_person_with_root_leaves_while_the_mirror_has_0_8_0(self):
+        tebo, jambi = self.tebo, self.jambi
+        self.use_release("e57fb526", jambi)
+        self.install()
+        said = agree(tebo, REISSUE)
+        for text in (said, agree(tebo, "kembarctl access"), agree(tebo, "kembarctl doctor")):
+            self.assertIn("Jambi may still accept", text)
+        self.assert_accepted(self.keys_of("tebo"), jambi)
+        agree(jambi, command_in(said))
+        self.assert_refused(self.keys_of("tebo"), tebo, jambi)
+        self.assert_office_is_well(tebo)
+        jambi.type(UPGRADE)
+        wait_for("the confirmation", lambda: not tebo.ask("access")["unconfirmed"])
 
     def test_the_installer_leaves_while_the_mirror_has_0_7_0(self):
         tebo, jambi = self.tebo, self.jambi
