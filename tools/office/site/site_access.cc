@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tools/office/site/site_access.h"
 
+#include <absl/strings/match.h>
 #include <grpc/grpc_security_constants.h>
 
 #include <algorithm>
@@ -69,6 +70,23 @@ void AskForCertificate(const SiteAccess& site, MemberSite* member) {
   member->institution = who->institution;
   member->key_ids = {IssuerKeyId(shown, site.ca_bundle)};
   member->certificate = std::move(shown);
+}
+
+// A hub's node also revokes the old keys of the hub's other nodes. No office can take that from it,
+// and none needs to: a node that is not a member of a log gets none of its data.
+Revocations RevocationsToConfirm(const SiteAccess& site, std::vector<std::string> members) {
+  Revocations all(site.ca_bundle, {});
+  if (!IsHubFor(site.node, kEveryLog)) return all;
+  members.push_back(site.node.name);
+  std::string lines;
+  for (const Revocation& one : all.list()) {
+    const auto is_its = [&one](const std::string& name) {
+      return absl::EndsWithIgnoreCase(one.who, "/node/" + name);
+    };
+    if (one.who.find("/node/") == std::string::npos || std::ranges::any_of(members, is_its))
+      lines += one.Line() + "\n";
+  }
+  return {lines, {}};
 }
 
 MemberSite ThisMemberSite(const SiteAccess& site) {
@@ -164,7 +182,7 @@ MemberSites ListMemberSites(const SiteAccess& site) {
     names.push_back(peer.name);
   }
   members.unconfirmed =
-      FindUnconfirmed(Revocations(site.ca_bundle, {}), site.institution, names,
+      FindUnconfirmed(RevocationsToConfirm(site, names), site.institution, names,
                       status.ok() && status->has_revocations() ? &status->revocations() : nullptr);
   return members;
 }
