@@ -105,16 +105,16 @@ Status NodeParts::MakeLinks() {
   ASSIGN_OR_RETURN(options.known, store->Peers());
   options.remember = std::bind_front(&RocksStore::SavePeer, store.get());
   options.on_link = [this](const std::string& peer, bool up) {
-    const std::optional<Release> release = up ? links->Peers().at(peer).release : std::nullopt;
+    const PeerView view = links->ViewOf(peer);
+    const std::optional<Release> release = up ? view.release : std::nullopt;
     release ? runner->PeerConnected(peer, release->newest_protocol >= kPacketsProtocol)
             : runner->PeerDisconnected(peer);
     up ? ledgers->PeerConnected(peer) : ledgers->PeerDisconnected(peer);
     release ? repairs->PeerConnected(peer, release->newest_protocol >= kRepairsProtocol)
             : repairs->PeerDisconnected(peer);
     const bool signs = release && release->newest_protocol >= kCheckpointsProtocol;
-    signs
-        ? notary->PeerConnected(peer, links->Peers().at(peer).institution, release->newest_protocol)
-        : notary->PeerDisconnected(peer);
+    signs ? notary->PeerConnected(peer, view.institution, release->newest_protocol)
+          : notary->PeerDisconnected(peer);
     revocations.OnLink(peer, release && release->newest_protocol >= kRevocationsProtocol);
   };
   options.on_documents = [this](const std::string& peer, const std::string& log,
@@ -162,7 +162,7 @@ void NodeParts::MakeNotary() {
   };
   options.every_ms = [this] { return Current()->checkpoint_ms; };
   options.institution_of = [this](const std::string& peer) {
-    return links->Peers()[peer].institution;
+    return links->ViewOf(peer).institution;
   };
   // This node cannot know which people of another institution may give orders.
   options.ordered_by = [this](const std::string& log, uint64_t epoch, const ControlState& control) {
@@ -179,7 +179,7 @@ void NodeParts::MakeNotary() {
 void NodeParts::MakeErasureRunner() {
   ErasureRunnerOptions options{.data = config.data, .node = config.name};
   options.wait_s = [this] { return Current()->release_wait_s; };
-  options.program_of = [this](const std::string& peer) { return links->Peers()[peer].release; };
+  options.program_of = [this](const std::string& peer) { return links->ViewOf(peer).release; };
   erasure_runner = std::make_unique<ErasureRunner>(std::move(options), engine.get(), blobs.get(),
                                                    ledgers.get(), notary.get());
 }

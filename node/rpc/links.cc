@@ -62,6 +62,7 @@ void Links::Configure(const std::vector<PeerConfig>& peers, std::vector<LinkLimi
       if (std::exchange(peer.listed, true)) continue;
       peer.config = config;
       peer.channel.reset();
+      peer.needs_all_cas = false;
       peer.backoff_ms = kBackoffMinMs;
       // The node whose stream would stay dials first. Then the other one usually need not dial.
       ScheduleDial(&peer, options_.node < config.name ? 0 : 2 * kBackoffMinMs);
@@ -89,22 +90,32 @@ void Links::Send(const std::string& to, const std::string& log, LinkPayload payl
   if (it != peers_.end() && it->second.link) it->second.link->Send(log, std::move(payload));
 }
 
+PeerView Links::Peer::View() const {
+  return {.institution = institution(),
+          .refused = refused,
+          .linked = link != nullptr,
+          .address = link ? link->hello().address() : "",
+          .clocks_apart_ms = link ? link->ClocksApartMs() : 0,
+          .release = release,
+          .dialled_at = listed ? config.address : "",
+          .refused_cause = refused_cause,
+          .unreached = unreached};
+}
+
 PeerViews Links::Peers() const {
   PeerViews views;
   server_->loop()->RunAndWait([&] {
-    for (const auto& [name, peer] : peers_) {
-      views[name] = {.institution = peer.institution(),
-                     .refused = peer.refused,
-                     .linked = peer.link != nullptr,
-                     .address = peer.link ? peer.link->hello().address() : "",
-                     .clocks_apart_ms = peer.link ? peer.link->ClocksApartMs() : 0,
-                     .release = peer.release,
-                     .dialled_at = peer.listed ? peer.config.address : "",
-                     .refused_cause = peer.refused_cause,
-                     .unreached = peer.unreached};
-    }
+    for (const auto& [name, peer] : peers_) views[name] = peer.View();
   });
   return views;
+}
+
+PeerView Links::ViewOf(const std::string& name) const {
+  PeerView view;
+  server_->loop()->RunAndWait([&] {
+    if (peers_.contains(name)) view = peers_.at(name).View();
+  });
+  return view;
 }
 
 // ---- From streams ------------------------------------------------------------------------------
@@ -152,6 +163,12 @@ void Links::OnEnd(const Stream& stream, const Status& why) {
   if (peer.dialling == stream) peer.dialling.reset();
   // Only a new connection shows certificates that were renewed. A silent one may be dead.
   if (why.code() == Code::kDenied || why.code() == Code::kTimeout) peer.channel.reset();
+  // Its institution may be another one, or not known yet. The next dial tells what is wrong.
+  if (stream->dialled() && why.cause() == Cause::kMisfit && !peer.link &&
+      !std::exchange(peer.needs_all_cas, true)) {
+    peer.channel.reset();
+    return ScheduleDial(&peer, 0);
+  }
   if (peer.link == stream) {
     SetLink(name, nullptr);
     if (stream->AgeMs() >= kSettledMs) peer.backoff_ms = kBackoffMinMs;
@@ -363,6 +380,7 @@ void Links::SetLink(const std::string& name, Stream link) {
   Peer* const peer = &peers_.at(name);
   peer->link = std::move(link);
   peer->unreached = {};
+  peer->needs_all_cas = false;
   server_->loop()->Cancel(peer->endpoint_timer);
   if (!up) {
     peer->endpoint_timer =
@@ -412,7 +430,12 @@ void Links::ScheduleDial(Peer* peer, int64_t delay_ms) {
     peer->dial_scheduled = false;
     const std::string& address = peer->config.address;
     if (stopping_ || !peer->listed || address.empty() || peer->link || peer->dialling) return;
-    if (!peer->channel) peer->channel = Connect(address);
+    const uint64_t generation = TlsGeneration();
+    if (std::exchange(peer->tls_generation, generation) != generation || !peer->channel) {
+      peer->channel =
+          Connect(address, kConnectAttemptMs,
+                  peer->needs_all_cas ? std::nullopt : std::optional(peer->institution()));
+    }
     peer->dialling = std::make_shared<LinkStream>(server_, this);
     streams_.insert(peer->dialling);
     peer->dialling->Dial(peer->config.name, peer->channel);

@@ -97,6 +97,8 @@ class Links final : public v1::Replication::AsyncService {
   // A message to a peer without a link is dropped.
   void Send(const std::string& to, const std::string& log, LinkPayload payload);
   PeerViews Peers() const;
+  // The view of an unknown peer is empty.
+  PeerView ViewOf(const std::string& name) const;
 
  private:
   friend class LinkStream;
@@ -109,6 +111,8 @@ class Links final : public v1::Replication::AsyncService {
     int savers = 0;
     std::optional<Release> release;
     std::shared_ptr<grpc::Channel> channel;
+    uint64_t tls_generation = 0;  // when the channel was made
+    bool needs_all_cas = false;   // since its last link, the CAs of its institution have not fitted
     Stream link, dialling;
     // The end of its link with packets. It is kept for a while after a cut, for this run of the
     // peer.
@@ -126,6 +130,7 @@ class Links final : public v1::Replication::AsyncService {
     const std::string& institution() const {
       return config.institution.empty() ? identity.institution : config.institution;
     }
+    PeerView View() const;
   };
 
   // A stream calls these. OnHello gets its first message, and says whether it is a link now.

@@ -180,7 +180,8 @@ std::function<void(int fd)> TakeConnections(
   };
 }
 
-std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms) {
+std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms,
+                                       const std::optional<std::string>& institution) {
   grpc::ChannelArguments arguments;
   SetCommon([&arguments](const char* name, int value) { arguments.SetInt(name, value); });
   arguments.SetInt(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, kReconnectMinMs);
@@ -194,7 +195,7 @@ std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_m
   arguments.SetMaxReceiveMessageSize(kMessageBytes);
   arguments.SetMaxSendMessageSize(kMessageBytes);
   return WithLateClose(grpc::experimental::CreateCustomChannelWithInterceptors(
-      address, MakeChannelCredentials(), arguments,
+      address, MakeChannelCredentials(institution), arguments,
       Counting<grpc::experimental::ClientInterceptorFactoryInterface>()));
 }
 

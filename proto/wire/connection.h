@@ -14,6 +14,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace grpc {
@@ -36,7 +37,10 @@ std::function<void(int fd)> TakeConnections(
     size_t buffer_bytes);
 
 // A channel to the server at `address`. It connects at its first use, and again after a failure.
-// One attempt may take `attempt_ms`.
-std::shared_ptr<grpc::Channel> Connect(const std::string& address, int attempt_ms = 5'000);
+// One attempt may take `attempt_ms`. For `institution`, see MakeChannelCredentials.
+inline constexpr int kConnectAttemptMs = 5'000;
+std::shared_ptr<grpc::Channel> Connect(const std::string& address,
+                                       int attempt_ms = kConnectAttemptMs,
+                                       const std::optional<std::string>& institution = {});
 
 }  // namespace kembar

@@ -22,6 +22,7 @@
 #include <ctime>
 #include <map>
 #include <mutex>
+#include <set>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -43,6 +44,8 @@ namespace tls = grpc::experimental;
 using Provider = std::shared_ptr<tls::CertificateProviderInterface>;
 
 constexpr unsigned kReloadSeconds = 2;
+// The CAs of so many institutions cost a channel less time than its handshake.
+constexpr size_t kFewInstitutions = 8;
 
 // gRPC 1.51 has no option for the lowest version of TLS. So TLS 1.2 gets only a cipher that needs a
 // shared key, which nobody has. This runs before main, while there is no other thread.
@@ -189,10 +192,13 @@ class MemoryFile {
     }
     if (fd_ < 0) fd_ = fresh.Release();
     text_ = text;
+    ++changes_;
     return {};
   }
+  uint64_t changes() const { return changes_; }
 
  private:
+  std::atomic<uint64_t> changes_ = 0;
   int fd_ = -1;  // gRPC reads it as long as the program runs
   std::string text_;
 };
@@ -211,16 +217,29 @@ class Tls {
 
   // A provider of gRPC 1.51 hands out its certificates when it gets its first watcher. A second
   // connection that begins just then gets none, and fails. A server watches for as long as it runs,
-  // so the links of a node share its provider. Any other channel gets one of its own.
+  // so the links of a node share its provider. Any other channel gets one of its own. So does a
+  // channel with only some of the CAs, but without the thread that would watch the files.
   Provider ProviderOfServer() {
     const std::lock_guard lock(mutex_);
     return of_server_ = NewProvider();
   }
-  Provider ProviderOfChannel() {
+  Provider ProviderOfChannel(const std::optional<std::string>& institution) {
     const std::lock_guard lock(mutex_);
+    if (institution && cas_of_.size() > kFewInstitutions) {
+      std::string cas;
+      for (const std::string& one : std::set{self.institution, *institution}) {
+        if (cas_of_.contains(one)) cas += cas_of_.at(one);
+      }
+      if (const Result<std::string> pair = Pair(); pair.ok()) {
+        return std::make_shared<tls::StaticDataCertificateProvider>(
+            cas, std::vector<tls::IdentityKeyCertPair>{{*pair, *pair}});
+      }
+    }
     return of_server_ ? of_server_ : NewProvider();
   }
 
+  // gRPC must verify the chain itself, although PeerVerifier has all CAs parsed already: version
+  // 1.51 aborts on some malformed certificates, which anybody could then show.
   void Configure(tls::TlsCredentialsOptions* options, bool of_client) const {
     options->watch_root_certs();
     options->watch_identity_key_cert_pairs();
@@ -231,6 +250,8 @@ class Tls {
 
   // The key and the certificate.
   Result<std::string> Pair() const { return ReadPem(pair_.path()); }
+
+  uint64_t generation() const { return pair_.changes() + cas_.changes(); }
 
   Status revocation_mistake() {
     const std::lock_guard lock(mutex_);
@@ -254,8 +275,8 @@ class Tls {
     Status own = LoadPair(authorities);
     if (!authorities.ok() || certificate_.empty()) return own;
     if (own.ok() || !IssuerKeyId(certificate_, *authorities).empty()) {
-      whole_cas_ = *authorities;
-      trust->SetCas(whole_cas_);
+      trust->SetCas(*authorities);
+      if (std::exchange(whole_cas_, *authorities) != *authorities) SplitCas();
       RETURN_IF_ERROR(cas_.Put(whole_cas_));
     } else {
       // A file without this program's CA may be half written. Its revocations count even so.
@@ -299,6 +320,12 @@ class Tls {
     return {};
   }
 
+  void SplitCas() {
+    std::map<std::string, std::string> split = CasByInstitution(whole_cas_);
+    const std::lock_guard lock(mutex_);
+    cas_of_ = std::move(split);
+  }
+
   void NoteRevocations(const std::string& authorities) {
     Status mistake = CheckRevocations(authorities).Prepend(Msg::Plain(files_.authorities));
     const std::lock_guard lock(mutex_);
@@ -325,6 +352,7 @@ class Tls {
   std::string certificate_, whole_cas_;  // those in use; only Load touches them
   std::mutex mutex_;
   Provider of_server_;
+  std::map<std::string, std::string> cas_of_;  // by institution
   Status revocation_mistake_;
   std::jthread thread_;
 };
@@ -413,12 +441,15 @@ std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
   return credentials;
 }
 
-std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials() {
+std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials(
+    const std::optional<std::string>& institution) {
   if (!Current()) return grpc::InsecureChannelCredentials();
   tls::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(Current()->ProviderOfChannel());
+  options.set_certificate_provider(Current()->ProviderOfChannel(institution));
   Current()->Configure(&options, true);
   return tls::TlsCredentials(options);
 }
+
+uint64_t TlsGeneration() { return Current() ? Current()->generation() : 0; }
 
 }  // namespace kembar

@@ -16,6 +16,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "proto/wire/identity.h"
@@ -73,6 +74,16 @@ Result<TlsTexts> OwnTlsTexts();
 // `access` checks each TLS call before its handler runs; null: every call is allowed.
 std::shared_ptr<grpc::ServerCredentials> MakeServerCredentials(
     const std::shared_ptr<grpc::AuthMetadataProcessor>& access);
-std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials();
+// gRPC parses the CAs again for each channel, and a hub has a CA and a channel for each office. So
+// a caller that expects a certain `institution` says so (empty: no other than its own). If many are
+// trusted, that channel gets only the CAs of that institution and of this program's. This is no
+// check of the peer. The caller has two duties:
+// - After Cause::kMisfit, it tries a channel without `institution`. Only that one gives the reason.
+// - Such a channel does not follow the files. If it fails and TlsGeneration has changed, the caller
+//   replaces it. A peer that is no longer trusted is refused even before that.
+std::shared_ptr<grpc::ChannelCredentials> MakeChannelCredentials(
+    const std::optional<std::string>& institution);
+// Grows whenever this program takes up another certificate or other CAs.
+uint64_t TlsGeneration();
 
 }  // namespace kembar

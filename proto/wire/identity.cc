@@ -256,6 +256,22 @@ std::vector<TrustedCa> ListCas(std::string_view trusted_cas) {
   return cas;
 }
 
+std::map<std::string, std::string> CasByInstitution(std::string_view trusted_cas) {
+  const auto parsed = ParseCas(trusted_cas);
+  std::map<std::string, std::string> cas;
+  for (const auto& [uris, one] : parsed->by_uris) {
+    if (uris.size() != 1 || !uris.front().starts_with(kIdentityScheme)) continue;
+    const std::string institution = uris.front().substr(kIdentityScheme.size());
+    if (!IsPlainName(institution, kIdentityPartBytesMax)) continue;
+    const Input out(BIO_new(BIO_s_mem()));
+    if (!out || PEM_write_bio_X509(out.get(), one.get()) != 1) continue;
+    char* pem = nullptr;
+    const auto size = static_cast<size_t>(BIO_ctrl(out.get(), BIO_CTRL_INFO, 0, &pem));
+    cas[institution].append(pem, size);
+  }
+  return cas;
+}
+
 std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas) {
   const Result<IssuedCertificate> leaf = DescribeIssued(certificate, trusted_cas);
   return leaf.ok() ? leaf->issuer : "";

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,6 +45,8 @@ struct TrustedCa {
 };
 // The CAs in a PEM text, by institution. A renewed CA is listed once.
 std::vector<TrustedCa> ListCas(std::string_view trusted_cas);
+// The certificates of each institution's CAs as PEM, with all copies of a renewed one.
+std::map<std::string, std::string> CasByInstitution(std::string_view trusted_cas);
 // The key ID of the CA that has issued a certificate, even a revoked one. Empty: none of these has.
 std::string IssuerKeyId(std::string_view certificate, std::string_view trusted_cas);
 

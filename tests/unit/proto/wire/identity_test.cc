@@ -90,6 +90,16 @@ TEST_F(CertificateTest, ASignedOrderHoldsForOneChangeAndOnePerson) {
   EXPECT_FALSE(SignOrderWith(trusted_cas_, text).ok());
 }
 
+TEST_F(CertificateTest, EachInstitutionGetsAllItsCasAndNoOthers) {
+  Make("again", "authority tebo.go.id");
+  Make("tebo.go.id", "node tebo.go.id tebo");
+  const std::string more = Read("again/authority.pem") + Read("tebo.go.id/node-tebo.pem");
+  const auto cas = CasByInstitution(trusted_cas_ + more);
+  EXPECT_EQ(cas.size(), 2U);
+  EXPECT_EQ(cas.at("jambi.go.id"), Read("jambi.go.id/authority.pem"));
+  EXPECT_EQ(cas.at("tebo.go.id"), Read("tebo.go.id/authority.pem") + Read("again/authority.pem"));
+}
+
 TEST_F(CertificateTest, AnAuthorityVouchesForItsOwnInstitutionOnly) {
   Make("tebo.go.id", "node tebo.go.id tebo");
   const std::string good = Read("tebo.go.id/node-tebo.pem");
