@@ -11,7 +11,9 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "kembar/v1/blob.grpc.pb.h"
@@ -74,8 +76,10 @@ class ChannelPool {
     const std::lock_guard lock(mutex_);
     auto& node = nodes_[address];
     if (!node) {
+      const auto expected = institutions_.find(address);
       const auto channel =
-          Connect(address, static_cast<int>(std::min<int64_t>(patience_.count(), INT_MAX)));
+          Connect(address, static_cast<int>(std::min<int64_t>(patience_.count(), INT_MAX)),
+                  expected == institutions_.end() ? std::nullopt : expected->second);
       node = std::make_shared<NodeStubs>(
           NodeStubs{address, v1::Admin::NewStub(channel), v1::Log::NewStub(channel),
                     v1::Tender::NewStub(channel), v1::Blob::NewStub(channel)});
@@ -85,6 +89,19 @@ class ChannelPool {
       node->channel = channel;
     }
     return node;
+  }
+
+  // New connections to this address need only the CAs of this institution (credentials.h).
+  void ExpectInstitution(const std::string& address, const std::string& institution) {
+    const std::lock_guard lock(mutex_);
+    institutions_.try_emplace(address, institution);
+  }
+  // They need all CAs from now on. Returns whether that is a change.
+  bool ExpectAnyInstitution(const std::string& address) {
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(institutions_[address], std::nullopt)) return false;
+    nodes_.erase(address);
+    return true;
   }
 
   // The next Get makes a new connection. Callers that hold the old one can still use it.
@@ -115,6 +132,7 @@ class ChannelPool {
   const Millis patience_;
   std::mutex mutex_;
   std::map<std::string, Deadline> unanswered_;
+  std::map<std::string, std::optional<std::string>> institutions_;  // by address
   std::map<std::string, std::shared_ptr<NodeStubs>> nodes_;
 };
 

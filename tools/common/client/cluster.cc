@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <iterator>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -52,23 +53,43 @@ std::set<std::string> LogsOf(const std::vector<NodeView>& views) {
   return logs;
 }
 
-// Lists the nodes that the views mention for the log `only` (empty: for any log). A name or an
-// address that is not known is empty.
-std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::string& only = "") {
+// Lists the nodes that one answer mentions for a log. A name or an address that is not known is
+// empty.
+std::vector<Mention> MentionsIn(const v1::LogStatus& log) {
   std::vector<Mention> mentions;
   const auto add = [&mentions](const auto& nodes) {
     for (const auto& node : nodes) mentions.push_back({node.name(), node.address()});
   };
+  add(log.control().config().members());
+  add(log.control().config().left_out());
+  add(log.peers());
+  mentions.push_back({log.primary(), log.primary_address()});
+  return mentions;
+}
+
+// The same for all answers about the log `only` (empty: about any log).
+std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::string& only = "") {
+  std::vector<Mention> mentions;
   for (const NodeView& view : views) {
     for (const v1::LogStatus& log : view.status.logs()) {
-      if (!only.empty() && !IsSame(log.log(), only)) continue;
-      add(log.control().config().members());
-      add(log.control().config().left_out());
-      add(log.peers());
-      mentions.push_back({log.primary(), log.primary_address()});
+      if (only.empty() || IsSame(log.log(), only))
+        std::ranges::move(MentionsIn(log), std::back_inserter(mentions));
     }
   }
   return mentions;
+}
+
+// A hub tells the institutions of its offices. That proves nothing, and only saves work.
+void ExpectInstitutions(const std::vector<NodeView>& views, ChannelPool* channels) {
+  for (const NodeView& view : views) {
+    const auto& institutions = view.status.hub().institutions();
+    for (const v1::LogStatus& log : view.status.logs()) {
+      for (const Mention& site : MentionsIn(log)) {
+        const auto its = institutions.find(site.name);
+        if (its != institutions.end()) channels->ExpectInstitution(site.address, its->second);
+      }
+    }
+  }
 }
 
 bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
@@ -87,10 +108,10 @@ bool WatchWasAnswered(const LostSiteWatch& watch) {
   return watch.Judge() == SilenceProof::Verdict::kAnswers;
 }
 
-// Whether a site is absent from this log. Only the primary of the newest epoch knows who is left
-// out.
-bool IsAbsentSite(const std::string& name, const std::vector<NodeView>& views,
-                  const std::string& log, const AbsenceRules& rules) {
+// Whether a site is absent from a log, by the answers about that log. Only the primary of the newest
+// epoch knows who is left out.
+bool IsAbsentSite(const std::string& name, const std::vector<const v1::LogStatus*>& answers,
+                  const AbsenceRules& rules) {
   const auto rank = [](const v1::LogStatus* status) {
     return std::pair(status->epoch(), status->role() == v1::ROLE_PRIMARY);
   };
@@ -99,9 +120,7 @@ bool IsAbsentSite(const std::string& name, const std::vector<NodeView>& views,
   };
   if (IsSame(name, rules.required)) return false;
   const v1::LogStatus* newest = nullptr;
-  for (const NodeView& view : views) {
-    const v1::LogStatus* const status = view.Log(log);
-    if (status == nullptr) continue;
+  for (const v1::LogStatus* const status : answers) {
     if (std::ranges::any_of(status->peers(), is_linked)) return false;
     if (newest == nullptr || rank(status) > rank(newest)) newest = status;
   }
@@ -158,16 +177,21 @@ NodeView AskNode(ChannelPool* channels, NodeView view, const std::string& log, M
   std::optional<SideProbe> probe;
   if (end.expired()) probe.emplace(view.address, kSilentNodeWait);
   grpc::StatusCode code = CallStatus(channels, log, end.remaining() / 3, stop, &view);
+  // Only a connection with all CAs tells whether the certificates fit.
+  const auto lacked_cas = [&] {
+    return view.error.cause() == Cause::kMisfit && channels->ExpectAnyInstitution(view.address);
+  };
   const auto is_unreached = [&code] {
     return code == grpc::UNAVAILABLE || code == grpc::DEADLINE_EXCEEDED;
   };
   if (!probe && is_unreached() && (code == grpc::UNAVAILABLE || !end.expired()))
     probe.emplace(view.address, std::max(end.remaining(), kSilentNodeWait));
   if (code == grpc::UNAVAILABLE) Backoff(kSecondCallPause).Wait(Deadline::Never());
-  if (code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
+  if (lacked_cas() || code == grpc::UNAVAILABLE || code == grpc::UNAUTHENTICATED ||
       (code == grpc::DEADLINE_EXCEEDED && !end.expired())) {
     code = CallStatus(channels, log, end.remaining(), stop, &view);
   }
+  if (lacked_cas()) code = CallStatus(channels, log, end.remaining(), stop, &view);
   if (code == grpc::CANCELLED && stop.stop_requested())
     view.error = Status(Code::kUnavailable, Msg("it was left out, and is not responding"));
   // A connection that was given up after its time counts as silence, and not as a refusal.
@@ -233,10 +257,17 @@ std::set<std::string> AbsentAddresses(const std::vector<NodeView>& views, const 
                                       const AbsenceRules& rules) {
   std::set<std::string> absent;
   std::set<std::string> present;
-  for (const std::string& log : LogsOf(views)) {
-    if (!only.empty() && !IsSame(log, only)) continue;
-    for (const Mention& site : MentionsOf(views, log))
-      (IsAbsentSite(site.name, views, log, rules) ? absent : present).insert(site.address);
+  std::map<std::string, std::vector<const v1::LogStatus*>> by_log;
+  for (const NodeView& view : views) {
+    for (const v1::LogStatus& log : view.status.logs()) {
+      if (only.empty() || IsSame(log.log(), only)) by_log[log.log()].push_back(&log);
+    }
+  }
+  for (const auto& [log, answers] : by_log) {
+    for (const v1::LogStatus* const answer : answers) {
+      for (const Mention& site : MentionsIn(*answer))
+        (IsAbsentSite(site.name, answers, rules) ? absent : present).insert(site.address);
+    }
   }
   for (const std::string& address : present) absent.erase(address);
   return absent;
@@ -245,6 +276,7 @@ std::set<std::string> AbsentAddresses(const std::vector<NodeView>& views, const 
 std::vector<NodeView> Merge(std::vector<NodeView> views) {
   const std::vector<Mention> mentions = MentionsOf(views);
   for (NodeView& view : views) {
+    if (!view.name.empty()) continue;
     for (const Mention& mention : mentions) {
       if (view.name.empty() && mention.address == view.address) view.name = mention.name;
     }
@@ -271,6 +303,7 @@ std::vector<NodeView> OfLog(const std::vector<NodeView>& views, const std::strin
 }
 
 std::set<std::string> Cluster::NotAwaited(const std::vector<NodeView>& views) const {
+  if (awaits_absent_ && watched_.empty()) return {};  // this is asked after each answer
   std::set<std::string> absent = AbsentAddresses(views, only_.value_or(""), absence_);
   std::erase_if(absent, [this](const std::string& address) {
     const auto site = watched_.find(address);
@@ -360,6 +393,7 @@ std::vector<NodeView> Cluster::Discover(Millis longest) {
     }
     if (round.empty()) break;
     AskTogether(round, longest, &all);
+    ExpectInstitutions(all, channels_.get());
     if (!discovers_) continue;
     for (const NodeView& view : NextToAsk(&all)) add(view.name, view.address);
   }
