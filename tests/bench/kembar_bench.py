@@ -136,7 +136,9 @@ def parse():
           ).add_argument("--offices", type=int, nargs="+", default=[5, 50], help="each has a node and a link (5 50)")
     local("province", "how long small offices wait at a hub with certificates, during a large one's initial sync",
           offices=(11, "small offices, each with a database, files and an agent"), small=(2_000, "rows of each"),
-          rows=(2_000_000, "rows of the large office"), seconds=(20, "how long it is measured before that sync"))
+          rows=(2_000_000, "rows of the large office"), seconds=(20, "how long it is measured before that sync"),
+          nodes=(1, "several: it measures the cost and the loss of a node instead. They share an S3 store, and each "
+                    "has --offices offices without a database"))
     local("scrub", "what appends lose while the scrub reads at its default rate",
           bytes=(500_000_000, "bytes of the log's records"), size=(1000, "bytes of a record"),
           seconds=(2.0, "how long each load is measured in each round"),

@@ -14,9 +14,11 @@ import time
 
 from builds import cpu_seconds
 from cluster import wait_for
+from light_hub_case import LightHubCase
 from measure import memory_of
 from pg_server import PgServer, absent
-from province_case import ProvinceCase, by_log
+from province_case import by_log
+from province_nodes import measure_nodes
 
 BIDS = 39  # rows of a package, beside its own
 LOOK_EVERY_S, PACKAGE_EVERY_S, LONGEST_S = 0.2, 1, 1800  # more would take the processors from the copy
@@ -30,7 +32,7 @@ def spread(name, seconds):
     return {f"{name}_median_s": round(statistics.median(seconds), 2), f"{name}_max_s": round(max(seconds), 2)}
 
 
-class Province(ProvinceCase):
+class Province(LightHubCase):
     def show_logs(self):
         """No test runs, so none has failed."""
         return False
@@ -130,14 +132,17 @@ class Province(ProvinceCase):
 
 
 def province(args):
-    assert not absent(), absent()
+    assert args.nodes > 1 or not absent(), absent()
     assert not getattr(Province, "__unittest_skip__", False), "init would restart the services of this machine"
-    assert args.offices > 0, "--offices must be at least 1"
+    assert min(args.offices, args.nodes) > 0, "--offices and --nodes must be at least 1"
+    assert args.nodes == 1 or args.seconds > 0, "--seconds must be at least 1"
     tempfile.tempdir = args.dir
     sites = Province()
     with contextlib.redirect_stdout(sys.stderr), contextlib.ExitStack() as stack:
         stack.callback(sites.doCleanups)
         sites.setUp()
+        if args.nodes > 1:
+            return measure_nodes(sites, args)
         sites.open(args)
         parts = {"before": sites.watch(lambda seconds, _: seconds >= args.seconds)}
         sites.capture(sites.large)

@@ -84,6 +84,12 @@ class Bench(ClusterTest):
         self.assertTrue(0 < figures["copy_record_max_s"] <= figures["copy_verdict_max_s"], figures)
         self.assertTrue(0 < figures["restart_small_safe_s"] <= figures["restart_all_safe_s"], figures)
 
+    @unittest.skipIf(os.path.exists("/run/systemd/system"), "init would restart the services of this machine")
+    def test_province_with_nodes(self):
+        figures = self.bench("province", "--nodes", 2, "--offices", 2, "--seconds", 1, seconds=300)
+        self.assertEqual((figures["offices"], figures["replaced_fetched_bytes"]), (4, 0))
+        self.assertLess(0, figures["notify_cpu_s"])
+
     def test_hub(self):
         figures = self.bench("hub", "--logs", "1", "3", "--seconds", "0.2", "--rounds", "1")
         self.assertEqual([figure["logs"] for figure in figures], [1, 3])
