@@ -75,13 +75,6 @@ class Trust {
     if (authorities == cas_) return;
     cas_ = authorities;
     known_.clear();
-    listed_.clear();
-  }
-
-  bool HasCaOf(const std::string& institution) {
-    const std::lock_guard lock(mutex_);
-    if (listed_.empty()) listed_ = ListCas(cas_);
-    return std::ranges::count(listed_, institution, &TrustedCa::institution) > 0;
   }
 
   void SetReceived(const ReceivedRevocations& received) {
@@ -140,7 +133,6 @@ class Trust {
   std::mutex mutex_;
   std::string cas_;
   ReceivedRevocations received_;
-  std::vector<TrustedCa> listed_;                    // cas_, parsed on first use
   std::map<std::string, Known, std::less<>> known_;  // by certificate
 };
 
@@ -250,6 +242,11 @@ class Tls {
 
   // The key and the certificate.
   Result<std::string> Pair() const { return ReadPem(pair_.path()); }
+
+  bool HasCaOf(const std::string& institution) {
+    const std::lock_guard lock(mutex_);
+    return cas_of_.contains(institution);
+  }
 
   uint64_t generation() const { return pair_.changes() + cas_.changes(); }
 
@@ -387,7 +384,7 @@ std::map<std::string, int64_t> CaExpiriesInUse() {
 }
 
 bool TrustsInstitution(const std::string& institution) {
-  return Current() && Current()->trust->HasCaOf(institution);
+  return Current() && Current()->HasCaOf(institution);
 }
 
 Result<Identity> CertifiedPeer(const grpc::AuthContext& connection) {

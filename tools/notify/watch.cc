@@ -60,7 +60,8 @@ class Answers {
       if (!whole.name.empty() && !names.contains(whole.name)) continue;
       v1::StatusResponse& status = nodes.emplace_back(bare_[i]).status;
       if (const v1::LogStatus* const its = whole.Log(log)) *status.add_logs() = *its;
-      if (std::ranges::count(whole.status.hub().logs(), log) > 0) status.mutable_hub()->add_logs(log);
+      if (std::ranges::count(whole.status.hub().logs(), log) > 0)
+        status.mutable_hub()->add_logs(log);
       for (const v1::Alarm& alarm : whole.status.alarms()) {
         if (alarm.log().empty() || alarm.log() == log) *status.add_alarms() = alarm;
       }

@@ -108,8 +108,8 @@ bool WatchWasAnswered(const LostSiteWatch& watch) {
   return watch.Judge() == SilenceProof::Verdict::kAnswers;
 }
 
-// Whether a site is absent from a log, by the answers about that log. Only the primary of the newest
-// epoch knows who is left out.
+// Whether a site is absent from a log, by the answers about that log. Only the primary of the
+// newest epoch knows who is left out.
 bool IsAbsentSite(const std::string& name, const std::vector<const v1::LogStatus*>& answers,
                   const AbsenceRules& rules) {
   const auto rank = [](const v1::LogStatus* status) {
