@@ -6,7 +6,6 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <iterator>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -20,6 +19,7 @@
 #include "replicator/health/conditions.h"
 #include "tools/common/client/hub_nodes.h"
 #include "tools/common/client/lost_site_watch.h"
+#include "tools/common/client/mentions.h"
 
 namespace kembar::client {
 namespace {
@@ -40,43 +40,12 @@ const v1::Alarm* AlarmOfNode(const NodeView& node, const std::string& log, Condi
 }
 constexpr Millis kSecondCallPause(100);
 
-struct Mention {
-  std::string name;
-  std::string address;
-};
-
 std::set<std::string> LogsOf(const std::vector<NodeView>& views) {
   std::set<std::string> logs;
   for (const NodeView& view : views) {
     for (const v1::LogStatus& log : view.status.logs()) logs.insert(log.log());
   }
   return logs;
-}
-
-// Lists the nodes that one answer mentions for a log. A name or an address that is not known is
-// empty.
-std::vector<Mention> MentionsIn(const v1::LogStatus& log) {
-  std::vector<Mention> mentions;
-  const auto add = [&mentions](const auto& nodes) {
-    for (const auto& node : nodes) mentions.push_back({node.name(), node.address()});
-  };
-  add(log.control().config().members());
-  add(log.control().config().left_out());
-  add(log.peers());
-  mentions.push_back({log.primary(), log.primary_address()});
-  return mentions;
-}
-
-// The same for all answers about the log `only` (empty: about any log).
-std::vector<Mention> MentionsOf(const std::vector<NodeView>& views, const std::string& only = "") {
-  std::vector<Mention> mentions;
-  for (const NodeView& view : views) {
-    for (const v1::LogStatus& log : view.status.logs()) {
-      if (only.empty() || IsSame(log.log(), only))
-        std::ranges::move(MentionsIn(log), std::back_inserter(mentions));
-    }
-  }
-  return mentions;
 }
 
 // A hub tells the institutions of its offices. That proves nothing, and only saves work.
@@ -90,13 +59,6 @@ void ExpectInstitutions(const std::vector<NodeView>& views, ChannelPool* channel
       }
     }
   }
-}
-
-bool IsMentioned(const NodeView& view, const std::vector<Mention>& mentions) {
-  return std::ranges::any_of(mentions, [&view](const Mention& mention) {
-    const bool named = !view.name.empty() && mention.name == view.name;
-    return named || (!view.address.empty() && mention.address == view.address);
-  });
 }
 
 bool IsPresumedLost(const std::string& name, const AbsenceRules& rules) {
