@@ -57,13 +57,17 @@ Result<bool> RowPatches::Apply(const Store& store, const std::string& log, uint6
   const Patch& patch = patches_.at(summary->package);
   std::vector<uint32_t>& keys = summary->row_keys;
   for (const std::string& row : patch.rows) {
+    const uint32_t key = HashOfRowKey(row);
+    if (const auto place = std::ranges::lower_bound(keys, key);
+        place == keys.end() || *place != key) {  // the package has never had this row
+      keys.insert(place, key);
+      ++summary->items;
+      continue;
+    }
     const Result<ItemVersion> old = FindItem(store, log, after, summary->package, row);
     if (old.status().code() != Code::kNotFound) RETURN_IF_ERROR(old.status());
     if (old.ok() && old->refers) return false;
     if (!old.ok() || old->kind != RecordKind::kPut) ++summary->items;
-    const uint32_t key = HashOfRowKey(row);
-    const auto place = std::ranges::lower_bound(keys, key);
-    if (place == keys.end() || *place != key) keys.insert(place, key);
   }
   summary->last_index = patch.last_index;
   summary->last_time_us = patch.last_time_us;

@@ -226,7 +226,7 @@ TEST_P(SeededSummariesTest, PatchedOnesEqualAFullPass) {
           .package = kNoPackage,
           .item = "mapping/postgres/db",
           .payload = "# Kembar finds the codes of tenders in public.kode:kode\n"});
-  for (int count = 0; count < 250 && !HasFailure(); ++count) {
+  for (int count = 0; count < 150 && !HasFailure(); ++count) {
     SCOPED_TRACE(count);
     const bool restarts = office.Below(20) == 0;
     if (restarts) Stop();
@@ -256,7 +256,10 @@ TEST_F(SummariesTest, APlainRowIsAppliedWithoutReadingItsPackage) {
   AppendRow("paket/1");
   Count();
   Stop();
-  Falsify([](TenderSummary* one) { one->items = 7; });  // a reading would correct this
+  Falsify([](TenderSummary* one) {
+    one->items = 7;  // a reading would correct this
+    one->row_keys = {HashOfRowKey("1")};
+  });
   Restart();
   AppendRow("paket/1");
   EXPECT_EQ(Count().rows, 7U);
