@@ -6,7 +6,7 @@ import pathlib
 import re
 import shutil
 
-from cluster import ClusterTest, main, program, run
+from cluster import ClusterTest, free_port, main, program, run
 
 
 class HoldersTest(ClusterTest):
@@ -44,6 +44,17 @@ class HoldersTest(ClusterTest):
         self.type("revoke person/colleague person/budi --yes")
         self.assertEqual([self.accepts(self.file(f"person-{name}.pem", site))
                           for name in ("colleague", "budi") for site in ("tebo", "jambi")], [False, True, False, False])
+
+    def test_a_hub_is_told_of_its_other_nodes(self):
+        self.type("site hub.go.id node/hub1 person/operator person/colleague")
+        self.file("kembard.toml").write_text('[node]\nname = "hub1"\ndata = "data"\nlisten = "127.0.0.1:%d"\n'
+                                             '[tls]\ncertificate = "node-hub1.pem"\nauthorities = "authorities.pem"\n'
+                                             '[mirror]\nhub_for = ["*"]\n' % free_port())
+        said = self.type("renew --revoke-old --yes")
+        self.assertRegex(said, r"certificates revoke hub.go.id/node/hub1 \\\n +--issued-until")
+        self.assertRegex(said, r"(?s)on every node:\n.*renew --revoke-old /DISK.*on each.*renew /DISK")
+        said = self.type("revoke person/colleague --yes")
+        self.assertRegex(said, "other nodes.*\n.*revoke hub.go.id/person/colleague")
 
 
 if __name__ == "__main__":

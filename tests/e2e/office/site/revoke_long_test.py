@@ -142,8 +142,10 @@ class RevokeTest(AccessCase):
         self.type(tebo, "renew --revoke-old --yes")
         self.join(tebo, padang, *allowed)
         shown = self.access(padang)
-        self.assertEqual({one["who"] for one in shown["revoked"] if one["issued_until"]},
-                         {f"spiffe://{self.ours}/node/tebo"})
+        self.assertEqual([bool(one["issuer"]) for one in shown["revoked"] if one["issued_until"]], [True] * 5)
+        self.assertEqual([one["revoked"] for one in shown["people"] if "colleague" in one["who"]], [False])
+        self.trust_all_of(tebo)
+        self.assertTrue(self.reads(tebo, f"{padang.folder}/person-operator.pem"))
         self.assertEqual(shown["warnings"], [])
 
     def test_a_distrusted_ca_joins_again_only_if_that_is_allowed(self):
