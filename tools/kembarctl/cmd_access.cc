@@ -121,9 +121,10 @@ std::string AccessText(common::Json json, const Msg& confirmations) {
                       If("issued_until", Line("  {who}, all issued until {issued_until:time}")),
                       If("issuer", Line("    only of the CA {issuer}"))})),
        Fixed(confirmations),
-       section(Line("\nRevoked by other sites, each for its own CA:"), "received",
-               Stack({If("serial", Line("  {who}, serial number {serial}, from {from}")),
-                      If("time", Line("  {who}, all issued until {time}, from {from}"))})),
+       section(
+           Line("\nRevoked by other sites, each for its own CA:"), "received",
+           Stack({Line("  {who}, from {from}:"), If("serial", Line("    serial number {serial}")),
+                  If("time", Line("    all issued until {time}"))})),
        If("received",
           Stack({Line("To delete a mistaken one, add its name, and its time or serial number, to "
                       "authorities.pem:"),

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+// confirmations_test.cc — a command is named only where the link cannot carry a revocation.
+#include "tools/office/site/confirmations.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "proto/wire/peer_revocations.h"
+
+namespace kembar::office {
+namespace {
+
+TEST(Confirmations, EachMemberHasItsReasonAndOnlySomeACommand) {
+  const Revocations file(
+      "# revoked-name spiffe://Tebo.go.id/person/siti issued-until 2027-01-03T02:50:00Z\n"
+      "revoked spiffe://Tebo.go.id/person/siti 1234 # also-by-name\n"
+      "# revoked-name spiffe://jambi.go.id/person/budi issued-until 2027-01-03T02:50:00Z\n",
+      {});
+  v1::RevocationStatus node;
+  ToProto(file.list().front(), node.add_revocations());
+  std::vector<std::string> members;
+  const auto add = [&](const char* name, bool linked, const char* verdicts, const char* version) {
+    v1::RevocationsAtPeer* peer = node.add_peers();
+    peer->set_name(members.emplace_back(name));
+    peer->set_linked(linked);
+    peer->set_verdicts(verdicts);
+    if (*version == '\0') return;
+    peer->mutable_release()->set_version(version);
+    peer->mutable_release()->set_newest_protocol(5);
+  };
+  add("jambi", true, "\1", "");
+  add("bungo", false, "", "");
+  add("merangin", false, "", "");
+  add("slow", true, "", "");
+  add("hub2", true, "\4", "");
+  add("old", true, "", "0.8.0");
+  add("older", true, "", "0.7.0");
+  std::vector<std::string> found;
+  for (const Unconfirmed& one : FindUnconfirmed(file, "Tebo.go.id", members, &node)) {
+    found.push_back(one.reason);
+    for (const std::string& member : one.members) found.back() += " " + member;
+    for (const std::string& command : one.commands) found.back() += ": " + command;
+  }
+  const std::string revoke =
+      "sudo kembar-certificates revoke Tebo.go.id/person/siti --issued-until 2027-01-03T02:50:00Z";
+  EXPECT_THAT(found, ::testing::ElementsAre(
+                         "not-connected bungo merangin", "no-answer slow",
+                         "same-ca hub2: " + revoke, "old-version old: " + revoke,
+                         "old-version older: echo 'revoked spiffe://tebo.go.id/person/siti 1234' | "
+                         "sudo tee -a /etc/kembar/authorities.pem"));
+  EXPECT_EQ(FindUnconfirmed(file, "Tebo.go.id", {"jambi"}, nullptr).at(0).reason, "not-asked");
+  node.clear_revocations();  // the node has not read the file yet, so its answers do not count
+  node.mutable_peers(0)->clear_verdicts();
+  EXPECT_EQ(FindUnconfirmed(file, "Tebo.go.id", {"jambi"}, &node).at(0).reason, "no-answer");
+}
+
+}  // namespace
+}  // namespace kembar::office
