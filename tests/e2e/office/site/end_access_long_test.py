@@ -181,6 +181,7 @@ class EndAccessTest(unittest.TestCase):
         self.wait_safe(tebo)
         wait_for("the confirmation", lambda: not tebo.ask("access")["unconfirmed"])
         self.assertIn("from tebo", agree(hub, "kembarctl access"))
+        hub.type("kembar-certificates revoke node/hub2 --yes")  # its offices need not do that
         self.assertIn("confirmed by Tebo", agree(hub, REISSUE.replace("offline-tebo", "offline-jambi")))
         self.assert_refused(self.keys_of("jambi"), tebo)
         self.assert_office_is_well(tebo)

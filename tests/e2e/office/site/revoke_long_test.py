@@ -121,6 +121,9 @@ class RevokeTest(AccessCase):
         of_jambi = f"{jambi.folder}/person-colleague.pem"
         for words in ("person/budi --yes", by_serial, f"{self.theirs}/person/colleague --yes"):
             self.type(tebo, f"revoke {words}")
+        self.type(jambi, f"person {self.theirs} wulan")
+        self.assertIn("confirmed by Tebo", self.type(jambi, "revoke wulan --yes"))
+        received = f"{jambi.folder}/person-wulan.pem"
         jambi.terminate()
         wait_for("Tebo to miss Jambi", lambda: tebo.status("tebo")["state"] != "protected", 90)
         for name in ("authority.pem", "authority.key"):
@@ -131,8 +134,10 @@ class RevokeTest(AccessCase):
         for server in (padang, successor):
             for key in (valid, f"{jambi.folder}/person-operator.pem"):
                 wait_for(f"{server.name} to serve {key}", lambda at=server, key=key: self.reads(at, key))
-            self.assertEqual([key for key in (by_name, by_serial, of_jambi) if self.reads(server, key, 3)], [])
+            revoked = by_name, by_serial, of_jambi, received
+            self.assertEqual([key for key in revoked if self.reads(server, key, 3)], [])
             self.assertEqual(self.access(server)["warnings"], [])
+        self.assertNotIn("wulan", tebo.read("authorities.pem"))
 
     def test_a_join_revokes_nothing_that_a_site_of_the_same_institution_uses(self):
         tebo, padang, allowed = self.tebo, self.server("padang"), ("--allow-institution", self.ours)
