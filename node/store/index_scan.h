@@ -27,9 +27,11 @@ inline Status MalformedIndex(const std::string& log, const Msg& what) {
 // Walks the entries of items in order, whichever of two families holds them.
 class ItemScan {
  public:
-  // Scans the entries whose keys begin with `prefix`, starting at the first.
-  ItemScan(const DatabaseView& view, Family some, Family many, const std::string& prefix)
-      : some_(view, some, prefix), many_(view, many, prefix) {
+  // Scans the entries whose keys begin with `prefix`, starting at the first. For `cache`, see
+  // PrefixScan.
+  ItemScan(const DatabaseView& view, Family some, Family many, const std::string& prefix,
+           bool cache = false)
+      : some_(view, some, prefix, cache), many_(view, many, prefix, cache) {
     Seek(prefix);
   }
   void Seek(const std::string& target) {

@@ -15,6 +15,7 @@
 #include "node/store/index_scan.h"
 #include "node/store/log_scan.h"
 #include "node/store/rocks_store.h"
+#include "replicator/schema/items.h"
 
 namespace kembar {
 namespace {
@@ -90,8 +91,17 @@ class ItemWalk {
     if (range_.package.empty()) return keys::WithTextPrefix(all, range_.package_prefix);
     return keys::WithTextPrefix(keys::WithText(all, range_.package), range_.item_prefix);
   }
+  // Whether the range names rows of one package. Such a look-up decompresses a block and a part of
+  // the table's index in each level, and the next look-ups need many of them again.
+  bool IsLookUp() const {
+    const std::string& item = range_.item_prefix;
+    return !range_.package.empty() && range_.package != kNoPackage &&
+           item.starts_with(kRowPrefix) && item != kRowPrefix;
+  }
   ItemScan& Opened(std::optional<ItemScan>* versions) const {
-    if (!*versions) versions->emplace(view_, Family::kItems, Family::kManyItems, prefix_);
+    if (!*versions) {
+      versions->emplace(view_, Family::kItems, Family::kManyItems, prefix_, /*cache=*/IsLookUp());
+    }
     return **versions;
   }
 
