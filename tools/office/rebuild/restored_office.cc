@@ -2,15 +2,12 @@
 #include "tools/office/rebuild/restored_office.h"
 
 #include <algorithm>
-#include <future>
 #include <iterator>
 
 #include "tools/restore/plan/result_losses.h"
 
 namespace kembar::office {
 namespace {
-
-using FolderWalk = std::future<Result<DirectoryState>>;
 
 Status ExamineRestoredRows(const restore::DatabaseCopy& copy, const restore::Losses& shown,
                            const RestoredOffice& office, client::Audience* audience,
@@ -65,10 +62,11 @@ Result<std::vector<files::DocumentTrouble>> ReadRestoredFiles(const restore::Fil
   return differing;
 }
 
-Result<std::vector<files::DocumentTrouble>> ListRestoredFiles(FolderWalk* walk,
+Result<std::vector<files::DocumentTrouble>> ListRestoredFiles(const restore::FilesCopy& copy,
                                                               const RestoredOffice& office,
                                                               RestoredOfficeReport* found) {
-  ASSIGN_OR_RETURN(const DirectoryState state, walk->get());
+  ASSIGN_OR_RETURN(const DirectoryState state,
+                   InspectDirectory(copy, office.arrangement, office.dir, office.keeps));
   found->files = state.equal;
   const auto add = [&](const Msg& what) {
     found->losses.push_back({restore::LossKind::kUnusable, what, {office.dir}});
@@ -81,11 +79,10 @@ Result<std::vector<files::DocumentTrouble>> ListRestoredFiles(FolderWalk* walk,
 }
 
 Status ExamineRestoredFiles(const restore::FilesCopy& copy, const RestoredOffice& office,
-                            FolderWalk* walk, client::Audience* audience,
-                            RestoredOfficeReport* found) {
+                            client::Audience* audience, RestoredOfficeReport* found) {
   ASSIGN_OR_RETURN(const std::vector<files::DocumentTrouble> differing,
                    office.is_scratch ? ReadRestoredFiles(copy, office, audience, found)
-                                     : ListRestoredFiles(walk, office, found));
+                                     : ListRestoredFiles(copy, office, found));
   std::vector<files::DocumentTrouble> troubles = office.unwritten;  // these know the cause
   troubles.insert(troubles.end(), differing.begin(), differing.end());
   std::ranges::move(restore::UnplannedFiles(troubles, copy), std::back_inserter(found->losses));
@@ -105,16 +102,10 @@ Result<RestoredOfficeReport> ExamineRestored(const restore::RestorePlan& plan,
                                              const RestoredOffice& office,
                                              client::Audience* audience) {
   RestoredOfficeReport found{restore::LossesOfRefused(office.refused)};
-  FolderWalk walk;  // it only reads, so it runs while the rows are compared
-  if (!office.dir.empty() && !office.is_scratch) {
-    walk = std::async(std::launch::async, [&plan, &office] {
-      return InspectDirectory(plan.files, office.arrangement, office.dir, office.keeps);
-    });
-  }
   if (office.builder != nullptr)
     RETURN_IF_ERROR(ExamineRestoredRows(*plan.database, shown, office, audience, &found));
   if (!office.dir.empty())
-    RETURN_IF_ERROR(ExamineRestoredFiles(plan.files, office, &walk, audience, &found));
+    RETURN_IF_ERROR(ExamineRestoredFiles(plan.files, office, audience, &found));
   return found;
 }
 
