@@ -66,8 +66,9 @@ constexpr Row kUpkeepRows[] = {
               {Field::kExamples, Field::kDate, Field::kDetails})
         .Means(MsgPattern("Kembar has not made this certificate, and cannot renew it. Once it has "
                           "expired, browsers refuse the page. The data is copied as usual."))
-        .Step(MsgPattern("get a new certificate from that issuer, and replace the files that "
-                         "[page] in kembard.toml names")),
+        .Step(MsgPattern("get a new certificate from that issuer, replace the files that [page] in "
+                         "kembard.toml names, and check them"),
+              At::kSite, kTypeDoctor),
     Row(kHookFailed, "hook-failed", kWarning, Layer::kUpkeep)
         .Says(MsgPattern("the program {} could not be notified of a change: {}"),
               {Field::kName, Field::kReason})
