@@ -20,7 +20,15 @@ LONGEST_S = 600
 class LightHubCase(ProvinceCase):
     """`offices` has the offices of each node. `hub` is the node on which the inherited methods work."""
 
+    launcher = ()
+
+    def server(self, name):
+        server = super().server(name)
+        server.launcher = list(self.launcher)
+        return server
+
     def open_nodes(self, count):
+        self.launcher = ["setsid"]  # Linux shares the CPUs between sessions, and one share is too little for all nodes
         self.hosts = (f"127.{free_port() % 250 + 1}.{number // 250}.{number % 250 + 2}" for number in range(60_000))
         self.mail, self.s3 = self.serve(MailServer), start_s3(self).settle()
         self.s3.make_bucket(BUCKET)
