@@ -159,17 +159,20 @@ std::vector<RevocationVerdict> AcceptRevocations(const std::vector<Revocation>& 
     if (ca.institution == sender.who.institution) cas_of_sender.push_back(ca.key_id);
   }
   const auto judge = [&](Revocation one) {
-    if (!IsWellFormed(one) || (!one.serial.empty() && one.issued_until_us != 0)) return kMalformed;
+    const bool of_node = IsOfNode(one), by_serial = !one.serial.empty();
+    if (!IsWellFormed(one) || (by_serial && !of_node && one.issued_until_us != 0)) return kMalformed;
     // The sender does not learn what is revoked here of any other institution.
     if (!one.IsOf(sender.who.institution)) return kOtherCa;
     const std::string meant_ca = one.issuer;  // empty: all of its institution
-    const bool of_node = IsOfNode(one);
     const bool is_newest =
         one.serial.empty() ? one.issued_until_us >= sender.issued_us : NamesSerialOf(one, sender);
-    const bool is_future = one.issued_until_us > receiver.now_us;
+    const bool is_future = !by_serial && one.issued_until_us > receiver.now_us;
     one.issuer = sender.issuer;
-    // A serial number does not tell whether its certificate is older than the sender's.
-    if (of_node && !one.serial.empty()) one.issued_until_us = sender.issued_us;
+    // A node's serial number is stored with the time of the sender's certificate. So it is certain
+    // to apply only if the sender says when its certificate was issued.
+    const int64_t meant_until_us =
+        of_node && one.issued_until_us == 0 ? INT64_MAX : one.issued_until_us;
+    if (of_node && by_serial) one.issued_until_us = sender.issued_us;
 
     RevocationVerdict refusal = kOtherCa;
     if (!IsKeyId(sender.issuer) || (!meant_ca.empty() && meant_ca != sender.issuer)) {
@@ -186,7 +189,10 @@ std::vector<RevocationVerdict> AcceptRevocations(const std::vector<Revocation>& 
       refusal = kIgnored;
     } else if (!received->Add(one, sender.who.name)) {
       refusal = kTooMany;
+    } else if (meant_until_us > one.issued_until_us) {
+      refusal = kOtherNode;  // it may be the sender's successor
     }
+    one.issued_until_us = meant_until_us;
 
     // The receiver's staff may have revoked themselves what the sender cannot.
     const auto is_applied_to = [&](const std::string& ca) {

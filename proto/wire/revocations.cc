@@ -77,15 +77,18 @@ std::vector<std::string> SerialsAt(const std::vector<TypedWord>& words, size_t a
   return serials;
 }
 
+std::optional<int64_t> TypedTimeUs(std::string time) {
+  std::ranges::replace(time, 't', 'T');
+  std::ranges::replace(time, 'z', 'Z');
+  const Result<int64_t> time_us = ParseTime(time);
+  return time.ends_with('Z') && time_us.ok() ? std::optional(*time_us) : std::nullopt;
+}
+
 // Reads "NAME issued-until TIME".
 std::optional<Revocation> RevokedNameAt(const std::vector<TypedWord>& words, size_t at) {
   if (at + 2 >= words.size() || words[at + 1].text != "issued-until") return std::nullopt;
-  std::string time = words[at + 2].text;
-  std::ranges::replace(time, 't', 'T');
-  std::ranges::replace(time, 'z', 'Z');
-  const Result<int64_t> until_us = ParseTime(time);
-  if (!time.ends_with('Z') || !until_us.ok() || !ParseIdentity(words[at].text).ok())
-    return std::nullopt;
+  const std::optional<int64_t> until_us = TypedTimeUs(words[at + 2].text);
+  if (!until_us || !ParseIdentity(words[at].text).ok()) return std::nullopt;
   return Revocation{words[at].text, "", *until_us};
 }
 
@@ -117,6 +120,7 @@ std::string Revocation::Line() const {
   std::string line = serial.empty() ? "# revoked-name " + who + " issued-until " + Time()
                                     : "revoked " + who + " " + serial;
   if (!issuer.empty()) return line + " issuer " + issuer;
+  if (!serial.empty() && issued_until_us != 0) return line + " # issued " + Time();
   return also_by_name ? line + " # also-by-name" : line;
 }
 
@@ -155,6 +159,8 @@ Revocations::Revocations(std::string_view text, const std::set<std::string>& ins
     const std::string issuer = issuer_at(i + 2);
     list_.push_back(
         {who->ToString(), serials.back(), 0, issuer, WordInLine(words, i + 2) == "also-by-name"});
+    if (who->kind == Identity::Kind::kNode && WordInLine(words, i + 2) == "issued")
+      list_.back().issued_until_us = TypedTimeUs(WordInLine(words, i + 3)).value_or(0);
     for (const std::string& serial : serials)
       entries_.push_back({who->institution, who->ToString(), WithoutLeadingZeros(serial), issuer});
     const auto is_its = [&who](const std::string& one) {

@@ -102,7 +102,7 @@ TEST_F(PeerRevocations, NotAnotherNodeEvenByItsSerialNumber) {
   ExpectRefused(Name(other, 99), Verdict::kOtherNode);
   ExpectRefused(Serial(other), Verdict::kOtherNode);
   EXPECT_EQ(Send(Serial(siti_)), Verdict::kConfirmed);
-  EXPECT_EQ(Send(Serial(node_)), Verdict::kConfirmed);
+  EXPECT_EQ(Send(Serial(node_)), Verdict::kOtherNode);
   EXPECT_TRUE(received_.Refuses(Issued(siti_, 150)));
   EXPECT_FALSE(received_.Refuses(Issued(other, 1)));
   const Revocations passed_on(received_.by_issuer().at(kCaOfTebo).rbegin()->first.Line(), {});
@@ -113,9 +113,27 @@ TEST_F(PeerRevocations, NotAnotherNodeEvenByItsSerialNumber) {
 TEST_F(PeerRevocations, AStolenKeyCannotRevokeItsSuccessor) {
   ExpectRefused(Name(node_, 100), Verdict::kNotEarlier);
   ExpectRefused(Serial(node_, sender_.serial), Verdict::kNotEarlier);
-  EXPECT_EQ(Send(Serial(node_)), Verdict::kConfirmed);
+  EXPECT_EQ(Send(Serial(node_)), Verdict::kOtherNode);
   EXPECT_TRUE(received_.Refuses(Issued(node_, 99)));
   EXPECT_FALSE(received_.Refuses(Issued(node_, 101)));
+}
+
+TEST_F(PeerRevocations, ANodesSerialNumberIsConfirmedOnlyIfItIsCertainToApply) {
+  const auto issued_at = [this](const std::string& time) {
+    const std::string line = Serial(node_).Line() + " # issued 1970-01-01T00:" + time + "Z";
+    const Revocation one = RevocationsToSend(Revocations(line, {}), "tebo.go.id").at(0);
+    EXPECT_EQ(one.Line(), line);
+    return one;
+  };
+  EXPECT_EQ(Send(issued_at("01:40")), Verdict::kConfirmed);
+  EXPECT_EQ(Send(issued_at("01:41")), Verdict::kOtherNode);
+  EXPECT_FALSE(received_.Refuses(Issued(node_, 101)));
+  sender_.issued_us = 150'000'000;
+  EXPECT_EQ(Send(issued_at("01:41")), Verdict::kConfirmed);
+  EXPECT_TRUE(received_.Refuses(Issued(node_, 101)));
+  EXPECT_EQ(Send(Serial(node_)), Verdict::kOtherNode);
+  WriteCaFile(Serial(node_).Line());
+  EXPECT_EQ(Send(Serial(node_)), Verdict::kConfirmed);
 }
 
 TEST_F(PeerRevocations, ASerialNumberCountsAsItDoesAtTheSender) {
