@@ -166,6 +166,7 @@ void ReportNewcomer(const client::LogHandle& own, const v1::StatusResponse& here
 // `before` has the files as they were before `other` joined.
 void ReportOldAccess(const std::string& dir, const office::SiteFiles& before, const v1::Site& other,
                      bool is_new_server) {
+  Note(office::RevocationsLeftOut(other.authority()));
   const auto peer = before.peers.find(other.name());
   if (peer == before.peers.end()) return;
   const std::string& institution = peer->second.institution;

@@ -15,6 +15,7 @@
 #include "tools/office/site/members.h"
 #include "tools/office/site/running_site.h"
 #include "tools/office/site/service_folders.h"
+#include "tools/office/site/shared_trust.h"
 #include "tools/office/site/site_draft.h"
 #include "tools/office/site/site_identity.h"
 #include "tools/office/site/system_checks.h"
@@ -132,6 +133,7 @@ Status LinkInstallersFile(const std::string& dir) {
 Status InstallSite(const SiteSetup& site, const SiteDraft& draft, const Meeting& meeting,
                    client::Audience* audience) {
   RETURN_IF_ERROR(WriteConfiguration(site, meeting.self, meeting.joined.site, draft.path()));
+  audience->Note(RevocationsLeftOut(meeting.joined.site.authority()));
   audience->Note(Msg("{}\n  {}", {Msg("The SHA-256 fingerprint of the page's certificate:"),
                                   meeting.page_fingerprint}));
   SiteChanges changes;
@@ -141,6 +143,7 @@ Status InstallSite(const SiteSetup& site, const SiteDraft& draft, const Meeting&
     ASSIGN_OR_RETURN(const std::string institution, InstitutionOf(third.authority()));
     audience->Note(
         Msg("This site also trusts {}, of the institution {}.", {third.name(), institution}));
+    audience->Note(RevocationsLeftOut(third.authority()));
   }
   RETURN_IF_ERROR(changes.Write());
   RETURN_IF_ERROR(draft.Install(site, audience));

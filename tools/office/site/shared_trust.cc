@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <vector>
 
+#include "node/service/clock.h"
 #include "node/service/files.h"
 #include "proto/wire/identity.h"
 #include "proto/wire/revocations.h"
@@ -23,6 +24,37 @@ std::vector<std::string> LinesOfRevocations(const std::string& pem,
     if (one.IsOf(institution)) lines.push_back(one.Line() + "\n");
   }
   return lines;
+}
+
+// Clocks differ. A name that is revoked until then can get no working certificate for that long.
+constexpr int64_t kBroughtAheadMinutes = 10;
+// Enough for several CAs, and for the serial numbers that repeat revoked names.
+constexpr size_t kBroughtRevocationsMax = 5'000;
+
+struct BroughtRevocations {
+  std::string lines;
+  Msg left_out;
+};
+
+BroughtRevocations SiftBrought(const std::string& brought) {
+  constexpr size_t kNamedMax = 10;
+  const int64_t latest_us = WallUs() + kBroughtAheadMinutes * 60'000'000;
+  const Revocations all(brought, {});
+  BroughtRevocations sifted;
+  size_t taken = 0, omitted = 0;
+  Msg named;
+  for (const Revocation& one : all.list()) {
+    const bool is_future = one.serial.empty() && one.issued_until_us > latest_us;
+    if (!is_future && ++taken <= kBroughtRevocationsMax) {
+      sifted.lines += one.Line() + "\n";
+    } else if (++omitted <= kNamedMax) {
+      named += Msg::Plain("\n  " + one.Line());
+    }
+  }
+  if (omitted == 0) return sifted;
+  sifted.left_out = Msg("Warning: revocations of the other site that are left out: {}. A join takes at most {}, and none with a time in the future, so compare the clocks. The first are:", {omitted, kBroughtRevocationsMax});
+  sifted.left_out += named;
+  return sifted;
 }
 
 // Those in `dir` that are valid by `ca_bundle`.
@@ -48,7 +80,7 @@ std::string RevocationLinesOf(const std::string& pem, const std::string& institu
 
 Result<std::string> WithRevocations(std::string pem, const std::string& more,
                                     const std::string& institution, const std::string& dir) {
-  const std::vector<std::string> brought = LinesOfRevocations(more, institution);
+  const std::vector<std::string> brought = LinesOfRevocations(SiftBrought(more).lines, institution);
   if (brought.empty()) return pem;
   const std::vector<std::string> known = LinesOfRevocations(pem, institution);
   const std::string cas = absl::StrJoin(common::CaCertificatesOf(pem, institution), "");
@@ -63,6 +95,8 @@ Result<std::string> WithRevocations(std::string pem, const std::string& more,
   }
   return pem;
 }
+
+Msg RevocationsLeftOut(const std::string& more) { return SiftBrought(more).left_out; }
 
 std::string WithoutDistrustedCas(const std::string& brought, const std::string& institution,
                                  const std::string& pem) {

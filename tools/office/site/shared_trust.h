@@ -19,6 +19,8 @@ std::string RevocationLinesOf(const std::string& pem, const std::string& institu
 // institution have the same names, so it omits any that would refuse a certificate in `dir`.
 Result<std::string> WithRevocations(std::string pem, const std::string& more,
                                     const std::string& institution, const std::string& dir);
+// A warning that names what it also omits: times in the future, and too many. Empty: nothing.
+Msg RevocationsLeftOut(const std::string& more);
 
 // The CAs of this institution in `brought`, except those that were distrusted in `pem`.
 std::string WithoutDistrustedCas(const std::string& brought, const std::string& institution,

@@ -173,8 +173,18 @@ Result<common::Occupant> InspectNewcomer(const SiteFiles& own, const v1::StatusR
                       "make all of them work again, add at {} the option --allow-institution {}",
                       {own.name, ShellWord(its)}));
   }
+  const bool is_new = common::CaCertificatesOf(own.ca_bundle, its).empty();
+  // Revocations ignore letter case, so each of the two could revoke the other's certificates.
+  for (const TrustedCa& ca : ListCas(own.ca_bundle)) {
+    if (!is_new || !client::IsSame(ca.institution, its)) continue;
+    return Status(Code::kPrecondition,
+                  Msg("the domain {} differs only in letter case from {}, which {} trusts",
+                      {its, ca.institution, own.name}),
+                  Msg("spell one institution's domain the same at all its sites. Another "
+                      "institution needs its own domain"));
+  }
   // A CA can vouch for all of its institution, so it would get the rights of other sites.
-  if (allowed || its == expected || common::CaCertificatesOf(own.ca_bundle, its).empty() ||
+  if (allowed || its == expected || is_new ||
       std::ranges::all_of(brought, is_known))
     return occupant;
   return Status(Code::kPrecondition,

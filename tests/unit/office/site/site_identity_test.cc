@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "tests/unit/assert_ok.h"
+#include "tools/office/site/shared_trust.h"
 
 namespace kembar::office {
 namespace {
@@ -41,6 +42,15 @@ TEST(SiteLook, AnOrderReplacesOnlyTheKeysOfTheSameStoppedSite) {
   found.in_use.clear();
   found.owners.push_back({"/data", "", "bungo"});
   EXPECT_FALSE(CheckThisServer(found, site, "", {.replace = true}).ok());
+}
+
+TEST(SiteLook, AJoinTakesALimitedNumberOfRevocations) {
+  std::string brought;
+  for (int i = 1; i <= 5'000; ++i)
+    brought += "revoked spiffe://tebo.go.id/person/siti " + std::to_string(i) + "\n";
+  EXPECT_TRUE(RevocationsLeftOut(brought).empty());
+  brought += "revoked spiffe://tebo.go.id/person/budi 12\n";
+  EXPECT_TRUE(Status(Code::kInvalid, RevocationsLeftOut(brought)).message().ends_with("/budi 12"));
 }
 
 TEST(SiteLook, OnlyAnInvitationForThatSiteReplacesIt) {
