@@ -24,6 +24,7 @@ Usage: $self site INSTITUTION KIND/NAME...     all that a site needs
        $self distrust KEY-ID --stolen          the CA of a stolen server, even if that is a member
        $self distrust INSTITUTION              all its CAs and rights, after it has left
        $self revoke [INSTITUTION/]KIND/NAME... all their certificates so far, or --issued-until TIME
+       $self revoke NAME... --issuer KEY-ID    the same, but only those of one CA
        $self revoke FILE                       one certificate whose key was stolen
        $self authority INSTITUTION
        $self node|agent|person INSTITUTION NAME [DAYS]
@@ -319,7 +320,8 @@ revoke_file() {
   line="revoked $name $(serial_of "$1")"
   enter_site_folder authorities.pem
   begin_draft
-  draft_line "$line"
+  # A peer can confirm a node's serial number only if it knows that the certificate is an earlier one.
+  if [[ $name == */node/* ]]; then draft_line "$line # issued $(issue_time_of "$1")"; else draft_line "$line"; fi
   install_addition
   ! grep -qsF "/person-${name##*/person/}.pem" kembarctl.toml || ! is_revoked "person-${name##*/}.pem" ||
     echo "Warning: kembarctl on this server uses that certificate, and is now locked out (hint: $hint)" >&2
@@ -513,14 +515,16 @@ load_parts() {
 }
 
 plain='^[A-Za-z0-9._-]+$'
-yes='' receipt='' new_authority='' base64='' revoke_old='' stolen='' issued_until='' words=()
+yes='' receipt='' new_authority='' base64='' revoke_old='' stolen='' issued_until='' only_issuer='' words=()
 for word; do
   if [ "$issued_until" = --issued-until ]; then issued_until=${word:-nothing}; continue; fi
+  if [ "$only_issuer" = --issuer ]; then only_issuer=${word:-nothing}; continue; fi
   case ${1:-}/$word in
     renew/--yes | trust/--yes | distrust/--yes | revoke/--yes) yes=1 ;;
     renew/--revoke-old) revoke_old=1 ;;
     distrust/--stolen) stolen=1 ;;
     revoke/--issued-until) issued_until=$word ;;
+    revoke/--issuer) only_issuer=$word ;;
     revoke/-* | distrust/-*) usage >&2; exit 2 ;;
     renew/--new-authority) new_authority=1 ;;
     trust/--base64) base64=1 ;;
@@ -553,7 +557,7 @@ case ${1:-} in
     [ $# -ge 2 ] || { usage >&2; exit 2; }
     for word in "${@:2}"; do
       [[ -e $(path_of "$word") && ! -d $(path_of "$word") ]] || continue
-      [[ $# -eq 2 && -z $issued_until ]] || { usage >&2; exit 2; }
+      [[ $# -eq 2 && -z $issued_until$only_issuer ]] || { usage >&2; exit 2; }
       revoke_file "$(path_of "$word")"
       exit
     done

@@ -116,7 +116,9 @@ draft_revocations() {  # not empty if the command came from another site, whose 
   local name file id issuers=''
   [ -n "$1" ] || issuers=$(own_key_ids)
   for name in "${names[@]}"; do
-    if [ -n "$issuers" ] && is_name_of_init "$name"; then
+    if [ -n "$only_issuer" ]; then
+      draft_line "# revoked-name $name issued-until $issued_until issuer $only_issuer"
+    elif [ -n "$issuers" ] && is_name_of_init "$name"; then
       for id in $issuers; do draft_line "# revoked-name $name issued-until $issued_until issuer $id"; done
     else
       draft_line "# revoked-name $name issued-until $issued_until"
@@ -142,7 +144,7 @@ print_revoke() {  # where, URIs...
   printf '\n%s\n  sudo %s revoke' "$1" "$self"
   shift
   printf ' %s \\\n   ' "${@#spiffe://}"
-  echo " --issued-until $issued_until"
+  echo " --issued-until $issued_until${only_issuer:+ --issuer $only_issuer}"
 }
 
 say_stored() {
@@ -226,11 +228,15 @@ revoke_names() {  # names...
     names+=("$name")
   done
   find_files_of_node
+  [ -z "$only_issuer" ] || for file in "$work"/*.crt ''; do
+    [ -n "$file" ] || fail "no CA in $PWD/authorities.pem has the key $only_issuer (hint: kembarctl access lists them)"
+    [ "$(key_id_of "$file" 2>/dev/null)" != "$only_issuer" ] || break
+  done
   issued_until=${given:-$(utc_time now)}
   draft_revocations "$given"
   refuse_own_lockout "$hint"
   for name in "${names[@]}"; do [[ $name != */node/* ]] || refuse_lockout_of_member "$name" "$given"; done
-  echo "These lose access, with every certificate that was issued until $issued_until:"
+  echo "These lose access, with every certificate${only_issuer:+ of that CA} that was issued until $issued_until:"
   for name in "${names[@]}"; do
     echo "  $name"
     [ "$(readlink "person-${name##*/}.pem")" != person-operator.pem ] ||
@@ -364,7 +370,8 @@ draft_without_cas() {
   is_last=1 uri="spiffe://${institution//./\\.}/[a-z0-9/._-]+"
   LC_ALL=C sed -i -zE -e "s~(# *)?revoked-name $uri issued-until [0-9TZ:-]+( issuer [0-9a-f]+)?~~Ig" \
     -e "s~(# *)?ignore-received $uri +[0-9a-fTZ:-]+~~Ig" \
-    -e "s~revo[a-z]*[^a-z0-9]+${uri}([^a-z0-9#-]+(serial[:= ]*)?[0-9a-fx:]+)?( # also-by-name)?~~Ig" "$work/next"
+    -e "s~revo[a-z]*[^a-z0-9]+${uri}([^a-z0-9#-]+(serial[:= ]*)?[0-9a-fx:]+)?( # also-by-name| # issued \S+)?~~Ig" \
+    "$work/next"
 }
 
 # A node takes a file without its own CA for half written, and goes on trusting the earlier CAs.

@@ -160,7 +160,8 @@ std::vector<RevocationVerdict> AcceptRevocations(const std::vector<Revocation>& 
   }
   const auto judge = [&](Revocation one) {
     const bool of_node = IsOfNode(one), by_serial = !one.serial.empty();
-    if (!IsWellFormed(one) || (by_serial && !of_node && one.issued_until_us != 0)) return kMalformed;
+    if (!IsWellFormed(one) || (by_serial && !of_node && one.issued_until_us != 0))
+      return kMalformed;
     // The sender does not learn what is revoked here of any other institution.
     if (!one.IsOf(sender.who.institution)) return kOtherCa;
     const std::string meant_ca = one.issuer;  // empty: all of its institution

@@ -64,9 +64,15 @@ Result<std::string> AwaitConfirmations(const office::SiteAccess& site) {
       confirmed.push_back(SiteName(member.name));
   }
   Msg text = office::UnconfirmedText(members.unconfirmed);
-  if (!confirmed.empty())
+  if (!confirmed.empty()) {
+    const std::string names = Join(confirmed, ", ");
     text =
-        Msg("This site's revocations are confirmed by {}.", {Join(confirmed, ", ")}) + "\n" + text;
+        (members.omits_hub_nodes ? Msg("This site's revocations are confirmed by {}, except those "
+                                       "of the hub's other nodes.",
+                                       {names})
+                                 : Msg("This site's revocations are confirmed by {}.", {names})) +
+        "\n" + text;
+  }
   return Fixed(text)({});
 }
 

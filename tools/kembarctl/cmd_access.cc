@@ -160,9 +160,15 @@ Result<Answer> RunAccess(Context* context, const AccessOptions& options) {
   warn(holders.status());
   Msg confirmations = office::UnconfirmedText(members.unconfirmed);
   if (members.unconfirmed.empty() && members.sites.size() > 1 &&
-      !RevocationsToSend(revoked, site.institution).empty())
+      !RevocationsToSend(revoked, site.institution).empty()) {
     confirmations =
-        Msg("All members have confirmed the revocations of {}.", {site.institution}) + "\n";
+        members.omits_hub_nodes
+            ? Msg("All members have confirmed the revocations of {}, except those of the hub's "
+                  "other nodes.",
+                  {site.institution})
+            : Msg("All members have confirmed the revocations of {}.", {site.institution});
+    confirmations += Msg::Plain("\n");
+  }
   if (site.rules.ok()) warn(site.rules->mistake());
   warn(members.doubt.ok() ? accounts.status()
                           : members.doubt.Prepend(Msg(

@@ -8,6 +8,7 @@ import shutil
 import ssl
 import struct
 import time
+import types
 
 from access_case import AccessCase
 from chaos_rpc import Connection, Fields, Refused, data, number
@@ -127,8 +128,45 @@ class PeerRevocationsTest(AccessCase):
         self.assertTrue(self.accepts(self.jambi, key))
         command, = self.access(self.tebo)["unconfirmed"][0]["commands"]
         self.type(self.jambi, command.removeprefix("sudo kembar-certificates ") + " --yes")
+        self.assertRegex(self.jambi.read("authorities.pem"),
+                         rf"/operator issued-until \S+ issuer {self.key_id(self.ours)}\n")
         wait_for("the confirmation", lambda: not self.reasons())
         self.assertFalse(self.accepts(self.jambi, key))
+
+    def test_a_nodes_serial_number_is_confirmed_only_for_an_earlier_certificate(self):
+        tebo, jambi = self.tebo, self.jambi
+        earlier = self.keep(tebo, "node-tebo")
+        self.type(tebo, "renew --revoke-old --yes")
+        self.type(tebo, f"revoke {earlier}")
+        wait_for("the confirmation", lambda: not self.reasons())
+
+        # A newer certificate is issued elsewhere, and lost.
+        os.mkdir(self.path("elsewhere"))
+        for name in ("authority.pem", "authority.key", "authorities.pem"):
+            shutil.copy(f"{tebo.folder}/{name}", self.path("elsewhere"))
+        self.type(types.SimpleNamespace(folder=self.path("elsewhere")), f"node {self.ours} tebo")
+        lost = self.path("elsewhere") + "/node-tebo.pem"
+        self.type(tebo, f"revoke {lost}")
+        wait_for("the refusal", lambda: self.reasons() == ["other-node"])
+        command, = self.access(tebo)["unconfirmed"][0]["commands"]
+        jambi.write("authorities.pem", jambi.read("authorities.pem") + command.split("'")[1] + "\n")
+        wait_for("the confirmation", lambda: not self.reasons())
+        self.assertFalse(self.accepts(jambi, lost))
+
+    def test_a_join_brings_no_lasting_lock_out(self):
+        tebo, padang, twin = self.tebo, self.server("padang"), self.server("twin")
+        waiting, words = self.invite(tebo, "twin")
+        refused = self.begin(twin, *words, *twin.own, "--institution", self.theirs.upper())
+        self.assertIn("differs only in letter case", refused.communicate(timeout=HANG_S)[1])
+        waiting.kill()
+        waiting.wait()
+
+        soon, late = (f"# revoked-name spiffe://{self.ours}/person/budi issued-until "
+                      + time.strftime("%FT%TZ", time.gmtime(time.time() + ahead)) for ahead in (240, 86_400))
+        tebo.write("authorities.pem", f"{tebo.read('authorities.pem')}{soon}\n{late}\n")
+        said = self.join(tebo, padang)
+        self.assertEqual([(line in padang.read("authorities.pem"), line in said) for line in (soon, late)],
+                         [(True, False), (False, True)])
 
     def test_a_mock_peer_changes_nothing(self):
         tebo, jambi = self.tebo, self.jambi

@@ -26,7 +26,10 @@ Obstacle ObstacleOfVerdict(RevocationVerdict verdict) {
       return {"other-ca", Msg("another CA of this institution is trusted there, and this site can "
                               "revoke only for its own")};
     case kOwnCa: return {"same-ca", Msg("no site accepts revocations for its own CA")};
-    case kOtherNode: return {"other-node", Msg("no node can revoke another node")};
+    case kOtherNode:
+      return {
+          "other-node",
+          Msg("no node can revoke another node, or a certificate that may be newer than its own")};
     case kNotEarlier:
       return {"own-certificate",
               Msg("this node has no newer certificate than the revoked one, so renew it here"),
@@ -55,6 +58,7 @@ Obstacle ObstacleAt(const v1::RevocationStatus* node, const v1::RevocationsAtPee
             Msg("the node here could not be asked, or has not been restarted since its upgrade"),
             false};
   }
+  if (peer.name().empty()) return {"no-peer", Msg("this node has no [[peer]] section for it")};
   if (peer.has_release() && peer.release().newest_protocol() < kRevocationsProtocol) {
     return {"old-version",
             KnowsOnlySerials(peer)
@@ -77,22 +81,30 @@ std::string NameInCommand(const Revocation& one, const std::string& institution)
   return institution + one.who.substr(kIdentityScheme.size() + institution.size());
 }
 
-// These commands work in 0.8.0 too.
+bool KnowsIssuers(const v1::RevocationsAtPeer& peer) {
+  return !peer.verdicts().empty() || peer.release().newest_protocol() >= kRevocationsProtocol;
+}
+
+// Without the issuers, these commands work in 0.8.0 too.
 std::vector<std::string> CommandsToRevoke(const std::vector<Revocation>& revocations,
-                                          const std::string& institution) {
+                                          const std::string& institution, bool with_issuers) {
   std::vector<std::string> commands;
   std::map<std::string, Revocation> latest;
-  for (const Revocation& one : revocations) {
+  for (Revocation one : revocations) {
+    if (!with_issuers) one.issuer.clear();
     if (!one.serial.empty()) {
-      commands.push_back("echo 'revoked " + one.who + " " + one.serial +
+      commands.push_back("echo '" + Revocation{one.who, one.serial, 0, one.issuer}.Line() +
                          "' | sudo tee -a /etc/kembar/authorities.pem");
-    } else if (Revocation& last = latest[one.who]; last.issued_until_us <= one.issued_until_us) {
+    } else if (Revocation& last = latest[one.who + " " + one.issuer];
+               last.issued_until_us <= one.issued_until_us) {
       last = one;
     }
   }
   std::map<std::string, std::string> names_by_time;
-  for (const auto& [who, one] : latest)
-    names_by_time[one.Time()] += NameInCommand(one, institution) + " ";
+  for (const auto& [who, one] : latest) {
+    names_by_time[one.Time() + (one.issuer.empty() ? "" : " --issuer " + one.issuer)] +=
+        NameInCommand(one, institution) + " ";
+  }
   for (const auto& [time, names] : names_by_time)
     commands.push_back(Fill("sudo kembar-certificates revoke {}--issued-until {}", {names, time}));
   return commands;
@@ -150,8 +162,14 @@ std::vector<Unconfirmed> FindUnconfirmed(const Revocations& file, const std::str
       Unconfirmed one{{member}, revocations, reason, obstacle.why};
       if (obstacle.needs_command) {
         one.commands = CommandsToRevoke(
-            KnowsOnlySerials(peer) ? RevokedSerialsOf(file, institution) : revocations,
-            institution);
+            KnowsOnlySerials(peer) ? RevokedSerialsOf(file, institution) : revocations, institution,
+            KnowsIssuers(peer));
+        const auto has_issuer = [](const Revocation& it) { return !it.issuer.empty(); };
+        if (!KnowsIssuers(peer) && !KnowsOnlySerials(peer) &&
+            std::ranges::any_of(revocations, has_issuer)) {
+          one.why = Msg("{}. The command covers all CAs of {}, also those of its other sites",
+                        {obstacle.why, institution});
+        }
       }
       const auto same = std::ranges::find_if(all, [&one](const Unconfirmed& other) {
         return other.why == one.why && other.revocations == one.revocations;

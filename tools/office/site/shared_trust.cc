@@ -52,7 +52,10 @@ BroughtRevocations SiftBrought(const std::string& brought) {
     }
   }
   if (omitted == 0) return sifted;
-  sifted.left_out = Msg("Warning: revocations of the other site that are left out: {}. A join takes at most {}, and none with a time in the future, so compare the clocks. The first are:", {omitted, kBroughtRevocationsMax});
+  sifted.left_out =
+      Msg("Warning: revocations of the other site that are left out: {}. A join takes at most {}, "
+          "and none with a time in the future, so compare the clocks. The first are:",
+          {omitted, kBroughtRevocationsMax});
   sifted.left_out += named;
   return sifted;
 }

@@ -181,8 +181,15 @@ MemberSites ListMemberSites(const SiteAccess& site) {
     members.sites.push_back({peer.name, peer.address, peer.institution, logs_by_site[peer.name]});
     names.push_back(peer.name);
   }
+  for (const auto& [name, logs] : logs_by_site) {
+    if (!name.empty() && name != site.node.name && std::ranges::count(names, name) == 0)
+      names.push_back(name);
+  }
+  const Revocations asked = RevocationsToConfirm(site, names);
+  members.omits_hub_nodes = RevocationsToSend(asked, site.institution) !=
+                            RevocationsToSend(Revocations(site.ca_bundle, {}), site.institution);
   members.unconfirmed =
-      FindUnconfirmed(RevocationsToConfirm(site, names), site.institution, names,
+      FindUnconfirmed(asked, site.institution, names,
                       status.ok() && status->has_revocations() ? &status->revocations() : nullptr);
   return members;
 }

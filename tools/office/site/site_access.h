@@ -56,6 +56,7 @@ struct MemberSites {
   std::vector<MemberSite> sites;  // this node comes first
   Status doubt;                   // why the node could not tell; then every peer is listed
   std::vector<Unconfirmed> unconfirmed = {};
+  bool omits_hub_nodes = false;  // `unconfirmed` leaves out revocations of the hub's other nodes
 };
 // Asks the node for its members.
 MemberSites ListMemberSites(const SiteAccess& site);

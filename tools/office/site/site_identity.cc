@@ -184,8 +184,7 @@ Result<common::Occupant> InspectNewcomer(const SiteFiles& own, const v1::StatusR
                       "institution needs its own domain"));
   }
   // A CA can vouch for all of its institution, so it would get the rights of other sites.
-  if (allowed || its == expected || is_new ||
-      std::ranges::all_of(brought, is_known))
+  if (allowed || its == expected || is_new || std::ranges::all_of(brought, is_known))
     return occupant;
   return Status(Code::kPrecondition,
                 Msg("the institution {} is known at {} with another CA", {its, own.name}),

@@ -54,5 +54,28 @@ TEST(Confirmations, EachMemberHasItsReasonAndOnlySomeACommand) {
   EXPECT_EQ(FindUnconfirmed(file, "Tebo.go.id", {"jambi"}, &node).at(0).reason, "no-answer");
 }
 
+TEST(Confirmations, ACommandKeepsTheIssuerOrSaysThatItDoesNot) {
+  const std::string ca(24, 'a'), time = "2027-01-03T02:50:00Z";
+  const Revocations file(
+      "# revoked-name spiffe://tebo.go.id/agent/spse issued-until " + time + " issuer " + ca, {});
+  v1::RevocationStatus node;
+  ToProto(file.list().front(), node.add_revocations());
+  node.add_peers()->set_name("hub");
+  node.mutable_peers(0)->set_verdicts("\7");
+  node.add_peers()->set_name("old");
+  node.mutable_peers(1)->mutable_release()->set_version("0.8.0");
+  const auto all = FindUnconfirmed(file, "tebo.go.id", {"hub", "old", "unlinked"}, &node);
+  ASSERT_EQ(all.size(), 3U);
+  const std::string revoke =
+      "sudo kembar-certificates revoke tebo.go.id/agent/spse --issued-until " + time;
+  for (const Unconfirmed& one : all) {
+    const bool is_new = one.members.at(0) == "hub";
+    EXPECT_THAT(one.commands, ::testing::ElementsAre(is_new ? revoke + " --issuer " + ca : revoke));
+    const std::string advice = Status(Code::kInvalid, one.Advice()).message();
+    EXPECT_EQ(advice.find("covers all CAs of tebo.go.id") == advice.npos, is_new);
+  }
+  EXPECT_EQ(all[2].reason, "no-peer");
+}
+
 }  // namespace
 }  // namespace kembar::office
