@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Tier: first
 """A revocation reaches the other site by itself, and a peer can revoke nothing but what its own CA has issued."""
+import itertools
 import os
 import re
 import shutil
@@ -164,7 +165,9 @@ class PeerRevocationsTest(AccessCase):
         soon, late = (f"# revoked-name spiffe://{self.ours}/person/budi issued-until "
                       + time.strftime("%FT%TZ", time.gmtime(time.time() + ahead)) for ahead in (240, 86_400))
         tebo.write("authorities.pem", f"{tebo.read('authorities.pem')}{soon}\n{late}\n")
-        said = self.join(tebo, padang)
+        _, words = self.invite(tebo, "padang")
+        joining = self.begin(padang, *words, *padang.own)
+        said = "".join(itertools.takewhile(lambda line: "start kembard now" not in line, joining.stderr))
         self.assertEqual([(line in padang.read("authorities.pem"), line in said) for line in (soon, late)],
                          [(True, False), (False, True)])
 
