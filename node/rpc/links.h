@@ -112,7 +112,6 @@ class Links final : public v1::Replication::AsyncService {
     std::optional<Release> release;
     std::shared_ptr<grpc::Channel> channel;
     uint64_t tls_generation = 0;  // when the channel was made
-    bool needs_all_cas = false;   // since its last link, the CAs of its institution have not fitted
     Stream link, dialling;
     // The end of its link with packets. It is kept for a while after a cut, for this run of the
     // peer.
@@ -120,6 +119,7 @@ class Links final : public v1::Replication::AsyncService {
     std::string endpoint_run;
     uint64_t endpoint_timer = 0;
     bool dial_scheduled = false;
+    bool needs_all_cas = false;  // since its last link, the CAs of its institution have not fitted
     int64_t backoff_ms = 0;
     std::string refused;  // why this node or the peer refuses the link; empty: neither does
     std::string logged;   // what was logged last, so that each problem is logged once

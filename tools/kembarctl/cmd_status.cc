@@ -128,6 +128,7 @@ Result<Answer> RunVerify(Context* context, const std::string& at) {
     sites = {*only};
   }
   std::vector<std::future<common::Json>> checks;
+  checks.reserve(sites.size());
   for (const client::NodeView& view : sites) {
     checks.push_back(
         std::async(std::launch::async, VerifyNode, cluster, context->handle.log(), view));

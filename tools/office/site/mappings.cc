@@ -99,7 +99,7 @@ Msg ProposalSummary(const propose::Proposal& proposal, bool installed) {
 }
 
 Msg HowToReplaceMapping(const std::string& file) {
-  const Msg steps = Msg(
+  Msg steps = Msg(
       "write new rules with `{} > new.toml`, and read them. To use them: {}",
       {common::ApplicationCommand("mapping propose"),
        "sudo cp --backup new.toml " + ShellWord(file) + " && sudo systemctl reload kembar-agent"});

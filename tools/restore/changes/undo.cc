@@ -30,7 +30,7 @@ Status NothingWritten(const Status& why) { return sql::RolledBack(why).WithHint(
 Msg HowToSeeOldValues(const client::LogHandle& handle, LogReader* log,
                       std::span<const Transaction> changes) {
   constexpr size_t kPackagesMax = 3;
-  const Msg restore_all = restore::HowToSeeOldRows(changes.front().before.index);
+  Msg restore_all = restore::HowToSeeOldRows(changes.front().before.index);
   std::map<std::string, uint64_t> before;  // the boundary before each package's first change
   for (const Transaction& change : changes) {
     const Status read = ForEachChangedKey(log, change, [&](const ChangedKey& key) {
