@@ -12,7 +12,6 @@
 //   for those that have a link.
 #include <algorithm>
 
-#include "node/config/role.h"
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "replicator/base/join.h"
