@@ -164,12 +164,6 @@ function(kembar_libraries)
     target_sources(${name} PRIVATE ${sources})
   endforeach()
 endfunction()
-# Sets `result` to the layers below a top folder, without the further arguments.
-function(kembar_layers_in result top)
-  list(FILTER kembar_layers INCLUDE REGEX "^${top}/")
-  list(REMOVE_ITEM kembar_layers "" ${ARGN})
-  set(${result} ${kembar_layers} PARENT_SCOPE)
-endfunction()
 
 # With KEMBAR_JOIN, the library `name` compiles the sources of the other libraries, which then only lead to it. Their
 # files share most headers and templates. Call this where these libraries are made.

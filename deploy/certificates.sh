@@ -172,7 +172,7 @@ expiry_of() {  # file
   utc_time "$(ssl x509 -in "$1" -noout -enddate | cut -d= -f2)"
 }
 
-# The rule of replicator/health/renewal.h. Besides, what kembarctl uses on this server must not expire.
+# The rule of replicator/health/alarms/renewal.h. Besides, what kembarctl uses on this server must not expire.
 is_temporary() {  # file, the person's name
   [[ $2 != operator && $2 != colleague && $(expiry_of "$1") < $(utc_time "$(issue_time_of "$1") 365 days") ]] &&
     ! grep -qsF "person-$2.pem" kembarctl.toml

@@ -33,6 +33,13 @@ function(kembar_layer folder library)
   endif()
 endfunction()
 
+# Sets `result` to the layers below a folder, without the further arguments.
+function(kembar_layers_in result top)
+  list(FILTER kembar_layers INCLUDE REGEX "^${top}/")
+  list(REMOVE_ITEM kembar_layers "" ${ARGN})
+  set(${result} ${kembar_layers} PARENT_SCOPE)
+endfunction()
+
 # The pure core.
 kembar_layer(replicator/base base)
 kembar_layer(replicator/schema schema USES base)
@@ -42,12 +49,19 @@ set(records replicator/base replicator/schema replicator/log)
 kembar_layer(replicator/core replicator USES base log)
 kembar_layer(replicator/failover replicator USES ${records} core)
 kembar_layer(replicator/link replicator USES ${records} core)
-kembar_layer(replicator/health replicator USES ${records} core text)
+set(under_health ${records} core text)
+kembar_layer(replicator/health/conditions replicator USES ${under_health})
+kembar_layer(replicator/health/evidence replicator USES ${under_health} health/conditions)
+kembar_layer(replicator/health/space replicator USES ${under_health} health/conditions)
+kembar_layer(replicator/health/recovery replicator USES ${under_health})
+kembar_layer(replicator/health/alarms replicator USES ${under_health} health/conditions health/evidence health/space)
+kembar_layer(replicator/health/diagnosis replicator USES ${under_health} health/conditions health/recovery health/alarms)
+kembar_layers_in(health replicator/health)
 kembar_layer(replicator/proof replicator USES ${records})
-kembar_layer(replicator/plan replicator USES ${records} health text proof)
-kembar_layer(replicator/content replicator USES ${records} core link health plan proof)
-kembar_layer(replicator/erasure replicator USES ${records} core content health)
-kembar_layer(replicator/checkpoints replicator USES ${records} core health)
+kembar_layer(replicator/plan replicator USES ${records} ${health} text proof)
+kembar_layer(replicator/content replicator USES ${records} core link ${health} plan proof)
+kembar_layer(replicator/erasure replicator USES ${records} core content ${health})
+kembar_layer(replicator/checkpoints replicator USES ${records} core ${health})
 set(floor ${kembar_layers} node/service)
 
 # What all programs share. The headers in kembar/ and grpc/ are made from proto/.
@@ -79,10 +93,10 @@ kembar_layer(node node USES ${floor} ${wire} objects config store engine chunks 
 
 # The tools. Only kembarctl uses the terminal, so no other library prints.
 set(tool ${records} replicator/text node/service)
-set(client ${tool} ${wire} replicator/health common/client)
+set(client ${tool} ${wire} ${health} common/client)
 kembar_layer(tools/common/json json USES ${tool} kembar/v1 proto/wire)
 kembar_layer(tools/common/mapping mapping USES ${tool})
-kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire replicator/health replicator/text
+kembar_layer(tools/common/client client USES ${records} kembar/v1 proto/wire ${health} replicator/text
   replicator/plan)
 kembar_layer(tools/common/postgres postgres USES ${tool})
 kembar_layer(tools/common/history history USES ${client} replicator/plan)
@@ -123,7 +137,7 @@ kembar_layer(tools/office/move move USES ${client} common/mapping common/postgre
 kembar_layer(tools/office/drills drills USES ${client} common/json common/postgres common/settings common/status
   common/target restore/plan office/rebuild office/leftovers office/takeover)
 
-kembar_layer(tools/copies/archive archive USES ${tool} node/copy node/objects replicator/health)
+kembar_layer(tools/copies/archive archive USES ${tool} node/copy node/objects ${health})
 kembar_layer(tools/copies/import import USES ${tool})
 kembar_layer(tools/copies copies USES ${client} node/copy common/json common/mapping common/history common/files
   common/target office/switching copies/archive copies/import)

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "node/config/config.h"
-#include "replicator/health/renewal.h"
+#include "replicator/health/alarms/renewal.h"
 
 namespace kembar {
 

@@ -32,7 +32,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 namespace {

@@ -12,7 +12,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 #include "replicator/log/items.h"
 
 namespace kembar {

@@ -21,7 +21,7 @@
 #include "replicator/base/config_text.h"
 #include "replicator/base/time.h"
 #include "replicator/content/chunk_rule.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 
 namespace kembar {
 namespace {

@@ -23,7 +23,7 @@
 #include "node/view/tender_list.h"
 #include "replicator/base/check.h"
 #include "replicator/erasure/survey.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
 #include "replicator/log/erasure_orders.h"
 #include "replicator/proof/gather.h"
 #include "replicator/schema/items.h"

@@ -165,7 +165,7 @@ def check_registered(root, path):
 
 def check_subjects(path, lines, layers):
     """A subject is a folder of the code, so that a change finds its tests."""
-    known = {folder.removeprefix("tools/") for folder in layers} | OTHER_SUBJECTS
+    known = {folder.removeprefix("tools/") for folder in [*layers, *map(os.path.dirname, layers)]} | OTHER_SUBJECTS
     named = [word for line in lines if line.startswith("# Subjects: ") for word in line.split()[2:]]
     for subject in re.findall(r"^tests/(?:e2e|unit)/(.*)/", path) + named:
         if subject not in known:

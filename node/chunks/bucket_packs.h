@@ -28,7 +28,7 @@
 #include "node/objects/objects.h"
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

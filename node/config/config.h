@@ -22,7 +22,7 @@
 #include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
 #include "replicator/core/replica.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 
 namespace kembar {
 

@@ -27,8 +27,8 @@
 #include "node/service/mutex.h"
 #include "node/service/workers.h"
 #include "replicator/content/ledger.h"
-#include "replicator/health/pace.h"
-#include "replicator/health/proof.h"
+#include "replicator/health/evidence/pace.h"
+#include "replicator/health/evidence/proof.h"
 #include "replicator/log/fold.h"
 
 namespace kembar {

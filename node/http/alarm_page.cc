@@ -3,7 +3,7 @@
 #include "node/http/pages.h"
 
 #include "node/http/manual.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar {
 

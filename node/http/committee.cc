@@ -7,7 +7,7 @@
 #include "node/service/log.h"
 #include "node/service/refusals.h"
 #include "replicator/base/bytes.h"
-#include "replicator/health/peers.h"
+#include "replicator/health/alarms/peers.h"
 
 namespace kembar {
 namespace {

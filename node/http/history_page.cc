@@ -11,8 +11,8 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
-#include "replicator/health/reports.h"
-#include "replicator/health/site_contacts.h"
+#include "replicator/health/alarms/site_contacts.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

@@ -14,7 +14,7 @@
 
 #include "node/http/wording.h"
 #include "node/service/http_server.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar {
 

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "replicator/health/runbook.h"
+#include "replicator/health/conditions/runbook.h"
 
 namespace kembar {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "node/service/metrics_page.h"
 #include "node/service/refusals.h"
-#include "replicator/health/full_site.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
+#include "replicator/health/space/full_site.h"
 #include "replicator/log/epoch_history.h"
 
 namespace kembar {

@@ -9,7 +9,7 @@
 
 #include "node/http/log_pages.h"
 #include "replicator/base/decimal.h"
-#include "replicator/health/site_contacts.h"
+#include "replicator/health/alarms/site_contacts.h"
 
 namespace kembar {
 namespace {

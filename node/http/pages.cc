@@ -6,7 +6,7 @@
 
 #include "node/service/log.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/site_contacts.h"
+#include "replicator/health/alarms/site_contacts.h"
 
 namespace kembar {
 namespace {

@@ -24,8 +24,8 @@
 #include "node/view/timed_calls.h"
 #include "node/watch/delays.h"
 #include "node/watch/watch.h"
-#include "replicator/health/alarms.h"
-#include "replicator/health/runbook.h"
+#include "replicator/health/alarms/alarms.h"
+#include "replicator/health/conditions/runbook.h"
 
 namespace kembar {
 

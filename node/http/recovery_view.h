@@ -12,7 +12,7 @@
 
 #include "node/http/log_pages.h"
 #include "node/view/outage.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/recovery/recovery_text.h"
 #include "replicator/plan/find_account.h"
 #include "replicator/plan/shortfall.h"
 

@@ -6,9 +6,9 @@
 
 #include "node/http/manual.h"
 #include "node/view/outage.h"
-#include "replicator/health/gaps.h"
-#include "replicator/health/place_alarms.h"
-#include "replicator/health/situation_sites.h"
+#include "replicator/health/alarms/place_alarms.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/health/diagnosis/situation_sites.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

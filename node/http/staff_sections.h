@@ -7,7 +7,7 @@
 #include <string>
 
 #include "node/http/log_pages.h"
-#include "replicator/health/situation.h"
+#include "replicator/health/diagnosis/situation.h"
 #include "replicator/text/package_label.h"
 
 namespace kembar {

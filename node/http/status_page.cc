@@ -16,9 +16,9 @@
 #include "node/view/outage.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
-#include "replicator/health/recovery_text.h"
-#include "replicator/health/site_contacts.h"
-#include "replicator/health/situation.h"
+#include "replicator/health/alarms/site_contacts.h"
+#include "replicator/health/diagnosis/situation.h"
+#include "replicator/health/recovery/recovery_text.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

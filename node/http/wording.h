@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/view/tenders.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
 #include "replicator/text/package_verdict.h"
 
 namespace kembar {

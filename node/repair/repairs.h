@@ -31,7 +31,7 @@
 #include "node/service/workers.h"
 #include "node/store/rocks_store.h"
 #include "replicator/core/record_repairer.h"
-#include "replicator/health/damage.h"
+#include "replicator/health/evidence/damage.h"
 
 namespace kembar {
 

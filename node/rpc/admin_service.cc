@@ -28,8 +28,8 @@
 #include "proto/wire/rpc_status.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/full_site.h"
-#include "replicator/health/peers.h"
+#include "replicator/health/alarms/peers.h"
+#include "replicator/health/space/full_site.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

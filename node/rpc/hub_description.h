@@ -7,7 +7,7 @@
 #include "kembar/v1/admin.pb.h"
 #include "node/config/config.h"
 #include "node/rpc/links.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

@@ -23,7 +23,7 @@
 #include "node/rpc/server.h"
 #include "node/view/status_cache.h"
 #include "replicator/content/inventory.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 #include "replicator/log/summary_store.h"
 
 namespace kembar {

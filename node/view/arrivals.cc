@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "node/view/newest_report.h"
-#include "replicator/health/cross_check.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/cross_check.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/attachment.h"

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/health/proof.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/proof.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

@@ -11,7 +11,7 @@
 
 #include "node/service/clock.h"
 #include "node/view/arrivals.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 
 namespace kembar {
 namespace {

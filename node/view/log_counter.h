@@ -16,7 +16,7 @@
 #include "node/view/count_basis.h"
 #include "node/view/summary_updater.h"
 #include "replicator/core/replica.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

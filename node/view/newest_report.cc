@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // newest_report.h — finds the record with the newest report of a capture. For a database, that may
-// be a report of a directory which carries it (replicator/health/reports.h).
+// be a report of a directory which carries it (replicator/health/evidence/reports.h).
 //
 // Thread-safety: any thread.
 #pragma once
@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/store.h"
 
 namespace kembar {

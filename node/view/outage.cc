@@ -8,8 +8,8 @@
 
 #include "node/view/recovery_points.h"
 #include "replicator/base/time.h"
-#include "replicator/health/site_contacts.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/site_contacts.h"
+#include "replicator/health/alarms/verdict.h"
 #include "replicator/log/control.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"

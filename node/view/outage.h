@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "node/view/recording.h"
-#include "replicator/health/alarms.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/alarms/alarms.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/log/store.h"
 
 namespace kembar {

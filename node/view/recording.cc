@@ -5,7 +5,7 @@
 
 #include "node/view/newest_report.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "node/service/mutex.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 #include "replicator/log/store.h"
 
 namespace kembar {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "node/view/newest_report.h"
-#include "replicator/health/site_contacts.h"
+#include "replicator/health/alarms/site_contacts.h"
 #include "replicator/log/items.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/items.h"

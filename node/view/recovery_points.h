@@ -15,8 +15,8 @@
 
 #include "node/service/mutex.h"
 #include "replicator/content/ledger.h"
-#include "replicator/health/alarms.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/alarms/alarms.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/store.h"
 
 namespace kembar {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "node/service/mutex.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/log/fold.h"
 #include "replicator/log/store.h"
 

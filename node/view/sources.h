@@ -25,8 +25,8 @@
 
 #include "node/service/clock.h"
 #include "node/service/mutex.h"
-#include "replicator/health/alarms.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/alarms/alarms.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/log/fold.h"
 #include "replicator/log/store.h"
 #include "replicator/schema/incident.h"

@@ -7,7 +7,7 @@
 #include <tuple>
 
 #include "replicator/base/time.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"

@@ -29,7 +29,7 @@
 #include "replicator/content/exchange.h"
 #include "replicator/content/ledger.h"
 #include "replicator/core/damage.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

@@ -11,7 +11,7 @@
 #include "node/service/log.h"
 #include "node/service/program.h"
 #include "replicator/base/join.h"
-#include "replicator/health/full_site.h"
+#include "replicator/health/space/full_site.h"
 
 namespace kembar {
 namespace {

@@ -17,7 +17,7 @@
 #include "node/config/hook_config.h"
 #include "node/service/workers.h"
 #include "replicator/base/status.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 
 namespace kembar {
 

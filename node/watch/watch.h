@@ -16,7 +16,7 @@
 #include "node/service/disk.h"
 #include "node/service/mutex.h"
 #include "replicator/base/status.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 
 namespace kembar {
 

@@ -5,7 +5,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/utf8.h"
 #include "replicator/core/replica.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 
 namespace kembar {
 namespace {

@@ -12,7 +12,7 @@
 
 #include "kembar/v1/admin.pb.h"
 #include "replicator/base/status.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/log/control.h"
 
 namespace kembar::v1 {

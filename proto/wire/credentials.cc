@@ -34,7 +34,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/base/msg.h"
 #include "replicator/base/time.h"
-#include "replicator/health/renewal.h"
+#include "replicator/health/alarms/renewal.h"
 
 namespace kembar {
 namespace {

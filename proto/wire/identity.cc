@@ -23,7 +23,7 @@
 #include "replicator/base/digest.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/renewal.h"
+#include "replicator/health/alarms/renewal.h"
 
 namespace kembar {
 namespace {

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// proof.h — the facts of the verdict (replicator/health/proof.h), as a status carries them.
+// proof.h — the facts of the verdict (replicator/health/evidence/proof.h), as a status carries
+// them.
 //
 // Pure functions.
 #pragma once
 
 #include "kembar/v1/admin.pb.h"
-#include "replicator/health/proof.h"
+#include "replicator/health/evidence/proof.h"
 
 namespace kembar {
 

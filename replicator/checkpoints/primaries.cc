@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/health/signing.h"
+#include "replicator/health/evidence/signing.h"
 
 namespace kembar {
 namespace {

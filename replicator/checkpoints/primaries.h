@@ -16,7 +16,7 @@
 
 #include "replicator/checkpoints/state.h"
 #include "replicator/core/replica.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar {
 

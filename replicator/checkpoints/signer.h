@@ -24,7 +24,7 @@
 #include "replicator/checkpoints/message.h"
 #include "replicator/checkpoints/state.h"
 #include "replicator/core/replica.h"
-#include "replicator/health/signing.h"
+#include "replicator/health/evidence/signing.h"
 
 namespace kembar {
 

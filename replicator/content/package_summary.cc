@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "replicator/content/file_finder.h"
-#include "replicator/health/proof.h"
+#include "replicator/health/evidence/proof.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "replicator/erasure/rules.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar {
 

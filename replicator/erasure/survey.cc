@@ -9,7 +9,7 @@
 #include "replicator/content/earlier_versions.h"
 #include "replicator/content/history.h"
 #include "replicator/content/inventory.h"
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "replicator/log/items.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/erasure_order.h"

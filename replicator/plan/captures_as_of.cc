@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/file_fit.h"
 #include "replicator/schema/items.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <utility>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/cached_log_history.h"
 #include "replicator/plan/file_version.h"

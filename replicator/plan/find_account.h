@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/proof.h"
-#include "replicator/health/recovery_account.h"
+#include "replicator/health/evidence/proof.h"
+#include "replicator/health/recovery/recovery_account.h"
 #include "replicator/plan/shortfall.h"
 
 namespace kembar {

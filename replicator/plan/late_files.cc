@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "replicator/base/escape.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/recovery/recovery_text.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/shortfall.h"
 #include "replicator/schema/items.h"

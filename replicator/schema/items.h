@@ -69,11 +69,13 @@ inline constexpr char kIncidentAcceptPrefix[] = "incident-accepted/";  // SOURCE
 inline constexpr char kIncidentExpectPrefix[] = "incident-expected/";  // SOURCE or "all" follows
 inline constexpr char kExpiryPrefix[] = "incident-expiry/";            // ID/SOURCE follows
 inline constexpr char kRoutinePrefix[] = "incident-routine/";          // a table or folder follows
-// The result of a restore drill (replicator/health/drill.h). A node's name follows the prefix.
+// The result of a restore drill (replicator/health/evidence/drill.h). A node's name follows the
+// prefix.
 inline constexpr char kDrillPrefix[] = "drill/";
-// Whether a site could take over (replicator/health/drill.h). A node's name follows the prefix.
+// Whether a site could take over (replicator/health/evidence/drill.h). A node's name follows the
+// prefix.
 inline constexpr char kReadinessPrefix[] = "readiness/";
-// How an archive is (replicator/health/archive.h). The archive's name follows the prefix.
+// How an archive is (replicator/health/evidence/archive.h). The archive's name follows the prefix.
 inline constexpr char kArchivePrefix[] = "archive/";
 // The source of a person's appends with kembarctl: this prefix and the person's name. A node that
 // knows people by their certificates lets nobody append under another name.

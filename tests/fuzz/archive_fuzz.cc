@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "replicator/base/check.h"
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "tools/copies/archive/format.h"
 
 namespace kembar::archive {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "replicator/base/check.h"
-#include "replicator/health/conditions.h"
-#include "replicator/health/drill.h"
+#include "replicator/health/conditions/conditions.h"
+#include "replicator/health/evidence/drill.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"

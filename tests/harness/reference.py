@@ -122,9 +122,10 @@ def losses_page():
 
 def runbook_links(language):
     """The link to each section of the runbook, by the number that alarms give it."""
-    values = dict(re.findall(r"(k\w+) = (\d+),", text_of("replicator/health/runbook.h")))
+    runbook = "replicator/health/conditions/runbook"
+    values = dict(re.findall(r"(k\w+) = (\d+),", text_of(f"{runbook}.h")))
     numbers = {heading: int(values[name]) for name, heading
-               in re.findall(r'Runbook::(k\w+), \w+, MsgPattern\("(.*)"\)', text_of("replicator/health/runbook.cc"))}
+               in re.findall(r'Runbook::(k\w+), \w+, MsgPattern\("(.*)"\)', text_of(f"{runbook}.cc"))}
     links = {}
     for page in PAGES[7:]:
         english, own = (re.findall(r"(?m)^## (.*)", text_of(guide_page(page, one))) for one in ("en", language))

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "node/config/config.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/common/settings/agent_config.h"
 #include "tools/common/settings/drill_file.h"
 #include "tools/common/settings/takeover_file.h"

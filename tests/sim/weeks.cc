@@ -9,7 +9,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/status.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 #include "tests/sim/erasure_truth.h"
 #include "tests/sim/random.h"
 #include "tests/sim/words.h"

@@ -14,7 +14,7 @@
 #include "node/service/daemon.h"
 #include "node/service/log.h"
 #include "node/service/mutex.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 #include "tools/agent/base/reporter.h"
 #include "tools/agent/postgres/guard.h"
 #include "tools/agent/postgres/removal.h"

@@ -20,7 +20,7 @@
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "tools/agent/base/carried_config.h"
 #include "tools/agent/base/deletion_mailbox.h"
 #include "tools/agent/base/incident_watcher.h"

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/copies/archive/config.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_access.cc — `access`: shows who can get in at this server.
 #include "proto/wire/revocations.h"
-#include "replicator/health/renewal.h"
+#include "replicator/health/alarms/renewal.h"
 #include "tools/kembarctl/access.h"
 #include "tools/office/site/site_access.h"
 

@@ -7,7 +7,7 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/percent.h"
 #include "tools/common/client/read_incidents.h"

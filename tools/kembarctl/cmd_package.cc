@@ -12,7 +12,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/accounts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"

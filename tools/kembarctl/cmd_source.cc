@@ -3,7 +3,7 @@
 // source.
 #include <algorithm>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/common/target/handover.h"
 #include "tools/kembarctl/setup.h"
 #include "tools/office/switching/late_data.h"

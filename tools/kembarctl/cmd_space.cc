@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "node/service/check_run.h"
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/status/log_view.h"

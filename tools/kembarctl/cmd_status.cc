@@ -7,8 +7,8 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/renewal.h"
-#include "replicator/health/signing.h"
+#include "replicator/health/alarms/renewal.h"
+#include "replicator/health/evidence/signing.h"
 #include "replicator/log/record.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"

@@ -5,7 +5,7 @@
 #include <span>
 
 #include "replicator/base/escape.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 #include "replicator/log/record.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/removed_documents.h"

@@ -11,7 +11,7 @@
 
 #include "node/service/awaiting.h"
 #include "node/service/check_result.h"
-#include "replicator/health/local_faults.h"
+#include "replicator/health/diagnosis/local_faults.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/terminal/layout.h"
 

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "replicator/health/upload_backlog.h"
+#include "replicator/health/evidence/upload_backlog.h"
 #include "replicator/text/package_verdict.h"
 #include "tools/kembarctl/terminal/layout.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "replicator/health/recovery_account.h"
+#include "replicator/health/recovery/recovery_account.h"
 #include "tools/common/status/log_view.h"
 
 namespace kembar::ctl {

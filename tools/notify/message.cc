@@ -12,9 +12,9 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/conditions.h"
-#include "replicator/health/gaps.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/conditions/conditions.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/health/recovery/recovery_text.h"
 
 namespace kembar::notify {
 namespace {

@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/text/package_label.h"
 
 namespace kembar::notify {

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar::agent {
 namespace {

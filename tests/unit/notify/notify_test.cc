@@ -5,7 +5,7 @@
 
 #include "node/service/config_file.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/notify/config.h"
 #include "tools/notify/message.h"

@@ -6,7 +6,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/causes.h"
+#include "replicator/health/conditions/causes.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/common/status/next_steps.h"
 #include "tools/notify/watch.h"

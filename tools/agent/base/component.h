@@ -15,10 +15,10 @@
 #include "node/service/daemon.h"
 #include "node/service/http_server.h"
 #include "node/service/metrics_page.h"
-#include "replicator/health/conditions.h"
-#include "replicator/health/doubt.h"
-#include "replicator/health/gaps.h"
-#include "replicator/health/upload_backlog.h"
+#include "replicator/health/conditions/conditions.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/health/evidence/doubt.h"
+#include "replicator/health/evidence/upload_backlog.h"
 #include "tools/common/settings/agent_config.h"
 
 namespace kembar::agent {

@@ -9,7 +9,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/other_data.h"

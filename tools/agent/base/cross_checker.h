@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // cross_checker.h — feeds the log's new records to the cross check of each capture of this agent
-// (replicator/health/cross_check.h), and finds the application's last write.
+// (replicator/health/evidence/cross_check.h), and finds the application's last write.
 //
 // It reads the log and not the captures, because the other capture may run on another server. The
 // reporter calls it before it writes a report, so a report never covers a record that is unchecked.

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 

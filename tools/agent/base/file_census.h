@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // file_census.h — reads from a log which files it has held, and which of them had rows. The cross
-// check (replicator/health/cross_check.h) compares new files and rows with these.
+// check (replicator/health/evidence/cross_check.h) compares new files and rows with these.
 //
 // Thread-safety: functions use the reader that they are given.
 #pragma once
@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "replicator/health/cross_check.h"
+#include "replicator/health/evidence/cross_check.h"
 #include "tools/common/history/log_reader.h"
 
 namespace kembar::agent {

@@ -12,7 +12,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "proto/wire/gathered_watch.h"
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "replicator/log/record_time.h"
 #include "replicator/schema/percent.h"

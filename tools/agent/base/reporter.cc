@@ -13,7 +13,7 @@
 #include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 #include "tools/agent/base/cross_checker.h"
 #include "tools/agent/base/log_client.h"
 #include "tools/common/client/reader.h"

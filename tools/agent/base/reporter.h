@@ -24,7 +24,7 @@
 #include <vector>
 
 #include "kembar/v1/log.pb.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "tools/agent/base/component.h"
 
 namespace kembar::agent {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// backlog_meter.h — measures the upload backlog of a folder (replicator/health/upload_backlog.h).
+// backlog_meter.h — measures the upload backlog of a folder
+// (replicator/health/evidence/upload_backlog.h).
 //
 // A backlog begins when a file has waited for ten seconds, so ordinary uploads make none. It moves
 // while the mirrors confirm chunks, or while the application still writes the only waiting files.
@@ -10,8 +11,8 @@
 #include <cstdint>
 #include <optional>
 
-#include "replicator/health/pace.h"
-#include "replicator/health/upload_backlog.h"
+#include "replicator/health/evidence/pace.h"
+#include "replicator/health/evidence/upload_backlog.h"
 #include "tools/agent/documents/candidates.h"
 
 namespace kembar::documents {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/document.h"
 
 namespace kembar::agent {

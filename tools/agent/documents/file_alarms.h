@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/agent/documents/source.h"
 
 namespace kembar::agent {

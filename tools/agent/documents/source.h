@@ -21,7 +21,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/upload_backlog.h"
+#include "replicator/health/evidence/upload_backlog.h"
 #include "replicator/schema/incident_rules.h"
 #include "replicator/schema/items.h"
 #include "tools/agent/documents/disk_sync.h"

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/database_items.h"
 #include "tools/agent/base/component.h"
 #include "tools/common/postgres/standby_names.h"

@@ -7,7 +7,7 @@
 #include "node/service/clock.h"
 #include "node/service/log.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/schema/other_data.h"
 #include "tools/agent/postgres/incident_records.h"
 #include "tools/agent/postgres/session.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // space_checks.h — whether the sites have disk space for what is still to copy: for `--check`, and
-// before an initial sync. replicator/health/space_plan.h decides.
+// before an initial sync. replicator/health/space/space_plan.h decides.
 //
 // Thread-safety: each call has connections of its own.
 #pragma once

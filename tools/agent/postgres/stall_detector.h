@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar::agent {
 

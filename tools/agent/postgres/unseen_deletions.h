@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/items.h"
 #include "tools/common/history/gone_rows.h"
 

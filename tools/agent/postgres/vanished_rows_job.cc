@@ -5,7 +5,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/log.h"
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/log/record_time.h"
 #include "tools/agent/postgres/incident_records.h"
 

@@ -16,7 +16,7 @@
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/common/client/hub_nodes.h"
 #include "tools/common/client/lost_site_watch.h"
 #include "tools/common/client/mentions.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// survey.h — collects the facts from which replicator/health/space_plan.h decides whether a copy
-// fits. It changes nothing.
+// survey.h — collects the facts from which replicator/health/space/space_plan.h decides whether a
+// copy fits. It changes nothing.
 //
 // Thread-safety: none.
 #pragma once
@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "replicator/health/space_plan.h"
+#include "replicator/health/space/space_plan.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"

@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "replicator/health/drill.h"
+#include "replicator/health/evidence/drill.h"
 #include "tools/common/history/log_reader.h"
 
 namespace kembar::history {

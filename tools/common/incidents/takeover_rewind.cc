@@ -8,8 +8,8 @@
 
 #include "replicator/base/json.h"
 #include "replicator/base/time.h"
-#include "replicator/health/reports.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/evidence/reports.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/file_version.h"
 #include "replicator/plan/good_version.h"

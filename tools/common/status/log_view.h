@@ -15,10 +15,10 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/drill.h"
-#include "replicator/health/situation.h"
-#include "replicator/health/takeovers.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
+#include "replicator/health/diagnosis/situation.h"
+#include "replicator/health/evidence/drill.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/schema/protocols.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/json/json.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "replicator/health/steps.h"
+#include "replicator/health/diagnosis/steps.h"
 
 namespace kembar::common {
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// next_steps.h — the diagnosis of a log (replicator/health/situation.h), from the answers of all
-// nodes.
+// next_steps.h — the diagnosis of a log (replicator/health/diagnosis/situation.h), from the answers
+// of all nodes.
 //
 // Pure.
 #pragma once
 
 #include <vector>
 
-#include "replicator/health/situation.h"
+#include "replicator/health/diagnosis/situation.h"
 #include "tools/common/status/log_view.h"
 
 namespace kembar::common {

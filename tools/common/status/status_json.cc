@@ -4,7 +4,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 #include "replicator/log/epoch_history.h"
 #include "tools/common/status/log_view.h"
 #include "tools/common/status/next_steps.h"

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/text/texts.h"
 
 namespace kembar::common {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// verdict_facts.h — gathers the facts of the verdict (replicator/health/verdict.h) from the
+// verdict_facts.h — gathers the facts of the verdict (replicator/health/alarms/verdict.h) from the
 // answers of nodes, and writes the verdict as JSON.
 //
 // Pure.
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/json/json.h"
 

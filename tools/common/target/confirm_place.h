@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // confirm_place.h — a person's statement that SPSE works at the place which a source's agent
-// captures. It ends the alarm `source-in-doubt` (replicator/health/cross_check.h).
+// captures. It ends the alarm `source-in-doubt` (replicator/health/evidence/cross_check.h).
 #pragma once
 
 #include <string>

@@ -6,7 +6,7 @@
 #include <map>
 #include <utility>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/takeover_note.h"
 #include "tools/common/files/trace.h"

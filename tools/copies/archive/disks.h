@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "node/objects/objects.h"
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 
 namespace kembar::archive {
 

@@ -9,7 +9,7 @@
 #include <functional>
 #include <string>
 
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "tools/copies/archive/start.h"
 #include "tools/copies/archive/writer.h"
 

@@ -21,7 +21,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/kembarctl/terminal/screen.h"
 
 namespace kembar::ctl {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "replicator/health/drill.h"
+#include "replicator/health/evidence/drill.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/restore/plan/loss.h"
 

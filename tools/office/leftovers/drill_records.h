@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/drill.h"
+#include "replicator/health/evidence/drill.h"
 #include "replicator/schema/protocols.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/history/drills.h"

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/files/options.h"
 #include "tools/common/postgres/connection.h"

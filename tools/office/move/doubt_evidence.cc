@@ -10,9 +10,9 @@
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/condition_table.h"
-#include "replicator/health/place_alarms.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/alarms/place_alarms.h"
+#include "replicator/health/conditions/condition_table.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"

@@ -2,8 +2,8 @@
 // doubt_evidence.h — what a person must see before answering the alarm `source-in-doubt`: the files
 // that have no rows, and the local databases or folders that the application may be using instead.
 //
-// The agent decides which files those are (replicator/health/cross_check.h). Its report has only
-// their record numbers, so that no alarm or mail can show the name of a sealed file.
+// The agent decides which files those are (replicator/health/evidence/cross_check.h). Its report
+// has only their record numbers, so that no alarm or mail can show the name of a sealed file.
 //
 // Thread-safety: none. The process briefly runs as the user postgres.
 #pragma once

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "tools/common/client/log_handle.h"
 
 namespace kembar::office {

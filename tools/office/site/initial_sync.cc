@@ -15,7 +15,7 @@
 
 #include "node/service/clock.h"
 #include "replicator/base/json.h"
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/schema/released_phrases.h"
 #include "replicator/text/texts.h"
 #include "tools/common/client/log_handle.h"

@@ -12,7 +12,7 @@
 #include "replicator/base/decimal.h"
 #include "replicator/base/escape.h"
 #include "replicator/base/postgres_command.h"
-#include "replicator/health/causes.h"
+#include "replicator/health/conditions/causes.h"
 #include "tools/office/site/installed_cluster.h"
 #include "tools/office/site/log_evidence.h"
 

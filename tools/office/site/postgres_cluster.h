@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "replicator/health/local_faults.h"
+#include "replicator/health/diagnosis/local_faults.h"
 
 namespace kembar::office {
 

@@ -5,7 +5,7 @@
 
 #include "replicator/base/cause.h"
 #include "replicator/base/postgres_command.h"
-#include "replicator/health/condition_table.h"
+#include "replicator/health/conditions/condition_table.h"
 #include "tools/common/postgres/login_errors.h"
 #include "tools/office/site/postgres_cluster.h"
 

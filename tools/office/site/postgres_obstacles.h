@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/local_faults.h"
+#include "replicator/health/diagnosis/local_faults.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/settings/agent_config.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "node/service/check_result.h"
-#include "replicator/health/local_faults.h"
+#include "replicator/health/diagnosis/local_faults.h"
 
 namespace kembar::office {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "replicator/failover/plan.h"
-#include "replicator/health/situation.h"
+#include "replicator/health/diagnosis/situation.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/target/handover.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/file_names.h"

@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/plan/log_history.h"
 #include "replicator/text/package_label.h"
 #include "tools/office/switching/quarantine.h"

@@ -11,7 +11,7 @@
 #include "node/service/language.h"
 #include "node/service/reader_clock.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/recovery/recovery_text.h"
 #include "replicator/text/paragraphs.h"
 #include "tools/common/postgres/access_facts.h"
 #include "tools/office/site/this_server.h"

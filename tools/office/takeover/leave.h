@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/schema/writer.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/postgres/connection.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // old_places.h — before a database or a folder of this server is given up, it is compared with the
 // log at the record where they diverged. So keys that SPSE has reused since cause no confusion. The
-// result goes into the log (replicator/health/takeovers.h).
+// result goes into the log (replicator/health/recovery/takeovers.h).
 //
 // Thread-safety: none.
 #pragma once
@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/schema/writer.h"
 #include "tools/common/postgres/connection.h"
 #include "tools/common/target/target_state_report.h"

@@ -7,7 +7,7 @@
 #include "node/service/language.h"
 #include "node/service/reader_clock.h"
 #include "replicator/base/escape.h"
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/recovery/recovery_text.h"
 #include "replicator/text/paragraphs.h"
 #include "tools/office/takeover/repair_commands.h"
 #include "tools/restore/plan/restore_plan.h"

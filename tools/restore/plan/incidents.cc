@@ -7,7 +7,7 @@
 
 #include "node/service/clock.h"
 #include "node/service/language.h"
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/log/record.h"
 #include "tools/common/client/read_incidents.h"
 #include "tools/common/history/captured.h"

@@ -6,8 +6,8 @@
 
 #include "node/service/language.h"
 #include "replicator/base/join.h"
-#include "replicator/health/exclusions.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/health/evidence/exclusions.h"
 #include "replicator/log/record.h"
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/incident.h"

@@ -7,7 +7,7 @@
 #include "node/service/language.h"
 #include "replicator/base/join.h"
 #include "replicator/base/time.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/items.h"
 #include "replicator/text/commands_in_text.h"

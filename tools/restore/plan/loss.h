@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "node/service/check_result.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "tools/common/json/json.h"
 
 namespace kembar::restore {

@@ -4,7 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
-#include "replicator/health/recovery_account.h"
+#include "replicator/health/recovery/recovery_account.h"
 #include "replicator/plan/find_account.h"
 #include "tools/restore/plan/restore_plan.h"
 

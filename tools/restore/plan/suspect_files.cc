@@ -14,7 +14,7 @@
 
 #include "replicator/base/escape.h"
 #include "replicator/base/time.h"
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 #include "replicator/plan/good_version.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/percent.h"

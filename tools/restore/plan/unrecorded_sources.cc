@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/conditions.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/conditions/conditions.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/items.h"

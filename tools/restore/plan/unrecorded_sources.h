@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 #include "tools/common/history/log_reader.h"
 
 namespace kembar::restore {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "tools/agent/postgres/table_history.h"
 #include "tools/agent/postgres/vanished_incident.h"
 

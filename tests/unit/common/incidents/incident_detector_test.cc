@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "replicator/health/incident_alarms.h"
+#include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/writer.h"

@@ -6,8 +6,8 @@
 
 #include <memory>
 
-#include "replicator/health/reports.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/evidence/reports.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/takeover_note.h"

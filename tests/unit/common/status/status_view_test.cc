@@ -9,7 +9,7 @@
 
 #include "proto/wire/convert.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/full_site.h"
+#include "replicator/health/space/full_site.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/kembarctl/status_text.h"
 

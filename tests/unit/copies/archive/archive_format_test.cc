@@ -5,7 +5,7 @@
 
 #include "node/service/random.h"
 #include "replicator/base/time.h"
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/copies/archive/config.h"
 #include "tools/copies/archive/format.h"

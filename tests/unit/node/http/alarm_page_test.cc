@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 namespace kembar {
 namespace {

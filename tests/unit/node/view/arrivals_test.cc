@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "replicator/content/inventory.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"

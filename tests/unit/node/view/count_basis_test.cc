@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/items.h"
 
 namespace kembar {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "replicator/content/local_log_history.h"
-#include "replicator/health/recovery_text.h"
-#include "replicator/health/reports.h"
-#include "replicator/health/takeovers.h"
+#include "replicator/health/evidence/reports.h"
+#include "replicator/health/recovery/recovery_text.h"
+#include "replicator/health/recovery/takeovers.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 

@@ -9,7 +9,7 @@
 #include <random>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/node/memory_log.h"
 

@@ -7,7 +7,7 @@
 
 #include "node/view/outage.h"
 #include "replicator/base/cause.h"
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
 

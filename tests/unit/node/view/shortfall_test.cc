@@ -12,7 +12,7 @@
 
 #include "replicator/content/initial_syncs.h"
 #include "replicator/content/local_log_history.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/plan/late_files.h"
 #include "replicator/schema/database_items.h"
 #include "replicator/schema/items.h"

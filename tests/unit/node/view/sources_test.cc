@@ -8,8 +8,8 @@
 #include <string>
 
 #include "node/service/clock.h"
-#include "replicator/health/conditions.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/conditions/conditions.h"
+#include "replicator/health/evidence/reports.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
 

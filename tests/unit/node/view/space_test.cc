@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "replicator/base/time.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/schema/document.h"
 #include "replicator/schema/items.h"
 #include "tests/unit/assert_ok.h"

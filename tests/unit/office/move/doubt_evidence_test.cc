@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "replicator/health/condition_table.h"
+#include "replicator/health/conditions/condition_table.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/office/move/folder_search.h"
 

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/evidence/reports.h"
 
 namespace kembar {
 namespace {

@@ -6,7 +6,7 @@
 
 #include <string>
 
-#include "replicator/health/drill.h"
+#include "replicator/health/evidence/drill.h"
 
 namespace kembar {
 namespace {

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "replicator/health/archive.h"
+#include "replicator/health/evidence/archive.h"
 #include "replicator/schema/attachment.h"
 #include "replicator/schema/incident.h"
 #include "tests/erasure_site.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "replicator/health/exclusions.h"
+#include "replicator/health/evidence/exclusions.h"
 #include "tests/unit/common/node_views.h"
 #include "tests/unit/replicator/health/warm_standby_causes.h"
 #include "tools/agent/documents/churn.h"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // conditions_test.cc — the table of conditions, and alarms as the log carries them.
-#include "replicator/health/conditions.h"
+#include "replicator/health/conditions/conditions.h"
 
 #include <gtest/gtest.h>
 

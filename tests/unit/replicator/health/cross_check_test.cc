@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Three bids with only one half raise the alarm, and nothing else does.
-#include "replicator/health/cross_check.h"
+#include "replicator/health/evidence/cross_check.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 #include <random>
 #include <string>
 
-#include "replicator/health/place_alarms.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/alarms/place_alarms.h"
+#include "replicator/health/evidence/reports.h"
 
 namespace kembar {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "replicator/base/time.h"
-#include "replicator/health/alarms.h"
+#include "replicator/health/alarms/alarms.h"
 #include "replicator/schema/released_phrases.h"
 
 namespace kembar {

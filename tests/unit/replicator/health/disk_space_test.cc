@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // disk_space_test.cc — who is refused when the disk fills, and when that will be.
-#include "replicator/health/disk_space.h"
+#include "replicator/health/space/disk_space.h"
 
 #include <gtest/gtest.h>
 
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"
-#include "replicator/health/disk_alarms.h"
+#include "replicator/health/alarms/disk_alarms.h"
 #include "replicator/schema/released_phrases.h"
 
 namespace kembar {

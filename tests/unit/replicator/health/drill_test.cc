@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // drill_test.cc — when a restore drill is due, when it raises an alarm, and how the log keeps it.
-#include "replicator/health/drill.h"
+#include "replicator/health/evidence/drill.h"
 
 #include <gtest/gtest.h>
 

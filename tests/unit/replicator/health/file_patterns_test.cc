@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Which paths look like those of earlier bids.
-#include "replicator/health/file_patterns.h"
+#include "replicator/health/evidence/file_patterns.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // gaps_test.cc — what a person accepts becomes a note, and nothing else does.
-#include "replicator/health/gaps.h"
+#include "replicator/health/conditions/gaps.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -13,7 +13,7 @@
 #include <set>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/local_faults.h"
+#include "replicator/health/diagnosis/local_faults.h"
 #include "tests/unit/replicator/failover/failover_facts.h"
 
 namespace kembar {

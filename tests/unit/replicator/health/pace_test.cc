@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // pace_test.cc — the time that a copy has left.
-#include "replicator/health/pace.h"
+#include "replicator/health/evidence/pace.h"
 
 #include <gtest/gtest.h>
 

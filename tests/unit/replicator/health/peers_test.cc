@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // peers_test.cc — the trouble of one office counts only for that office, at the node and in the
 // tools.
-#include "replicator/health/peers.h"
+#include "replicator/health/alarms/peers.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // recovery_text_test.cc — the count and the list of the tenders that lack files after a disaster.
-#include "replicator/health/recovery_text.h"
+#include "replicator/health/recovery/recovery_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // situation_test.cc — which steps follow from the alarms of an office.
-#include "replicator/health/situation.h"
+#include "replicator/health/diagnosis/situation.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // space_plan_test.cc — whether what is still to be copied fits at the sites.
-#include "replicator/health/space_plan.h"
+#include "replicator/health/space/space_plan.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

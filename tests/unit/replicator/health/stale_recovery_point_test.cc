@@ -2,7 +2,7 @@
 // stale_recovery_point_test.cc — when a package is complete only up to an old recovery point.
 #include <gtest/gtest.h>
 
-#include "replicator/health/verdict.h"
+#include "replicator/health/alarms/verdict.h"
 #include "tests/unit/replicator/health/well_node.h"
 
 namespace kembar {

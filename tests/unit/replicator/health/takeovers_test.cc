@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // takeovers_test.cc — the fold of the records of takeovers, and of what came too late.
-#include "replicator/health/takeovers.h"
+#include "replicator/health/recovery/takeovers.h"
 
 #include <gtest/gtest.h>
 

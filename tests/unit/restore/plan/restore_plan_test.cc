@@ -6,8 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/base/cause.h"
-#include "replicator/health/gaps.h"
-#include "replicator/health/reports.h"
+#include "replicator/health/conditions/gaps.h"
+#include "replicator/health/evidence/reports.h"
 #include "replicator/log/record.h"
 #include "replicator/schema/incident.h"
 #include "replicator/schema/writer.h"
