@@ -145,10 +145,15 @@ kembar_layer(tools/copies copies USES ${client} node/copy common/json common/map
 kembar_layer(tools/agent/base agent_base USES ${client} common/mapping common/history common/incidents common/settings
   common/target)
 kembar_layer(tools/agent/documents documents USES ${client} common/mapping common/history common/files agent/base)
-kembar_layer(tools/agent/postgres agent_postgres USES ${client} common/mapping common/postgres common/history common/sql
-  common/incidents common/settings common/disk_space common/target restore/rows agent/base)
+set(capture ${client} common/mapping common/postgres common/history common/sql common/incidents common/settings
+  common/disk_space common/target restore/rows agent/base)
+# Each of these folders may use those before it.
+foreach(subject /server /rows /reconcile /stream /jobs "")
+  kembar_layer(tools/agent/postgres${subject} agent_postgres USES ${capture})
+  list(APPEND capture agent/postgres${subject})
+endforeach()
 kembar_layer(tools/agent agent_core USES ${client} common/files common/postgres common/target restore/rows restore/warm
-  agent/base agent/documents agent/postgres)
+  agent/base agent/documents agent/postgres/server agent/postgres)
 
 kembar_layer(tools/notify notify USES ${client} node/transfer common/history common/settings common/status
   common/target)

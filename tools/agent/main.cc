@@ -16,8 +16,8 @@
 #include "node/service/mutex.h"
 #include "replicator/health/alarms/alarms.h"
 #include "tools/agent/base/reporter.h"
-#include "tools/agent/postgres/guard.h"
-#include "tools/agent/postgres/removal.h"
+#include "tools/agent/postgres/server/guard.h"
+#include "tools/agent/postgres/server/removal.h"
 #include "tools/agent/tasks.h"
 
 namespace kembar::agent {

@@ -27,7 +27,7 @@
 #include "tools/agent/base/writer_watch.h"
 #include "tools/agent/documents/churn_watch.h"
 #include "tools/agent/documents/file_alarms.h"
-#include "tools/agent/postgres/space_checks.h"
+#include "tools/agent/postgres/server/space_checks.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/reader.h"
 #include "tools/common/target/folder.h"

@@ -7,7 +7,7 @@
 #include "replicator/base/time.h"
 #include "replicator/schema/limits.h"
 #include "tests/unit/assert_ok.h"
-#include "tools/agent/postgres/space_checks.h"
+#include "tools/agent/postgres/server/space_checks.h"
 #include "tools/common/mapping/path_pattern.h"
 
 namespace kembar::agent {

@@ -14,10 +14,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/agent/postgres/large_objects_job.h"
-#include "tools/agent/postgres/office_job.h"
-#include "tools/agent/postgres/progress_jobs.h"
-#include "tools/agent/postgres/snapshot_job.h"
+#include "tools/agent/postgres/jobs/large_objects_job.h"
+#include "tools/agent/postgres/jobs/office_job.h"
+#include "tools/agent/postgres/jobs/progress_jobs.h"
+#include "tools/agent/postgres/jobs/snapshot_job.h"
 #include "tools/common/target/start_plan.h"
 
 namespace kembar::agent {

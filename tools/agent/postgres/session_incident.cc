@@ -9,7 +9,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/health/alarms/incident_alarms.h"
 #include "replicator/schema/other_data.h"
-#include "tools/agent/postgres/incident_records.h"
+#include "tools/agent/postgres/jobs/incident_records.h"
 #include "tools/agent/postgres/session.h"
 #include "tools/restore/rows/compare.h"
 #include "tools/restore/rows/kept_rows.h"

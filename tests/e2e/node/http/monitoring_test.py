@@ -16,7 +16,7 @@ from documents_case import DocumentsCase
 
 MONITORING = os.path.join(SOURCE, "deploy", "monitoring")
 # Metrics of the source `postgres`, which needs a server: they are taken from where they are made.
-POSTGRES_METRICS = os.path.join(SOURCE, "tools", "agent", "postgres", "stats.cc")
+POSTGRES_METRICS = os.path.join(SOURCE, "tools", "agent", "postgres", "stream", "stats.cc")
 SAMPLE = re.compile(r'^(kembar_\w+)(?:\{(.*)\})? ', re.MULTILINE)
 # A metric in an expression, with what is in its braces.
 SELECTOR = re.compile(r'(kembar_\w+)(?:\{([^}]*)\})?')

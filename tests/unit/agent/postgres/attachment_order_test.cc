@@ -15,7 +15,7 @@
 #include "tests/unit/agent/postgres/pg_bytes.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/memory_log.h"
-#include "tools/agent/postgres/capturer.h"
+#include "tools/agent/postgres/rows/capturer.h"
 
 namespace kembar::agent {
 namespace {

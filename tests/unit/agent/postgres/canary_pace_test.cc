@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // canary_pace_test.cc — which canaries reach the log.
-#include "tools/agent/postgres/canary_pace.h"
+#include "tools/agent/postgres/jobs/canary_pace.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // captured_state_test.cc — what the agent remembers of the log: wide rows, pending tables.
-#include "tools/agent/postgres/captured_state.h"
+#include "tools/agent/postgres/rows/captured_state.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // capturer_test.cc — from the server's bytes to the log's drafts: what each kind of change becomes,
 // how transactions are cut, and how an interrupted one is resumed.
-#include "tools/agent/postgres/capturer.h"
+#include "tools/agent/postgres/rows/capturer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/agent/postgres/copy_window.h"
-#include "tools/agent/postgres/stats.h"
+#include "tools/agent/postgres/stream/copy_window.h"
+#include "tools/agent/postgres/stream/stats.h"
 
 namespace kembar::agent {
 namespace {

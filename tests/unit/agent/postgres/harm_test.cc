@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // harm_test.cc — when a slot is given up, when it never is, and which alarms tell of harm.
-#include "tools/agent/postgres/harm.h"
+#include "tools/agent/postgres/server/harm.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tools/agent/postgres/database.h"
+#include "tools/agent/postgres/server/database.h"
 
 namespace kembar::agent {
 namespace {

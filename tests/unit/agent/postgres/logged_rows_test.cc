@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // logged_rows_test.cc — the rows of a log are found again, in memory and in a temporary file.
-#include "tools/agent/postgres/logged_rows.h"
+#include "tools/agent/postgres/reconcile/logged_rows.h"
 
 #include <gtest/gtest.h>
 

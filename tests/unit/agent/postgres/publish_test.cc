@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // publish_test.cc — which servers need a lock when a table joins the publication.
-#include "tools/agent/postgres/publish.h"
+#include "tools/agent/postgres/server/publish.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // recovery_point_test.cc — what holds back the recovery point of a database, and that of a
 // directory.
-#include "tools/agent/postgres/recovery_point.h"
+#include "tools/agent/postgres/stream/recovery_point.h"
 
 #include <gtest/gtest.h>
 
 #include "tools/agent/documents/watermark.h"
-#include "tools/agent/postgres/catalog_watch.h"
-#include "tools/agent/postgres/side_jobs.h"
+#include "tools/agent/postgres/jobs/catalog_watch.h"
+#include "tools/agent/postgres/jobs/side_jobs.h"
 
 namespace kembar::agent {
 namespace {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests of the names and the times at which sequences are recorded.
-#include "tools/agent/postgres/sequence_records.h"
+#include "tools/agent/postgres/jobs/sequence_records.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // side_jobs_test.cc — the order of a session's side jobs, and what follows from a failure.
-#include "tools/agent/postgres/side_jobs.h"
+#include "tools/agent/postgres/jobs/side_jobs.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // stall_detector_test.cc — when SPSE counts as blocked, whose fault that is, and what ends the
 // alarm.
-#include "tools/agent/postgres/stall_detector.h"
+#include "tools/agent/postgres/server/stall_detector.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "replicator/health/alarms/incident_alarms.h"
-#include "tools/agent/postgres/table_history.h"
-#include "tools/agent/postgres/vanished_incident.h"
+#include "tools/agent/postgres/reconcile/table_history.h"
+#include "tools/agent/postgres/rows/vanished_incident.h"
 
 namespace kembar::agent {
 namespace {

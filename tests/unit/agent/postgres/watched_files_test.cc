@@ -7,7 +7,7 @@
 #include "replicator/content/file_finder.h"
 #include "replicator/content/inventory.h"
 #include "tests/unit/node/memory_log.h"
-#include "tools/agent/postgres/attachment_items.h"
+#include "tools/agent/postgres/rows/attachment_items.h"
 
 namespace kembar::agent {
 namespace {

@@ -10,8 +10,8 @@
 #include "tests/unit/common/node_views.h"
 #include "tests/unit/replicator/health/warm_standby_causes.h"
 #include "tools/agent/documents/churn.h"
-#include "tools/agent/postgres/stall_detector.h"
-#include "tools/agent/postgres/stats.h"
+#include "tools/agent/postgres/server/stall_detector.h"
+#include "tools/agent/postgres/stream/stats.h"
 #include "tools/agent/tasks.h"
 
 namespace kembar::agent_causes {

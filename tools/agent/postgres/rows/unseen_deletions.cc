@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/rows/unseen_deletions.h"
+
+#include <vector>
+
+#include "replicator/base/escape.h"
+#include "replicator/base/join.h"
+#include "replicator/base/json.h"
+#include "replicator/log/record.h"
+#include "tools/common/mapping/office.h"
+#include "tools/common/sql/sql.h"
+
+namespace kembar::agent {
+
+UnseenDeletions SuspectTable::Among(
+    const std::map<std::string, history::GoneRows::Count>& packages) const {
+  UnseenDeletions found;
+  for (const auto& [package, count] : packages) {
+    if (count.gone == 0 || (package == kNoPackage && !outside)) continue;
+    found.rows += count.gone;
+    if (package == kNoPackage) {
+      found.tables.insert(table.Display());
+    } else {
+      found.packages.insert(package);
+    }
+  }
+  return found;
+}
+
+// A table may stay empty for long, while one large statement fills it.
+int64_t UnseenWaitMs(const history::GoneRows& rows) {
+  constexpr int64_t kFilledMs = 3'000, kEmptyMs = 60'000;
+  if (rows.is_continued()) return 0;
+  return rows.is_filled() ? kFilledMs : kEmptyMs;
+}
+
+void UnseenDeletions::Add(const UnseenDeletions& more) {
+  rows += more.rows;
+  packages.insert(more.packages.begin(), more.packages.end());
+  tables.insert(more.tables.begin(), more.tables.end());
+}
+
+std::string UnseenItem(const std::string& source) {
+  return mapping::OfficeItem(source) + "/unseen-deletions";
+}
+
+std::string EncodeUnseen(const UnseenNote& note) {
+  nlohmann::json json = {{"rows", note.deletions.rows},
+                         {"packages", note.deletions.packages},
+                         {"tables", note.deletions.tables},
+                         {"index", note.index}};
+  if (note.suspect) {
+    json["suspect"] = {{"table", TableItem(note.suspect->table)},
+                       {"heir", TableItem(note.suspect->heir)},
+                       {"outside", note.suspect->outside},
+                       {"counted", note.suspect->counted}};
+  }
+  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+UnseenNote DecodeUnseen(std::string_view payload) try {
+  const nlohmann::json json = ParseJson(payload);
+  UnseenNote note;
+  json.at("rows").get_to(note.deletions.rows);
+  json.at("packages").get_to(note.deletions.packages);
+  json.at("tables").get_to(note.deletions.tables);
+  json.at("index").get_to(note.index);
+  if (!json.contains("suspect")) return note;
+  const nlohmann::json& suspect = json.at("suspect");
+  const TableName table = ParseItem(suspect.at("table").get<std::string>()).table;
+  const TableName heir = ParseItem(suspect.at("heir").get<std::string>()).table;
+  const bool outside = suspect.at("outside").get<bool>();
+  const bool counted = suspect.at("counted").get<bool>();
+  note.suspect = SuspectTable{table, heir, outside, counted};
+  return note;
+} catch (const nlohmann::json::exception&) {
+  return {};
+}
+
+Alarm UnseenAlarm(const UnseenNote& note, const std::string& dsn) {
+  const UnseenDeletions& gone = note.deletions;
+  std::vector<std::string> names(gone.packages.begin(), gone.packages.end());
+  names.insert(names.end(), gone.tables.begin(), gone.tables.end());
+  const std::string as_of = " --as-of " + std::to_string(note.index);
+  std::vector<std::string> commands;
+  if (!gone.packages.empty())
+    commands.push_back("kembarctl restore package " + ShellWord(*gone.packages.begin()) + as_of +
+                       " --keep-newer");
+  if (!gone.tables.empty()) {
+    commands.push_back("kembarctl restore postgres --dsn " + ShellWord(dsn) + " --table " +
+                       ShellWord(*gone.tables.begin()) + as_of);
+  }
+  return {Condition::kDeletionsUnseen,
+          {std::to_string(gone.rows), sql::NamesText(names), Join(commands, "; ")}};
+}
+
+}  // namespace kembar::agent

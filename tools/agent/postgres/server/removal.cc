@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/agent/postgres/server/removal.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "node/service/log.h"
+#include "node/service/users.h"
+#include "replicator/base/escape.h"
+#include "tools/agent/postgres/server/database.h"
+#include "tools/agent/postgres/server/guard.h"
+#include "tools/common/client/deadline.h"
+#include "tools/common/postgres/access_facts.h"
+#include "tools/common/postgres/publication_note.h"
+#include "tools/common/postgres/slots.h"
+
+namespace kembar::agent {
+namespace {
+
+// The server needs some time to notice that the agent has ended.
+constexpr client::Millis kAgentGoesWithin{10'000};
+
+// Without the guard, a table that loses its key would refuse each update. An agent that comes back
+// corrects the options. The note is stored first, because this change takes a proof away.
+Status DisarmPublication(postgres::Connection* connection, const std::string& publication) {
+  ASSIGN_OR_RETURN(
+      const postgres::Value there,
+      connection->QueryValue("SELECT 1 FROM pg_publication WHERE pubname = $1", {publication}));
+  if (!there) return {};
+  ASSIGN_OR_RETURN(const postgres::PublicationNote note,
+                   postgres::ReadPublicationNote(connection, publication));
+  return connection->Execute(postgres::CommentStatement(publication, note) +
+                             "; ALTER PUBLICATION " + postgres::QuoteIdent(publication) +
+                             " SET (publish = 'insert')");
+}
+
+// `renamed`: the database of the DSN cannot be entered, so its slot may be that of another name.
+Status DetachFromServer(postgres::Connection* connection, const common::PostgresConfig& source,
+                        const ServerFacts& facts, bool renamed) {
+  ASSIGN_OR_RETURN(const postgres::Value here, connection->QueryValue("SELECT current_database()"));
+  bool shared = false;  // another agent may read the publication
+  for (const KembarSlot& slot : facts.slots) {
+    const bool near = renamed ? slot.name == source.slot : slot.database == here;
+    if (!slot.own && slot.active) {
+      shared = shared || near;
+    } else if (slot.own || (near && facts.standby_names.empty())) {
+      RETURN_IF_ERROR(postgres::DropSlot(connection, slot.name).status());
+      LogWarning("slot {} is dropped, because its guard is removed", slot.name);
+    } else {
+      shared = shared || near;
+      LogWarning("slot {} of database {} stays; if no other agent uses it: {}", slot.name,
+                 slot.database, common::DropSlotHint(connection->where(), slot.name).English());
+    }
+  }
+  if (!shared) RETURN_IF_ERROR(DisarmPublication(connection, source.publication));
+  return connection->in_transaction() ? connection->Execute("COMMIT") : Status();
+}
+
+Status RemovalStep(const common::PostgresConfig& source, const std::string& file, bool detaches) {
+  const Msg way_out = Msg("if this server has no slot there any more: mv {} {}",
+                          {ShellWord(file), ShellWord(file + ".retired")});
+  GuardConnection guard_connection(source, GuardConnection::Kind::kOnce);
+  const Status entered = guard_connection.Ask([](postgres::Connection*) { return Status(); });
+  postgres::Connection* const connection = guard_connection.connection();
+  if (!entered.ok() && !detaches) return {};
+  // `init` writes the configuration, and only `protect` makes the role.
+  if (entered.message().find("role \"kembar\" does not exist") != std::string::npos) return {};
+  const auto must_stay = [&](const Status& why) {
+    return why.Prepend(Msg("the package stays, because slot {} needs its guard", {source.slot}))
+        .WithHint(why.code() == Code::kUnavailable
+                      ? Msg("start PostgreSQL, and remove the package again; {}", {way_out})
+                      : Msg("if this capture has ended for good, drop the slot yourself: {}; {}",
+                            {common::DropSlotHint(postgres::PlaceOfDsn(source.dsn), source.slot),
+                             way_out}));
+  };
+  if (!entered.ok()) return must_stay(entered);
+  const client::Deadline deadline = client::Deadline::After(kAgentGoesWithin);
+  for (client::Backoff backoff;;) {
+    RETURN_IF_ERROR(connection->Execute("SELECT pg_stat_clear_snapshot()"));
+    const Result<ServerFacts> read = ReadServerFacts(connection, source);
+    if (!read.ok()) return detaches ? must_stay(read.status()) : Status();
+    const ServerFacts& facts = *read;
+    if (NamesStandby(facts.standby_names, source.application_name)) {
+      return {Code::kPrecondition,
+              Msg("the package stays, because synchronous commits wait for the agent"),
+              Msg("to end this: {}", {UnblockCommitsHint(postgres::PlaceOfDsn(source.dsn))})};
+    }
+    if (!detaches) return {};
+    const Result<WaitSample> sample = ReadWaits(connection, source);
+    if (!sample.ok()) return must_stay(sample.status());
+    const auto is_read = [](const KembarSlot& slot) { return slot.own && slot.active; };
+    if (std::ranges::none_of(facts.slots, is_read) && !sample->agent_runs)
+      return DetachFromServer(connection, source, facts, !guard_connection.trouble().ok());
+    if (!backoff.Wait(deadline)) {
+      return {Code::kPrecondition,
+              Msg("the package stays, because an agent still uses slot {}", {source.slot}),
+              Msg("stop that agent, and remove the package again; {}", {way_out})};
+    }
+  }
+}
+
+}  // namespace
+
+Status PrepareRemoval(const common::AgentConfig& config, const std::string& file,
+                      const std::string& step) {
+  if (step != "check" && step != "release") {
+    return {Code::kInvalid, Msg("--removal takes check or release, not {}", {step})};
+  }
+  if (!config.postgres) return {};
+  const auto work = [&] { return RemovalStep(*config.postgres, file, step == "release"); };
+  // PostgreSQL knows the agent by the name of its user.
+  const std::optional<SystemUser> user = ServiceUser();
+  return user ? AsUser(*user, work) : work();
+}
+
+}  // namespace kembar::agent
