@@ -10,7 +10,7 @@ kembarctl=$here/kembarctl
 reissue="sudo $self renew --revoke-old /DISK/authority.key"
 rights_file='' is_hub=''
 
-ask_kembarctl() {  # a step of tools/kembarctl/certificate_steps.cc
+ask_kembarctl() {  # a step of tools/kembarctl/access/certificate_steps.cc
   "$kembarctl" --certificates "$@" </dev/null || fail "nothing was changed, because kembarctl could not check it"
 }
 

@@ -159,8 +159,12 @@ kembar_layer(tools/notify notify USES ${client} node/transfer common/history com
   common/target)
 
 kembar_layer(tools/kembarctl/terminal terminal USES ${client} common/json)
-kembar_layer(tools/kembarctl ctl USES ${client} replicator/checkpoints replicator/plan replicator/proof common/json
-  common/mapping common/postgres common/history common/files common/sql common/settings common/status common/target
-  restore/files restore/rows restore/warm restore/plan restore/repair restore/changes office/propose office/switching
-  office/site office/rebuild office/leftovers office/takeover office/move office/drills copies/archive copies/import
-  copies kembarctl/terminal)
+set(command ${client} replicator/checkpoints replicator/plan replicator/proof common/json common/mapping common/postgres
+  common/history common/files common/sql common/settings common/status common/target restore/files restore/rows
+  restore/warm restore/plan restore/repair restore/changes office/propose office/switching office/site office/rebuild
+  office/leftovers office/takeover office/move office/drills copies/archive copies/import copies kembarctl/terminal)
+# Each group of commands may use those before it.
+foreach(group /base /packages /restore /proofs /access /copies /sites /status /setup "")
+  kembar_layer(tools/kembarctl${group} ctl USES ${command})
+  list(APPEND command kembarctl${group})
+endforeach()

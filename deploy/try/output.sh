@@ -8,7 +8,7 @@
 language=en
 [[ ${KEMBAR_LANG:-${LC_ALL:-${LC_MESSAGES:-${LANG:-}}}} != id* ]] || language=id
 
-# The parts of `kembarctl init`: tools/kembarctl/trial_steps.cc.
+# The parts of `kembarctl init`: tools/kembarctl/setup/trial_steps.cc.
 part_of_init() { KEMBAR_LANG=$language "$bin/kembarctl" --trial "$@"; }
 
 # The catalogue is in kembarctl, which the quickstart has not built at first.

@@ -10,7 +10,7 @@
 
 #include "tools/copies/attachments.h"
 #include "tools/copies/import/import.h"
-#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/base/commands.h"
 
 namespace kembar::import {
 namespace {

@@ -11,7 +11,7 @@
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/common/node_views.h"
 #include "tools/common/status/log_view.h"
-#include "tools/kembarctl/status_text.h"
+#include "tools/kembarctl/status/status_text.h"
 
 namespace kembar {
 namespace {

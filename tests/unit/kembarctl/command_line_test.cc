@@ -8,7 +8,7 @@
 #include <sstream>
 
 #include "tests/unit/assert_ok.h"
-#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/base/commands.h"
 #include "tools/office/site/members.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/restore_target.h"

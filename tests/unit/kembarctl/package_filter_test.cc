@@ -2,7 +2,7 @@
 // package_filter_test.cc — which packages `package list` shows.
 #include <gtest/gtest.h>
 
-#include "tools/kembarctl/commands.h"
+#include "tools/kembarctl/base/commands.h"
 
 namespace kembar::ctl {
 namespace {

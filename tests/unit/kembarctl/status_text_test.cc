@@ -9,7 +9,7 @@
 
 #include "proto/wire/convert.h"
 #include "tests/unit/common/node_views.h"
-#include "tools/kembarctl/status_text.h"
+#include "tools/kembarctl/status/status_text.h"
 
 namespace kembar::ctl {
 namespace {

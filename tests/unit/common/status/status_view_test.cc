@@ -11,7 +11,7 @@
 #include "replicator/base/cause.h"
 #include "replicator/health/space/full_site.h"
 #include "tests/unit/common/node_views.h"
-#include "tools/kembarctl/status_text.h"
+#include "tools/kembarctl/status/status_text.h"
 
 namespace kembar::common {
 namespace {

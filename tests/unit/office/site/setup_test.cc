@@ -5,7 +5,7 @@
 
 #include "replicator/schema/released_phrases.h"
 #include "tests/unit/assert_ok.h"
-#include "tools/kembarctl/support_filter.h"
+#include "tools/kembarctl/setup/support_filter.h"
 #include "tools/office/site/initial_sync.h"
 #include "tools/office/site/postgres_plan.h"
 #include "tools/office/site/receivers.h"

@@ -8,7 +8,7 @@
 #include "proto/wire/convert.h"
 #include "tests/unit/replicator/health/well_node.h"
 #include "tools/common/status/log_view.h"
-#include "tools/kembarctl/status_text.h"
+#include "tools/kembarctl/status/status_text.h"
 
 namespace kembar {
 

@@ -27,7 +27,7 @@
 #include "tests/unit/replicator/health/well_node.h"
 #include "tools/agent/base/component.h"
 #include "tools/common/status/log_view.h"
-#include "tools/kembarctl/status_text.h"
+#include "tools/kembarctl/status/status_text.h"
 
 namespace kembar {
 namespace {

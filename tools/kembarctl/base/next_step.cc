@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/base/next_step.h"
+
+#include "replicator/base/escape.h"
+#include "tools/kembarctl/terminal/format.h"
+
+namespace kembar::ctl {
+
+std::string CommandForLog(const Context& context, const std::string& arguments) {
+  const std::string& log = context.handle.options().log;
+  return "kembarctl " + arguments + (log.empty() ? "" : " --log " + ShellWord(log));
+}
+
+Layout NextLine(const Msg& step) { return Fixed(NextText(Say(step))); }
+
+Layout NextIsStatus(const Context& context) {
+  return NextLine(Msg::Plain(CommandForLog(context, "status")));
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/restore/found_changes_text.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "node/service/language.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/join.h"
+#include "replicator/log/record.h"
+#include "replicator/text/texts.h"
+#include "tools/common/postgres/connection.h"
+#include "tools/common/settings/application.h"
+#include "tools/common/sql/sql.h"
+#include "tools/kembarctl/base/next_step.h"
+#include "tools/kembarctl/terminal/format.h"
+#include "tools/restore/repair/old_rows.h"
+
+namespace kembar::ctl {
+namespace {
+
+// A reader may lack the right to read agent.toml, and a password must not be shown.
+std::string DsnOfThisServer() {
+  const Result<common::Application> here = common::CompleteApplication({});
+  const bool is_known =
+      here.ok() && !here->dsn.empty() && !postgres::KeywordsOf(here->dsn).contains("password");
+  return is_known ? ShellWord(here->dsn) : "DSN";
+}
+
+// The commands for packages only add rows. That for the table comes last, because it also sets
+// values back, and refuses if there is newer work.
+std::vector<std::string> CommandsForFoundChange(const Context& context,
+                                                const changes::FoundChange& found) {
+  const std::string as_of = " --as-of " + std::to_string(found.as_of);
+  const std::string& log = context.handle.options().log;
+  std::vector<std::string> commands;
+  if (found.is_dropped) return commands;
+  bool needs_table = found.rows.overwritten > 0;
+  for (const auto& [package, count] : found.packages) {
+    if (package == kNoPackage) needs_table = true;
+    if (package == kNoPackage || count.gone == 0) continue;
+    commands.push_back(common::ApplicationCommand("restore package " + ShellWord(package) + as_of +
+                                                  " --keep-newer") +
+                       (log.empty() ? "" : " --log " + ShellWord(log)));
+  }
+  if (needs_table) {
+    commands.push_back("sudo " +
+                       CommandForLog(context, "restore postgres --dsn " + DsnOfThisServer() +
+                                                  " --table " + ShellWord(found.table.Display()) +
+                                                  as_of));
+  }
+  return commands;
+}
+
+std::string FoundChangeText(const changes::FoundChange& found, const common::Json& commands) {
+  constexpr size_t kCommandsShown = 10;
+  std::vector<std::string> parts;
+  if (found.rows.gone > 0)
+    parts.push_back(Say("{} {row|rows} deleted", {CountMsg(found.rows.gone)}));
+  if (found.rows.overwritten > 0)
+    parts.push_back(Say("{} {row|rows} overwritten", {CountMsg(found.rows.overwritten)}));
+  std::string text = Say("Found at {}", {TimestampMsg(found.time_us)}) + ": " +
+                     Printable(found.table.Display()) + ": " + Join(parts, ", ") + "\n";
+  if (found.is_dropped)
+    text += "  " + Say("The table is gone; {}", {restore::HowToSeeOldRows(found.as_of)}) + "\n";
+  for (size_t i = 0; i < std::min(commands.size(), kCommandsShown); ++i)
+    text += "  " + Printable(commands[i].get<std::string>()) + "\n";
+  if (commands.size() <= kCommandsShown) return text;
+  return text + "  " +
+         Say("… and {} more. --output json lists all.",
+             {CountMsg(commands.size() - kCommandsShown)}) +
+         "\n";
+}
+
+}  // namespace
+
+void AddFoundChanges(const Context& context, const changes::ChangeList& list, common::Json* json) {
+  const auto describe = [&context](const changes::FoundChange& found) -> common::Json {
+    std::vector<std::string> packages;
+    for (const auto& [package, count] : found.packages) {
+      if (package != kNoPackage) packages.push_back(package);
+    }
+    return {{"time", JsonTime(found.time_us)},
+            {"as_of", found.as_of},
+            {"table", found.table.Display()},
+            {"deleted", found.rows.gone},
+            {"updated", found.rows.overwritten},
+            {"packages", packages},
+            {"commands", CommandsForFoundChange(context, found)}};
+  };
+  (*json)["reconciliations"] =
+      list.reconciled.ok() ? common::ListOf(*list.reconciled, describe) : common::Json();
+  (*json)["awaited_tables"] = common::ListOf(list.awaited, &TableName::Display);
+}
+
+std::string FoundChangesText(const changes::ChangeList& list, const common::Json& json,
+                             size_t top) {
+  if (!list.reconciled.ok()) {
+    return Say("Warning: this list leaves out what the agent has found when it read tables again: "
+               "{}. See kembarctl package history for a package.",
+               {list.reconciled.status().what()}) +
+           "\n";
+  }
+  const std::vector<changes::FoundChange>& all = *list.reconciled;
+  std::string text;
+  if (!all.empty()) {
+    text += Say("The agent has found these differences when it read tables again, as after a "
+                "reload or a lost slot. They have no number to undo. If one is a mistake, its "
+                "commands bring the rows back.") +
+            "\n";
+  }
+  for (size_t i = 0; i < std::min(all.size(), top); ++i)
+    text += FoundChangeText(all[i], json.at("reconciliations").at(i).at("commands"));
+  if (all.size() > top)
+    text += Say("… and {} more. --output json lists all.", {CountMsg(all.size() - top)}) + "\n";
+  if (list.awaited.empty()) return text;
+  const auto names = json.at("awaited_tables").get<std::vector<std::string>>();
+  return text +
+         Say("Warning: the agent has not finished reading {}, so this list may lack changes. See "
+             "kembarctl status.",
+             {Printable(sql::NamesText(names))}) +
+         "\n";
+}
+
+}  // namespace kembar::ctl

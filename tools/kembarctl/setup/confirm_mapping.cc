@@ -1,0 +1,238 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "tools/kembarctl/setup/confirm_mapping.h"
+
+#include <absl/strings/ascii.h>
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <optional>
+#include <utility>
+
+#include "node/service/files.h"
+#include "node/service/host.h"
+#include "replicator/base/escape.h"
+#include "replicator/base/join.h"
+#include "tools/common/client/log_handle.h"
+#include "tools/common/settings/agent_file.h"
+#include "tools/kembarctl/setup/ask_example.h"
+#include "tools/kembarctl/setup/ask_units.h"
+#include "tools/office/site/live_survey.h"
+#include "tools/office/site/mappings.h"
+#include "tools/office/site/this_server.h"
+
+namespace kembar::ctl {
+namespace {
+
+constexpr size_t kExamplePackages = 3, kExampleNamesMax = 5;
+// An office must not stay without its agent because the person has left.
+constexpr client::Millis kCompareWait = std::chrono::minutes(10);
+
+std::string ExampleLines(const propose::PreviewPackage& package) {
+  std::string lines =
+      Say("{} {}: {} {file|files}", {package.package, package.title, package.files.size()}) + "\n";
+  // SPSE's screens do not know the key.
+  const std::vector<std::string> codes(package.codes.begin(), package.codes.end());
+  if (!codes.empty()) lines.insert(0, Say("Tender {}", {PlainLine(Join(codes, ", "))}) + ", ");
+  std::vector<std::pair<bool, std::string>> names;  // missing files come first
+  names.reserve(package.files.size());
+  for (const auto& [path, name] : package.files) {
+    const bool there = !package.missing.contains(path);
+    names.emplace_back(there,
+                       there ? name : Say("{} (it is missing on this server, or differs)", {name}));
+  }
+  std::ranges::sort(names);
+  for (size_t i = 0; i < std::min(names.size(), kExampleNamesMax); ++i)
+    lines += "  " + Printable(PlainLine(names[i].second)) + "\n";
+  return names.size() > kExampleNamesMax ? lines + "  …\n" : lines;
+}
+
+// The rules of these packages that are only comments in the text.
+std::set<propose::RuleMark> DoubtfulAmong(const std::vector<propose::PreviewPackage>& packages,
+                                          const std::string& text) {
+  std::set<propose::RuleMark> rules;
+  const std::string unchanged = propose::WithDoubtful(text, &rules);
+  for (const propose::PreviewPackage& one : packages)
+    rules.insert(one.rules.begin(), one.rules.end());
+  std::erase_if(rules, [&](const propose::RuleMark& rule) {
+    const std::set<propose::RuleMark> alone = {rule};
+    return propose::WithDoubtful(text, &alone) == unchanged;
+  });
+  return rules;
+}
+
+// Three packages do not show what the guess does to all others.
+Status ReportGuess(propose::Survey* survey, const std::string& confirmed) {
+  ASSIGN_OR_RETURN(const auto mapping, mapping::Mapping::Parse(confirmed, "the confirmed mapping"));
+  ASSIGN_OR_RETURN(const propose::MappingTrial trial, propose::TryMapping(survey, mapping));
+  Note(
+      Msg("Some of these files are a guess. With yes, Kembar writes that guess into the mapping."));
+  if (const propose::RuleTrial all = trial.OfAllRules(); all.lacks > 0) {
+    Note(
+        Msg("Then {} {package is|packages are} incomplete, because files such as these are missing "
+            "or differ: {}",
+            {all.lacking.size(), PlainLine(Join(all.examples, ", "))}));
+  }
+  return {};
+}
+
+Status WarnOfFewerFiles(propose::Survey* survey, const std::string& without,
+                        const std::string& with) {
+  ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, without, with));
+  if (!effect.LosesFiles()) return {};
+  Note(Msg("Warning: {}", {effect.ToMsg()}));
+  Note(Msg("Only yes replaces the current mapping."));
+  return {};
+}
+
+std::string MappingAfter(const MappingAnswer& answer, const mapping::Mapping& mapping) {
+  if (answer.verdict == MappingVerdict::kDifferent)
+    return propose::WithoutFileRules(mapping.text());
+  return answer.text.empty() ? mapping.text() : answer.text;
+}
+
+// Replaces `now` in `file` with the mapping of an example. Returns nothing if `now` stays. The
+// question about the packages also serves as the consent, so scripts need no further answer.
+Result<std::optional<MappingVerdict>> OfferExample(const Terminal& terminal,
+                                                   propose::Survey* survey,
+                                                   const MappingByExample& example,
+                                                   const mapping::Mapping& now,
+                                                   const std::string& file) {
+  ASSIGN_OR_RETURN(
+      const MappingAnswer answer,
+      AskAboutPackages(terminal, survey, example.mapping, {example.package}, kCompareWait, &now));
+  const std::string text = MappingAfter(answer, example.mapping);
+  if (answer.verdict != MappingVerdict::kSame) {
+    ASSIGN_OR_RETURN(const ExampleEffect effect, MeasureExample(survey, now.text(), text));
+    if (effect.LosesFiles()) Note(effect.ToMsg());
+    if (effect.LosesFiles() && (answer.asked || !AgreesToFewerFiles(terminal))) {
+      Note(Msg("The example is not used."));
+      return std::optional<MappingVerdict>();
+    }
+  }
+  if (text != now.text()) RETURN_IF_ERROR(ReplaceMapping(file, text));
+  return std::optional(answer.verdict);
+}
+
+// Returns the verdict on the example's packages. Nothing: the packages in `file` are the same.
+Result<std::optional<MappingVerdict>> TryExample(const Terminal& terminal, propose::Survey* survey,
+                                                 const std::string& file, ExampleReply* reply) {
+  ASSIGN_OR_RETURN(const mapping::Mapping now, office::ReadMappingFile(file));
+  ASSIGN_OR_RETURN(const auto better, AskForExample(terminal, survey, now, reply));
+  if (better && !better->package.empty()) return OfferExample(terminal, survey, *better, now, file);
+  if (better) RETURN_IF_ERROR(ReplaceMapping(file, better->mapping.text()));
+  return std::optional<MappingVerdict>();
+}
+
+// Up to 0.8.0 the example came after the packages, and scripts answer in that order. Such a script
+// has typed its verdict ahead, or lets the first question pass, or names a tender at the second.
+Result<MappingVerdict> AskExampleAndPackages(const Terminal& terminal, propose::Survey* survey,
+                                             const std::string& file) {
+  const bool packages_first = IsVerdictWord(terminal.TypedAhead().value_or(""));
+  ExampleReply reply = ExampleReply::kSilence;
+  if (!packages_first) {
+    ASSIGN_OR_RETURN(const auto of_example, TryExample(terminal, survey, file, &reply));
+    if (of_example) return *of_example;
+  }
+  ASSIGN_OR_RETURN(const mapping::Mapping mapping, office::ReadMappingFile(file));
+  ASSIGN_OR_RETURN(const MappingAnswer answer,
+                   AskAboutPackages(terminal, survey, mapping, {}, kCompareWait));
+  if (const std::string text = MappingAfter(answer, mapping); text != mapping.text())
+    RETURN_IF_ERROR(ReplaceMapping(file, text));
+  const std::string typed = answer.typed.value_or("");
+  const bool is_example =
+      reply != ExampleReply::kNamed && typed.find_first_of(" 0123456789") != std::string::npos;
+  if (is_example) terminal.PutBack(typed);
+  if (!packages_first && !is_example && (reply != ExampleReply::kSilence || !answer.typed))
+    return answer.verdict;
+  ASSIGN_OR_RETURN(const auto anew, TryExample(terminal, survey, file, &reply));
+  return anew.value_or(answer.verdict);
+}
+
+Status ConfirmPackages(const Terminal& terminal, propose::Survey* survey, const std::string& file) {
+  ASSIGN_OR_RETURN(const MappingVerdict verdict, AskExampleAndPackages(terminal, survey, file));
+  if (verdict == MappingVerdict::kSame) return {};
+  if (verdict == MappingVerdict::kDifferent) {
+    Note(
+        Msg("All files are copied, but packages are unproven until the rules are right. See "
+            "docs/reference/mapping.md."));
+  }
+  Note(Msg("To compare packages later, type: sudo kembarctl mapping check {}", {file}));
+  return {};
+}
+
+}  // namespace
+
+std::string ExamplesText(std::vector<propose::PreviewPackage> packages) {
+  std::string text;
+  for (const auto& package : propose::ChooseExamples(std::move(packages), kExamplePackages))
+    text += ExampleLines(package);
+  return text;
+}
+
+Result<MappingAnswer> AskAboutPackages(const Terminal& terminal, propose::Survey* survey,
+                                       const mapping::Mapping& mapping,
+                                       const std::set<std::string>& first, client::Millis wait,
+                                       const mapping::Mapping* replaced) {
+  MappingAnswer answer;
+  if (!terminal.CanAsk()) return answer;
+  // Doubtful rules that no longer go with the others, after an edit, are only comments.
+  const Result<mapping::Mapping> trusting =
+      mapping::Mapping::Parse(propose::WithDoubtful(mapping.text(), nullptr), "");
+  ASSIGN_OR_RETURN(auto packages,
+                   propose::PreviewPackages(survey, trusting.ok() ? *trusting : mapping, first));
+  const std::set<propose::RuleMark> doubtful = DoubtfulAmong(packages, mapping.text());
+  const auto examples =
+      propose::ChooseExamples(std::move(packages), kExamplePackages, first, doubtful);
+  if (examples.empty()) return answer;
+  Note(Msg("Please open these packages in the application, and compare their files."));
+  std::set<propose::RuleMark> shown;
+  for (const propose::PreviewPackage& package : examples) {
+    NoteText("\n" + ExampleLines(package));
+    shown.insert(package.rules.begin(), package.rules.end());
+  }
+  NoteText("\n");
+  const std::string confirmed = propose::WithDoubtful(mapping.text(), &shown);
+  const std::set<propose::RuleMark> none;
+  const bool adds = trusting.ok() && confirmed != propose::WithDoubtful(mapping.text(), &none);
+  if (adds) RETURN_IF_ERROR(ReportGuess(survey, confirmed));
+  if (replaced != nullptr)
+    RETURN_IF_ERROR(WarnOfFewerFiles(survey, replaced->text(), adds ? confirmed : mapping.text()));
+  answer.asked = true;
+  const Result<std::string> typed = terminal.Ask(
+      Msg("Does the application show the same files? Type yes, no or later"), "", wait);
+  if (typed.ok()) answer.typed = *typed;
+  const std::string word = absl::AsciiStrToLower(answer.typed.value_or(""));  // none means later
+  if (word == "no" || word == "tidak") answer.verdict = MappingVerdict::kDifferent;
+  if (word != "yes" && word != "ya") return answer;
+  answer.verdict = MappingVerdict::kSame;
+  if (!adds && (!trusting.ok() || mapping.text().find(kDoubtfulFiles) == std::string::npos))
+    return answer;
+  ASSIGN_OR_RETURN(answer.text, propose::MarkDoubtfulFiles(survey, confirmed));
+  return answer;
+}
+
+Status ReplaceMapping(const std::string& file, const std::string& text) {
+  RETURN_IF_ERROR(WriteFile(file, text, {.mode = 0644}));
+  Note(Msg("The rules in {} are changed.", {file}));
+  const Result<common::AgentFile> agent = common::ReadAgentFile(common::AgentFilePath());
+  std::error_code error;
+  if (!agent.ok() || !std::filesystem::equivalent(agent->mapping, file, error) ||
+      !office::HasSystemd() || !office::DaemonRuns("kembar-agent", common::AgentFilePath()))
+    return {};
+  return office::RunToEnd({"systemctl", "reload", "kembar-agent"});
+}
+
+Status ConfirmProposal(const Terminal& terminal) {
+  if (!terminal.CanAsk()) return {};
+  ASSIGN_OR_RETURN(const common::AgentFile agent, common::ReadAgentFile(common::AgentFilePath()));
+  ASSIGN_OR_RETURN(mapping::Mapping mapping, office::ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(const auto survey, office::OpenSurvey({agent.dsn, agent.documents},
+                                                         propose::TablesOfMapping(mapping)));
+  RETURN_IF_ERROR(ConfirmPackages(terminal, survey.get(), agent.mapping));
+  ASSIGN_OR_RETURN(mapping, office::ReadMappingFile(agent.mapping));
+  ASSIGN_OR_RETURN(const std::string with_units, AskForUnits(terminal, survey.get(), mapping));
+  return with_units.empty() ? Status() : ReplaceMapping(agent.mapping, with_units);
+}
+
+}  // namespace kembar::ctl

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+// setup.h — what the commands about this server share: `init`, `protect`, `doctor` and `support`.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "tools/kembarctl/base/commands.h"
+#include "tools/office/site/daemons.h"
+#include "tools/office/site/postgres_plan.h"
+#include "tools/office/site/protect.h"
+#include "tools/office/site/site_files.h"
+
+namespace kembar::ctl {
+
+AddCommands AddProtectCommand, AddDoctorCommand, AddSupportCommand;
+AddCommands AddSourceMoveCommands, AddInviteCommand;
+
+// `init --join` on a server that is set up. `allowed` is the value of --allow-institution.
+Result<Answer> JoinFromRunningSite(Context* context, const std::string& dir,
+                                   const std::string& address, const std::string& code,
+                                   const std::string& allowed);
+
+// The first questions of `protect`, for `kembar-try --here`.
+Result<office::RecordedSources> AskWhatToTry(const Terminal& terminal,
+                                             const office::RecordedSources& given);
+// Runs `kembarctl --trial WORDS` (trial_steps.cc), and returns the exit code.
+int RunTrialStep(const std::vector<std::string>& words);
+
+// Finds or asks for what `given` leaves open, shows the plan, and asks whether to follow it. It
+// changes nothing. kCancelled: the answer was no, or a question got no answer within `wait`.
+Result<office::ProtectionPlan> AgreeOnProtection(Context* context, const client::LogHandle& handle,
+                                                 const office::RecordedSources& given,
+                                                 client::Millis wait);
+// Follows the plan, settles the mapping, starts the agent, and waits for the initial sync. The
+// checks come last, when nothing changes any more. `started` is as in StartProtection.
+Result<Answer> ProtectAndCheck(Context* context, const office::ProtectionPlan& protection,
+                               const std::function<void()>& started = {});
+
+// For a site that has not said whether it is a hub. If nobody answers, it is taken for a mirror,
+// because scripts of a mirror need its rights. A warning says so.
+bool AskWhetherHub(const Context& context, const std::string& site, const std::string& access_file);
+
+}  // namespace kembar::ctl

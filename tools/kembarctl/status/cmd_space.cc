@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_space.cc — `space`: the disk space at each site, and what uses it.
+#include <algorithm>
+#include <memory>
+#include <optional>
+
+#include "node/service/check_run.h"
+#include "replicator/health/space/disk_space.h"
+#include "replicator/text/texts.h"
+#include "tools/common/client/reader.h"
+#include "tools/common/status/log_view.h"
+#include "tools/kembarctl/base/commands.h"
+#include "tools/office/site/wal_use.h"
+
+namespace kembar::ctl {
+namespace {
+
+// Without --top, the text fits on a screen. JSON and the list of a hub's logs have more entries.
+constexpr uint64_t kSpaceTopOfText = 2, kSpaceTop = 10;
+
+// The size of the log is measured every few seconds, and that of its chunks is always new.
+uint64_t BytesOfLog(const v1::LogStatus& log) {
+  return std::max(log.stored_bytes(), log.chunk_bytes());
+}
+
+using MeasuredWal = Result<std::optional<office::WalUse>>;
+
+// The disk of the WAL may hang, and the rest is still worth showing.
+MeasuredWal MeasureWalInTime(const Context& context) {
+  const auto wal = std::make_shared<MeasuredWal>(std::optional<office::WalUse>());
+  CheckRun run(
+      std::max(kChecksUsualMs, context.globals.has_timeout ? context.handle.timeout().count() : 0));
+  run.AddOne({"WAL", {Awaited::kPath, common::kConfigDir}}, [wal] {
+    *wal = office::MeasureWalUse();
+    return Status();
+  });
+  const CheckResult check = run.Wait().front();
+  if (!check.result.ok()) return check.result;
+  return check.warning.ok() ? *wal : MeasuredWal(check.warning);
+}
+
+bool HasWalOnItsDisk(const client::NodeView& node, const MeasuredWal& wal) {
+  return wal.ok() && wal->has_value() && node.status.has_disk() && node.name == (*wal)->site;
+}
+
+// An empty `log` stands for all logs of the node.
+common::Json SiteSpaceJson(const client::NodeView& node, const std::string& log,
+                           const MeasuredWal& wal) {
+  const v1::DiskStatus& disk = node.status.disk();
+  const v1::LogStatus* const held = node.Log(log);
+  const bool has_wal = HasWalOnItsDisk(node, wal);
+  const uint64_t wal_bytes = has_wal ? (*wal)->files.bytes : 0;
+  uint64_t used = 0, explained = wal_bytes;
+  for (const v1::LogStatus& one : node.status.logs()) {
+    if (log.empty() || one.log() == log) used += BytesOfLog(one);
+    explained += BytesOfLog(one) - (disk.has_bucket() ? one.chunk_bytes() : 0);
+  }
+  const bool reports_disk = node.status.has_disk();
+  return {{"name", node.label()},
+          {"used_bytes", common::OrNull(node.reachable, used)},
+          {"wal_bytes", common::OrNull(has_wal, wal_bytes)},
+          {"other_bytes", common::OrNull(reports_disk, disk.used_bytes() -
+                                                           std::min(disk.used_bytes(), explained))},
+          {"free_bytes", common::OrNull(reports_disk, disk.free_bytes())},
+          {"days_left", common::OrNull(common::DaysUntilFull(
+                            node.status, held != nullptr ? *held : v1::LogStatus()))},
+          {"disk_used_percent",
+           common::OrNull(reports_disk, PercentUsed(disk.used_bytes(), disk.free_bytes()))}};
+}
+
+// What the table of the sites cannot say about the WAL.
+common::Json WalNotesJson(const client::Cluster& cluster, const MeasuredWal& wal) {
+  std::vector<Msg> notes;
+  if (!wal.ok()) {
+    notes.push_back(Msg("PostgreSQL's WAL could not be measured: {}.", {wal.status().what()}));
+  } else if (wal->has_value()) {
+    const office::WalUse& use = **wal;
+    notes = office::ExplainWalUse(use);
+    const auto shares = [&wal](const client::NodeView& node) { return HasWalOnItsDisk(node, wal); };
+    if (std::ranges::none_of(cluster.nodes(), shares)) {
+      const uint64_t other = use.disk.used_bytes - std::min(use.disk.used_bytes, use.files.bytes);
+      notes.insert(notes.begin(),
+                   Msg("The disk of {} has {} of WAL and {} of other data, and {} are free.",
+                       {use.dir, BytesMsg(use.files.bytes), BytesMsg(other),
+                        BytesMsg(use.disk.free_bytes)}));
+    }
+  }
+  return common::ListOf(notes, [](const Msg& note) -> common::Json { return {{"text", note}}; });
+}
+
+Layout SpaceLayout() {
+  return Stack(
+      {Rows("sites",
+            "SITE {name} | KEMBAR {used_bytes:bytes} | WAL {wal_bytes:bytes} | OTHER "
+            "{other_bytes:bytes} | FREE {free_bytes:bytes} | DISK USED % {disk_used_percent} | "
+            "DAYS LEFT {days_left}"),
+       Each("wal_notes", Line("\n{text}")),
+       If("largest", Line("\nThe largest, with all their versions:")),
+       Rows("largest", "SIZE {bytes:bytes} | KIND {kind:word} | NAME {name}"),
+       If("growing", Line("\nWhat has grown fastest in the last week:")),
+       Rows("growing", "A DAY {bytes_per_day:bytes} | KIND {kind:word} | NAME {name}")});
+}
+
+// A hub has too many logs to read them all, so it names the largest.
+Answer SpaceOfManyLogs(const client::Cluster& cluster, uint64_t top, const MeasuredWal& wal) {
+  common::Json sites = common::Json::array();
+  std::map<std::string, uint64_t> sizes;
+  for (const client::NodeView& node : cluster.nodes()) {
+    sites.push_back(SiteSpaceJson(node, "", wal));
+    for (const v1::LogStatus& log : node.status.logs()) {
+      sizes[log.log()] = std::max(sizes[log.log()], BytesOfLog(log));
+    }
+  }
+  std::vector<std::pair<std::string, uint64_t>> logs(sizes.begin(), sizes.end());
+  std::ranges::stable_sort(logs, [](const auto& a, const auto& b) { return a.second > b.second; });
+  logs.resize(std::min<size_t>(logs.size(), top));
+  const auto entry = [](const auto& log) -> common::Json {
+    return {{"kind", Msg("log")}, {"name", log.first}, {"bytes", log.second}};
+  };
+  return {{{"sites", sites},
+           {"wal_notes", WalNotesJson(cluster, wal)},
+           {"largest", common::ListOf(logs, entry)},
+           {"growing", common::Json::array()}},
+          Stack({SpaceLayout(), Line("\n"
+                                     "--log NAME shows what uses the disk space of one log.")})};
+}
+
+Result<v1::SpaceResponse> AskForSpace(const client::LogHandle& handle, uint64_t top) {
+  ASSIGN_OR_RETURN(const auto node, handle.Reader());
+  auto request = client::RequestFor<v1::SpaceRequest>(handle.log());
+  request.set_each_kind(static_cast<uint32_t>(top));
+  const client::ProgressFn progress = handle.audience()->Progress(Msg("Reading the log"));
+  v1::SpaceResponse last;
+  const auto take = [&](const v1::SpaceResponse& answer) {
+    progress(answer.records_read(), answer.records());
+    last = answer;
+    return true;
+  };
+  // The node answers after each slice of the log, unless its disk hangs.
+  const Status read = client::ReadStream(node->tender, &v1::Tender::Stub::Space, request, take,
+                                         client::Deadline::Never(), 4 * handle.timeout());
+  if (read.code() == Code::kUnimplemented) {
+    return Status(read.code(), Msg("the node is too old to say what uses its disk space"),
+                  Msg("upgrade it, or name another site with --at"));
+  }
+  RETURN_IF_ERROR(read);
+  return last;
+}
+
+common::Json TakersJson(const google::protobuf::RepeatedPtrField<v1::SpaceResponse::Entry>& entries,
+                        const char* bytes_key) {
+  return common::ListOf(
+      entries, [bytes_key](const v1::SpaceResponse::Entry& entry) -> common::Json {
+        // The words of the node, so that they are translated.
+        constexpr MsgPattern kWords[] = {MsgPattern("table"),
+                                         MsgPattern("folder"),
+                                         MsgPattern("file"),
+                                         MsgPattern("other"),
+                                         MsgPattern("large objects"),
+                                         MsgPattern("other records"),
+                                         MsgPattern("contents without a record")};
+        const auto translated = [&kWords](const std::string& text) {
+          const auto known = std::ranges::find(kWords, text, &MsgPattern::english);
+          return known == std::end(kWords) ? common::Json(text) : common::Json(Msg(*known));
+        };
+        return {{"kind", translated(entry.kind())},
+                {"name",
+                 entry.kind() == "other" ? translated(entry.name()) : common::Json(entry.name())},
+                {bytes_key, entry.bytes()}};
+      });
+}
+
+Result<Answer> RunSpace(Context* context, const uint64_t& given_top) {
+  const uint64_t top = given_top != 0 ? given_top : kSpaceTop;
+  const bool brief = given_top == 0 && context->globals.output != "json";
+  const client::LogHandle& handle = context->handle;
+  ASSIGN_OR_RETURN(const client::Cluster* const cluster, handle.Connect());
+  const MeasuredWal wal = MeasureWalInTime(*context);
+  if (context->globals.log.empty() && cluster->Logs().size() > 1) {
+    return SpaceOfManyLogs(*cluster, top, wal);
+  }
+  RETURN_IF_ERROR(handle.Open());
+  const common::Json sites = common::ListOf(
+      client::OfLog(cluster->nodes(), handle.log()),
+      [&](const client::NodeView& node) { return SiteSpaceJson(node, handle.log(), wal); });
+  // The disk space at the sites is worth showing also if the log cannot be read.
+  const Result<v1::SpaceResponse> lists = AskForSpace(handle, brief ? kSpaceTopOfText : top);
+  const v1::SpaceResponse known = lists.ok() ? *lists : v1::SpaceResponse();
+  const Layout more = If("largest", Line("\n--top 10 lists more tables, folders and files."));
+  return Answer{{{"sites", sites},
+                 {"wal_notes", WalNotesJson(*cluster, wal)},
+                 {"largest", TakersJson(known.largest(), "bytes")},
+                 {"growing", TakersJson(known.growing(), "bytes_per_day")}},
+                brief ? Stack({SpaceLayout(), more}) : SpaceLayout(),
+                kExitOk,
+                lists.status()};
+}
+
+}  // namespace
+
+void AddSpaceCommand(CommandLine* line) {
+  const auto top = std::make_shared<uint64_t>(0);
+  line->Add("space",
+            Msg("Show the disk space at each site, and which tables, folders and files use it"),
+            RunSpace, top)
+      .Is({.runs_checks = true})
+      .Option("--top", top.get(),
+              Msg("{} (default: {}; in JSON: {})",
+                  {Msg("How many tables, folders and files to name, of each"), kSpaceTopOfText,
+                   kSpaceTop}),
+              {.min = 1, .max = 1'000})
+      .Shared({"--at"})
+      .Footer(Msg("The site reads the whole log for this. Equal contents count once."));
+}
+
+}  // namespace kembar::ctl
