@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The node: all I/O around the core.
-kembar_layers_in(layers node node/rpc)
+kembar_layers_in(layers node node/connection node/rpc)
 kembar_libraries(${layers} PCH kembar_pch EXCEPT node/service/daemon.cc)  # that file needs gRPC: see below
 
 target_link_libraries(kembar_service PUBLIC Threads::Threads prometheus-cpp::core fmt::fmt)
@@ -56,7 +56,8 @@ target_link_libraries(kembar_daemon PUBLIC kembar_service
   PRIVATE kembar_proto PkgConfig::SYSTEMD CLI11::CLI11 spdlog::spdlog nlohmann_json::nlohmann_json)
 target_precompile_headers(kembar_daemon REUSE_FROM kembar_grpc_pch)
 
-kembar_libraries(node/rpc node PCH kembar_grpc_pch)
+kembar_libraries(node/connection node/rpc node PCH kembar_grpc_pch)
+target_link_libraries(kembar_connection PRIVATE OpenSSL::SSL OpenSSL::Crypto)
 target_link_libraries(kembar_rpc PRIVATE PkgConfig::ZSTD)
 target_link_libraries(kembar_node PRIVATE gRPC::grpc++_reflection)
 

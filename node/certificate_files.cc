@@ -3,8 +3,8 @@
 
 #include <filesystem>
 
+#include "node/connection/credentials.h"
 #include "node/service/files.h"
-#include "proto/wire/credentials.h"
 
 namespace kembar {
 

@@ -4,10 +4,10 @@
 #include <set>
 
 #include "node/config/role.h"
+#include "node/connection/connection.h"
 #include "node/parts.h"
 #include "node/watch/hooks.h"
 #include "node/watch/notified.h"
-#include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"

@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "node/certificate_files.h"
+#include "node/connection/connection.h"
 #include "node/parts.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
-#include "proto/wire/connection.h"
 #include "proto/wire/limits.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/cause.h"

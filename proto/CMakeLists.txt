@@ -48,6 +48,6 @@ kembar_pch(kembar_grpc_pch <grpcpp/grpcpp.h>
   <kembar/v1/tender.grpc.pb.h> <kembar/v1/blob.grpc.pb.h> <kembar/v1/checkpoint.grpc.pb.h>)
 target_link_libraries(kembar_grpc_pch PUBLIC kembar_proto)
 
-# What both ends of a connection share: status codes, conversions, limits, settings, credentials.
+# What both ends of a connection share: status codes, conversions, limits and identities.
 kembar_libraries(proto/wire PCH kembar_grpc_pch)
-target_link_libraries(kembar_wire PRIVATE OpenSSL::SSL OpenSSL::Crypto)
+target_link_libraries(kembar_wire PRIVATE OpenSSL::Crypto)

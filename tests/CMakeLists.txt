@@ -111,7 +111,7 @@ if(KEMBAR_GRPC)
   kembar_unit(propose office/propose)
   kembar_unit(archive copies/archive)
   set(pch kembar_gtest_grpc_pch)
-  kembar_unit(wire proto/wire)
+  kembar_unit(wire proto/wire node/connection)
   kembar_unit(node node WITH kembar_history)
   kembar_unit(notify notify)
   kembar_unit(tools common/client common/status common/target restore/plan office/site copies kembarctl

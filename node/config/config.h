@@ -15,11 +15,11 @@
 
 #include "node/config/hook_config.h"
 #include "node/config/page_config.h"
+#include "node/connection/credentials.h"
 #include "node/objects/bucket_config.h"
 #include "node/service/config_file.h"
 #include "node/service/peer.h"
 #include "node/service/rate_limit.h"
-#include "proto/wire/credentials.h"
 #include "replicator/base/status.h"
 #include "replicator/core/replica.h"
 #include "replicator/health/space/disk_space.h"

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "kembar/v1/admin.grpc.pb.h"
+#include "node/connection/credentials.h"
 #include "node/rpc/dial_back.h"
 #include "node/rpc/hub_description.h"
 #include "node/rpc/lost_records.h"
@@ -22,7 +23,6 @@
 #include "node/service/random.h"
 #include "node/signing/notary.h"
 #include "proto/wire/convert.h"
-#include "proto/wire/credentials.h"
 #include "proto/wire/proof.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"

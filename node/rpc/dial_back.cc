@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "kembar/v1/admin.grpc.pb.h"
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 
 namespace kembar {
 

@@ -7,9 +7,9 @@
 #include <optional>
 #include <vector>
 
+#include "node/connection/credentials.h"
 #include "node/rpc/read_trace.h"
 #include "node/service/refusals.h"
-#include "proto/wire/credentials.h"
 #include "replicator/base/join.h"
 #include "replicator/schema/authors.h"
 #include "replicator/schema/items.h"

@@ -2,7 +2,7 @@
 #include "node/rpc/hub_description.h"
 
 #include "node/config/role.h"
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 
 namespace kembar {
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/connection/credentials.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
-#include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/time.h"

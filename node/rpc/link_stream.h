@@ -15,9 +15,9 @@
 #include <optional>
 #include <string>
 
+#include "node/connection/tcp_connection.h"
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
-#include "proto/wire/tcp_connection.h"
 #include "replicator/core/send_queue.h"
 #include "replicator/link/endpoint.h"
 #include "replicator/link/lateness.h"

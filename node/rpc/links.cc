@@ -4,15 +4,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/connection/connection.h"
+#include "node/connection/credentials.h"
+#include "node/connection/probe.h"
 #include "node/rpc/link_codec.h"
 #include "node/rpc/link_stream.h"
 #include "node/service/clock.h"
 #include "node/service/data_mount.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
-#include "proto/wire/connection.h"
-#include "proto/wire/credentials.h"
-#include "proto/wire/probe.h"
 #include "proto/wire/release.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"

@@ -6,8 +6,8 @@
 
 #include <string>
 
+#include "node/connection/credentials.h"
 #include "node/rpc/gate.h"
-#include "proto/wire/credentials.h"
 
 namespace kembar {
 

@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/connection/credentials.h"
 #include "node/service/clock.h"
 #include "node/service/files.h"
 #include "node/service/log.h"
 #include "node/service/refusals.h"
-#include "proto/wire/credentials.h"
 
 namespace kembar {
 namespace {

@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "node/connection/completions.h"
 #include "node/service/workers.h"
-#include "proto/wire/completions.h"
 #include "replicator/base/status.h"
 
 namespace kembar {

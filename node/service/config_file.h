@@ -59,7 +59,7 @@ struct ConfigKey {
   std::string_view example = {};
 };
 
-// The section [tls] of every daemon; see proto/wire/credentials.h.
+// The section [tls] of every daemon; see node/connection/credentials.h.
 std::vector<ConfigKey> TlsKeys(std::string* certificate, std::string* key,
                                std::string* authorities);
 

@@ -136,7 +136,7 @@ std::optional<int> Parse(int argc, char** argv, const DaemonInfo& info, CommandL
 }
 
 // A stranger can cause gRPC's errors at will, for example by a handshake that fails. gRPC does not
-// say who it was. The lines about certificates are our own (proto/wire/credentials.cc).
+// say who it was. The lines about certificates are our own (node/connection/credentials.cc).
 void GrpcLog(gpr_log_func_args* args) {
   const std::string_view text = args->message;
   if (args->severity != GPR_LOG_SEVERITY_ERROR) return spdlog::debug("grpc text=\"{}\"", text);

@@ -20,7 +20,7 @@
 #include <thread>
 #include <vector>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "replicator/base/check.h"
 #include "replicator/base/digest.h"
 #include "tools/common/client/appender.h"

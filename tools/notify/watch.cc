@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "node/connection/credentials.h"
 #include "proto/wire/convert.h"
-#include "proto/wire/credentials.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/base/utf8.h"

@@ -6,10 +6,10 @@
 #include <gtest/gtest.h>
 
 #include "kembar/v1/replication.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/rpc/links.h"
 #include "node/service/clock.h"
 #include "node/service/refusals.h"
-#include "proto/wire/connection.h"
 #include "replicator/link/packet.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"

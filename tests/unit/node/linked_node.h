@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
+#include "node/connection/connection.h"
 #include "node/rpc/links.h"
-#include "proto/wire/connection.h"
 #include "tests/unit/assert_ok.h"
 #include "tests/unit/node/engine_fixture.h"
 

@@ -10,8 +10,8 @@
 
 #include "kembar/v1/admin.grpc.pb.h"
 #include "kembar/v1/log.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/rpc/services.h"
-#include "proto/wire/connection.h"
 #include "proto/wire/convert.h"
 #include "proto/wire/rpc_status.h"
 #include "tests/unit/assert_ok.h"

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "kembar/v1/tender.grpc.pb.h"
+#include "node/connection/connection.h"
 #include "node/rpc/services.h"
-#include "proto/wire/connection.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/digest.h"
 #include "tests/unit/assert_ok.h"

@@ -8,9 +8,9 @@
 #include <set>
 #include <tuple>
 
+#include "node/connection/credentials.h"
 #include "node/service/clock.h"
 #include "node/service/log.h"
-#include "proto/wire/credentials.h"
 #include "proto/wire/release.h"
 #include "replicator/base/cause.h"
 #include "replicator/health/conditions/gaps.h"

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "node/connection/tcp_connection.h"
 #include "proto/wire/limits.h"
-#include "proto/wire/tcp_connection.h"
 #include "replicator/base/check.h"
 
 namespace kembar::client {

@@ -19,7 +19,7 @@
 #include <memory>
 #include <string>
 
-#include "proto/wire/completions.h"
+#include "node/connection/completions.h"
 #include "tools/common/client/follower.h"
 
 namespace kembar::client {

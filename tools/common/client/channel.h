@@ -21,7 +21,7 @@
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/release.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 #include "tools/common/client/deadline.h"
 
 namespace kembar::client {

@@ -10,8 +10,8 @@
 #include <thread>
 #include <utility>
 
-#include "proto/wire/credentials.h"
-#include "proto/wire/probe.h"
+#include "node/connection/credentials.h"
+#include "node/connection/probe.h"
 #include "proto/wire/release.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/cause.h"

@@ -5,7 +5,7 @@
 #include <map>
 #include <set>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 
 namespace kembar::client {
 namespace {

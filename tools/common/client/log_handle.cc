@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "replicator/text/texts.h"
 
 namespace kembar::client {

@@ -21,7 +21,7 @@
 #include <map>
 #include <optional>
 
-#include "proto/wire/probe.h"
+#include "node/connection/probe.h"
 
 namespace kembar::client {
 

@@ -13,8 +13,8 @@
 #include <string_view>
 #include <vector>
 
+#include "node/connection/credentials.h"
 #include "node/service/config_file.h"
-#include "proto/wire/credentials.h"
 #include "replicator/schema/items.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/files/options.h"

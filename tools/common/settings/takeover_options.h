@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "replicator/base/msg.h"
 
 namespace kembar::common {

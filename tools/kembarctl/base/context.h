@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
+#include "node/connection/credentials.h"
 #include "node/service/clock.h"
-#include "proto/wire/credentials.h"
 #include "tools/common/client/log_handle.h"
 #include "tools/common/settings/saved_sites.h"
 #include "tools/kembarctl/terminal/terminal.h"

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "tools/common/mapping/office.h"
 #include "tools/common/settings/agent_file.h"
 #include "tools/common/settings/takeover_file.h"

@@ -12,14 +12,14 @@
 #include <utility>
 
 #include "node/config/config.h"
+#include "node/connection/credentials.h"
+#include "node/connection/probe.h"
+#include "node/connection/status_at_address.h"
 #include "node/service/awaiting.h"
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
-#include "proto/wire/credentials.h"
-#include "proto/wire/probe.h"
 #include "proto/wire/rpc_status.h"
-#include "proto/wire/status_at_address.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"
 #include "replicator/text/texts.h"

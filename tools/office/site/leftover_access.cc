@@ -8,10 +8,10 @@
 #include <filesystem>
 #include <map>
 
+#include "node/connection/status_at_address.h"
 #include "node/service/awaiting.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
-#include "proto/wire/status_at_address.h"
 #include "replicator/base/cause.h"
 #include "tools/office/site/site_access.h"
 

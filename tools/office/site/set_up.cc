@@ -5,10 +5,10 @@
 
 #include <filesystem>
 
+#include "node/connection/credentials.h"
 #include "node/service/config_file.h"
 #include "node/service/files.h"
 #include "node/service/own_address.h"
-#include "proto/wire/credentials.h"
 #include "replicator/base/utf8.h"
 #include "tools/office/site/invitation.h"
 #include "tools/office/site/join.h"

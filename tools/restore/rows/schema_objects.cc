@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "tools/common/postgres/catalog.h"
 #include "tools/common/postgres/statements.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <set>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "replicator/log/record.h"
 #include "tools/restore/rows/kept_rows.h"
 #include "tools/restore/rows/sequences.h"

@@ -6,7 +6,7 @@
 
 #include <atomic>
 
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/common/client/cluster.h"
 

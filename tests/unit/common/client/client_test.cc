@@ -9,8 +9,8 @@
 #include <array>
 #include <atomic>
 
+#include "node/connection/connection.h"
 #include "node/service/fd.h"
-#include "proto/wire/connection.h"
 #include "tests/unit/assert_ok.h"
 #include "tools/common/client/cluster.h"
 #include "tools/common/client/follower.h"

@@ -23,7 +23,7 @@
 #include "kembar/v1/blob.grpc.pb.h"
 #include "kembar/v1/log.grpc.pb.h"
 #include "kembar/v1/tender.grpc.pb.h"
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 #include "proto/wire/rpc_status.h"
 #include "replicator/base/digest.h"
 

@@ -15,8 +15,8 @@
 #include <fstream>
 #include <iterator>
 
+#include "node/connection/credentials.h"
 #include "node/service/clock.h"
-#include "proto/wire/credentials.h"
 #include "proto/wire/signed_order.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/time.h"

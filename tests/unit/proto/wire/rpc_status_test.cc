@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "kembar/v1/log.grpc.pb.h"
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 #include "replicator/base/cause.h"
 #include "replicator/text/catalog.h"
 #include "tests/unit/assert_ok.h"

@@ -26,7 +26,7 @@
 #include <string>
 #include <thread>
 
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 #include "replicator/base/status.h"
 
 namespace kembar {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/connection.h"
+#include "node/connection/connection.h"
 
 #include <absl/synchronization/mutex.h>
 #include <grpcpp/grpcpp.h>
@@ -12,9 +12,9 @@
 #include <cstdlib>
 #include <vector>
 
+#include "node/connection/credentials.h"
+#include "node/connection/late_close.h"
 #include "proto/wire/bounded_parse.h"
-#include "proto/wire/credentials.h"
-#include "proto/wire/late_close.h"
 #include "proto/wire/limits.h"
 #include "replicator/base/msg.h"
 

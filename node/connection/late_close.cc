@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/late_close.h"
+#include "node/connection/late_close.h"
 
 #include <grpcpp/grpcpp.h>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/probe.h"
+#include "node/connection/probe.h"
 
 #include <netdb.h>
 #include <openssl/err.h>
@@ -18,10 +18,10 @@
 #include <string_view>
 #include <utility>
 
+#include "node/connection/credentials.h"
 #include "node/service/clock.h"
 #include "node/service/errno_cause.h"
 #include "node/service/fd.h"
-#include "proto/wire/credentials.h"
 #include "proto/wire/identity.h"
 #include "replicator/base/cause.h"
 #include "replicator/base/config_text.h"

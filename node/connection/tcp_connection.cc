@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/tcp_connection.h"
+#include "node/connection/tcp_connection.h"
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_replace.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/credentials.h"
+#include "node/connection/credentials.h"
 
 #include <grpc/support/log.h>
 #include <grpcpp/grpcpp.h>

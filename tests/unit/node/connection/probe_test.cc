@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // probe_test.cc — what a probe says about the things that may answer at a node's address.
-#include "proto/wire/probe.h"
+#include "node/connection/probe.h"
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/completions.h"
+#include "node/connection/completions.h"
 
 namespace kembar {
 

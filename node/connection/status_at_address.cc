@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "proto/wire/status_at_address.h"
+#include "node/connection/status_at_address.h"
 
 #include <grpcpp/grpcpp.h>
 
@@ -7,8 +7,8 @@
 #include <climits>
 
 #include "kembar/v1/admin.grpc.pb.h"
-#include "proto/wire/connection.h"
-#include "proto/wire/probe.h"
+#include "node/connection/connection.h"
+#include "node/connection/probe.h"
 #include "proto/wire/rpc_status.h"
 
 namespace kembar {
