@@ -21,7 +21,7 @@ PO = "replicator/text/id.po"
 LEGACY = "replicator/base/legacy_patterns.cc"
 RELEASED = "tests/released_patterns.txt"
 # The functions that take a pattern. See replicator/base/msg.h and tools/kembarctl/terminal/layout.h.
-KEYWORDS = ["Msg", "MsgPattern", "Say", "Line", "Rows:1,1t", "Rows:2,2t"]
+KEYWORDS = ["Msg", "MsgPattern", "Say", "SayLine", "SayTable", "Line", "Rows:1,1t", "Rows:2,2t"]
 # The same in the trial (deploy/try/output.sh). The demo speaks only English.
 SHELL_KEYWORDS = ["say", "fail", "fail_usage", "tell", "step", "note:2", "row:1", "section:1"]
 DEMO = {"deploy/try/demo.sh", "deploy/try/import.sh"}

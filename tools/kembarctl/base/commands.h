@@ -60,10 +60,16 @@ class CommandLine {
   // Adds a command such as "restore postgres". Without `run`, adds a group such as "restore".
   CommandLine& Add(const std::string& name, const Msg& about, Run run = {});
   // The same for a command that takes the values of its options.
-  template <class Values>
+  template <class T, class Values>
   CommandLine& Add(const std::string& name, const Msg& about,
-                   Result<Answer> (*run)(Context*, const Values&), std::shared_ptr<Values> values) {
-    return Add(name, about, [run, values](Context* context) { return run(context, *values); });
+                   Result<T> (*run)(Context*, const Values&), std::shared_ptr<Values> values) {
+    return Add(name, about,
+               [run, values](Context* context) { return AnswerOf(run(context, *values)); });
+  }
+  // The same for a command without options of its own.
+  template <CommandResult T>
+  CommandLine& Add(const std::string& name, const Msg& about, Result<T> (*run)(Context*)) {
+    return Add(name, about, [run](Context* context) { return AnswerOf(run(context)); });
   }
   // Adds "--name", or "name" for a word after the command. `value` holds the default.
   CommandLine& Option(const std::string& name, Value value, const Msg& about,

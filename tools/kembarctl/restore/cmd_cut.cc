@@ -6,22 +6,35 @@
 namespace kembar::ctl {
 namespace {
 
-Result<Answer> RunCutList(Context* context, const uint64_t& last) {
-  ASSIGN_OR_RETURN(const std::vector<restore::Cut> cuts,
-                   last == 0
-                       ? restore::FindCuts(context->handle, context->selected.source)
-                       : restore::NewestCuts(context->handle, context->selected.source, last));
-  common::Json list = common::ListOf(cuts, [](const restore::Cut& cut) -> common::Json {
-    return {{"index", cut.boundary.index},
-            {"time", JsonTime(cut.boundary.time_us)},
-            {"lsn", capture::FormatLsn(cut.boundary.marker.lsn)},
-            {"source", cut.boundary.source},
-            {"whole", cut.missing_documents == 0},
-            {"missing_documents", cut.missing_documents},
-            {"missing", cut.example}};
-  });
-  return Answer{std::move(list),
-                Rows("RECORD {index} | TIME {time:time} | COMPLETE {whole} | MISSING {missing}")};
+struct CutList {
+  std::vector<restore::Cut> cuts;
+
+  common::Json Json() const {
+    return common::ListOf(cuts, [](const restore::Cut& cut) -> common::Json {
+      return {{"index", cut.boundary.index},
+              {"time", JsonTime(cut.boundary.time_us)},
+              {"lsn", capture::FormatLsn(cut.boundary.marker.lsn)},
+              {"source", cut.boundary.source},
+              {"whole", cut.missing_documents == 0},
+              {"missing_documents", cut.missing_documents},
+              {"missing", cut.example}};
+    });
+  }
+  std::string Text() const {
+    return SayTable("RECORD {index} | TIME {time:time} | COMPLETE {whole} | MISSING {missing}",
+                    cuts, [](const restore::Cut& cut) {
+                      return Columns(cut.boundary.index, cut.boundary.time_us,
+                                     cut.missing_documents == 0, cut.example);
+                    });
+  }
+};
+
+Result<CutList> RunCutList(Context* context, const uint64_t& last) {
+  const std::string& source = context->selected.source;
+  ASSIGN_OR_RETURN(std::vector<restore::Cut> cuts,
+                   last == 0 ? restore::FindCuts(context->handle, source)
+                             : restore::NewestCuts(context->handle, source, last));
+  return CutList{std::move(cuts)};
 }
 
 }  // namespace

@@ -27,34 +27,20 @@
 // are marked (format.h, Coloured).
 #pragma once
 
+#include <concepts>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "replicator/base/status.h"
 #include "replicator/text/package_label.h"
 #include "tools/common/json/json.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 
 using Layout = std::function<std::string(const common::Json&)>;
-
-// While it exists, layouts ask `source` for the tender codes and titles of packages. So only a text
-// that names packages costs a call. The newest one counts. Only for the command's thread.
-class LabelSource {
- public:
-  using Source = std::function<PackageLabels(const std::vector<std::string>& packages)>;
-  explicit LabelSource(Source source);
-  LabelSource(const LabelSource&) = delete;
-  ~LabelSource();
-
-  // Without a source there are no labels.
-  static PackageLabels Ask(const std::vector<std::string>& packages);
-
- private:
-  const Source source_;
-  const LabelSource* const outer_;
-};
 
 // Prints a line of text, in which "{PATH}" is replaced by that part of the value.
 Layout Line(const char* pattern);
@@ -82,5 +68,32 @@ struct Answer {
   int code = 0;    // the exit code
   Status trouble;  // if not OK: printed after the value, and the exit code is 1
 };
+
+// A command returns a struct with what it has found or done. Both forms of its answer are made from
+// that struct, and neither is read again. It may also have `int ExitCode()`, and `Status Error()`
+// for an error that is printed after the answer.
+template <class T>
+concept CommandResult = requires(const T& result) {
+  { result.Json() } -> std::same_as<common::Json>;
+  { result.Text() } -> std::same_as<std::string>;
+};
+
+// For a command whose options choose among several kinds of result.
+template <CommandResult T>
+Answer AnswerOf(T result) {
+  Answer answer{.json = result.Json()};
+  if constexpr (requires { result.ExitCode(); }) answer.code = result.ExitCode();
+  if constexpr (requires { result.Error(); }) answer.trouble = result.Error();
+  answer.layout = [kept = std::make_shared<T>(std::move(result))](const common::Json&) {
+    return kept->Text();
+  };
+  return answer;
+}
+template <CommandResult T>
+Result<Answer> AnswerOf(Result<T> result) {
+  if (!result.ok()) return result.status();
+  return AnswerOf(std::move(*result));
+}
+inline Result<Answer> AnswerOf(Result<Answer> answer) { return answer; }
 
 }  // namespace kembar::ctl
