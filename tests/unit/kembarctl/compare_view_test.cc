@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // compare_view_test.cc — a comparison as the Pokja and programs read it.
-#include "tools/kembarctl/base/commands.h"
+#include "tools/kembarctl/restore/cmd_compare.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -117,19 +117,4 @@ struct PackageFilter {
 // A package without a known value or unit does not match a filter for it.
 bool Matches(const PackageFilter& filter, const v1::Package& package);
 
-// ---- compare: as JSON, and as text for the Pokja (the tender committee) ------------------------
-
-// Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
-// packages need a tender.
-common::Json CompareJson(const restore::CompareReport& report,
-                         const restore::Thresholds& thresholds, const std::string& date);
-// Prints the line that names the "tables_not_in_log", if there are any.
-Layout NotInLog();
-// Turns the result of CompareJson into text: the packages with their titles and values, and which
-// of them must be tendered again.
-std::string CompareText(const common::Json& json);
-
-// Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
-common::Json WithBoundary(const history::TransactionBoundary& boundary, const common::Json& more);
-
 }  // namespace kembar::ctl

@@ -13,8 +13,10 @@ std::string CommandForLog(const Context& context, const std::string& arguments) 
 
 Layout NextLine(const Msg& step) { return Fixed(NextText(Say(step))); }
 
-Layout NextIsStatus(const Context& context) {
-  return NextLine(Msg::Plain(CommandForLog(context, "status")));
+std::string NextStatusText(const Context& context) {
+  return NextText(Say(Msg::Plain(CommandForLog(context, "status"))));
 }
+
+Layout NextIsStatus(const Context& context) { return Fixed(NextStatusText(context)); }
 
 }  // namespace kembar::ctl

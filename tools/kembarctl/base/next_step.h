@@ -15,6 +15,7 @@ namespace kembar::ctl {
 std::string CommandForLog(const Context& context, const std::string& arguments);
 Layout NextLine(const Msg& step);
 // Only `status` knows whether the office is safe again, and what is left to do.
+std::string NextStatusText(const Context& context);
 Layout NextIsStatus(const Context& context);
 
 }  // namespace kembar::ctl

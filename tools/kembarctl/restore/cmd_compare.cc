@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // cmd_compare.cc — `compare postgres` and `compare documents`: compare a database or a directory
 // with the log, package by package.
+#include "tools/kembarctl/restore/cmd_compare.h"
+
 #include <set>
 
 #include "node/service/config_file.h"
@@ -276,6 +278,12 @@ Result<Answer> RunCompareDocuments(Context* context, const CompareOptions& optio
 }
 
 }  // namespace
+
+std::string NotInLogText(const std::vector<TableName>& tables) {
+  if (tables.empty()) return "";
+  return SayLine("not compared, because the log does not have them: {tables_not_in_log}",
+                 common::ListOf(tables, &TableName::Display));
+}
 
 Layout NotInLog() {
   return If("tables_not_in_log",

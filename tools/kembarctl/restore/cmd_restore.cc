@@ -12,6 +12,7 @@
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/packages/deletions.h"
+#include "tools/kembarctl/restore/cmd_compare.h"
 #include "tools/kembarctl/restore/left_out_report.h"
 #include "tools/kembarctl/restore/repair_notes.h"
 #include "tools/kembarctl/restore/restore_planning.h"

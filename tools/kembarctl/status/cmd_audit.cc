@@ -14,6 +14,7 @@
 #include "tools/common/status/log_view.h"
 #include "tools/common/target/database.h"
 #include "tools/kembarctl/base/commands.h"
+#include "tools/kembarctl/restore/cmd_compare.h"
 #include "tools/restore/files/restore.h"
 #include "tools/restore/plan/cut.h"
 

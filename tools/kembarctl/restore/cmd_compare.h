@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// cmd_compare.h — the answer of `compare postgres`, and the parts that other commands share with
+// it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/kembarctl/terminal/layout.h"
+#include "tools/restore/rows/compare.h"
+#include "tools/restore/rows/thresholds.h"
+
+namespace kembar::ctl {
+
+// Returns the answer of `compare postgres`. The thresholds of `date` decide which of the missing
+// packages need a tender.
+common::Json CompareJson(const restore::CompareReport& report,
+                         const restore::Thresholds& thresholds, const std::string& date);
+// The line that names the tables which the log does not have, if there are any.
+std::string NotInLogText(const std::vector<TableName>& tables);
+Layout NotInLog();
+// Turns the result of CompareJson into text: the packages with their titles and values, and which
+// of them must be tendered again.
+std::string CompareText(const common::Json& json);
+
+// Returns "source", "as_of", "boundary_lsn" and "boundary_time", and then the fields of `more`.
+common::Json WithBoundary(const history::TransactionBoundary& boundary, const common::Json& more);
+
+}  // namespace kembar::ctl
