@@ -47,7 +47,7 @@ packages_of() {  # sets...
         echo bindfs haproxy vde-wirefilter rsync restic gpg gpg-agent golang-go golang-golang-x-mod-dev time \
           busybox-static buildah ;;
       lint-scripts) echo git flake8 mypy shellcheck ;;
-      lint-cpp) packages_of clang; echo git clang-format clang-tidy libclang-dev llvm-dev ;;
+      lint-cpp) packages_of clang; echo git clang-format clang-tidy libclang-dev llvm-dev libclang-rt-dev ;;
       sanitizers) packages_of clang; echo git libclang-rt-dev llvm ;;  # also for fuzzing and coverage
       test) packages_of test-long lint-scripts lint-cpp sanitizers ;;
       # The systems that kembar-bench compares Kembar with.

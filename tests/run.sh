@@ -9,7 +9,8 @@ Usage: tests/run.sh [--ci | --long | --coverage] [--list] [SUBJECT...] [-L LABEL
 
 Without arguments, it checks that Kembar works on this machine. That is the short list: the structure of the tree, all
 unit tests, the simulator, and six tests with real processes.
---ci runs the whole first tier: the short list, then the other tests with real processes, and the linters.
+--ci runs the whole first tier: the short list, then the other tests with real processes, and the linters. Only here
+does a warning of the compiler stop the build.
 --long runs the second tier only: what is slow or needs more than Debian's packages.
 The first tier uses the unoptimised programs of the quickstart, and the second one those of the release.
 Subjects and labels choose from a whole tier. Each run installs the Debian packages that it needs.
@@ -24,7 +25,7 @@ Labels of the first tier:
   unit       one file's contract each, and the structure of the tree
   sim        the protocol under faults, from seeds
   e2e        real processes: killed, paused, cut off, out of disk space
-  lint       clang-format, clang-tidy and the warnings of g++; flake8, mypy and shellcheck
+  lint       clang-format, clang-tidy and the warnings of g++; flake8, mypy and shellcheck; the fuzz targets build
 
 Labels of the second tier:
   sim        fresh seeds; planted bugs must be found; all states of a small model are checked
@@ -126,7 +127,7 @@ parse_options() {
     case $1 in
       --help | -h) usage; exit 0 ;;
       --long) long=true; tier=(-L '^long$'); shift ;;
-      --ci) ci=true; shift ;;
+      --ci) ci=true; export KEMBAR_WERROR=ON; shift ;;
       --list) list=true; shift ;;
       --coverage) first_preset=coverage; first_labels=(unit e2e); shift ;;
       nodes) subjects+=(node switching); shift ;;  # these three words stand for several subjects
@@ -334,6 +335,11 @@ run_lint() {  # check
   count_check "$1" in_turn "$quickstart/lint" tests/lint.py "$1" "$quickstart" "$jobs"
 }
 
+run_fuzz_build() {
+  title "lint: the fuzz targets build"
+  if build quickstart "$quickstart" fuzzers; then results+=(--passed "the fuzz targets build"); fi
+}
+
 run_structure() {
   title "the structure of the tree, and the translations"
   count_check structure python3 -B tests/structure.py .
@@ -388,7 +394,7 @@ main() {
   if [ $scope = ci ]; then steps+=(run_cheap_linters run_ci_only); fi
   if wants sanitizer || wants fuzz; then steps+=(run_address_sanitizer); fi
   if $long && wants sanitizer; then steps+=(run_thread_sanitizer); fi
-  if wants lint; then steps+=("run_lint tidy" "run_lint gcc"); fi
+  if wants lint; then steps+=(run_fuzz_build "run_lint tidy" "run_lint gcc"); fi
   if wants alone; then steps+=("run_lint alone"); fi
   if [ "$first_preset" = coverage ]; then
     tests/coverage.py clear "$root/build-coverage"

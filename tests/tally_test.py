@@ -27,7 +27,7 @@ set(KEMBAR_ALL_TESTS ON)
 set(Python3_EXECUTABLE "%(python)s")
 %(kembar_long)s
 foreach(target kembar-load kembar-bench kembar-sim kembar-mutants kembar-model unit_objects unit_chunks kembard
-    kembarctl kembar-agent kembar-notify kembar-tables units)
+    kembarctl kembar-agent kembar-notify kembar-tables units fuzzers)
   add_custom_target(${target})
 endforeach()
 add_custom_target(kembar_grpc_pch COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken)
@@ -146,14 +146,14 @@ class Run(unittest.TestCase):
         self.assertCountEqual(self.check("--list", 0, "e2e_kill_primary_test").split(), ran(said)[2:])
 
     def test_ci_runs_the_short_list_first_and_then_all_the_rest_once(self):
-        said = self.check("--ci", 0, "13 passed, 0 failed, 4 skipped")
+        said = self.check("--ci", 0, "14 passed, 0 failed, 4 skipped")
         self.assertEqual(ran(said)[:6], ["structure .", "texts .", "unit_tiny", "e2e_kill_primary_test", "google",
                                          "lint_scripts ."])
         self.assertCountEqual(ran(said)[6:], ["e2e_some_test", "e2e_none_test", "office_plain_test",
                                               "formats_plain_test", "tool", "lint tidy", "lint gcc"])
         self.assertNotIn("leaves out", said)
         self.assertEqual(self.packages(), "test-short test-first lint-scripts lint-cpp")
-        self.assertCountEqual(ran(self.check("-L unit sim e2e lint", 0, "13 passed, 0 failed, 4 skipped")), ran(said))
+        self.assertCountEqual(ran(self.check("-L unit sim e2e lint", 0, "14 passed, 0 failed, 4 skipped")), ran(said))
         self.assertCountEqual(self.check("--ci --list", 0, "lint").split(),
                               self.check("--list -L unit sim e2e lint", 0, "lint").split())
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Every *_fuzz.cc here is one libFuzzer binary, run for a bounded time under ctest (label fuzz). Built
-# by the preset `asan` only. When libFuzzer finds an error, it prints its seed and leaves the input in this
-# build directory as crash-*.
+# Every *_fuzz.cc here is one libFuzzer binary. The preset `asan` runs each for a bounded time under ctest (label fuzz).
+# When libFuzzer finds an error, it prints its seed and leaves the input in this build directory as crash-*.
+# Without KEMBAR_FUZZERS nothing is instrumented or run, and the target `fuzzers` only shows that they still build.
 set(KEMBAR_FUZZ_SECONDS 6 CACHE STRING "How long ctest runs each fuzz target")
 
 # The code under test tells libFuzzer which of its branches an input reached. Its precompiled headers need the same
@@ -9,6 +9,9 @@ set(KEMBAR_FUZZ_SECONDS 6 CACHE STRING "How long ctest runs each fuzz target")
 kembar_pch(kembar_fuzz_pch)
 target_compile_options(kembar_fuzz_pch PRIVATE -fsanitize=fuzzer-no-link)
 function(kembar_trace_branches)
+  if(NOT KEMBAR_FUZZERS)
+    return()
+  endif()
   foreach(target ${ARGN})
     target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
     get_target_property(pch ${target} PRECOMPILE_HEADERS_REUSE_FROM)
@@ -29,6 +32,9 @@ function(kembar_fuzzer source)
   target_link_options(${name} PRIVATE -fsanitize=fuzzer)
   target_link_libraries(${name} PRIVATE kembar_replicator kembar_warnings)
   add_dependencies(fuzzers ${name})
+  if(NOT KEMBAR_FUZZERS)
+    return()
+  endif()
 
   # What one run learns the next begins with; examples that are kept in the source come on top.
   set(corpus ${CMAKE_CURRENT_BINARY_DIR}/corpus/${name})
@@ -70,14 +76,16 @@ target_link_libraries(replica_fuzz PRIVATE kembar_memory_store)
 target_link_libraries(hard_state_fuzz PRIVATE kembar_store)
 target_link_libraries(pack_fuzz PRIVATE kembar_content)
 target_link_libraries(pack_table_fuzz PRIVATE kembar_content)
-set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc TARGET_DIRECTORY
-  kembar_chunks PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_link_libraries(text_fuzz PRIVATE kembar_ctl kembar_node)
-# Only what wire_fuzz aims at: the library's precompiled header was compiled without these options.
 target_link_libraries(wire_fuzz PRIVATE kembar_rpc kembar_client)
 # gRPC adds -pthread, and clang refuses a precompiled header that was made without it.
 set_target_properties(text_fuzz wire_fuzz PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
-set_source_files_properties(${PROJECT_SOURCE_DIR}/node/rpc/convert_link.cc TARGET_DIRECTORY kembar_rpc
-  PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
 target_sources(packet_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/node/rpc/link_codec.cc)
 target_link_libraries(packet_fuzz PRIVATE kembar_service PkgConfig::ZSTD)
+
+# Of these libraries, only the file that a fuzzer aims at is traced. Their precompiled headers lack the option.
+if(KEMBAR_FUZZERS)
+  set_source_files_properties(${PROJECT_SOURCE_DIR}/node/chunks/pack_format.cc
+    ${PROJECT_SOURCE_DIR}/node/rpc/convert_link.cc TARGET_DIRECTORY kembar_chunks
+    PROPERTIES SKIP_PRECOMPILE_HEADERS ON COMPILE_OPTIONS -fsanitize=fuzzer-no-link)
+endif()

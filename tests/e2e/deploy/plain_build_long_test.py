@@ -31,14 +31,22 @@ class PlainBuildTest(ClusterTest):
     def names_of_tests(self, arguments):
         return [test["name"] for test in json.loads(self.type(f"ctest --show-only=json-v1 {arguments}"))["tests"]]
 
-    def test_only_a_preset_adds_the_other_tests_and_makes_warnings_errors(self):
+    def test_only_a_preset_adds_the_other_tests(self):
         self.type("cmake --preset release -B build-preset")
         short_list = self.names_of_tests("--test-dir build-preset -LE '^(long|ci-only)$'")
         self.assertIn("e2e_takeover_test", short_list)
         self.assertCountEqual(self.names_of_tests("--test-dir build"), short_list)
         self.assertIn("e2e_plain_build_long_test", self.names_of_tests("--test-dir build-preset"))
-        self.assertFalse(" -Werror " in (self.source / "build/compile_commands.json").read_text())
-        self.assertTrue(" -Werror " in (self.source / "build-preset/compile_commands.json").read_text())
+
+    def test_only_ci_and_the_developers_presets_stop_at_a_warning(self):
+        def stops(configure):
+            self.type(f"{configure} -B build-preset --fresh")
+            return " -Werror " in (self.source / "build-preset/compile_commands.json").read_text()
+
+        for configure in ("cmake", "cmake --preset release", "cmake --preset quickstart"):
+            self.assertFalse(stops(f"env -u KEMBAR_WERROR {configure}"), configure)
+        for configure in ("cmake --preset quick", "KEMBAR_WERROR=ON cmake --preset quickstart"):
+            self.assertTrue(stops(configure), configure)
 
     def test_it_builds_and_passes(self):
         self.type(printed(PAGE, "cmake --build build"))

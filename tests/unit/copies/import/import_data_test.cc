@@ -24,9 +24,7 @@ class RealData : public ::testing::Test {
  protected:
   void SetUp() override {
     folder_ = std::filesystem::path(KEMBAR_SOURCE_DIR) / ".." / "shared" / "data";
-    if (!std::filesystem::is_directory(folder_)) {
-      GTEST_SKIP() << "the real tender data is absent: no ../shared/data beside the repository";
-    }
+    ASSERT_TRUE(std::filesystem::is_directory(folder_)) << "the data is gone: run cmake again";
   }
 
   // Reads a file and checks that its payloads and what stands between them are the whole file.
