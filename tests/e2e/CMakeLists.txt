@@ -13,8 +13,8 @@ set(busy_tests bench_test chaos_test documents_test documents_sink_test kill_pri
   pg_sync_test rot_random_test)
 
 # These set up many offices, play a long day, or build Kembar. They get more time than the others of the second tier.
-set(longest_tests all_days_long_test matrix_long_test plain_build_long_test planted_long_test power_cuts_long_test
-  silence_long_test slips_long_test upgrade_long_test)
+set(longest_tests all_days_long_test debian_13_long_test matrix_long_test plain_build_long_test planted_long_test
+  power_cuts_long_test silence_long_test slips_long_test upgrade_long_test)
 
 # Sets `result` to the words of the script's line "# KEY: WORD...".
 function(kembar_read_line result key script)

@@ -45,7 +45,7 @@ printf '%s\n' 'passwd: files sss' 'group: files sss' 'hosts: files dns myhostnam
 echo 'CentOS Linux release 7' >etc/redhat-release
 """
 
-# The mirror is the one that this machine's apt uses.
+# $1: the new root. The mirror is the one that this machine's apt uses.
 DEBIAN_13 = r"""
 mirror=$(apt-get indextargets --no-release-info --format '$(RELEASE) $(REPO_URI)' |
   awk '$1 == "bookworm" { print $2; exit }')
