@@ -57,4 +57,27 @@ PackageVerdict VerdictOfPackage(const PackageStanding& package, int64_t now_us) 
           Msg("This package is perhaps at one site only.")};
 }
 
+Msg VerdictWithCount(const PackageStanding& package, const StoredDocuments& stored,
+                     const Msg& caveat, int64_t now_us) {
+  using enum PackageState;
+  if (package.state == kUnproven) return Msg("Unproven: {}", {caveat});
+  const PackageVerdict verdict = VerdictOfPackage(package, now_us);
+  if (package.state == kDeleted || package.regrouped) return verdict.sentence;
+  Msg detail = verdict.sentence;
+  if (package.state != kArriving && stored.all > 0) {
+    detail = Msg("{} of {} documents are stored in {}.",
+                 {CountMsg(stored.whole), CountMsg(stored.all), JoinSiteNames(stored.sites)});
+  } else if (package.state == kComplete || package.state == kAtRisk) {
+    detail = Msg("This package has no documents.");
+  }
+  const Msg line = verdict.word + ": " + detail;
+  return caveat.empty() ? line : line + "\n" + caveat;
+}
+
+std::string JoinSiteNames(const std::vector<std::string>& nodes) {
+  std::string names;
+  for (const std::string& node : nodes) names += (names.empty() ? "" : ", ") + SiteName(node);
+  return names;
+}
+
 }  // namespace kembar

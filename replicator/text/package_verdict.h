@@ -27,7 +27,7 @@ struct PackageStanding {
   bool primary_silent = false;           // so no file arrives now
 };
 
-// A trouble of the log puts no warning on its packages. It only takes their green away.
+// A fault of the log puts no warning on its packages. It only takes their green away.
 enum class PackageSign : uint8_t {
   kGood,      // it is complete, and replication works
   kNeutral,   // it is not known to lack or await anything
@@ -42,5 +42,25 @@ struct PackageVerdict {
 };
 
 PackageVerdict VerdictOfPackage(const PackageStanding& package, int64_t now_us);
+
+// Counts the documents of a package. One is whole if every site that has answered stores it, and if
+// it has the content that its row describes.
+struct StoredDocuments {
+  std::vector<std::string> sites = {};  // those that have answered
+  uint64_t whole = 0, all = 0;
+
+  void Add(Flaw flaw, size_t storing_sites) {
+    ++all;
+    if (storing_sites == sites.size() && !IsOtherContent(flaw)) ++whole;
+  }
+};
+
+// The verdict for a terminal, which has the space to count the documents. `caveat` is a result of
+// CaveatMsg. The last line has no line break.
+Msg VerdictWithCount(const PackageStanding& package, const StoredDocuments& stored,
+                     const Msg& caveat, int64_t now_us);
+
+// "Jambi, Tebo"
+std::string JoinSiteNames(const std::vector<std::string>& nodes);
 
 }  // namespace kembar

@@ -15,7 +15,7 @@
 #include "replicator/text/package_texts.h"
 #include "tests/unit/kembarctl/golden_screens.h"
 #include "tools/common/status/next_steps.h"
-#include "tools/kembarctl/packages/package_text.h"
+#include "tools/kembarctl/packages/shown_package.h"
 #include "tools/kembarctl/setup/doctor_text.h"
 #include "tools/kembarctl/status/status_text.h"
 #include "tools/office/leftovers/drill_records.h"
@@ -468,31 +468,20 @@ TEST_F(GoldenScreens, TakeoverWithALoss) {
 
 // ---- package show -------------------------------------------------------------------------------
 
-common::Json StoredDocument(const std::string& path, int64_t time_us, uint64_t bytes,
-                            const char* sha256, const common::Json& sites) {
-  return {{"item", "document/" + path},
-          {"time", JsonTime(time_us)},
-          {"bytes", bytes},
-          {"sha256", sha256},
-          {"stored_in", sites}};
-}
-
-common::Json PackageStoredIn(const std::vector<std::string>& sites) {
-  common::Json json = {{"package", "paket/10024518000"},
-                       {"title", "Pembangunan Jembatan Gantung Desa Sumber Sari Kec. Muara Tabir"},
-                       {"unit", "DINAS PEKERJAAN UMUM DAN PENATAAN RUANG"},
-                       {"value", "625000000"},
-                       {"rows", 9U},
-                       {"deleted", nullptr},
-                       {"earlier", nullptr}};
-  for (const char* list : {"earlier_files", "replaced_files", "removed_documents"})
-    json[list] = common::Json::array();
-  for (const std::string& site : sites) json["sites"].push_back({{"name", site}, {"error", ""}});
-  json["items"] = {StoredDocument("2023/10/Dokumen%20Pemilihan.pdf", Ago(20 * 86'400), 1'480'000,
-                                  "60232349e565a1", sites),
-                   StoredDocument("2023/11/Penawaran%20CV%20Tebo%20Jaya.pdf", Ago(3'000),
-                                  22'100'000, "4801de0993d3b2", sites)};
-  return json;
+ShownPackage PackageStoredIn(const std::vector<std::string>& sites, PackageState state) {
+  ShownPackage shown{.standing = {.state = state}};
+  shown.package.set_package("paket/10024518000");
+  shown.package.set_title("Pembangunan Jembatan Gantung Desa Sumber Sari Kec. Muara Tabir");
+  shown.package.set_unit("DINAS PEKERJAAN UMUM DAN PENATAAN RUANG");
+  shown.package.set_value("625000000");
+  shown.package.set_items(9);
+  for (const std::string& site : sites) shown.sites.push_back({site});
+  const auto add = [&](const std::string& path, const PackageItem::Content& file) {
+    shown.items.push_back({.item = "document/" + path, .file = file, .stored_in = sites});
+  };
+  add("2023/10/Dokumen%20Pemilihan.pdf", {Ago(20 * 86'400), 1'480'000, "60232349e565a1"});
+  add("2023/11/Penawaran%20CV%20Tebo%20Jaya.pdf", {Ago(3'000), 22'100'000, "4801de0993d3b2"});
+  return shown;
 }
 
 TEST_F(GoldenScreens, PackageShow) {
@@ -500,19 +489,15 @@ TEST_F(GoldenScreens, PackageShow) {
     return PackageLabels{{packages.at(0), {packages.at(0), "10024875000"}}};
   });
   Expect("package-complete", [] {
-    return PackageLayout({{.state = PackageState::kComplete}})(PackageStoredIn({"jambi", "tebo"}));
+    return PackageStoredIn({"jambi", "tebo"}, PackageState::kComplete).Text();
   });
-  common::Json json = PackageStoredIn({"jambi"});
-  const std::string item = std::string("document/") + kLostBid;
-  json["sites"].push_back({{"name", "tebo"}, {"error", Msg("nothing listens there")}});
-  json["items"].push_back(
-      {{"item", item}, {"missing", true}, {"stored_in", common::Json::array()}});
-  NeededDocument lost;
-  lost.item = item;
-  lost.flaw = Flaw::kNoFile;
-  Expect("package-incomplete", [&] {
-    return PackageLayout({.standing = {.state = PackageState::kIncomplete},
-                          .flaws = Say(FlawMsg(lost)) + "\n"})(json);
+  Expect("package-incomplete", [] {
+    ShownPackage shown = PackageStoredIn({"jambi"}, PackageState::kIncomplete);
+    const std::string item = std::string("document/") + kLostBid;
+    shown.sites.push_back({.name = "tebo", .error = Say("nothing listens there")});
+    shown.items.push_back({.item = item, .missing = true, .stored_in = std::vector<std::string>()});
+    shown.needed.push_back({.flaw = Flaw::kNoFile, .item = item});
+    return shown.Text();
   });
 }
 

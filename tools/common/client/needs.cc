@@ -5,6 +5,7 @@
 #include <functional>
 #include <future>
 #include <optional>
+#include <set>
 #include <span>
 #include <tuple>
 #include <utility>
@@ -301,6 +302,30 @@ Assignment AssignmentOf(const v1::Package& package) {
   const bool known =
       stated_assignment >= v1::ASSIGNMENT_NOT_NEEDED && stated_assignment <= v1::ASSIGNMENT_BY_ROWS;
   return known ? FromProtoEnum<Assignment>(stated_assignment) : Assignment::kNotNeeded;
+}
+
+PackageState StateOfPackage(const v1::Package& package) {
+  const v1::PackageState state = package.state();
+  if (state == v1::PACKAGE_STATE_UNSPECIFIED || !v1::PackageState_IsValid(state))
+    return PackageState::kAtRisk;
+  // An older node calls a package complete of which nothing is left.
+  const bool emptied = package.items() + package.documents() == 0 && package.last_index() != 0;
+  if (state == v1::PACKAGE_STATE_COMPLETE && emptied) return PackageState::kDeleted;
+  return FromProtoEnum<PackageState>(state);
+}
+
+std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown) {
+  std::set<std::string> differing;
+  for (const v1::NeededDocument& one : shown.documents()) {
+    if (IsOtherContent(NeededFrom(one).flaw)) differing.insert(one.item());
+  }
+  std::vector<std::string> missing;
+  for (const v1::ItemVersion& item : shown.items()) {
+    for (const std::string& name : item.missing()) {
+      if (!differing.contains(name)) missing.push_back(name);
+    }
+  }
+  return missing;
 }
 
 }  // namespace kembar::client

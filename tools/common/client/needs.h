@@ -60,5 +60,10 @@ Result<Needs> FindNeedsOfAllVersions(LogHistory* log, uint64_t as_of);
 // Converts what ShowPackage answers, for the texts of replicator/text/package_texts.h.
 NeededDocument NeededFrom(const v1::NeededDocument& in);
 Assignment AssignmentOf(const v1::Package& package);
+// A state that this release does not know counts as kAtRisk.
+PackageState StateOfPackage(const v1::Package& package);
+// The documents that the node which answered does not store whole. One that only differs from its
+// row is stored.
+std::vector<std::string> NotStored(const v1::ShowPackageResponse& shown);
 
 }  // namespace kembar::client

@@ -8,6 +8,7 @@
 #include "replicator/base/utf8.h"
 #include "replicator/log/record_time.h"
 #include "tools/kembarctl/access/page_commands.h"
+#include "tools/kembarctl/packages/shown_package.h"
 #include "tools/restore/plan/package_names.h"
 
 namespace kembar::ctl {
@@ -49,7 +50,7 @@ Result<Answer> DescribeLog(Context* context) {
 }
 
 Result<Answer> FactsOfReport(Context* context, const std::string& package) {
-  return package.empty() ? DescribeLog(context) : ShowPackage(context, package);
+  return package.empty() ? DescribeLog(context) : AnswerOf(ShowPackage(context, package));
 }
 
 // A node of version 0.1.0 writes no statement. Then the page has what the commands print.

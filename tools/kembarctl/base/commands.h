@@ -102,9 +102,6 @@ AddCommands AddCheckpointCommands, AddProofCommands, AddReleaseCommands;
 
 // ---- What commands share, and what unit tests call ----------------------------------------------
 
-// Returns the answer of `package show`. `report` prints it, too.
-Result<Answer> ShowPackage(Context* context, const std::string& package);
-
 // Chooses the packages that `package list` and `package find` show. An empty field matches all.
 struct PackageFilter {
   std::vector<std::string> states;  // names of states, as PackageStateText returns them

@@ -13,6 +13,7 @@
 #include "replicator/base/escape.h"
 #include "replicator/base/utf8.h"
 #include "replicator/health/conditions/conditions.h"
+#include "replicator/log/record_time.h"
 #include "replicator/schema/accounts.h"
 #include "replicator/schema/items.h"
 #include "replicator/schema/other_data.h"
@@ -23,43 +24,16 @@
 #include "tools/common/client/package_labels.h"
 #include "tools/common/files/fetch.h"
 #include "tools/common/history/log_reader.h"
+#include "tools/common/settings/application.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/base/commands.h"
-#include "tools/kembarctl/packages/deletions.h"
-#include "tools/kembarctl/packages/package_needs.h"
-#include "tools/kembarctl/packages/package_text.h"
-#include "tools/kembarctl/packages/removed_documents.h"
-#include "tools/kembarctl/packages/replaced_files.h"
+#include "tools/kembarctl/packages/shown_package.h"
 #include "tools/restore/plan/cut.h"
 #include "tools/restore/plan/package_names.h"
 #include "tools/restore/repair/package_history.h"
-#include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 namespace {
-
-PackageState StateOfPackage(const v1::Package& package) {
-  const v1::PackageState state = package.state();
-  if (state == v1::PACKAGE_STATE_UNSPECIFIED || !v1::PackageState_IsValid(state))
-    return PackageState::kAtRisk;
-  // An older node calls a package complete of which nothing is left.
-  const bool emptied = package.items() + package.documents() == 0 && package.last_index() != 0;
-  if (state == v1::PACKAGE_STATE_COMPLETE && emptied) return PackageState::kDeleted;
-  return FromProtoEnum<PackageState>(state);
-}
-
-std::string PackageStateText(const v1::Package& package) {
-  if (package.regrouped()) return Msg("regrouped").English();
-  switch (StateOfPackage(package)) {
-    case PackageState::kDeleted: return Msg("deleted").English();
-    case PackageState::kComplete: return Msg("complete").English();
-    case PackageState::kIncomplete: return Msg("incomplete").English();
-    case PackageState::kUnproven: return Msg("unproven").English();
-    case PackageState::kArriving: return Msg("arriving").English();
-    case PackageState::kAtRisk: break;
-  }
-  return package.state() == v1::PACKAGE_STATE_AT_RISK ? "at-risk" : "unknown";
-}
 
 common::LogView ViewOfLog(const Context& context) {
   return common::MakeLogView(context.handle.cluster()->nodes(), context.handle.log());
@@ -71,37 +45,6 @@ std::optional<int64_t> StaleSince(const Context& context) {
   const common::LogView view = ViewOfLog(context);
   const auto members = std::ranges::count(view.nodes, true, &common::NodeRow::counts);
   return StaleRecoveryPoint(view.verdict, view.state == v1::LOG_STATE_NO_PRIMARY, members < 2);
-}
-
-common::Json PackageJson(const v1::Package& package) {
-  return common::Json{
-      {"package", package.package()},
-      {"title", package.title()},
-      {"value", package.value()},
-      {"unit", package.unit()},
-      {"items", package.items()},
-      {"documents", package.documents()},
-      {"missing_documents", package.missing_documents()},
-      {"arriving_documents", package.arriving_documents()},
-      {"last_index", package.last_index()},
-      {"last_time", JsonTime(package.last_time_us())},
-      {"state", PackageStateText(package)},
-      {"assignment", package.assignment() == v1::ASSIGNMENT_UNSPECIFIED
-                         ? common::Json()
-                         : common::Json(AssignmentName(client::AssignmentOf(package)))}};
-}
-
-common::Json ItemJson(const v1::ItemVersion& item, bool with_payload) {
-  common::Json json{{"item", item.item()},
-                    {"versions", item.versions()},
-                    {"index", item.index()},
-                    {"time", JsonTime(item.time_us())},
-                    {"kind", KindText(item.kind())},
-                    {"bytes", item.payload_bytes()},
-                    {"sha256", ToHex(item.payload_sha256())},
-                    {"missing", item.missing_size() > 0}};
-  if (with_payload) common::SetPayload(item.payload(), &json);
-  return json;
 }
 
 // Creates a request for the package that the operator has typed, as of the restore target.
@@ -122,49 +65,53 @@ std::string PackageWord(const std::string& package) {
 }
 
 // A pipe gets one line for each package. A terminal is too narrow for that.
-std::string PackageListText(common::Json list, const PackageLabels& labels) {
-  const bool piped = TerminalWidth() == 0;
+std::string PackageEntries(const std::vector<v1::Package>& packages) {
+  const auto state = [](const v1::Package& one) {
+    const std::string name = PackageStateText(one);
+    return name == "at-risk" ? Msg("perhaps at one site only").English() : name;
+  };
+  if (TerminalWidth() == 0) {
+    return SayTable(
+        "PACKAGE {package} | TENDER CODE {code} | TITLE {title} | UNIT {unit} | VALUE "
+        "{value:rupiah} | MISSING {missing_documents} | STATE {state:word}",
+        packages, [&state](const v1::Package& one) {
+          const std::string code = client::LabelOf(one).code;
+          return Columns(one.package(), code.empty() ? "-" : code, one.title(), one.unit(),
+                         one.value(), one.missing_documents(), state(one));
+        });
+  }
   std::string entries;
-  for (common::Json& one : list) {
-    const PackageLabel label = LabelIn(labels, one["package"].get<std::string>());
-    one["code"] = label.code.empty() ? "-" : label.code;
-    if (one["state"] == "at-risk") one["state"] = Msg("perhaps at one site only").English();
-    if (piped) continue;
-    std::vector<Msg> facts = {Msg::Finished(one["state"].get<std::string>())};
-    if (const auto missing = one["missing_documents"].get<uint64_t>(); missing > 0)
-      facts.push_back(Msg("lacks {} {document|documents}", {CountMsg(missing)}));
+  for (const v1::Package& one : packages) {
+    const PackageLabel label = client::LabelOf(one);
+    std::vector<Msg> facts = {Msg::Finished(state(one))};
+    if (one.missing_documents() > 0)
+      facts.push_back(Msg("lacks {} {document|documents}", {CountMsg(one.missing_documents())}));
     if (!label.value.empty()) facts.push_back(RupiahMsg(label.value));
     entries += Say(TenderWithFactsItem(label, facts));
   }
-  if (!piped) return entries;
-  return Rows(
-      "PACKAGE {package} | TENDER CODE {code} | TITLE {title} | UNIT {unit} | VALUE {value:rupiah} "
-      "| "
-      "MISSING {missing_documents} | STATE {state:word}")(list);
+  return entries;
 }
 
-Answer ListAnswer(const Context& context, const std::vector<v1::Package>& packages) {
-  const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
-  const Layout next = Fixed(NextText("kembarctl package show " + code));
-  PackageLabels labels;
-  for (const v1::Package& one : packages) labels[one.package()] = client::LabelOf(one);
-  const Layout table = [labels = std::move(labels)](const common::Json& list) {
-    return PackageListText(list, labels);
-  };
-  const std::optional<int64_t> stale_us = StaleSince(context);
-  const auto is_complete = [](const v1::Package& one) {
-    return PackageStateText(one) == "complete";
-  };
-  Msg limit;
-  if (stale_us && std::ranges::any_of(packages, is_complete)) {
-    limit = (*stale_us == 0 ? Msg("SPSE may have more: \"complete\" covers only what was recorded.")
-                            : Msg("SPSE may have more: \"complete\" covers only the data up to {}.",
-                                  {TimestampMsg(*stale_us, ReaderNowUs())})) +
-            "\n";
+struct PackageList {
+  std::vector<v1::Package> packages;
+  std::optional<int64_t> stale_us;
+
+  common::Json Json() const { return common::ListOf(packages, PackageJson); }
+  std::string Text() const {
+    std::string text =
+        PackageEntries(packages) + SayLine("{:size} {package|packages}", packages.size());
+    if (stale_us && std::ranges::count(packages, "complete", PackageStateText) > 0) {
+      text +=
+          (*stale_us == 0 ? Say("SPSE may have more: \"complete\" covers only what was recorded.")
+                          : Say("SPSE may have more: \"complete\" covers only the data up to {}.",
+                                {TimestampMsg(*stale_us, ReaderNowUs())})) +
+          "\n";
+    }
+    if (packages.empty()) return text;
+    const std::string code = packages.size() == 1 ? PackageWord(packages[0].package()) : "CODE";
+    return text + NextText("kembarctl package show " + code);
   }
-  return Answer{common::ListOf(packages, PackageJson),
-                Stack({table, Line("{:size} {package|packages}"), Fixed(limit), If("", next)})};
-}
+};
 
 // `find`: the node searches for the filter's text as the page does.
 Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFilter& filter,
@@ -186,9 +133,9 @@ Result<std::vector<v1::Package>> ListMatching(Context* context, const PackageFil
   return listed;
 }
 
-Result<Answer> RunPackageList(Context* context, const PackageFilter& filter) {
-  ASSIGN_OR_RETURN(const auto packages, ListMatching(context, filter, /*find=*/false));
-  return ListAnswer(*context, packages);
+Result<PackageList> RunPackageList(Context* context, const PackageFilter& filter) {
+  ASSIGN_OR_RETURN(auto packages, ListMatching(context, filter, /*find=*/false));
+  return PackageList{std::move(packages), StaleSince(*context)};
 }
 
 // SPSE's tables, named as in deploy/config/spse-mapping.toml. They hold the names of vendors, and
@@ -254,7 +201,7 @@ Result<std::set<std::string>> FindInside(Context* context, const std::string& te
   return found;
 }
 
-Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
+Result<PackageList> RunPackageFind(Context* context, const PackageFilter& filter) {
   ASSIGN_OR_RETURN(auto found, ListMatching(context, filter, /*find=*/true));
   const auto deleted = [](const v1::Package& one) { return PackageStateText(one) == "deleted"; };
   const auto regrouped = [](const v1::Package& one) { return one.regrouped(); };
@@ -273,7 +220,7 @@ Result<Answer> RunPackageFind(Context* context, const PackageFilter& filter) {
   if (std::ranges::any_of(found, deleted)) {
     Note(Msg("This list has packages that were deleted in SPSE."));
   }
-  if (!found.empty()) return ListAnswer(*context, found);
+  if (!found.empty()) return PackageList{std::move(found), StaleSince(*context)};
   return Status(Code::kNotFound,
                 Msg("no package has \"{}\" in its code, title, unit or vendor", {filter.text}),
                 Msg("try one word of the title. Done on paper? kembarctl import manual FILE.csv"));
@@ -286,17 +233,12 @@ Result<v1::ShowPackageResponse> ReadPackage(const client::NodeStubs& node,
   return client::ReadWhole(node.tender, &v1::Tender::Stub::ShowPackage, request);
 }
 
-// The state of the package at one node, with the documents that are missing there.
-common::Json AskSite(client::Cluster* cluster, const client::NodeView& view,
-                     const v1::ShowPackageRequest& request) {
+PackageAtSite AskSite(client::Cluster* cluster, const client::NodeView& view,
+                      const v1::ShowPackageRequest& request) {
   const auto read =
       view.reachable ? ReadPackage(*cluster->Stubs(view.address), request) : view.error;
-  const auto& shown = read.ok() ? *read : v1::ShowPackageResponse::default_instance();
-  return {{"name", view.label()},
-          {"state", PackageStateText(shown.package())},
-          {"missing_documents", shown.package().missing_documents()},
-          {"missing", NotStored(shown)},
-          {"error", read.ok() ? "" : read.status().ToString()}};
+  if (!read.ok()) return {.name = view.label(), .error = read.status().ToString()};
+  return {view.label(), read->package(), client::NotStored(*read)};
 }
 
 struct ShowOptions {
@@ -304,64 +246,105 @@ struct ShowOptions {
   bool payload = false;
 };
 
-// The names of the sites that have this document.
-common::Json StoredIn(const common::Json& sites, const std::string& document) {
-  common::Json names = common::Json::array();
-  for (const common::Json& site : sites) {
-    const common::Json& missing = site["missing"];
-    const bool lacks = std::find(missing.begin(), missing.end(), document) != missing.end();
-    if (site["error"] == common::Json("") && !lacks) names.push_back(site["name"]);
+// The package's own items, and then the documents of other packages that its rows need.
+void AddItems(const v1::ShowPackageResponse& answer, bool with_payload, ShownPackage* shown) {
+  std::vector<PackageItem>& items = shown->items;
+  std::map<std::string, size_t> positions;
+  for (const v1::ItemVersion& own : answer.items()) {
+    positions[own.item()] = items.size();
+    items.push_back(
+        {own.item(), own.index(), own.versions(), own.kind(), own.missing_size() > 0,
+         PackageItem::Content{own.time_us(), own.payload_bytes(), ToHex(own.payload_sha256())}});
+    if (with_payload) items.back().payload = own.payload();
+  }
+  for (const v1::NeededDocument& sent : answer.documents()) {
+    NeededDocument& one = shown->needed.emplace_back(client::NeededFrom(sent));
+    one.arriving = sent.arriving();
+    if (one.index == 0) continue;
+    const size_t position = positions.try_emplace(one.item, items.size()).first->second;
+    PackageItem& item = position < items.size() ? items[position] : items.emplace_back();
+    // The package may still have the deletion of a document that has moved to another one.
+    if (item.index != one.index) {
+      item = {.item = one.item,
+              .index = one.index,
+              .missing = one.lacks(),
+              .record = PackageItem::Content{one.received_us, one.size, ToHex(one.sha256)},
+              .needed_by = one.row};
+    }
+    item.flaw = one.arriving ? Flaw::kNone : one.flaw;
+    if (one.flaw == Flaw::kErased) item.erasure_id = one.erasure_id;
+  }
+}
+
+std::vector<std::string> StoredIn(const std::vector<PackageAtSite>& sites,
+                                  const std::string& item) {
+  std::vector<std::string> names;
+  for (const PackageAtSite& site : sites) {
+    if (site.error.empty() && std::ranges::count(site.missing, item) == 0)
+      names.push_back(site.name);
   }
   return names;
 }
 
 // Adds the details of each document's file (not of its record), and the sites that store it.
-Status AddFiles(Context* context, const v1::ShowPackageRequest& request, common::Json* json) {
+Status AddFiles(Context* context, const v1::ShowPackageRequest& request, ShownPackage* shown) {
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   history::LogReader log(node, request.log());
   std::vector<files::DocumentTrouble> unreadable;  // the package's state already shows them
-  ASSIGN_OR_RETURN(const auto placed,
+  ASSIGN_OR_RETURN(const auto listed,
                    files::ListDocuments(&log, request.as_of(), {{request.package()}}, &unreadable));
-  std::map<std::string, const files::PlacedDocument*> files;
-  for (const files::PlacedDocument& file : placed) {
-    files[DocumentItem(EncodePath(file.document.path))] = &file;
+  std::map<std::string, PackageItem::Content> files;
+  for (const files::PlacedDocument& one : listed) {
+    const Document& file = one.document;
+    files[DocumentItem(EncodePath(file.path))] = {file.ReceivedUs(one.time_us), file.size,
+                                                  ToHex(file.sha256)};
   }
   std::set<std::string> absent;
-  for (const common::Json& site : (*json)["sites"]) {
-    for (const std::string document : site["missing"]) absent.insert(document);
-  }
-  common::Json& items = (*json)["items"];
-  for (common::Json& item : items) {
-    const std::string name = item["item"];
-    if (item.contains("needed_by")) item["stored_in"] = StoredIn((*json)["sites"], name);
-    if (files.contains(name)) {
-      const Document& file = files[name]->document;
-      item.update({{"stored_in", StoredIn((*json)["sites"], name)},
-                   {"record_bytes", item["bytes"]},
-                   {"record_sha256", item["sha256"]},
-                   {"record_time", item["time"]}});
-      item.update({{"bytes", file.size},
-                   {"sha256", ToHex(file.sha256)},
-                   {"time", JsonTime(file.ReceivedUs(files[name]->time_us))}});
-    }
-    if (item.contains("stored_in")) absent.erase(name);
+  for (const PackageAtSite& site : shown->sites)
+    absent.insert(site.missing.begin(), site.missing.end());
+  for (PackageItem& one : shown->items) {
+    if (files.contains(one.item)) one.file = files[one.item];
+    if (!one.file && !one.needed_by) continue;
+    one.stored_in = StoredIn(shown->sites, one.item);
+    absent.erase(one.item);
   }
   // Documents that a row refers to and that never arrived become items of their own.
-  for (const std::string& document : absent) {
-    items.push_back({{"item", document}, {"missing", true}, {"stored_in", common::Json::array()}});
-  }
+  for (const std::string& document : absent)
+    shown->items.push_back(
+        {.item = document, .missing = true, .stored_in = std::vector<std::string>()});
   return Status::Ok();
 }
 
-void AddOwnNames(const v1::ShowPackageResponse& shown, common::Json* json) {
+void AddOwnNames(const v1::ShowPackageResponse& answer, ShownPackage* shown) {
   std::map<std::string, std::string> names;
-  for (const v1::NeededDocument& one : shown.documents()) {
+  for (const v1::NeededDocument& one : answer.documents()) {
     if (!one.name().empty()) names[one.item()] = one.name();
   }
-  for (common::Json& item : (*json)["items"]) {
-    const auto own = names.find(item["item"]);
-    if (own != names.end()) item["name"] = own->second;
+  for (PackageItem& one : shown->items) {
+    if (names.contains(one.item)) one.name = names[one.item];
   }
+}
+
+// Adds what the package has lost, with the commands that bring it back.
+void AddLostParts(const Context& context, const v1::ShowPackageRequest& request,
+                  const v1::ShowPackageResponse& answer, ShownPackage* shown) {
+  const std::string& package = request.package();
+  const v1::AsOf& as_of = request.as_of();
+  // A reader may lack the right to read agent.toml. Then the commands say DIR.
+  const Result<common::Application> here = common::CompleteApplication({});
+  const std::string dir = here.ok() ? here->dir : "";
+  shown->deletion = FindShownDeletion(context, package, as_of);
+  if (answer.package().missing_documents() > 0)
+    shown->earlier = FindEarlierRowsOrWarn(context, package, as_of);
+  shown->fitting = FindFittingVersions(context, answer, as_of, dir);
+  const FormerFiles former =
+      FindFormerFiles(context, package, as_of, dir, shown->deletion ? &*shown->deletion : nullptr);
+  shown->removed = former.removed;
+  // Since an earlier point, another package may have taken a path that the command would overwrite.
+  const bool lists = !former.rewritten.empty() && as_of.at_case() == v1::AsOf::AT_NOT_SET;
+  const auto is_foreign = [&](const std::string& path) { return !former.rewritten.contains(path); };
+  shown->replaced = lists ? FindReplacedVersions(context, package, as_of, dir, is_foreign)
+                          : std::vector<ReplacedVersion>();
 }
 
 UploadsState UploadsStateOf(const common::LogView& view) {
@@ -377,71 +360,67 @@ UploadsState UploadsStateOf(const common::LogView& view) {
           .stopped = std::ranges::any_of(view.captures, &PartProof::stalled)};
 }
 
-Result<Answer> RunPackageShow(Context* context, const ShowOptions& options) {
+Result<ShownPackage> RunPackageShow(Context* context, const ShowOptions& options) {
   ASSIGN_OR_RETURN(auto request, Prepare(context, options.package));
   request.set_with_payload(options.payload);
   request.set_with_arriving(true);
   ASSIGN_OR_RETURN(const auto node, context->handle.Reader());
   ASSIGN_OR_RETURN(
-      const auto shown,
+      const auto answer,
       ReadPackage(*node, request).Prepend(Msg("show package {}", {request.package()})));
-  common::Json json = PackageJson(shown.package());
-  json["items"] = common::ListOf(shown.items(),
-                                 [&](const auto& item) { return ItemJson(item, options.payload); });
-  json.update({{"rows", shown.package().items()}, {"sites", common::Json::array()}});
+  ShownPackage shown{.package = answer.package()};
+  AddItems(answer, options.payload, &shown);
   request.set_with_payload(false);
   request.set_living(true);
   for (const client::NodeView& view :
        client::OfLog(context->handle.cluster()->nodes(), request.log())) {
-    json["sites"].push_back(AskSite(context->handle.cluster(), view, request));
+    shown.sites.push_back(AskSite(context->handle.cluster(), view, request));
   }
-  AddNeededDocuments(shown, &json);
-  RETURN_IF_ERROR(AddFiles(context, request, &json));
-  AddOwnNames(shown, &json);
-  json["deleted"] = DeletedJson(*context, request.package(), request.as_of());
-  const bool lacks = shown.package().missing_documents() > 0;
-  json["earlier"] =
-      lacks ? EarlierJson(*context, request.package(), request.as_of()) : common::Json();
-  json["earlier_files"] = EarlierFilesJson(*context, shown, request.as_of());
-  AddFormerDocuments(*context, request.package(), request.as_of(), &json);
+  RETURN_IF_ERROR(AddFiles(context, request, &shown));
+  AddOwnNames(answer, &shown);
+  AddLostParts(*context, request, answer, &shown);
   const common::LogView view = ViewOfLog(*context);
-  const UploadsState uploads = UploadsStateOf(view);
-  json["backlog"] = common::BacklogJson(uploads.backlog);
-  const PackageStanding standing{.state = StateOfPackage(shown.package()),
-                                 .regrouped = shown.package().regrouped(),
-                                 .missing_documents = shown.package().missing_documents(),
-                                 .arriving_documents = shown.package().arriving_documents(),
-                                 .stale_us = StaleSince(*context),
-                                 .primary_silent = view.state == v1::LOG_STATE_NO_PRIMARY};
-  return Answer{std::move(json), PackageLayout({.standing = standing,
-                                                .caveat = CaveatOf(shown.package()),
-                                                .flaws = FlawLines(shown),
-                                                .uploads = uploads})};
+  shown.uploads = UploadsStateOf(view);
+  shown.standing = {.state = client::StateOfPackage(shown.package),
+                    .regrouped = shown.package.regrouped(),
+                    .missing_documents = shown.package.missing_documents(),
+                    .arriving_documents = shown.package.arriving_documents(),
+                    .stale_us = StaleSince(*context),
+                    .primary_silent = view.state == v1::LOG_STATE_NO_PRIMARY};
+  return shown;
 }
 
 // ---- package history ---------------------------------------------------------------------------
 
-std::string PackageHistoryText(common::Json records) {
-  bool any_ignored = false, any_rewrite = false;
-  for (common::Json& record : records) {
-    if (record["rewrite"] == true) {
-      any_rewrite = true;
-      record["kind"] = Say("rewrite");
-    }
-    if (record["ignored"] == false) continue;
-    any_ignored = true;
-    record["kind"] = Say("{} (ignored)", {record["kind"].get<std::string>()});
+struct PackageRecords {
+  std::vector<restore::RecordOfHistory> records;
+
+  common::Json Json() const {
+    return common::ListOf(records, [](const restore::RecordOfHistory& one) {
+      common::Json json = common::RecordJson(one.record);
+      json.update({{"ignored", one.ignored}, {"rewrite", one.rewrite}});
+      return json;
+    });
   }
-  std::string text = Rows(
-      "RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | "
-      "SOURCE {source}")(records);
-  if (any_rewrite) {
+  std::string Text() const;
+};
+
+std::string PackageRecords::Text() const {
+  std::string text = SayTable(
+      "RECORD {index:plain} | TIME {time:time} | KIND {kind} | ITEM {item} | SOURCE {source}",
+      records, [](const restore::RecordOfHistory& one) {
+        const v1::Record& record = one.record;
+        std::string kind = one.rewrite ? Say("rewrite") : KindText(record.kind());
+        if (one.ignored) kind = Say("{} (ignored)", {kind});
+        return Columns(record.index(), RecordTime(record), kind, record.item(), record.source());
+      });
+  if (std::ranges::any_of(records, &restore::RecordOfHistory::rewrite)) {
     text += "\n" +
             Say("A rewrite is no change in SPSE. Kembar has recorded the same values again, as "
                 "after a new mapping or a migration.") +
             "\n";
   }
-  if (!any_ignored) return text;
+  if (std::ranges::none_of(records, &restore::RecordOfHistory::ignored)) return text;
   return text + "\n" +
          Say("A record is ignored if its source may not write that item. It stays in the log, but "
              "it is not listed or restored. To read its content, add --output json to this "
@@ -449,18 +428,12 @@ std::string PackageHistoryText(common::Json records) {
          "\n";
 }
 
-Result<Answer> RunPackageHistory(Context* context, const ShowOptions& options) {
+Result<PackageRecords> RunPackageHistory(Context* context, const ShowOptions& options) {
   RETURN_IF_ERROR(context->handle.Open());
   ASSIGN_OR_RETURN(const v1::AsOf as_of, context->AsOf());
-  ASSIGN_OR_RETURN(const auto history,
+  ASSIGN_OR_RETURN(auto history,
                    restore::ReadPackageHistory(context->handle, options.package, as_of));
-  const auto marked = [](const restore::RecordOfHistory& one) {
-    common::Json json = common::RecordJson(one.record);
-    json["ignored"] = one.ignored;
-    json["rewrite"] = one.rewrite;
-    return json;
-  };
-  return Answer{common::ListOf(history, marked), PackageHistoryText};
+  return PackageRecords{std::move(history)};
 }
 
 }  // namespace
@@ -479,7 +452,7 @@ bool Matches(const PackageFilter& filter, const v1::Package& package) {
   return IsDecimal(package.value()) && CompareDecimals(package.value(), filter.min_value) >= 0;
 }
 
-Result<Answer> ShowPackage(Context* context, const std::string& package) {
+Result<ShownPackage> ShowPackage(Context* context, const std::string& package) {
   return RunPackageShow(context, {.package = package});
 }
 

@@ -9,28 +9,26 @@
 #include "replicator/log/record.h"
 #include "tools/common/sql/sql.h"
 #include "tools/kembarctl/packages/removed_documents.h"
-#include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/changes/shared_changes.h"
-#include "tools/restore/plan/earlier_rows.h"
+#include "tools/kembarctl/terminal/lines.h"
 #include "tools/restore/repair/wanted_package.h"
 
 namespace kembar::ctl {
 
 namespace {
 
-std::string NamesOfDeleted(const common::Json& deleted) {
+std::string NamesOfDeleted(const std::vector<std::string>& items) {
   constexpr size_t kNamed = 3;
-  const auto items = deleted["items"].get<std::vector<std::string>>();
   std::string names =
       sql::CommaList(std::span(items).first(std::min(kNamed, items.size())), restore::ShownItem);
   if (items.size() <= kNamed) return names;
   return Say("{} and {} {other|others}", {names, CountMsg(items.size() - kNamed)});
 }
 
-std::string SharedChangeLine(const common::Json& change) {
-  return Line(
+std::string SharedChangeLine(const SharedUndo& undo) {
+  return SayLine(
       "At {time:time}, one transaction deleted data of several packages. If that was a mistake, "
-      "this command undoes it in all of them.")(change);
+      "this command undoes it in all of them.",
+      undo.change.end.time_us);
 }
 
 void WarnOfUnknownChanges(const Status& why) {
@@ -40,26 +38,32 @@ void WarnOfUnknownChanges(const Status& why) {
 
 }  // namespace
 
-common::Json SharedChangesJson(const Context& context, const std::string& package,
-                               const std::set<uint64_t>& deletions) {
+std::vector<SharedUndo> FindSharedUndos(const Context& context, const std::string& package,
+                                        const std::set<uint64_t>& deletions) {
   const auto found = [&]() -> Result<std::vector<changes::SharedChange>> {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(context.handle));
     return changes::FindSharedChanges(log.get(), package, deletions);
   }();
   if (!found.ok()) WarnOfUnknownChanges(found.status());
-  if (!found.ok()) return common::Json::array();
-  return common::ListOf(*found, [&context](const changes::SharedChange& one) -> common::Json {
-    return {{"index", one.end.index},
-            {"time", JsonTime(one.end.time_us)},
-            {"has_all", one.has_all},
-            {"command", UndoCommand(context, {one.end.index})}};
+  if (!found.ok()) return {};
+  std::vector<SharedUndo> shared;
+  for (const auto& one : *found) shared.push_back({one, UndoCommand(context, {one.end.index})});
+  return shared;
+}
+
+common::Json SharedChangesJson(const std::vector<SharedUndo>& shared) {
+  return common::ListOf(shared, [](const SharedUndo& one) -> common::Json {
+    return {{"index", one.change.end.index},
+            {"time", JsonTime(one.change.end.time_us)},
+            {"has_all", one.change.has_all},
+            {"command", one.command}};
   });
 }
 
-std::string SharedChangesText(const common::Json& shared) {
+std::string SharedChangesText(const std::vector<SharedUndo>& shared) {
   std::string text;
-  for (const common::Json& one : shared)
-    text += SharedChangeLine(one) + "  " + Printable(one["command"].get<std::string>()) + "\n";
+  for (const SharedUndo& one : shared)
+    text += SharedChangeLine(one) + "  " + Printable(one.command) + "\n";
   return text;
 }
 
@@ -92,45 +96,55 @@ void AddSharedChange(const client::LogHandle& handle, common::LogView* view) {
     WarnOfUnknownChanges(read);
 }
 
-common::Json DeletedJson(const Context& context, const std::string& package,
-                         const v1::AsOf& as_of) {
-  Result<common::Json> deleted = restore::DeletionJson(context.handle, package, as_of);
-  if (!deleted.ok()) Note(Msg("warning: {}", {deleted.status().what()}));
-  if (!deleted.ok() || deleted->is_null()) return {};
-  common::Json json = *std::move(deleted);
-  json["shared_changes"] = common::Json::array();
-  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return json;
+std::optional<ShownDeletion> FindShownDeletion(const Context& context, const std::string& package,
+                                               const v1::AsOf& as_of) {
+  const auto found = restore::FindPackageDeletion(context.handle, package, as_of);
+  if (!found.ok()) Note(Msg("warning: {}", {found.status().what()}));
+  if (!found.ok() || !found->has_value()) return {};
+  ShownDeletion shown{**found};
+  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return shown;
   const auto deletions = [&]() -> Result<std::set<uint64_t>> {
     ASSIGN_OR_RETURN(const auto log, history::OpenLog(context.handle));
-    return changes::DeletionsOfRows(log.get(), package, json["items"].get<std::set<std::string>>());
+    return changes::DeletionsOfRows(log.get(), package, {shown.items.begin(), shown.items.end()});
   }();
   if (!deletions.ok()) WarnOfUnknownChanges(deletions.status());
-  if (deletions.ok()) json["shared_changes"] = SharedChangesJson(context, package, *deletions);
-  return json;
+  if (deletions.ok()) shown.shared = FindSharedUndos(context, package, *deletions);
+  return shown;
 }
 
-std::string DeletionText(const common::Json& deleted) {
-  if (deleted.is_null()) return {};
-  if (deleted["whole"] == true) return Line("This package was deleted at {time:time}.")(deleted);
-  return Line("A part of this package was deleted at {time:time}: {names}.")(
-      common::Json{{"time", deleted["time"]}, {"names", NamesOfDeleted(deleted)}});
+common::Json ShownDeletion::Json() const {
+  const auto describe = [](const restore::DeletedItems& one) -> common::Json {
+    return {{"time", JsonTime(one.time_us)},
+            {"as_of", one.as_of},
+            {"items", one.items},
+            {"command", one.command}};
+  };
+  return {{"time", JsonTime(time_us)},
+          {"as_of", as_of},
+          {"whole", whole},
+          {"standing", standing},
+          {"items", items},
+          {"command", command},
+          {"unseen", common::ListOf(unseen, describe)},
+          {"shared_changes", SharedChangesJson(shared)}};
 }
 
-std::string DeletionAdvice(const common::Json& deleted) {
-  if (deleted.is_null()) return {};
-  const std::string command = deleted["command"];
-  const common::Json shared = deleted.value("shared_changes", common::Json::array());
-  const bool standing = deleted["standing"] == true;
+std::string ShownDeletion::Headline() const {
+  if (whole) return SayLine("This package was deleted at {time:time}.", time_us);
+  return SayLine("A part of this package was deleted at {time:time}: {names}.", time_us,
+                 NamesOfDeleted(items));
+}
+
+std::string ShownDeletion::Advice() const {
   const std::string doubt =
       standing
           ? ""
           : Say("If SPSE has newer rows in its place, it will have both after a restore.") + "\n";
   if (!shared.empty()) {
-    const bool is_next = standing && shared[0]["has_all"] == true;
+    const bool is_next = standing && shared[0].change.has_all;
     return doubt +
-           (is_next
-                ? SharedChangeLine(shared[0]) + NextText(shared[0]["command"].get<std::string>())
-                : SharedChangesText(shared)) +
+           (is_next ? SharedChangeLine(shared[0]) + NextText(shared[0].command)
+                    : SharedChangesText(shared)) +
            Say("To bring back only what this package has lost, type:") + "\n  " + command + "\n";
   }
   if (standing)
@@ -140,15 +154,14 @@ std::string DeletionAdvice(const common::Json& deleted) {
          "\n  " + command + "\n";
 }
 
-std::string UnseenDeletionsText(const common::Json& deleted) {
+std::string ShownDeletion::UnseenText() const {
   std::string text;
-  if (deleted.is_null()) return text;
-  for (const common::Json& one : deleted["unseen"]) {
-    text += Line(
+  for (const restore::DeletedItems& one : unseen) {
+    text += SayLine(
         "At {time:time}, the agent found that a part of this package was deleted: {names}. If "
-        "that was a mistake, type:")(
-        common::Json{{"time", one["time"]}, {"names", NamesOfDeleted(one)}});
-    text += "  " + Printable(one["command"].get<std::string>()) + "\n";
+        "that was a mistake, type:",
+        one.time_us, NamesOfDeleted(one.items));
+    text += "  " + Printable(one.command) + "\n";
   }
   return text;
 }
@@ -158,34 +171,43 @@ bool NoteDeletions(const Context& context, const std::vector<std::string>& packa
   bool has_noted = false;
   for (const std::string& package : packages) {
     if (package == kNoPackage) continue;
-    const Result<common::Json> deleted = restore::DeletionJson(context.handle, package, {});
-    has_noted = has_noted || !deleted.ok() || !deleted->is_null();
-    NoteText(deleted.ok()
-                 ? UnseenDeletionsText(*deleted) + DeletionText(*deleted) + DeletionAdvice(*deleted)
-                 : Say("warning: {}", {deleted.status().what()}));
+    const auto found = restore::FindPackageDeletion(context.handle, package, {});
+    std::string text = found.ok() ? "" : Say("warning: {}", {found.status().what()});
+    if (found.ok() && found->has_value()) {
+      const ShownDeletion shown{**found};
+      text = shown.UnseenText() + shown.Headline() + shown.Advice();
+    }
+    has_noted = has_noted || !text.empty();
+    NoteText(text);
   }
   return has_noted;
 }
 
-common::Json EarlierJson(const Context& context, const std::string& package,
-                         const v1::AsOf& as_of) {
+std::optional<restore::EarlierRows> FindEarlierRowsOrWarn(const Context& context,
+                                                          const std::string& package,
+                                                          const v1::AsOf& as_of) {
   const auto found = restore::FindEarlierRows(context.handle, package, as_of);
-  if (!found.ok()) Note(Msg("warning: {}", {found.status().what()}));
-  if (!found.ok() || !found->has_value()) return {};
-  const restore::EarlierRows& earlier = **found;
-  return {{"time", JsonTime(earlier.time_us)},
-          {"as_of", earlier.spoiled.as_of},
-          {"files", earlier.spoiled.files},
-          {"command", earlier.command}};
+  if (found.ok()) return *found;
+  Note(Msg("warning: {}", {found.status().what()}));
+  return {};
 }
 
-std::string EarlierAdvice(const common::Json& earlier) {
-  if (earlier.is_null()) return {};
-  return Line(
+common::Json EarlierJson(const std::optional<restore::EarlierRows>& earlier) {
+  if (!earlier) return {};
+  return {{"time", JsonTime(earlier->time_us)},
+          {"as_of", earlier->spoiled.as_of},
+          {"files", earlier->spoiled.files},
+          {"command", earlier->command}};
+}
+
+std::string EarlierAdvice(const std::optional<restore::EarlierRows>& earlier) {
+  if (!earlier) return {};
+  return SayLine(
              "Changed rows lead to {files:size} {file that has|files that have} not arrived. The "
              "log has the package as it was before, at {time:time}. This command brings that back, "
-             "and undoes all later changes of the package. Try it with --dry-run first.")(earlier) +
-         NextText(earlier["command"].get<std::string>());
+             "and undoes all later changes of the package. Try it with --dry-run first.",
+             earlier->spoiled.files.size(), earlier->time_us) +
+         NextText(earlier->command);
 }
 
 }  // namespace kembar::ctl

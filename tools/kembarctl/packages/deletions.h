@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,35 +13,48 @@
 #include "tools/common/json/json.h"
 #include "tools/common/status/log_view.h"
 #include "tools/kembarctl/base/context.h"
+#include "tools/restore/changes/shared_changes.h"
+#include "tools/restore/plan/earlier_rows.h"
+#include "tools/restore/repair/deletion.h"
 
 namespace kembar::ctl {
 
-// The "deleted" of `package show`: restore::DeletionJson with "shared_changes". A failure is only a
-// warning, and gives null.
-common::Json DeletedJson(const Context& context, const std::string& package, const v1::AsOf& as_of);
-// These three take such a value, and return nothing for null.
-// Says when it was deleted, in one line.
-std::string DeletionText(const common::Json& deleted);
-// The last lines of an answer: the command that brings it back.
-std::string DeletionAdvice(const common::Json& deleted);
-// The earlier deletions that the agent has not seen happen, each with its command.
-std::string UnseenDeletionsText(const common::Json& deleted);
+struct SharedUndo {
+  changes::SharedChange change;
+  std::string command;
+};
+// The result of changes::FindSharedChanges, with the commands. After a warning it is empty.
+std::vector<SharedUndo> FindSharedUndos(const Context& context, const std::string& package,
+                                        const std::set<uint64_t>& deletions);
+common::Json SharedChangesJson(const std::vector<SharedUndo>& shared);
+std::string SharedChangesText(const std::vector<SharedUndo>& shared);
+// Fills in `shared_change` if packages are incomplete, and the log shows it within a few seconds.
+void AddSharedChange(const client::LogHandle& handle, common::LogView* view);
+
+struct ShownDeletion : restore::PackageDeletion {
+  std::vector<SharedUndo> shared = {};
+
+  common::Json Json() const;
+  // Says when it was deleted, in one line.
+  std::string Headline() const;
+  // The last lines of an answer: the command that brings it back.
+  std::string Advice() const;
+  // The earlier deletions that the agent has not seen happen, each with its command.
+  std::string UnseenText() const;
+};
+// A failure is only a warning, and gives nothing.
+std::optional<ShownDeletion> FindShownDeletion(const Context& context, const std::string& package,
+                                               const v1::AsOf& as_of);
 // After a restore that wrote nothing: notes what was deleted in these packages, unless --as-of has
 // chosen a restore target. False: it had nothing to say.
 bool NoteDeletions(const Context& context, const std::vector<std::string>& packages);
 
-// The result of changes::FindSharedChanges, as a list of {index, time, has_all, command}. After a
-// warning it is empty.
-common::Json SharedChangesJson(const Context& context, const std::string& package,
-                               const std::set<uint64_t>& deletions);
-std::string SharedChangesText(const common::Json& shared);
-// Fills in `shared_change` if packages are incomplete, and the log shows it within a few seconds.
-void AddSharedChange(const client::LogHandle& handle, common::LogView* view);
-
-// The "earlier" of a package whose rows lead to files that the log lacks: {time, as_of, files,
-// command}. Null: the log has no earlier version of these rows. A failure is only a warning.
-common::Json EarlierJson(const Context& context, const std::string& package, const v1::AsOf& as_of);
-// The last lines of an answer; nothing for null.
-std::string EarlierAdvice(const common::Json& earlier);
+// The result of restore::FindEarlierRows. A failure is only a warning, and gives nothing.
+std::optional<restore::EarlierRows> FindEarlierRowsOrWarn(const Context& context,
+                                                          const std::string& package,
+                                                          const v1::AsOf& as_of);
+common::Json EarlierJson(const std::optional<restore::EarlierRows>& earlier);
+// The last lines of an answer, if there are such rows.
+std::string EarlierAdvice(const std::optional<restore::EarlierRows>& earlier);
 
 }  // namespace kembar::ctl

@@ -1,25 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tools/kembarctl/packages/package_text.h"
-
-#include <absl/strings/str_join.h>
-
-#include <utility>
+// package_text.cc — the answer of `package show` as people read it.
+#include <set>
 #include <vector>
 
 #include "node/service/reader_clock.h"
+#include "replicator/base/utf8.h"
 #include "replicator/schema/items.h"
+#include "replicator/schema/percent.h"
 #include "replicator/text/file_names.h"
-#include "tools/kembarctl/packages/deletions.h"
-#include "tools/kembarctl/packages/removed_documents.h"
+#include "replicator/text/package_texts.h"
+#include "tools/kembarctl/packages/shown_package.h"
 #include "tools/kembarctl/terminal/format.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 namespace {
-
-std::string ListSites(std::vector<std::string> nodes) {
-  for (std::string& node : nodes) node = SiteName(node);
-  return absl::StrJoin(nodes, ", ");
-}
 
 std::string MissingFileAdvice(const std::string& file, const UploadsState& uploads) {
   if (uploads.unrecorded) {
@@ -36,93 +31,110 @@ std::string MissingFileAdvice(const std::string& file, const UploadsState& uploa
 }
 
 // The title and the work unit are those of the time that was asked for.
-std::string TenderBlock(const common::Json& json) {
-  const std::string package = json["package"], value = json["value"];
-  PackageLabel label = LabelIn(LabelSource::Ask({package}), package);
-  label.title = json["title"].get<std::string>();
-  label.unit = json["unit"].get<std::string>();
+std::string TenderBlock(const v1::Package& package) {
+  PackageLabel label = LabelIn(LabelSource::Ask({package.package()}), package.package());
+  label.title = package.title();
+  label.unit = package.unit();
   std::vector<Msg> facts;
-  if (!value.empty()) facts.push_back(RupiahMsg(value));
+  if (!package.value().empty()) facts.push_back(RupiahMsg(package.value()));
   return "\n" + Say(TenderWithFactsItem(label, facts)) + "\n";
 }
 
-// A terminal has room to count the documents that all `asked` sites store `whole`.
-std::string VerdictLines(const ShownPackage& package, uint64_t whole, size_t documents,
-                         const std::vector<std::string>& asked) {
-  const PackageState state = package.standing.state;
-  const PackageVerdict verdict = VerdictOfPackage(package.standing, ReaderNowUs());
-  if (state == PackageState::kUnproven) return Say("Unproven: {}", {package.caveat});
-  if (state == PackageState::kDeleted || package.standing.regrouped) return Say(verdict.sentence);
-  Msg detail = verdict.sentence;
-  if (state != PackageState::kArriving && documents > 0) {
-    detail = Msg("{} of {} documents are stored in {}.",
-                 {CountMsg(whole), CountMsg(documents), ListSites(asked)});
-  } else if (state == PackageState::kComplete || state == PackageState::kAtRisk) {
-    detail = Msg("This package has no documents.");
+std::string FlawLines(const ShownPackage& shown) {
+  std::string lines;
+  for (const NeededDocument& one : shown.needed) {
+    if (IsLack(one.flaw)) lines += Printable(TextIn(ReaderLanguage(), FlawMsg(one))) + "\n";
   }
-  const Msg line = verdict.word + ": " + detail;
-  return Say(line) + (package.caveat.empty() ? "" : "\n" + package.caveat);
+  const auto& unassigned = shown.package.unassigned_documents();
+  if (unassigned.empty() && shown.package.assignment() != v1::ASSIGNMENT_NONE) return lines;
+  for (const std::string& item : unassigned)
+    lines += Say("No rule assigns the file {}.", {Printable(PercentToBytes(ParseItem(item).key))}) +
+             "\n";
+  return lines +
+         Say("To add the missing rules, type on SPSE's server: sudo kembarctl mapping check "
+             "/etc/kembar/spse-mapping.toml") +
+         "\n";
 }
 
-std::string ShowText(const common::Json& json, const ShownPackage& package) {
-  const UploadsState& uploads = package.uploads;
-  const common::Json& deleted = json["deleted"];
-  const std::string title = TenderBlock(json);
-  const std::string unasked = Each("sites", If("error", Line("{name}: {error}")))(json);
-  if (package.standing.regrouped) return VerdictLines(package, 0, 0, {}) + "\n" + unasked + title;
-  if (!deleted.is_null() && deleted["whole"] == true) {
-    return DeletionText(deleted) + unasked + title + UnseenDeletionsText(deleted) +
-           DeletionAdvice(deleted);
+std::string NameOfDocument(const PackageItem& one) {
+  return one.name.empty() ? ShownPath(one.item.substr(one.item.rfind('/') + 1)) : one.name;
+}
+
+std::string DocumentsTable(const std::vector<const PackageItem*>& documents) {
+  return SayTable(
+      "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest:extra} | "
+      "STORED IN {sites}",
+      documents, [](const PackageItem* one) {
+        const std::string sites =
+            one->stored_in->empty() ? Say("nowhere") : JoinSiteNames(*one->stored_in);
+        const auto& content = one->content();
+        if (!content) return Columns(NameOfDocument(*one), "-", "-", "-", sites);
+        return Columns(NameOfDocument(*one), content->time_us, content->bytes,
+                       content->sha256.substr(0, 12), sites);
+      });
+}
+
+std::string FormerDocumentsText(const ShownPackage& shown) {
+  ReplacedVersions replaced = shown.replaced;
+  if (replaced && shown.fitting) {
+    std::set<std::string> damaged;  // for these, only the version that fits the row is offered
+    for (const FittingVersion& one : *shown.fitting)
+      damaged.insert(one.earlier.files.begin(), one.earlier.files.end());
+    std::erase_if(*replaced, [&damaged](const ReplacedVersion& one) {
+      return damaged.contains(EncodePath(one.file.document.path));
+    });
   }
-  std::vector<std::string> asked;  // without those that do not answer, or refuse
-  for (const common::Json& site : json["sites"]) {
-    if (site["error"] == common::Json("")) asked.push_back(site["name"]);
+  return EarlierFilesText(shown.fitting) + ReplacedFilesText(replaced) +
+         RemovedDocumentsText(shown.removed, shown.deletion ? &*shown.deletion : nullptr);
+}
+
+std::string TextWithoutPayloads(const ShownPackage& shown) {
+  StoredDocuments stored;
+  std::string heading;
+  for (const PackageAtSite& site : shown.sites) {
+    if (site.error.empty()) stored.sites.push_back(site.name);
+    if (!site.error.empty()) heading += SayLine("{name}: {error}", site.name, site.error);
   }
-  common::Json files = common::Json::array();
-  uint64_t whole = 0;
+  heading += TenderBlock(shown.package);
+  std::vector<const PackageItem*> documents;
   std::string nowhere;
-  for (const common::Json& item : json["items"]) {
-    if (!item.contains("stored_in")) continue;
-    common::Json& file =
-        files.emplace_back(common::Json{{"time", "-"}, {"bytes", "-"}, {"sha256", "-"}});
-    file.update(item);  // replaces the defaults, unless the document never arrived
-    const std::string name = item["item"];
-    if (!item.contains("name")) file["name"] = ShownPath(name.substr(name.rfind('/') + 1));
-    file["digest"] = file["sha256"].get<std::string>().substr(0, 12);
-    const auto sites = item["stored_in"].get<std::vector<std::string>>();
-    file["sites"] = sites.empty() ? Say("nowhere") : ListSites(sites);
-    const std::string flaw = file.value("flaw", "");
-    if (sites.size() == asked.size() && !flaw.ends_with("differs") && flaw != "emptied") ++whole;
-    if (sites.empty() && IsDocument(name)) nowhere = Printable(file["name"].get<std::string>());
+  for (const PackageItem& one : shown.items) {
+    if (!one.stored_in) continue;
+    documents.push_back(&one);
+    stored.Add(one.flaw.value_or(Flaw::kNone), one.stored_in->size());
+    if (one.stored_in->empty() && IsDocument(one.item)) nowhere = Printable(NameOfDocument(one));
   }
-  std::string text = VerdictLines(package, whole, files.size(), asked);
-  const bool waits = package.standing.arriving_documents != 0 && uploads.backlog.bytes != 0;
-  if (waits) text += "\n" + Say(BacklogMsg(uploads.backlog));
-  text +=
-      "\n" + package.flaws + Line("{rows} {row|rows} of the database {is|are} stored.")(json) +
-      unasked + title +
-      Rows(
-          "DOCUMENT {name} | RECEIVED {time:time} | SIZE {bytes:bytes} | SHA-256 {digest:extra} | "
-          "STORED IN {sites}")(files);
-  text += FormerDocumentsText(json) + UnseenDeletionsText(deleted);
-  if (!deleted.is_null()) {
-    if (deleted["standing"] == true)
-      return DeletionText(deleted) + text + "\n" + DeletionAdvice(deleted);
-    text += "\n" + DeletionText(deleted) + DeletionAdvice(deleted);
+  std::string text = Say(VerdictWithCount(shown.standing, stored, shown.Caveat(), ReaderNowUs()));
+  if (shown.standing.regrouped) return text + "\n" + heading;
+  const std::optional<ShownDeletion>& deletion = shown.deletion;
+  if (deletion && deletion->whole)
+    return deletion->Headline() + heading + deletion->UnseenText() + deletion->Advice();
+  const UploadBacklog& backlog = shown.uploads.backlog;
+  const bool waits = shown.standing.arriving_documents != 0 && backlog.bytes != 0;
+  if (waits) text += "\n" + Say(BacklogMsg(backlog));
+  text += "\n" + FlawLines(shown) +
+          SayLine("{rows} {row|rows} of the database {is|are} stored.", shown.package.items()) +
+          heading + DocumentsTable(documents) + FormerDocumentsText(shown);
+  if (deletion) {
+    text += deletion->UnseenText() + "\n";
+    if (deletion->standing) return deletion->Headline() + text + deletion->Advice();
+    text += deletion->Headline() + deletion->Advice();
   }
-  if (!json["earlier"].is_null()) return text + "\n" + EarlierAdvice(json["earlier"]);
-  if (!nowhere.empty()) return text + "\n" + MissingFileAdvice(nowhere, uploads);
-  const Msg advice = BacklogAdvice(uploads.backlog);
+  if (shown.earlier) return text + "\n" + EarlierAdvice(shown.earlier);
+  if (!nowhere.empty()) return text + "\n" + MissingFileAdvice(nowhere, shown.uploads);
+  const Msg advice = BacklogAdvice(backlog);
   return waits && !advice.empty() ? text + "\n" + NextText(Say(advice) + ".") : text;
 }
 
 }  // namespace
 
-Layout PackageLayout(ShownPackage package) {
-  const Layout text = [package = std::move(package)](const common::Json& json) {
-    return ShowText(json, package);
-  };
-  return Stack({text, Each("items", If("payload", Line("\n{item}:\n{payload}")))});
+std::string ShownPackage::Text() const {
+  std::string text = TextWithoutPayloads(*this);
+  for (const PackageItem& one : items) {
+    if (one.payload && !one.payload->empty() && IsUtf8(*one.payload))
+      text += SayLine("\n{item}:\n{payload}", one.item, *one.payload);
+  }
+  return text;
 }
 
 }  // namespace kembar::ctl

@@ -10,20 +10,10 @@
 #include "tools/common/history/log_reader.h"
 #include "tools/common/settings/application.h"
 #include "tools/kembarctl/base/next_step.h"
-#include "tools/kembarctl/packages/replaced_files.h"
-#include "tools/restore/changes/former_documents.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 namespace {
-
-bool IsPartOfDeletion(const changes::RemovedDocument& document, const common::Json& deleted) {
-  if (deleted.is_null() || document.index <= deleted["as_of"].get<uint64_t>()) return false;
-  // After later work, that command would also bring back all that was deleted since.
-  if (deleted["standing"] == false && !document.changes.empty()) return false;
-  const auto items = deleted["items"].get<std::set<std::string>>();
-  if (document.rows.empty()) return items.contains(document.item);
-  return std::ranges::any_of(document.rows, [&](const auto& row) { return items.contains(row); });
-}
 
 Result<changes::FormerDocuments> AskForFormerDocuments(const client::LogHandle& handle,
                                                        const std::string& package,
@@ -35,43 +25,6 @@ Result<changes::FormerDocuments> AskForFormerDocuments(const client::LogHandle& 
   const auto erased = client::ErasedRecords(handle, node);
   std::erase_if(former.removed, [&erased](const auto& one) { return erased.contains(one.put); });
   return former;
-}
-
-struct FormerDocumentsView {
-  common::Json removed;
-  std::set<std::string> rewritten;  // the paths of present files that have several versions
-};
-
-FormerDocumentsView ViewFormerDocuments(const Context& context, const std::string& package,
-                                        const v1::AsOf& as_of, const std::string& dir,
-                                        const common::Json& deleted) {
-  const auto former = AskForFormerDocuments(context.handle, package, as_of);
-  FormerDocumentsView view;
-  if (!former.ok()) {
-    Note(
-        Msg("warning: it is not known which documents were removed: {}", {former.status().what()}));
-    return view;
-  }
-  for (const auto& item : former->rewritten) view.rewritten.insert(files::PathOfItem(item));
-  view.removed =
-      common::ListOf(former->removed, [&](const changes::RemovedDocument& one) -> common::Json {
-        std::vector<std::string> commands;
-        if (one.needs_file || one.changes.empty())
-          commands.push_back(RestoreFilesCommand(context, {one.item}, one.put, dir));
-        if (!one.changes.empty()) commands.push_back(UndoCommand(context, one.changes));
-        const bool with_deletion = IsPartOfDeletion(one, deleted);
-        if (with_deletion) commands = {deleted["command"].get<std::string>()};
-        const std::string path = files::PathOfItem(one.item);
-        return {
-            {"path", common::JsonPath(path)},
-            {"name", OwnFileName(one.name.empty() ? path.substr(path.rfind('/') + 1) : one.name)},
-            {"time", JsonTime(one.time_us)},
-            {"replaced", one.replaced},
-            {"as_of", one.put},
-            {"file_only", !with_deletion && !one.rows.empty() && one.changes.empty()},
-            {"commands", commands}};
-      });
-  return view;
 }
 
 }  // namespace
@@ -96,67 +49,76 @@ std::string RestoreFilesCommand(const Context& context, const std::set<std::stri
          CommandForLog(context, arguments + " --to " + (dir.empty() ? "DIR" : ShellWord(dir)));
 }
 
-common::Json RemovedDocumentsJson(const Context& context, const std::string& package,
-                                  const v1::AsOf& as_of, const std::string& dir) {
-  return ViewFormerDocuments(context, package, as_of, dir, {}).removed;
-}
-
-void AddFormerDocuments(const Context& context, const std::string& package, const v1::AsOf& as_of,
-                        common::Json* shown) {
-  // A reader may lack the right to read agent.toml. Then the commands say DIR.
-  const Result<common::Application> here = common::CompleteApplication({});
-  const std::string dir = here.ok() ? here->dir : "";
-  const FormerDocumentsView view =
-      ViewFormerDocuments(context, package, as_of, dir, shown->at("deleted"));
-  (*shown)["removed_documents"] = view.removed;
-  // Since an earlier point, another package may have taken a path that the command would overwrite.
-  const bool lists = !view.rewritten.empty() && as_of.at_case() == v1::AsOf::AT_NOT_SET;
-  const auto is_foreign = [&view](const std::string& path) {
-    return !view.rewritten.contains(path);
-  };
-  (*shown)["replaced_files"] =
-      lists ? ReplacedFilesJson(context, package, as_of, dir, is_foreign) : common::Json::array();
-}
-
-std::string FormerDocumentsText(const common::Json& shown) {
-  const common::Json& fitting = shown["earlier_files"];
-  std::set<std::string> damaged;  // for these, only the version that fits the row is offered
-  for (const common::Json& one : fitting) damaged.merge(one["files"].get<std::set<std::string>>());
-  common::Json replaced = common::Json::array();
-  for (const common::Json& one : shown["replaced_files"]) {
-    if (!damaged.contains(one["path"].get<std::string>())) replaced.push_back(one);
+FormerFiles FindFormerFiles(const Context& context, const std::string& package,
+                            const v1::AsOf& as_of, const std::string& dir,
+                            const restore::PackageDeletion* deletion) {
+  const auto former = AskForFormerDocuments(context.handle, package, as_of);
+  if (!former.ok()) {
+    Note(
+        Msg("warning: it is not known which documents were removed: {}", {former.status().what()}));
+    return {};
   }
-  return EarlierFilesText(fitting) + ReplacedFilesText(replaced) +
-         RemovedDocumentsText(shown["removed_documents"], shown["deleted"]);
+  FormerFiles found{std::vector<RemovedFile>(), {}};
+  for (const auto& item : former->rewritten) found.rewritten.insert(files::PathOfItem(item));
+  for (const changes::RemovedDocument& one : former->removed) {
+    std::vector<std::string> commands;
+    if (one.needs_file || one.changes.empty())
+      commands.push_back(RestoreFilesCommand(context, {one.item}, one.put, dir));
+    if (!one.changes.empty()) commands.push_back(UndoCommand(context, one.changes));
+    const bool with_deletion = deletion != nullptr && changes::IsPartOfDeletion(one, *deletion);
+    if (with_deletion) commands = {deletion->command};
+    const std::string path = files::PathOfItem(one.item);
+    found.removed->push_back(
+        {.document = one,
+         .path = common::JsonPath(path),
+         .name = OwnFileName(one.name.empty() ? path.substr(path.rfind('/') + 1) : one.name),
+         .file_only = !with_deletion && !one.rows.empty() && one.changes.empty(),
+         .commands = std::move(commands)});
+  }
+  return found;
 }
 
-std::string RemovedDocumentsText(const common::Json& removed, const common::Json& deleted) {
+common::Json RemovedDocumentsJson(const RemovedFiles& removed) {
+  if (!removed) return {};
+  return common::ListOf(*removed, [](const RemovedFile& one) -> common::Json {
+    return {{"path", one.path},
+            {"name", one.name},
+            {"time", JsonTime(one.document.time_us)},
+            {"replaced", one.document.replaced},
+            {"as_of", one.document.put},
+            {"file_only", one.file_only},
+            {"commands", one.commands}};
+  });
+}
+
+std::string RemovedDocumentsText(const RemovedFiles& removed,
+                                 const restore::PackageDeletion* deletion) {
   constexpr size_t kShown = 10;
-  if (removed.empty()) return {};
+  if (!removed || removed->empty()) return {};
   std::string text = "\n" +
                      Say("The log has documents that this package no longer has. Ask the committee "
                          "before you bring one back: it may be a withdrawn bid.") +
                      "\n";
-  const size_t shown = std::min(removed.size(), kShown);
+  const size_t shown = std::min(removed->size(), kShown);
   for (size_t i = 0; i < shown; ++i) {
-    common::Json one = removed[i];
-    const std::string path = PercentToBytes(one["path"].get<std::string>()), name = one["name"];
-    one["name"] = Printable(path.ends_with(name) ? path : name + " (" + path + ")");
-    text += (one["replaced"] == true ? Line("{name} was replaced at {time:time}.")
-                                     : Line("{name} was removed at {time:time}."))(one);
-    if (i + 1 < shown && removed[i + 1]["commands"] == one["commands"]) continue;
-    if (!deleted.is_null() && one["commands"][0] == deleted["command"]) {
+    const RemovedFile& one = (*removed)[i];
+    const std::string path = PercentToBytes(one.path);
+    const std::string name = path.ends_with(one.name) ? path : one.name + " (" + path + ")";
+    const int64_t time_us = one.document.time_us;
+    text += one.document.replaced ? SayLine("{name} was replaced at {time:time}.", name, time_us)
+                                  : SayLine("{name} was removed at {time:time}.", name, time_us);
+    if (i + 1 < shown && (*removed)[i + 1].commands == one.commands) continue;
+    if (deletion != nullptr && one.commands[0] == deletion->command) {
       text += "  " + Say("See the command for the deletion below.") + "\n";
       continue;
     }
-    for (const common::Json& command : one["commands"])
-      text += "  " + Printable(command.get<std::string>()) + "\n";
-    if (one["file_only"] == true)
+    for (const std::string& command : one.commands) text += "  " + Printable(command) + "\n";
+    if (one.file_only)
       text += "  " + Say("This restores only the file. Then upload it again in SPSE.") + "\n";
   }
-  if (removed.size() == shown) return text;
-  return text + Say("… and {} more. --output json lists all.", {CountMsg(removed.size() - shown)}) +
-         "\n";
+  if (removed->size() == shown) return text;
+  return text +
+         Say("… and {} more. --output json lists all.", {CountMsg(removed->size() - shown)}) + "\n";
 }
 
 }  // namespace kembar::ctl

@@ -5,25 +5,37 @@
 // Thread-safety: none.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "tools/common/json/json.h"
 #include "tools/kembarctl/base/context.h"
+#include "tools/restore/changes/former_documents.h"
 
 namespace kembar::ctl {
 
-// A list of {path, name, time, replaced, as_of, file_only, commands}, the newest first. After a
-// warning it is null. The commands write into `dir`.
-common::Json RemovedDocumentsJson(const Context& context, const std::string& package,
-                                  const v1::AsOf& as_of, const std::string& dir);
-// It does not repeat the command of `deleted`, which is a result of DeletionJson.
-std::string RemovedDocumentsText(const common::Json& removed, const common::Json& deleted = {});
+struct RemovedFile {
+  changes::RemovedDocument document;
+  std::string path, name;             // the path is encoded as by common::JsonPath
+  bool file_only = false;             // the commands do not bring back the row that led to it
+  std::vector<std::string> commands;  // never empty
+};
+using RemovedFiles = std::optional<std::vector<RemovedFile>>;  // the newest first
 
-// Adds "removed_documents" and "replaced_files" to the answer of `package show`. A document that
-// went with the answer's "deleted" gets the command of that deletion.
-void AddFormerDocuments(const Context& context, const std::string& package, const v1::AsOf& as_of,
-                        common::Json* shown);
-std::string FormerDocumentsText(const common::Json& shown);
+struct FormerFiles {
+  RemovedFiles removed;             // nothing after a warning
+  std::set<std::string> rewritten;  // the paths of present files that have several versions
+};
+// The commands write into `dir`. A document that went with `deletion` gets the command of that.
+FormerFiles FindFormerFiles(const Context& context, const std::string& package,
+                            const v1::AsOf& as_of, const std::string& dir,
+                            const restore::PackageDeletion* deletion = nullptr);
+common::Json RemovedDocumentsJson(const RemovedFiles& removed);
+// It does not repeat the command of `deletion`.
+std::string RemovedDocumentsText(const RemovedFiles& removed,
+                                 const restore::PackageDeletion* deletion = nullptr);
 
 std::string UndoCommand(const Context& context, const std::set<uint64_t>& numbers);
 // Brings back the files with these items, and overwrites nothing. `as_of` 0: their last versions.

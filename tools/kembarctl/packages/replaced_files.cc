@@ -2,6 +2,7 @@
 #include "tools/kembarctl/packages/replaced_files.h"
 
 #include <algorithm>
+#include <span>
 
 #include "replicator/base/bytes.h"
 #include "replicator/base/escape.h"
@@ -11,16 +12,15 @@
 #include "tools/common/client/needs.h"
 #include "tools/common/history/log_reader.h"
 #include "tools/common/settings/application.h"
-#include "tools/kembarctl/terminal/layout.h"
-#include "tools/restore/repair/package_history.h"
+#include "tools/kembarctl/terminal/lines.h"
 
 namespace kembar::ctl {
 namespace {
 
-std::string CommandForFiles(const Context& context, const Spoiled& way, const std::string& dir) {
+std::string CommandForFiles(const Context& context, const Spoiled& files, const std::string& dir) {
   std::string command =
       common::ApplicationCommand("").starts_with("sudo") ? "sudo kembarctl " : "kembarctl ";
-  command += way.Command() + " --to " + (dir.empty() ? "DIR" : ShellWord(dir));
+  command += files.Command() + " --to " + (dir.empty() ? "DIR" : ShellWord(dir));
   if (!context.handle.options().log.empty()) command += " --log " + ShellWord(context.handle.log());
   return command;
 }
@@ -36,9 +36,9 @@ Result<std::vector<Spoiled>> AskForEarlierFits(const client::LogHandle& handle,
 
 }  // namespace
 
-common::Json ReplacedFilesJson(const Context& context, const std::string& package,
-                               const v1::AsOf& as_of, const std::string& dir,
-                               const std::function<bool(const std::string& path)>& is_foreign) {
+ReplacedVersions FindReplacedVersions(
+    const Context& context, const std::string& package, const v1::AsOf& as_of,
+    const std::string& dir, const std::function<bool(const std::string& path)>& is_foreign) {
   const auto history = restore::ReadPackageHistory(context.handle, package, as_of);
   if (!history.ok()) {
     Note(Msg("warning: {}", {history.status().what()}));
@@ -52,64 +52,74 @@ common::Json ReplacedFilesJson(const Context& context, const std::string& packag
     std::erase_if(
         files, [&erased](const restore::ReplacedFile& one) { return erased.contains(one.index); });
   }
-  return common::ListOf(files, [&](const restore::ReplacedFile& one) -> common::Json {
-    const std::string path = EncodePath(one.document.path);
-    const Spoiled way{Spoiled::Kind::kReplaced, package, {path}, one.index};
-    return {{"path", path},
-            {"as_of", one.index},
-            {"time", JsonTime(one.received_us)},
-            {"bytes", one.document.size},
-            {"sha256", ToHex(one.document.sha256)},
-            {"command", CommandForFiles(context, way, dir)}};
+  std::vector<ReplacedVersion> versions;
+  for (const restore::ReplacedFile& one : files) {
+    const Spoiled replaced{
+        Spoiled::Kind::kReplaced, package, {EncodePath(one.document.path)}, one.index};
+    versions.push_back({one, CommandForFiles(context, replaced, dir)});
+  }
+  return versions;
+}
+
+common::Json ReplacedFilesJson(const ReplacedVersions& versions) {
+  if (!versions) return {};
+  return common::ListOf(*versions, [](const ReplacedVersion& one) -> common::Json {
+    return {{"path", EncodePath(one.file.document.path)}, {"as_of", one.file.index},
+            {"time", JsonTime(one.file.received_us)},     {"bytes", one.file.document.size},
+            {"sha256", ToHex(one.file.document.sha256)},  {"command", one.command}};
   });
 }
 
-std::string ReplacedFilesText(const common::Json& files) {
+std::string ReplacedFilesText(const ReplacedVersions& versions) {
   constexpr size_t kShown = 10;
-  if (files.empty()) return {};
+  if (!versions || versions->empty()) return {};
   std::string text = "\n" +
                      Say("Files of this package were replaced, and the log has their earlier "
                          "versions. Each command below overwrites the present file. To look first, "
                          "name another folder after --to.") +
                      "\n";
-  for (size_t i = 0; i < std::min(files.size(), kShown); ++i) {
-    text += Line("{path:file}, received at {time:time}, {bytes:bytes}:")(files[i]);
-    text += "  " + Printable(files[i]["command"].get<std::string>()) + "\n";
+  for (const auto& [file, command] :
+       std::span(*versions).first(std::min(versions->size(), kShown))) {
+    text += SayLine("{path:file}, received at {time:time}, {bytes:bytes}:",
+                    EncodePath(file.document.path), file.received_us, file.document.size);
+    text += "  " + Printable(command) + "\n";
   }
-  if (files.size() <= kShown) return text;
+  if (versions->size() <= kShown) return text;
   return text +
-         Say("With --output json, this command lists all {} versions.", {CountMsg(files.size())}) +
+         Say("With --output json, this command lists all {} versions.",
+             {CountMsg(versions->size())}) +
          "\n";
 }
 
-common::Json EarlierFilesJson(const Context& context, const v1::ShowPackageResponse& shown,
-                              const v1::AsOf& as_of) {
+FittingVersions FindFittingVersions(const Context& context, const v1::ShowPackageResponse& shown,
+                                    const v1::AsOf& as_of, const std::string& dir) {
+  std::vector<FittingVersion> versions;
   // The file may have got a good content since an earlier recovery point.
-  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return common::Json::array();
+  if (as_of.at_case() != v1::AsOf::AT_NOT_SET) return versions;
   const auto found = AskForEarlierFits(context.handle, shown);
   if (!found.ok()) {
     Note(Msg("warning: {}", {found.status().what()}));
     return {};
   }
-  return common::ListOf(*found, [&context](const Spoiled& one) -> common::Json {
-    // A reader may lack the right to read agent.toml. Then the command says DIR.
-    const Result<common::Application> here = common::CompleteApplication({});
-    const std::string dir = here.ok() ? here->dir : "";
-    return {{"files", one.files},
-            {"as_of", one.as_of},
-            {"command", CommandForFiles(context, one, dir)}};
+  for (const Spoiled& one : *found) versions.push_back({one, CommandForFiles(context, one, dir)});
+  return versions;
+}
+
+common::Json EarlierFilesJson(const FittingVersions& versions) {
+  if (!versions) return {};
+  return common::ListOf(*versions, [](const FittingVersion& one) -> common::Json {
+    return {{"files", one.earlier.files}, {"as_of", one.earlier.as_of}, {"command", one.command}};
   });
 }
 
-std::string EarlierFilesText(const common::Json& files) {
-  if (files.empty()) return {};
+std::string EarlierFilesText(const FittingVersions& versions) {
+  if (!versions || versions->empty()) return {};
   std::string text =
       "\n" +
       Say("The log has earlier versions that fit the rows. If the committee wants them back, "
           "type this on SPSE's server. It overwrites the present files.") +
       "\n";
-  for (const common::Json& one : files)
-    text += "  " + Printable(one["command"].get<std::string>()) + "\n";
+  for (const FittingVersion& one : *versions) text += "  " + Printable(one.command) + "\n";
   return text;
 }
 

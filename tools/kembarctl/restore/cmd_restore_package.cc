@@ -22,7 +22,6 @@
 #include "tools/kembarctl/base/commands.h"
 #include "tools/kembarctl/base/next_step.h"
 #include "tools/kembarctl/packages/deletions.h"
-#include "tools/kembarctl/packages/package_needs.h"
 #include "tools/kembarctl/packages/removed_documents.h"
 #include "tools/kembarctl/packages/replaced_files.h"
 #include "tools/kembarctl/restore/repair_notes.h"
@@ -96,8 +95,8 @@ class PackageRestorer {
     ASSIGN_OR_RETURN(const restore::GivenValues given, ParseGivenValues(options_.given));
     RETURN_IF_ERROR(Open());
     RETURN_IF_ERROR(CompareFiles());
-    shared_ = SharedChangesJson(*context_, package_,
-                                wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
+    shared_ = FindSharedUndos(*context_, package_,
+                              wanted_.left.ok() ? wanted_.left->deletions : std::set<uint64_t>());
     wanted_.rules.overwrite = options_.overwrite;
     wanted_.rules.keep_refused = options_.keep_newer;
     wanted_.rules.given = given;
@@ -165,15 +164,11 @@ class PackageRestorer {
 
   // Finds the former documents that this restore does not bring back.
   void FindRemoved() {
-    const common::Json all =
-        RemovedDocumentsJson(*context_, package_, request_.as_of, options_.dir);
-    if (all.is_null()) return;
+    removed_ = FindFormerFiles(*context_, package_, request_.as_of, options_.dir).removed;
+    if (!removed_) return;
     std::set<std::string> wanted;
     for (const std::string& path : PathsOf(wanted_)) wanted.insert(common::JsonPath(path));
-    removed_ = common::Json::array();
-    for (const common::Json& one : all) {
-      if (!wanted.contains(one["path"].get<std::string>())) removed_.push_back(one);
-    }
+    std::erase_if(*removed_, [&](const RemovedFile& one) { return wanted.contains(one.path); });
   }
 
   // A file that has left the package may belong to another one now, and must not be overwritten.
@@ -194,15 +189,15 @@ class PackageRestorer {
       }
       return !own->contains(path);
     };
-    replaced_ = ReplacedFilesJson(*context_, package_, as_of, options_.dir, is_foreign);
+    replaced_ = FindReplacedVersions(*context_, package_, as_of, options_.dir, is_foreign);
   }
 
   // The content of a missing file may be in an earlier version of its row, or in an earlier file.
   void FindEarlier(const v1::AsOf& as_of) {
-    earlier_ = EarlierJson(*context_, package_, as_of);
+    earlier_ = FindEarlierRowsOrWarn(*context_, package_, as_of);
     never_had_ = lost_.size();
-    if (earlier_.is_null()) return;
-    const auto files = earlier_["files"].get<std::set<std::string>>();
+    if (!earlier_) return;
+    const std::set files(earlier_->spoiled.files.begin(), earlier_->spoiled.files.end());
     for (files::DocumentTrouble& lost : lost_) {
       std::string number = kAttachmentPrefix + lost.path;  // if that is "TABLE NUMBER"
       std::ranges::replace(number, ' ', '/');
@@ -397,23 +392,23 @@ class PackageRestorer {
             {"newer_files", files_.newer},
             {"taken_files", files_.taken},
             {"missing", missing},
-            {"earlier", earlier_},
-            {"replaced_files", replaced_},
-            {"removed_documents", removed_},
+            {"earlier", EarlierJson(earlier_)},
+            {"replaced_files", ReplacedFilesJson(replaced_)},
+            {"removed_documents", RemovedDocumentsJson(removed_)},
             {"rekeyed_rows", RekeyedRowsJson(wanted_)},
             {"released", restore::ErasedDocumentsJson(found_.erased)},
             {"left_tables", common::OrNull(wanted_.left.ok(), left_tables)},
             {"left_packages",
              wanted_.left.ok() ? common::Json(wanted_.left->packages) : common::Json()},
-            {"shared_changes", shared_},
+            {"shared_changes", SharedChangesJson(shared_)},
             {"seconds", SecondsSince(start_ns_)}};
   }
 
   // It says that SPSE lacks nothing only if the log has nothing else of the package.
   Layout ExplainNothing() const {
-    if (NoteDeletions(*context_, {package_}) || !earlier_.is_null() || !rows_.misfits.empty() ||
-        !rows_.taken.empty() || !rows_.tied.empty() || !files_.taken.empty() ||
-        removed_ != common::Json::array() || !replaced_.empty() || !wanted_.rekeyed.empty())
+    if (NoteDeletions(*context_, {package_}) || earlier_ || !rows_.misfits.empty() ||
+        !rows_.taken.empty() || !rows_.tied.empty() || !files_.taken.empty() || !removed_ ||
+        !removed_->empty() || (replaced_ && !replaced_->empty()) || !wanted_.rekeyed.empty())
       return Line("Nothing was restored.");
     if (!context_->restore_target.IsGiven())
       return Line("Nothing was restored: SPSE lacks nothing that the log has of {package:tender}.");
@@ -500,7 +495,10 @@ class PackageRestorer {
   restore::WantedPackage wanted_;
   restore::DocumentSnapshot& found_ = wanted_.plan.files.found;
   std::vector<files::DocumentTrouble>& lost_ = found_.referenced.dangling;
-  common::Json earlier_, removed_, shared_, replaced_ = common::Json::array();
+  std::optional<restore::EarlierRows> earlier_;
+  RemovedFiles removed_;
+  std::vector<SharedUndo> shared_;
+  ReplacedVersions replaced_ = std::vector<ReplacedVersion>();
   size_t never_had_ = 0;  // the missing files for which earlier_ has nothing
   PackageFiles files_;
   restore::RepairReport rows_;

@@ -182,6 +182,15 @@ class FormerDocumentFinder {
 
 }  // namespace
 
+bool IsPartOfDeletion(const RemovedDocument& document, const restore::PackageDeletion& deletion) {
+  if (document.index <= deletion.as_of) return false;
+  // After later work, that command would also bring back all that was deleted since.
+  if (!deletion.standing && !document.changes.empty()) return false;
+  return std::ranges::any_of(deletion.items, [&document](const std::string& item) {
+    return document.rows.empty() ? item == document.item : document.rows.contains(item);
+  });
+}
+
 Result<FormerDocuments> FindFormerDocuments(LogReader* log, const std::string& package,
                                             const v1::AsOf& as_of) {
   LogReader then = log->AsOf(as_of);

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tools/restore/changes/transactions.h"
+#include "tools/restore/repair/deletion.h"
 
 namespace kembar::changes {
 
@@ -25,6 +26,9 @@ struct RemovedDocument {
   std::set<uint64_t> changes = {};  // undoing these attaches it again; empty: no undo does
   bool needs_file = false;          // its file is deleted, and that undo would not bring it
 };
+// Whether the command of `deletion` is the one that brings the document back.
+bool IsPartOfDeletion(const RemovedDocument& document, const restore::PackageDeletion& deletion);
+
 struct FormerDocuments {
   std::vector<RemovedDocument> removed;  // the newest first
   std::set<std::string> rewritten;  // the items of present documents that have several versions

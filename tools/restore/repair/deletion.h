@@ -40,6 +40,19 @@ struct Deletion {
 // item of the package's own row; it may be empty. Returns nothing if nothing is deleted.
 std::optional<Deletion> LastDeletion(std::vector<ItemChange> changes, const std::string& own_row);
 
+// Items that were deleted together, and the command that brings them back.
+struct DeletedItems {
+  int64_t time_us = 0;
+  uint64_t as_of = 0;  // the last record at which all of them were there
+  std::vector<std::string> items;
+  std::string command;
+};
+// What a package has lost last, of its own items and of those that it needs.
+struct PackageDeletion : DeletedItems {
+  bool whole = false, standing = false;  // as in Deletion
+  std::vector<DeletedItems> unseen;  // other deletions that are ItemChange::unseen, newest first
+};
+
 // The name of a row or a document for people.
 std::string ShownItem(const std::string& item);
 

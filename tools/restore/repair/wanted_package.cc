@@ -520,8 +520,9 @@ class WantedFinder {
 
 }  // namespace
 
-Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
-                                  const v1::AsOf& as_of) {
+Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHandle& handle,
+                                                           const std::string& package,
+                                                           const v1::AsOf& as_of) {
   ASSIGN_OR_RETURN(auto node, handle.Reader());
   PackageHistoryReader reader(std::move(node), handle.log(), package);
   std::map<std::string, Versions> items;
@@ -531,7 +532,7 @@ Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::st
   }
   ASSIGN_OR_RETURN(const auto own, reader.OwnDeletion(items, as_of));
   ASSIGN_OR_RETURN(const auto needed, reader.NeededDeletions(as_of));
-  if (!own && needed.empty()) return common::Json();
+  if (!own && needed.empty()) return std::optional<PackageDeletion>();
   Deletion deletion{.items = needed, .standing = true};
   if (own && (own->standing || needed.empty())) {
     deletion = *own;
@@ -541,7 +542,6 @@ Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::st
     }
   }
   std::ranges::sort(deletion.items, {}, &ItemChange::index);
-  const ItemChange& first = deletion.items.front();
   const auto command = [&](uint64_t target) {
     return common::ApplicationCommand("restore package " + ShellWord(package)) +
            (target == 0 ? "" : " --as-of " + std::to_string(target) + " --keep-newer") +
@@ -553,25 +553,23 @@ Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::st
     if (std::ranges::count(deletion.items, change.item, &ItemChange::item) == 0)
       unseen[change.time_us].push_back(change);
   }
-  const auto describe = [&command](const auto& one) -> common::Json {
-    const uint64_t before = std::ranges::min(one.second, {}, &ItemChange::index).index - 1;
-    return {{"time", JsonTime(one.first)},
-            {"as_of", before},
-            {"items", common::ListOf(one.second, &ItemChange::item)},
-            {"command", command(before)}};
+  const auto describe = [&command](int64_t time_us, const std::vector<ItemChange>& changes,
+                                   bool with_target) {
+    DeletedItems one{time_us, std::ranges::min(changes, {}, &ItemChange::index).index - 1, {}, {}};
+    for (const ItemChange& change : changes) one.items.push_back(change.item);
+    one.command = command(with_target ? one.as_of : 0);
+    return one;
   };
   // While an incident is open, a restore needs an explicit restore target.
   ASSIGN_OR_RETURN(const auto incidents, OpenIncidents(handle));
   const bool needs_target =
       !deletion.standing || !incidents.empty() || as_of.at_case() != v1::AsOf::AT_NOT_SET;
-  return common::Json{
-      {"time", JsonTime(deletion.whole ? own->items.front().time_us : first.time_us)},
-      {"as_of", first.index - 1},
-      {"whole", deletion.whole},
-      {"standing", deletion.standing},
-      {"items", common::ListOf(deletion.items, &ItemChange::item)},
-      {"command", command(needs_target ? first.index - 1 : 0)},
-      {"unseen", common::ListOf(unseen, describe)}};
+  const int64_t time_us = (deletion.whole ? own->items : deletion.items).front().time_us;
+  PackageDeletion found{
+      describe(time_us, deletion.items, needs_target), deletion.whole, deletion.standing, {}};
+  for (const auto& [at_us, changes] : unseen)
+    found.unseen.push_back(describe(at_us, changes, true));
+  return std::optional(std::move(found));
 }
 
 Result<WantedPackage> FindWantedPackage(const client::LogHandle& handle, const std::string& package,

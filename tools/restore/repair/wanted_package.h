@@ -23,10 +23,10 @@
 
 namespace kembar::restore {
 
-// Returns the "deleted" of `package show`: {time, as_of, whole, standing, items, command, unseen},
-// or null if nothing of the package is deleted.
-Result<common::Json> DeletionJson(const client::LogHandle& handle, const std::string& package,
-                                  const v1::AsOf& as_of);
+// Returns nothing if nothing of the package is deleted.
+Result<std::optional<PackageDeletion>> FindPackageDeletion(const client::LogHandle& handle,
+                                                           const std::string& package,
+                                                           const v1::AsOf& as_of);
 
 struct WantedPackage {
   // Its `dangling` files are what the package needs, and the log never had. Its places are those of

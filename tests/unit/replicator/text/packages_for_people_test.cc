@@ -80,5 +80,15 @@ TEST(PackageVerdict, WarnsOnlyOfWhatAPackageLacksOrAwaits) {
               ::testing::StartsWith("Complete up to "));
 }
 
+TEST(PackageVerdict, CountsOnlyDocumentsThatEverySiteStoresWithTheRightContent) {
+  StoredDocuments stored{.sites = {"jambi", "tebo"}};
+  for (const Flaw flaw :
+       {Flaw::kNone, Flaw::kUnchecked, Flaw::kSizeDiffers, Flaw::kHashDiffers, Flaw::kEmptied})
+    stored.Add(flaw, 2);
+  stored.Add(Flaw::kNone, 1);
+  EXPECT_EQ(VerdictWithCount({.state = PackageState::kIncomplete}, stored, {}, 0).English(),
+            "Incomplete: 2 of 6 documents are stored in Jambi, Tebo.");
+}
+
 }  // namespace
 }  // namespace kembar
